@@ -1,10 +1,12 @@
 #include "server/connection_settings.h"
 
 #include "base/text.h"
+#include "connection/webhook.h"
 #include "server/root_key.h"
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -16,25 +18,58 @@ Error bad_connection(std::string why) {
     return {Errc::invalid_argument, std::move(why)};
 }
 
+bool is_plain_text(const FileScalar& value) {
+    return value.kind == FileKind::text && value.text.find('\0') == std::string::npos;
+}
+
+Status read_connection_field(const FileField& field, connection::Connection& made) {
+    const std::string& key = field.key;
+    const std::map<std::string, std::string*> texts{{"url", &made.url},
+                                                    {"secret_file", &made.secret_file},
+                                                    {"ca_file", &made.ca_file},
+                                                    {"reader_key_id", &made.reader_key_id},
+                                                    {"reader_secret_file", &made.reader_secret_file},
+                                                    {"token_file", &made.token_file},
+                                                    {"alert_body", &made.alert_body}};
+    const bool is_of_webhook = key == "headers" || key == "token_file" || key == "batch" || key == "alert_body";
+    if (is_of_webhook && made.kind != connection::Kind::webhook)
+        return bad_connection("only a webhook can have " + key);
+    if (key == "credential_process" && made.kind != connection::Kind::s3)
+        return bad_connection("only a connection to S3 can have " + key);
+    if (key == "batch") {
+        if (field.value.kind != FileKind::boolean) return bad_connection("batch must be true or false");
+        made.batches = field.value.text == "true";
+    } else if (key == "headers" || key == "credential_process") {
+        if (field.value.kind != FileKind::list || !std::ranges::all_of(field.items, is_plain_text))
+            return bad_connection(key + " must be a list of strings");
+        for (const FileScalar& item : field.items)
+            (key == "headers" ? made.headers : made.credential_process).push_back(item.text);
+    } else if (texts.contains(key)) {
+        if (!is_plain_text(field.value)) return bad_connection(key + " must be a string");
+        *texts.at(key) = field.value.text;
+    } else {
+        return bad_connection("unknown key " + printable(key) +
+                              "; there are url, secret_file, ca_file, reader_key_id, reader_secret_file, "
+                              "credential_process, headers, token_file, batch and alert_body");
+    }
+    return {};
+}
+
 Result<connection::Connection> read_connection(const FileItem& table) {
     if (!is_name(table.value.text)) return bad_connection("a name has 1 to 64 of the characters A-Z a-z 0-9 - _ .");
     if (table.value.kind != FileKind::table) return bad_connection("it must be a table: [connections.NAME]");
-    TextMap fields{
-        {"url", ""}, {"secret_file", ""}, {"ca_file", ""}, {"reader_key_id", ""}, {"reader_secret_file", ""}};
-    for (const FileField& field : table.fields) {
-        if (!fields.contains(field.key))
-            return bad_connection("unknown key " + printable(field.key) +
-                                  "; there are url, secret_file, ca_file, reader_key_id and reader_secret_file");
-        if (field.value.kind != FileKind::text || field.value.text.find('\0') != std::string::npos)
-            return bad_connection(field.key + " must be a string");
-        fields[field.key] = field.value.text;
-    }
-    if (fields["url"].empty()) return bad_connection("url is missing");
-    connection::Connection made = TRY(connection::make_connection(table.value.text, fields["url"]));
-    made.secret_file = fields["secret_file"];
-    made.ca_file = fields["ca_file"];
-    made.reader_key_id = fields["reader_key_id"];
-    made.reader_secret_file = fields["reader_secret_file"];
+    const auto url = std::ranges::find(table.fields, "url", &FileField::key);
+    if (url == table.fields.end() || (is_plain_text(url->value) && url->value.text.empty()))
+        return bad_connection("url is missing");
+    if (!is_plain_text(url->value)) return bad_connection("url must be a string");
+    connection::Connection made = TRY(connection::make_connection(table.value.text, url->value.text));
+    for (const FileField& field : table.fields)
+        TRY(read_connection_field(field, made));
+    TRY(connection::check_webhook_settings(made));
+    if (!made.credential_process.empty() && !made.credential_process[0].starts_with('/'))
+        return bad_connection("credential_process must begin with the whole path of a program");
+    if (!made.credential_process.empty() && !(made.secret_file.empty() && made.parts.user.empty()))
+        return bad_connection("use either credential_process, or a key in url and secret_file");
     if (made.reader_key_id.empty() != made.reader_secret_file.empty())
         return bad_connection("set both reader_key_id and reader_secret_file, or neither");
     if (!made.reader_key_id.empty() && made.kind != connection::Kind::s3)
@@ -86,6 +121,7 @@ Status read_connection_secrets(Settings& settings) {
     for (connection::Connection& one : connections->all) {
         one.secret = TRY(connection_secret("secret_file of " + one.name, one.secret_file));
         one.reader_secret = TRY(connection_secret("reader_secret_file of " + one.name, one.reader_secret_file));
+        one.token = TRY(connection_secret("token_file of " + one.name, one.token_file));
     }
     const char* const from_variable = std::getenv("AWS_SECRET_ACCESS_KEY");
     for (const connection::Connection& one : connections->all) {

@@ -226,9 +226,9 @@ struct FlushView {
     std::string name;
 };
 
-// CREATE, DROP, PAUSE or RESUME of a sink or a source; ALTER SINK, which resends or discards its dead letters.
+// CREATE, DROP, PAUSE or RESUME of a sink or a source; ALTER SINK, for its dead letters or to verify it.
 struct ChangeConnector {
-    enum class Verb : std::uint8_t { create, drop, pause, resume, resend, discard } verb = Verb::create;
+    enum class Verb : std::uint8_t { create, drop, pause, resume, resend, discard, verify } verb = Verb::create;
     bool is_source = false;
     bool is_optional = false;  // IF EXISTS, IF NOT EXISTS
     std::string name;
@@ -241,6 +241,8 @@ struct ChangeConnector {
     std::int64_t from_ms = 0;
     bool follows = false;                                            // a source reads what is appended to its files
     bool overwrites = false, stops_on_error = false, skips = false;  // OVERWRITE, ON ERROR STOP, SKIP
+    std::vector<std::string> key;                                    // KEY: an event replaces the row of these columns
+    std::int64_t max_length = 0, ttl_ms = 0;                         // MAXLEN and TTL; 0: not said
 };
 
 // CREATE, DROP or SILENCE of an alert, or TEST of a connection for alerts.

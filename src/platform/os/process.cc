@@ -44,7 +44,8 @@ class SpawnSetup {
         keep(::posix_spawn_file_actions_addopen(&actions_, 0, "/dev/null", O_RDONLY, 0));
         // When both are equal this clears close-on-exec, which is what we want.
         keep(::posix_spawn_file_actions_adddup2(&actions_, socket, number));
-        keep(::posix_spawn_file_actions_addclosefrom_np(&actions_, number + 1));
+        if (number == 1) keep(::posix_spawn_file_actions_addopen(&actions_, 2, "/dev/null", O_WRONLY, 0));
+        keep(::posix_spawn_file_actions_addclosefrom_np(&actions_, std::max(number + 1, 3)));
     }
     void signals() {
         sigset_t none;
@@ -88,7 +89,7 @@ constexpr int destroy_wait_ms = 2000;  // a killed process may hang in the kerne
 }  // namespace
 
 Result<Child> Child::spawn(const SpawnOptions& options) {
-    CHECK(options.socket_number >= 3);
+    CHECK(options.socket_number >= 3 || options.socket_number == 1);
     int ends[2];
     if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
         return process_error("socketpair", errno);

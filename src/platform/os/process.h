@@ -17,7 +17,7 @@ namespace weir::os {
 struct SpawnOptions {
     std::string program;                 // a path, as "/proc/self/exe"; PATH is not searched
     std::vector<std::string> arguments;  // argv as a whole, [0] included
-    int socket_number = 3;               // the child's end of the socket has this number; 3 or more
+    int socket_number = 3;               // of the child's end: 3 or more; or 1, and its errors go to /dev/null
     int nice = 0;                        // added to the parent's by the kernel's rules; 0 leaves it
 };
 

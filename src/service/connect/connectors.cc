@@ -131,7 +131,7 @@ Result<catalog::Changed> Connectors::change(const sql::ChangeConnector& statemen
         const auto connections = parts.connections();
         const connection::Connection* const found = connections->find(connection);
         if (found == nullptr) return connection::no_connection(connection);
-        order.texts.insert(order.texts.begin(), {found->url, found->secret, found->ca_file});
+        order.texts.insert(order.texts.begin(), {found->url, found->secret, found->options()});
         const Result<Message> end = supervisor_->ask_worker(order, parts.clock.monotonic_us() + test_us_max);
         if (!end) return end.error().code == Errc::cancelled ? Error{Errc::io, "no answer within 45 s"} : end.error();
         return end.value().text(0).empty() ? end.value().text(1) : outcome_of(end.value(), *found);
@@ -147,7 +147,7 @@ Result<std::string> Connectors::test(const std::string& connection) {
     const connection::Connection* const found = connections->find(connection);
     if (found == nullptr) return connection::no_connection(connection);
     const Result<Message> end = supervisor_->ask_worker(
-        {Message::Kind::test, {found->url, found->secret, found->ca_file}}, parts.clock.monotonic_us() + test_us_max);
+        {Message::Kind::test, {found->url, found->secret, found->options()}}, parts.clock.monotonic_us() + test_us_max);
     Result<std::string> outcome = end ? outcome_of(end.value(), *found) : end.error();
     if (outcome) return outcome;
     return Error{Errc::conflict,
@@ -165,7 +165,7 @@ Result<std::string> Connectors::load_table(const sql::ChangeConnector& sink, std
     if (const auto recent = supervisor_->recent_tables.find(key, now_us)) return recent->text;
     const Result<Message> end = supervisor_->ask_worker(
         {Message::Kind::table,
-         {found->url, found->secret, found->ca_file, sink.target, found->reader_key_id, found->reader_secret}},
+         {found->url, found->secret, found->options(), sink.target, found->reader_key_id, found->reader_secret}},
         deadline_us);
     if (end && end.value().text(0).empty()) {
         supervisor_->recent_tables.add({std::move(key), now_us, end.value().text(1)});

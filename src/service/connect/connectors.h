@@ -40,7 +40,7 @@ struct Parts {
     std::shared_ptr<MemoryBudget> memory;
 };
 
-// sys.sinks, sys.sources, sys.sink_dead_letters, sys.sink_errors, sys.source_errors and sys.connections.
+// sys.sinks, sys.sources, sys.connections, and the tables of their errors, dead letters and verifications.
 std::vector<query::ServerTable> connector_tables(const Parts& parts);
 
 class Connectors {

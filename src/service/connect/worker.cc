@@ -15,7 +15,7 @@ Result<std::string> work(const Channel& channel, const FileReaders& readers) {
     const Message order = TRY(channel.receive());
     connection::Connection connection = TRY(connection::make_connection("", order.text(0)));
     connection.secret = order.text(1);
-    connection.ca_file = order.text(2);
+    connection.set_options(order.text(2));
     if (order.kind == Message::Kind::test) return target::test_connection(connection);
     if (order.kind == Message::Kind::describe)
         return describe_postgres_source(connection, order.text(3), !order.text(4).empty());

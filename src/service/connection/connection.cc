@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/text.h"
+#include "record/json_string.h"
 
 #include <array>
 #include <initializer_list>
@@ -144,12 +145,36 @@ std::string Connection::address() const {
 std::string Connection::without_secrets(std::string text) const {
     constexpr std::string_view mask = "(hidden)";
     const bool has_token = kind == Kind::webhook && parts.path.size() > 1;
-    for (const std::string& hidden : {secret, parts.query, has_token ? parts.path : std::string()}) {
+    std::string quoted;  // as a body has the token
+    record::append_json_string(token, quoted);
+    quoted = quoted.substr(1, quoted.size() - 2);
+    for (const std::string& hidden : {secret, token, quoted, parts.query, has_token ? parts.path : std::string()}) {
         if (hidden.empty()) continue;
         for (std::size_t at = text.find(hidden); at != std::string::npos; at = text.find(hidden, at + mask.size()))
             text.replace(at, hidden.size(), mask);
     }
     return text;
+}
+
+// No setting has a NUL. Only a webhook has headers, and only S3 a program.
+std::string Connection::options() const {
+    std::string text = ca_file + '\0' + token + '\0' + (batches ? "" : "single") + '\0';
+    for (const std::string& item : kind == Kind::s3 ? credential_process : headers)
+        text += item + '\0';
+    return text;
+}
+
+void Connection::set_options(std::string_view text) {
+    const auto next = [&text] {
+        std::string_view item = text;
+        text = cut_after(item, '\0');
+        return std::string(item);
+    };
+    ca_file = next();
+    token = next();
+    batches = next().empty();
+    while (!text.empty())
+        (kind == Kind::s3 ? credential_process : headers).push_back(next());
 }
 
 Result<Connection> make_connection(std::string name, std::string url) {

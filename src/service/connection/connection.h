@@ -40,11 +40,20 @@ struct Connection {
     std::string ca_file;  // certificates to trust; "": the system's
     // Of S3: a key that can only read, which the Iceberg catalog gives to its clients. "": none.
     std::string reader_key_id, reader_secret_file, reader_secret;
+    std::vector<std::string> credential_process;  // of S3: a program that prints keys, and its arguments
+    // Of a webhook. `{{token}}` in a header or in `alert_body` stands for the content of `token_file`.
+    std::vector<std::string> headers;  // "Name: value"
+    std::string token_file, token;
+    std::string alert_body;  // a template (webhook.h); "": an alert's message is sent as it is
+    bool batches = true;     // false: a request has one row
 
     // What may be shown. It has no query, and of a webhook no path, because tokens stand there.
     std::string address() const;
     // For texts of libraries and servers, which may quote what they were given.
     std::string without_secrets(std::string text) const;
+    // What a connector's process needs besides `url` and `secret`, as one text. It has secrets.
+    std::string options() const;
+    void set_options(std::string_view text);
     bool operator==(const Connection&) const = default;
 };
 

@@ -56,7 +56,7 @@ Result<HttpResponse> HttpClient::send(HttpRequest request) {
     out.method = std::move(request.method);
     out.path = std::move(request.target);
     out.headers.insert(request.headers.begin(), request.headers.end());
-    out.headers.emplace("User-Agent", "Weirhouse/" WEIR_VERSION);
+    if (!out.has_header("User-Agent")) out.headers.emplace("User-Agent", "Weirhouse/" WEIR_VERSION);
     out.body = std::move(request.body);
     out.response_handler = [&response](const httplib::Response& head) {
         response.status = head.status;

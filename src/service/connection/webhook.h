@@ -27,6 +27,13 @@ struct WebhookMessage {
 // A secret of the form whsec_BASE64 is decoded. Any other is used as it is.
 std::string webhook_signature(std::string_view secret, const WebhookMessage& message, std::int64_t timestamp_s);
 
+// The body of an alert's message: `alert_body`, with each {{name}} replaced. `values` are JSON. Inside a string a value
+// becomes escaped text, so no value can change the structure. Errors: invalid_argument (an unknown name).
+Result<std::string> fill_alert_body(const Connection& webhook, std::map<std::string, std::string> values);
+
+// Checks `headers` and `alert_body`. Errors: invalid_argument, which quotes no value.
+Status check_webhook_settings(const Connection& webhook);
+
 class WebhookSender {
   public:
     explicit WebhookSender(const Connection& connection);  // of Kind::webhook

@@ -3,6 +3,7 @@
 #include "target/postgres_reader.h"
 #include "target/sinks/sinks.h"
 
+#include <set>
 #include <sstream>
 
 namespace weir::target {
@@ -49,6 +50,14 @@ Traits traits_of(Kind kind, FileFormat format) {
                     .reads_events = format == FileFormat::ndjson};
     }
     return {};
+}
+
+std::vector<Row> last_of_each_key(std::span<const Row> rows) {
+    std::set<std::string_view> seen;
+    std::vector<Row> last;
+    for (auto row = rows.rbegin(); row != rows.rend(); ++row)
+        if (seen.insert(row->key.value_or("")).second) last.push_back(*row);
+    return {last.rbegin(), last.rend()};
 }
 
 Status check_names(Kind kind, const std::string& target, const std::vector<std::string>& columns) {

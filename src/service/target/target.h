@@ -21,6 +21,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -50,14 +51,14 @@ struct Relation {
         keyed,    // rows of a view or table, which replace each other
     } kind = Kind::events;
     std::vector<Column> columns;
-    std::vector<std::size_t> key;            // the columns that identify a row of a view or table
+    std::vector<std::size_t> key;            // the columns that identify a row of a view or table, or a sink's KEY
     std::optional<std::size_t> time_column;  // the event time, or window_start
 };
 
 struct Row {
     const store::Value* values = nullptr;  // one for each column; of events only with Traits::reads_columns
     std::string_view json;                 // the event, or the row as an object; on one line
-    std::optional<std::string_view> key;   // the record's key, or the key columns as a JSON object
+    std::optional<std::string_view> key;   // Relation::key as a JSON object; without one, the record's key
     std::int64_t time_ms = 0;              // event time or start of the window
     bool is_deleted = false;               // then only the key columns have values
     // Of events:
@@ -109,6 +110,8 @@ struct Sink {
     Format created_in = format_newest;  // a sink keeps the form of its output through upgrades
     std::vector<std::string> first_columns = {};  // of the relation, when the sink was created
     bool has_begun = false;                       // begin() has succeeded in this epoch before
+    Format in_force = format_newest;
+    std::int64_t every_ms = 0, max_length = 0, ttl_ms = 0;  // EVERY, MAXLEN and TTL; 0: none
 };
 
 struct Traits {
@@ -120,6 +123,9 @@ struct Traits {
     std::size_t rows_max = 10'000, bytes_max = 4 << 20;  // of a batch
 };
 Traits traits_of(connection::Kind kind, FileFormat format);
+
+// A row in the form in which its target stores it. `key` is for people too. Equal rows have equal contents.
+using OnContent = std::function<Status(std::string_view key, std::string_view content)>;
 
 class Target {
   public:
@@ -134,9 +140,27 @@ class Target {
     virtual bool is_full() const { return false; }        // commit() is due
     virtual Status commit(const std::string& /*id*/, const Position& /*after*/) { return {}; }
     virtual Status maintain() { return {}; }                   // called about once a second
-    virtual std::string warning() const { return {}; }         // after begin(): what of the rows will not arrive
+    virtual std::string warning() const { return {}; }         // what of the rows will not arrive, or of maintain()
     virtual std::int64_t retry_after_ms() const { return 0; }  // after an error: the pause that the target asked for
+
+    // To verify a target that stores its position; neither changes it. describe() shows what it would have of these
+    // rows, all or none, and refuses rows as write() does. Of a deleted row only the key counts.
+    virtual Status describe(std::span<const Row> /*rows*/, const OnContent& /*on_row*/) { return cannot_verify(); }
+    // Shows what it has, without the rows of a view whose window starts before `from_ms`.
+    virtual Status scan(std::int64_t /*from_ms*/, const OnContent& /*on_row*/) { return cannot_verify(); }
+    // False: an event's key is not place_of() it, so that an old event looks like a row of somebody else.
+    virtual bool has_places() const { return true; }
+
+  private:
+    static Error cannot_verify() { return {Errc::io, "this kind of target cannot be verified"}; }
 };
+
+inline std::string place_of(std::int64_t partition, std::int64_t offset) {
+    return std::to_string(partition) + ':' + std::to_string(offset);
+}
+
+// For a sink with KEY: the rows that no later one replaces, in their order.
+std::vector<Row> last_of_each_key(std::span<const Row> rows);
 
 // Errors: invalid_argument, if the system would cut the name of the target or of a column.
 Status check_names(connection::Kind kind, const std::string& target, const std::vector<std::string>& columns);

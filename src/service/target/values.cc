@@ -48,4 +48,15 @@ void append_json(std::string& out, Type type, const store::Value& value) {
     }
 }
 
+void append_json_object(std::string& out, const Relation& relation, std::span<const std::size_t> columns,
+                        const store::Value* values) {
+    out += '{';
+    for (const std::size_t& c : columns) {
+        if (&c != columns.data()) out += ',';
+        record::append_json_string(relation.columns[c].name, out);
+        append_json(out += ':', relation.columns[c].type, values[c]);
+    }
+    out += '}';
+}
+
 }  // namespace weir::target

@@ -5,6 +5,7 @@
 #include "target/target.h"
 
 #include <cstdint>
+#include <span>
 #include <string>
 
 namespace weir::target {
@@ -14,5 +15,8 @@ namespace weir::target {
 void append_plain(std::string& out, Type type, const store::Value& value);
 // As the HTTP API shows it: blobs in base64, JSON as it is, on one line.
 void append_json(std::string& out, Type type, const store::Value& value);
+// These columns of a row, as a JSON object.
+void append_json_object(std::string& out, const Relation& relation, std::span<const std::size_t> columns,
+                        const store::Value* values);
 
 }  // namespace weir::target

@@ -68,6 +68,17 @@ Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
         } else if (!change.is_source && !change.stops_on_error && cursor.accept({"ON"})) {
             TRY(cursor.expect({"ERROR", "STOP"}));
             change.stops_on_error = true;
+        } else if (!change.is_source && change.key.empty() && cursor.accept({"KEY"})) {
+            TRY(cursor.expect_op("(", "KEY"));
+            do {
+                change.key.push_back(TRY(cursor.name("a column of the key")));
+            } while (cursor.accept_op(","));
+            TRY(cursor.expect_op(")", "the columns of the key"));
+        } else if (!change.is_source && change.max_length == 0 && cursor.accept({"MAXLEN"})) {
+            change.max_length = TRY(cursor.integer("MAXLEN", 1, INT64_MAX));
+        } else if (!change.is_source && change.ttl_ms == 0 && cursor.accept({"TTL"})) {
+            change.ttl_ms = TRY(cursor.duration("TTL"));
+            if (change.ttl_ms == 0) return cursor.error(clause, "TTL must be longer than 0");
         } else {
             return {};
         }
@@ -91,8 +102,10 @@ Status parse_resume_clauses(Cursor& cursor, ChangeConnector& change) {
 Result<ChangeConnector> parse_alter_sink(Cursor& cursor) {
     ChangeConnector change;
     change.name = TRY(cursor.name("a name"));
+    change.verb = ChangeConnector::Verb::verify;
+    if (cursor.accept({"VERIFY"})) return change;
     const bool resends = cursor.accept({"RESEND"});
-    if (!resends && !cursor.accept({"DISCARD"})) return cursor.unexpected({"RESEND", "DISCARD"});
+    if (!resends && !cursor.accept({"DISCARD"})) return cursor.unexpected({"RESEND", "DISCARD", "VERIFY"});
     change.verb = resends ? ChangeConnector::Verb::resend : ChangeConnector::Verb::discard;
     TRY(cursor.expect({"DEAD", "LETTERS"}));
     return change;

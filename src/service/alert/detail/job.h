@@ -2,6 +2,7 @@
 #pragma once
 
 #include "alert/detail/model.h"
+#include "alert/detail/transitions.h"
 #include "base/result.h"
 #include "connection/webhook.h"
 #include "os/bell.h"
@@ -40,8 +41,9 @@ class Job {
 class Delivery {
   public:
     Delivery(const connection::Connection& webhook, const Message& message, std::int64_t now_ms, os::Bell& bell)
-        : sender_(webhook), job_("weir-alert-post", bell, [this, message, now_ms] {
-              return sender_.send({message.id, message.body}, now_ms);
+        : sender_(webhook),
+          job_("weir-alert-post", bell, [this, id = message.id, body = body_for(webhook, message), now_ms] {
+              return sender_.send({id, body}, now_ms);
           }) {}
 
     ~Delivery() {

@@ -2,10 +2,13 @@
 
 #include "base/json.h"
 #include "base/text.h"
+#include "connection/webhook.h"
 #include "record/time.h"
 
 #include <algorithm>
+#include <map>
 #include <string_view>
+#include <utility>
 
 namespace weir::alert {
 namespace {
@@ -104,6 +107,17 @@ std::size_t trim_outbox(State& state, std::int64_t now_ms) {
 Message test_message(const Moment& moment) {
     return make_message("sys.test", "test", "[TEST]", {{"", "Alerts of Weirhouse arrive here."}, moment.now_ms},
                         moment);
+}
+
+std::string body_for(const connection::Connection& webhook, const Message& message) {
+    if (webhook.alert_body.empty()) return message.body;
+    const OrderedJson members = json_or_null(message.body);
+    std::map<std::string, std::string> values;
+    for (const auto& member : members.items())
+        values[member.key()] = json_text(member.value());
+    values["action"] = values["state"] == R"("resolved")" ? R"("resolve")" : R"("trigger")";
+    const Result<std::string> body = connection::fill_alert_body(webhook, std::move(values));
+    return body ? body.value() : message.body;  // the settings were checked
 }
 
 }  // namespace weir::alert

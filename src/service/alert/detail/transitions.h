@@ -5,6 +5,7 @@
 #pragma once
 
 #include "alert/detail/model.h"
+#include "connection/connection.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -39,5 +40,8 @@ bool announce(State& state, const Silences& silences, const Moment& moment);
 std::size_t trim_outbox(State& state, std::int64_t now_ms);
 
 Message test_message(const Moment& moment);
+
+// What `webhook` gets. Its template is applied only now, because the log must not have its token.
+std::string body_for(const connection::Connection& webhook, const Message& message);
 
 }  // namespace weir::alert

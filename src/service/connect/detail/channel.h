@@ -3,11 +3,11 @@
 //   message: length u32 | kind u8 | {length u32, text}...
 //
 //   kind    from      texts                                           answer
-//   test    server    url, secret, ca_file                            -
+//   test    server    url, secret, options                            -
 //   table   server    the same, target, reader's key id and secret    -
 //   describe  server  the same, table, "table" if it needs a key      -
 //   drop_slot server  the same, slot                                  -
-//   run     server    the same, definition, shard's folder, run       -
+//   run     server    the same, definition, folder, run, format       -
 //   load    process   part                                            its text
 //   save    process   part, text                                      (once it is in the log)
 //   store   process   progress, events as NDJSON                      how many were rejected

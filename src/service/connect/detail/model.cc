@@ -23,6 +23,7 @@ void members_of_definition(D& d, const Visit& visit) {
     visit("checks_target", d.checks_target), visit("skip_revision", d.skip_revision);
     visit("resend_until", d.resend_until), visit("discard_until", d.discard_until);
     visit("created_in", d.created_in), visit("slot", d.slot);
+    visit("key", d.said.key), visit("max_length", d.said.max_length), visit("ttl_ms", d.said.ttl_ms);
 }
 
 template <class P, class Visit>
@@ -45,6 +46,13 @@ template <class R, class Visit>
 void members_of_refusal(R& r, const Visit& visit) {
     visit("time_ms", r.time_ms), visit("partition", r.partition), visit("offset", r.offset), visit("key", r.key);
     visit("error", r.error);
+}
+
+template <class V, class Visit>
+void members_of_verification(V& v, const Visit& visit) {
+    visit("number", v.number), visit("state", v.state), visit("error", v.error), visit("time_ms", v.time_ms);
+    visit("rows", v.rows), visit("target_rows", v.target_rows), visit("missing", v.missing), visit("extra", v.extra);
+    visit("changed", v.changed), visit("unchecked", v.unchecked), visit("differences", v.differences);
 }
 
 struct PutMember {
@@ -93,6 +101,11 @@ std::string Definition::statement() const {
     if (said.every_ms > 0) text += " EVERY " + record::format_duration(said.every_ms);
     if (said.from == From::now) text += " FROM NOW";
     if (said.from == From::time) text += " FROM '" + record::format_rfc3339(said.from_ms) + '\'';
+    for (const std::string& column : said.key)
+        text += (&column == said.key.data() ? " KEY (" : ", ") + sql::quoted_if_needed(column);
+    if (!said.key.empty()) text += ')';
+    if (said.max_length > 0) text += " MAXLEN " + std::to_string(said.max_length);
+    if (said.ttl_ms > 0) text += " TTL " + record::format_duration(said.ttl_ms);
     if (said.overwrites) text += " OVERWRITE";
     if (said.stops_on_error) text += " ON ERROR STOP";
     return text;
@@ -167,6 +180,18 @@ std::vector<Refusal> decode_refusals(std::string_view text) {
     for (std::size_t i = 0; list.is_array() && i < list.size(); i++)
         members_of_refusal(refusals.emplace_back(), GetMember{list[i]});
     return refusals;
+}
+
+std::string encode_verification(const Verification& verification) {
+    Json json;
+    members_of_verification(verification, PutMember{json});
+    return json_text(json);
+}
+
+Verification decode_verification(std::string_view text) {
+    Verification verification;
+    members_of_verification(verification, GetMember{Json::parse(text, nullptr, false)});
+    return verification;
 }
 
 }  // namespace weir::connect

@@ -4,6 +4,8 @@
 //   kind connector_state   cID.progress    its Progress; only its runs write these
 //                          cID.errors      the last refusals
 //                          cID.files.N     the files that a source has read (worker/file_source.cc)
+//                          cID.verified    a sink's last Verification
+//                          cID.verify      the number of the last ALTER SINK ... VERIFY, which writes it
 //   kind sink_dead_letter  cID.NUMBER      a row that the target refused (dead_letter.h)
 #pragma once
 
@@ -26,6 +28,8 @@ inline constexpr const char* definition_kind = "connector";
 inline constexpr const char* state_kind = "connector_state";
 inline constexpr const char* progress_part = "progress";
 inline constexpr const char* errors_part = "errors";
+inline constexpr const char* request_part = "verify";
+inline constexpr const char* verification_part = "verified";
 inline constexpr std::size_t refusals_kept = 100;
 
 // The members of both kinds.
@@ -110,5 +114,19 @@ struct Refusal {
 };
 std::string encode_refusals(const std::vector<Refusal>& refusals);
 std::vector<Refusal> decode_refusals(std::string_view text);
+
+// How a sink's target compared with its relation.
+struct Verification {
+    std::int64_t number = 0;        // of the request
+    std::string state = "running";  // or equal, different, failed
+    std::string error;
+    std::int64_t time_ms = 0;
+    std::int64_t rows = 0, target_rows = 0;
+    std::int64_t missing = 0, extra = 0, changed = 0;
+    std::int64_t unchecked = 0;            // rows that may differ for a good reason
+    std::vector<std::string> differences;  // the first ones, such as "missing KEY"
+};
+std::string encode_verification(const Verification& verification);
+Verification decode_verification(std::string_view text);
 
 }  // namespace weir::connect

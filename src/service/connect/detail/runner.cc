@@ -165,13 +165,15 @@ Error Runner::run_once() {
 Error Runner::serve(News& news, ObjectId watched) {
     auto child = start_worker();
     if (!child) return child.error();
+    const Format format = parts_.catalog.snapshot()->format;
     const Channel channel(child.value().socket(), [&] {
+        if (definition_.said.format == "iceberg" && parts_.catalog.snapshot()->format != format) return true;
         const apply::ViewPtr view = parts_.catalog.snapshot()->view(definition_.said.relation);
         return is_stopping_ || (definition_.is_keyed && (!view || view->id != watched));
     });
     Message reply{Message::Kind::run,
-                  {connection_->url, connection_->secret, connection_->ca_file, encode_definition(definition_),
-                   shard_.data_dir(), std::to_string(run_.value)}};
+                  {connection_->url, connection_->secret, connection_->options(), encode_definition(definition_),
+                   shard_.data_dir(), std::to_string(run_.value), std::to_string(static_cast<int>(format))}};
     while (true) {
         TRY(channel.send(reply));
         Message question = TRY(channel.receive());
@@ -188,6 +190,7 @@ Result<Message> Runner::answer(Message& question, News& news) {
     }
     question.texts.resize(3);
     if (question.kind == Message::Kind::load) {
+        if (question.texts[0] == request_part) state_.erase(request_part);  // a statement writes it
         reply.texts = {part(question.texts[0]).text};
     } else if (question.kind == Message::Kind::save) {
         if (question.texts[0] == progress_part && decode_progress(question.texts[1]).state == "running") pause_ms_ = 0;

@@ -1,5 +1,6 @@
 #include "connect/detail/statements.h"
 
+#include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/format.h"
 #include "base/wire.h"
@@ -62,6 +63,25 @@ Status check_endpoint(const Change& said, Kind kind) {
     return target::check_path(said.target);
 }
 
+// KEY, MAXLEN and TTL. The key gets the names that the stream has for its columns.
+Status bind_sink_clauses(Kind kind, const std::vector<std::string>& columns, Definition& definition) {
+    Change& said = definition.said;
+    if (kind != Kind::redis && (said.max_length > 0 || said.ttl_ms > 0))
+        return invalid_connector("MAXLEN and TTL are only for Redis");
+    if (!said.key.empty() && kind != Kind::postgresql && kind != Kind::mongodb)
+        return invalid_connector("KEY is only for PostgreSQL and MongoDB");
+    if (definition.is_keyed && (!said.key.empty() || said.max_length > 0))
+        return invalid_connector("KEY and MAXLEN are only for streams, and " + said.relation +
+                                 " is written as one row for each of its own keys");
+    for (std::string& name : said.key) {
+        const auto column = std::ranges::find(columns, lower_ascii(name), lower_ascii);
+        if (column == columns.end()) return invalid_connector("KEY: " + said.relation + " has no column " + name);
+        name = *column;
+        if (std::ranges::count(said.key, name) > 1) return invalid_connector("KEY names " + name + " twice");
+    }
+    return {};
+}
+
 // Begins an epoch, with the relation as it is now.
 Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Definition& definition) {
     Change& said = definition.said;
@@ -92,6 +112,7 @@ Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Defi
     } else {
         return catalog::no_stream(*present, said.relation);
     }
+    TRY(bind_sink_clauses(kind, columns, definition));
     if (definition.columns.empty()) definition.columns = std::move(columns);
     return {};
 }
@@ -118,18 +139,34 @@ Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, co
     definition.checks_target = !said.overwrites;
     for (const Definition& other : definitions_in(*parts.catalog.snapshot()->objects)) {
         if (!other.said.is_source && other.said.connection == said.connection && other.said.target == said.target &&
-            (other.is_keyed || definition.is_keyed))
-            return Error{Errc::conflict,
-                         "sink " + other.said.name +
-                             " writes to that target already, and a sink of a view or table needs one of its own"};
+            (other.is_keyed || definition.is_keyed || !other.said.key.empty() || !said.key.empty()))
+            return Error{Errc::conflict, "sink " + other.said.name +
+                                             " writes to that target already, and a sink of a view or table, or one "
+                                             "with KEY, needs one of its own"};
     }
     return definition;
 }
 
 Status check_format(const Change& statement, Format in_force) {
     if (statement.stops_on_error) return require_format(in_force, Format::v4, "ON ERROR STOP");
+    if (!statement.key.empty() || statement.max_length > 0 || statement.ttl_ms > 0)
+        return require_format(in_force, Format::v4, "a sink's KEY, MAXLEN or TTL");
+    if (statement.verb == Change::Verb::verify) return require_format(in_force, Format::v4, "VERIFY");
     const bool is_alter = statement.verb == Change::Verb::resend || statement.verb == Change::Verb::discard;
     return is_alter || statement.skips ? require_format(in_force, Format::v4, "a sink's dead letter") : Status();
+}
+
+// The definition stays as it is, because a new run of a view's sink would write over the differences.
+Result<catalog::Changed> request_verification(const Parts& parts, const Definition& definition) {
+    const Kind kind = TRY(kind_of_endpoint(parts, definition.said));
+    if (!target::traits_of(kind, definition.file_format()).stores_position)
+        return invalid_connector("only sinks to PostgreSQL, MongoDB, Redis and Iceberg can be verified");
+    if (definition.is_paused)
+        return Error{Errc::conflict, "sink " + definition.said.name + " is paused; resume it first"};
+    const std::string name = state_name(definition.id, request_part);
+    const std::int64_t number = find_object(*parts.catalog.snapshot()->objects, state_kind, name).revision + 1;
+    return parts.catalog.put_object(*apply::find_catalog_kind(state_kind), name,
+                                    Revised{number, definition.id, std::to_string(number)}.body());
 }
 
 }  // namespace
@@ -162,6 +199,8 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         const catalog::Changed dropped = TRY(parts.catalog.drop_object(kind, statement.name));
         if (!definition.slot.empty()) TRY(drop_slot_of(ask, definition));
         return dropped;
+    } else if (statement.verb == Change::Verb::verify) {
+        return request_verification(parts, definition);
     } else if (statement.verb == Change::Verb::resend || statement.verb == Change::Verb::discard) {
         const std::vector<StoredLetter> letters = dead_letters_of(*catalog->objects, definition);
         if (letters.empty()) return catalog::Changed{};

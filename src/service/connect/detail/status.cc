@@ -218,6 +218,37 @@ query::ServerTable dead_letters_table(const Parts& parts) {
             [parts](const sql::StreamScope& scope) { return dead_letter_rows(parts, scope); }};
 }
 
+query::OwnedRows verification_rows(const Parts& parts) {
+    const auto objects = parts.catalog.snapshot()->objects;
+    query::OwnedRows rows;
+    for (const Definition& sink : definitions_in(*objects)) {
+        const std::int64_t asked = find_object(*objects, state_kind, state_name(sink.id, request_part)).revision;
+        if (asked == 0) continue;
+        Verification last =
+            decode_verification(find_object(*objects, state_kind, state_name(sink.id, verification_part)).text);
+        if (last.number != asked) (last = {}).state = "waiting";
+        auto& row = rows.emplace_back();
+        row = {text_or_null(sink.said.name), text_or_null(sink.said.relation), number_or_null(asked),
+               text_or_null(last.state), number_or_null(last.time_ms > 0 ? std::optional(last.time_ms) : std::nullopt)};
+        for (const std::int64_t count :
+             {last.rows, last.target_rows, last.missing, last.extra, last.changed, last.unchecked})
+            row.push_back(number_or_null(count));
+        std::string lines;
+        for (const std::string& line : last.differences)
+            lines += (lines.empty() ? "" : "\n") + line;
+        row.insert(row.end(), {text_or_null(lines), text_or_null(last.error)});
+    }
+    return rows;
+}
+
+query::ServerTable verifications_table(const Parts& parts) {
+    return {"sys.sink_verifications", query::RowsFrom::every_shard,
+            query::typed_columns("sink TEXT, relation TEXT, number INTEGER, state TEXT, time TIMESTAMP, rows INTEGER, "
+                                 "target_rows INTEGER, missing INTEGER, extra INTEGER, changed INTEGER, unchecked "
+                                 "INTEGER, differences TEXT, error TEXT"),
+            [parts] { return verification_rows(parts); }};
+}
+
 }  // namespace
 
 std::vector<query::ServerTable> connector_tables(const Parts& parts) {
@@ -231,6 +262,7 @@ std::vector<query::ServerTable> connector_tables(const Parts& parts) {
     };
     return {status_table(parts, false),
             status_table(parts, true),
+            verifications_table(parts),
             dead_letters_table(parts),
             refusals_table(parts, false),
             refusals_table(parts, true),

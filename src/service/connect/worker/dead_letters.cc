@@ -56,7 +56,11 @@ Status DeadLetters::drop_settled() {
 }
 
 std::string DeadLetters::identity_of(const target::Row& row) const {
-    if (job_.definition.is_keyed) return std::string(row.key.value_or(""));
+    // With KEY, a later event must end the letter, or a resend would write old over new. Events without a key stay
+    // apart.
+    const std::string_view key = row.key.value_or("");
+    const bool lacks_key = key.find("\":null,") != std::string_view::npos || key.ends_with("\":null}");
+    if (job_.definition.is_keyed || (!job_.definition.said.key.empty() && !lacks_key)) return std::string(key);
     return std::to_string(row.offset) + ' ' + std::to_string(row.partition) + ' ' +
            (row.origin.empty() || row.origin == sink_.origin ? "" : std::string(row.origin));
 }

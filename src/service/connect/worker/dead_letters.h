@@ -1,4 +1,4 @@
-// The dead letters of a sink, as its run knows them. There is at most one for each event, and for each key of a view.
+// The dead letters of a sink, as its run knows them. There is at most one for each event, or for each key.
 //
 // A letter is in the log before the position passes its row, and leaves only after the target has the row. So a crash
 // can leave a row in both places for a moment, but never in neither. Owner: the process's main thread.

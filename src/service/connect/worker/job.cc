@@ -25,6 +25,7 @@ Job::Job(const Channel& channel, connection::Connection to, const Message& order
       definition(decode_definition(order.text(3))),
       shard_dir(order.text(4)),
       run(static_cast<std::uint64_t>(order.number(5))),
+      format(static_cast<Format>(order.number(6))),
       disk(os::make_real_disk()),
       channel_(channel) {}
 

@@ -63,6 +63,7 @@ class Job {
     const Definition definition;
     const std::string shard_dir;
     const std::uint64_t run;
+    const Format format;  // in force
     const std::unique_ptr<os::Disk> disk;
     std::unique_ptr<store::Reader> tables;
     os::RealClock clock;

@@ -35,7 +35,7 @@ class RowReader {
   public:
     virtual ~RowReader() = default;
     virtual const target::Relation& relation() const = 0;
-    virtual Result<target::Position> start() = 0;  // where the definition's FROM is now
+    virtual Result<target::Position> start() = 0;  // the first row from the definition's FROM on that is still there
     virtual Status seek(const target::Position& position) = 0;
     // Goes on where the last call ended. Takes fewer than `rows_max` only at the end, or once it has `bytes_max`.
     // Errors: unsupported (rows were missed, or the relation is gone), recovering (its columns have changed), io.

@@ -49,6 +49,7 @@ class SinkRun {
 
     Error run() {
         Error failure = copy();
+        if (is_single() && position_.passed > progress_.position.passed) TRY(save_position());
         if (const std::int64_t pause_ms = target_ ? target_->retry_after_ms() : 0; pause_ms > 0)
             TRY(job_.pause(failure.detail + "; it has asked for a pause with Retry-After", pause_ms));
         return failure;
@@ -89,7 +90,11 @@ class SinkRun {
                  .scratch_dir = job_.shard_dir,
                  .created_in = definition.created_in,
                  .first_columns = definition.columns,
-                 .has_begun = progress_.has_begun || progress_.position != *progress_.start};
+                 .has_begun = progress_.has_begun || progress_.position != *progress_.start,
+                 .in_force = job_.format,
+                 .every_ms = definition.said.every_ms,
+                 .max_length = definition.said.max_length,
+                 .ttl_ms = definition.said.ttl_ms};
         target_ = target::make_target(sink_);
         const std::optional<Position> stored = TRY(target_->begin());
         if (traits_.stores_position) progress_.position = stored.value_or(*progress_.start);
@@ -99,6 +104,8 @@ class SinkRun {
         if (traits_.stores_position && !std::exchange(progress_.has_begun, true)) TRY(job_.save_progress());
         return letters_.load();
     }
+
+    bool is_single() const { return !job_.connection.batches; }  // each row is a request
 
     // Tells the server what this run holds, and returns how large the next batch may be.
     Result<std::size_t> batch_bytes() {
@@ -192,7 +199,7 @@ class SinkRun {
     }
 
     Status log_range(std::int64_t until) {
-        if (!traits_.repeats_ranges) return {};
+        if (!traits_.repeats_ranges || is_single()) return {};  // one event has the same id without that
         progress_.until = until;
         return job_.save_progress();
     }
@@ -283,6 +290,10 @@ class SinkRun {
         std::vector<std::pair<std::size_t, std::size_t>> ranges;
         if (!rows_.rows.empty()) ranges.emplace_back(0, rows_.rows.size());
         for (std::int64_t waited_ms = 0; !ranges.empty();) {
+            if (const std::size_t next = ranges.back().first; is_single() && next + 1 < ranges.back().second) {
+                ranges.back().first++;
+                ranges.emplace_back(next, next + 1);
+            }
             const auto [first, end] = ranges.back();
             const target::Batch batch = batch_of(first, end);
             Status written = target_->write(batch);
@@ -290,6 +301,7 @@ class SinkRun {
                 letters_.settle(batch.rows);
                 progress_.refused_in_a_row = 0;
                 position_ = batch.after;
+                if (is_single() && resent_.empty()) TRY(settle());
             } else if (!may_be_of_rows(written.error().code)) {
                 return written;
             } else if (const std::size_t middle = (first + end) / 2; middle > first) {

@@ -13,6 +13,7 @@
 #include "record/json_string.h"
 #include "record/json_syntax.h"
 #include "record/registered_schemas.h"
+#include "target/values.h"
 
 #include <algorithm>
 #include <map>
@@ -57,6 +58,12 @@ class StreamReader final : public RowReader {
             added.precision = column.precision;
             added.scale = column.scale;
             if (column.source == record::ColumnSource::value) added.path = column.path;
+        }
+        for (const std::string& name : job_.definition.said.key) {
+            const auto column = std::ranges::find(schema.columns, name, &record::Column::name);
+            if (column == schema.columns.end())
+                return Error{Errc::unsupported, "the stream no longer has the column " + name + " of the sink's KEY"};
+            relation_.key.push_back(static_cast<std::size_t>(column - schema.columns.begin()));
         }
         exact_.emplace(schema);
         if (schema.event_time >= 0) relation_.time_column = static_cast<std::size_t>(schema.event_time);
@@ -118,6 +125,11 @@ class StreamReader final : public RowReader {
         }
         if (reads_columns_) add_cells(out);
         if (reads_columns_) exact_->finish(out);
+        for (std::size_t at = 0; reads_columns_ && !relation_.key.empty() && at < out.rows.size(); at++) {
+            text_.clear();
+            target::append_json_object(text_, relation_, relation_.key, out.rows[at].values);
+            out.rows[at].key = out.keep(text_);
+        }
         return {};
     }
 

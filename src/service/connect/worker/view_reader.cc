@@ -7,7 +7,6 @@
 #include "connect/worker/readers.h"
 #include "query/events.h"
 #include "query/view_rows.h"
-#include "record/json_string.h"
 #include "store/database.h"
 #include "stream/aggregation.h"
 #include "stream/row_key.h"
@@ -63,7 +62,8 @@ class ShardViewReader final : public ViewReader {
             const auto last_ms = TRY(window_of("SELECT max(_k) FROM " + table()));
             if (!first_ms && last_ms) first_ms = *last_ms + 1;
         }
-        const std::string first = first_ms ? key_before(*first_ms) : "";
+        std::string first = first_ms ? key_before(*first_ms) : "";
+        if (job_.progress.start) first = from_hex(job_.progress.start->cursor).value_or("");
         return target::Position{to_hex(std::max(first, TRY(last_removed_key())))};
     }
 
@@ -277,13 +277,9 @@ class ShardViewReader final : public ViewReader {
     }
 
     const std::string& object_of(const std::vector<std::size_t>& columns, const Value* cells) {
-        json_ = "{";
-        for (const std::size_t c : columns) {
-            if (json_.size() > 1) json_ += ',';
-            record::append_json_string(relation_.columns[c].name, json_);
-            target::append_json(json_ += ':', relation_.columns[c].type, cells[c]);
-        }
-        return json_ += '}';
+        json_.clear();
+        target::append_json_object(json_, relation_, columns, cells);
+        return json_;
     }
 
     Job& job_;

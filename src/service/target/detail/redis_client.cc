@@ -109,6 +109,11 @@ Status RedisClient::receive() {
 }
 
 Result<std::string> RedisClient::run(const RedisCommand& command) {
+    std::vector<std::string> texts = TRY(run_for_list(command));
+    return texts.size() == 1 ? std::move(texts[0]) : std::string();
+}
+
+Result<std::vector<std::string>> RedisClient::run_for_list(const RedisCommand& command) {
     if (tls_) TRY(tls_->write(command.bytes()));
     TRY(send_raw(tls_ ? tls_->take_output() : command.bytes()));
     void* read = nullptr;
@@ -117,9 +122,13 @@ Result<std::string> RedisClient::run(const RedisCommand& command) {
         if (redisReaderGetReply(reader_, &read) != REDIS_OK) return redis_error("the server does not speak Redis");
     }
     const std::unique_ptr<redisReply, void (*)(void*)> reply(static_cast<redisReply*>(read), freeReplyObject);
-    std::string text = reply->str == nullptr ? "" : std::string(reply->str, reply->len);
-    if (reply->type == REDIS_REPLY_ERROR) return redis_error(text);
-    return text;
+    const auto text = [](const redisReply& one) { return one.str == nullptr ? "" : std::string(one.str, one.len); };
+    if (reply->type == REDIS_REPLY_ERROR) return redis_error(text(*reply));
+    if (reply->type != REDIS_REPLY_ARRAY) return std::vector{text(*reply)};
+    std::vector<std::string> texts(reply->elements);
+    for (std::size_t at = 0; at < texts.size(); at++)
+        texts[at] = text(*reply->element[at]);
+    return texts;
 }
 
 }  // namespace weir::target

@@ -37,6 +37,7 @@ class RedisClient {
     Status connect(const connection::Connection& to);  // also logs in, and selects the database
     // The reply if it is text; "" for others.
     Result<std::string> run(const RedisCommand& command);
+    Result<std::vector<std::string>> run_for_list(const RedisCommand& command);  // for a list of texts
 
   private:
     Status open_socket(const os::HostPort& address);

@@ -1,5 +1,4 @@
-// An S3 bucket as a file store, with requests signed by AWS Signature Version 4. The keys come from the settings or
-// from AWS_* variables; no metadata service is asked.
+// An S3 bucket as a file store, with requests signed by AWS Signature Version 4.
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "connection/http_client.h"
@@ -9,6 +8,7 @@
 #include "record/time.h"
 #include "target/file_store.h"
 #include "target/files/descriptor.h"
+#include "target/files/s3_keys.h"
 
 #include <algorithm>
 #include <array>
@@ -27,12 +27,7 @@ namespace {
 constexpr std::size_t s3_read_bytes_max = 64 * limits::mib;  // of a listing's page, or a file that is read into memory
 constexpr std::uint64_t scratch_reserve_bytes = 1ull << 30;  // a download leaves this much of the disk to the log
 
-std::string first_of(const std::string& said, const char* variable, const char* otherwise = "") {
-    const char* const value = std::getenv(variable);
-    return !said.empty() ? said : value != nullptr && value[0] != '\0' ? value : otherwise;
-}
-
-// The text of the first such element, with its entities as they are. S3's responses need no more of XML.
+// The text of the first such element, with its entities as they are.
 std::string_view xml_text(std::string_view xml, const std::string& name) {
     const std::size_t open = xml.find('<' + name + '>');
     if (open == std::string_view::npos) return {};
@@ -52,17 +47,6 @@ std::optional<char> xml_entity(std::string_view name) {
     const char* const end = name.data() + name.size();
     const auto read = std::from_chars(name.data() + (is_hex ? 2 : 1), end, code, is_hex ? 16 : 10);
     return read.ec == std::errc() && read.ptr == end ? std::optional(static_cast<char>(code)) : std::nullopt;
-}
-
-std::string xml_value(std::string_view xml, const std::string& name) {
-    std::string out;
-    for (std::string_view text = xml_text(xml, name); !text.empty();) {
-        const std::size_t end = text.front() == '&' ? text.find(';') : std::string_view::npos;
-        const auto entity = end == std::string_view::npos ? std::nullopt : xml_entity(text.substr(1, end - 1));
-        out += entity.value_or(text.front());
-        text.remove_prefix(entity ? end + 1 : 1);
-    }
-    return out;
 }
 
 // XML cannot hold every key, so listings are asked to encode them as forms do. Not every server does.
@@ -94,11 +78,9 @@ class S3Store final : public FileStore {
     explicit S3Store(const connection::Connection& connection)
         : bucket_(connection.parts.hosts),
           prefix_(percent_decoded(connection.parts.path)),
-          key_id_(first_of(connection.parts.user, "AWS_ACCESS_KEY_ID")),
-          secret_(first_of(connection.secret, "AWS_SECRET_ACCESS_KEY")),
-          token_(connection.secret.empty() ? first_of("", "AWS_SESSION_TOKEN") : ""),
           region_(s3_region(connection.parts)),
           origin_(s3_origin(connection.parts, region_)),
+          key_source_(connection, region_),
           client_(origin_, connection.ca_file) {
         if (!prefix_.ends_with('/')) prefix_ += '/';
         prefix_.erase(0, 1);
@@ -181,17 +163,14 @@ class S3Store final : public FileStore {
 
     // `refused`: the code for 400 and 403, as for an object that is archived or is encrypted with another key.
     Status send(connection::HttpRequest request, const std::string& path, Errc refused = Errc::io) {
-        if (key_id_.empty() || secret_.empty())
-            return Error{
-                Errc::io,
-                "S3 needs keys: s3://KEY_ID@bucket and secret_file, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"};
-        sign(request);
+        const S3Keys keys = TRY(key_source_.keys(os::RealClock().wall_ms()));
+        sign(request, keys);
         const std::string method = request.method;
         const connection::HttpResponse response = TRY(client_.send(std::move(request)));
         if (response.is_success()) return {};
         const std::string code = xml_value(response.body, "Code");
         Error failure{Errc::io, "S3: " + method + ' ' + uri(path) + ": " + std::to_string(response.status) + ' ' +
-                                    code + ": " + xml_value(response.body, "Message")};
+                                    code + ": " + keys.without_secrets(xml_value(response.body, "Message"))};
         if (response.status == 400 || response.status == 403) failure.code = refused;
         if (code == "InvalidObjectState") failure.detail += ". It is archived: restore it";
         if (response.status == 404 && code != "NoSuchBucket") failure.code = Errc::not_found;
@@ -199,7 +178,7 @@ class S3Store final : public FileStore {
         return failure;
     }
 
-    void sign(connection::HttpRequest& request) {
+    void sign(connection::HttpRequest& request, const S3Keys& keys) {
         std::string time = record::format_rfc3339(os::RealClock().wall_ms()).substr(0, 19) + 'Z';
         std::erase_if(time, [](char c) { return c == '-' || c == ':'; });
         const std::string day = time.substr(0, 8), scope = day + '/' + region_ + "/s3/aws4_request";
@@ -207,7 +186,7 @@ class S3Store final : public FileStore {
         request.headers.insert({{"host", origin_.substr(origin_.find("://") + 3)},
                                 {"x-amz-content-sha256", body_hash},
                                 {"x-amz-date", time}});
-        if (!token_.empty()) request.headers["x-amz-security-token"] = token_;
+        if (!keys.token.empty()) request.headers["x-amz-security-token"] = keys.token;
         std::string lines, names;
         for (const auto& [name, value] : request.headers) {
             lines += name + ':' + value + '\n';
@@ -219,24 +198,36 @@ class S3Store final : public FileStore {
         const std::string canonical = request.method + '\n' + target + '\n' + lines + '\n' + names + '\n' + body_hash;
         const std::string signed_text =
             "AWS4-HMAC-SHA256\n" + time + '\n' + scope + '\n' + os::hex_of(sha256_.of(canonical));
-        std::string key = "AWS4" + secret_;
+        std::string key = "AWS4" + keys.secret;
         for (const std::string& part : {day, region_, std::string("s3"), std::string("aws4_request"), signed_text}) {
             const os::Digest digest = os::hmac_sha256(key, part);
             key.assign(digest.begin(), digest.end());
         }
-        request.headers["authorization"] = "AWS4-HMAC-SHA256 Credential=" + key_id_ + '/' + scope +
+        request.headers["authorization"] = "AWS4-HMAC-SHA256 Credential=" + keys.id + '/' + scope +
                                            ", SignedHeaders=" + names + ", Signature=" + to_hex(key);
     }
 
     const std::string bucket_;
     std::string prefix_;       // "", or ends with a slash
     std::string bucket_path_;  // "": the bucket is part of the host name
-    const std::string key_id_, secret_, token_, region_, origin_;
+    const std::string region_, origin_;
+    S3KeySource key_source_;
     connection::HttpClient client_;
     os::Sha256 sha256_;
 };
 
 }  // namespace
+
+std::string xml_value(std::string_view xml, const std::string& name) {
+    std::string out;
+    for (std::string_view text = xml_text(xml, name); !text.empty();) {
+        const std::size_t end = text.front() == '&' ? text.find(';') : std::string_view::npos;
+        const auto entity = end == std::string_view::npos ? std::nullopt : xml_entity(text.substr(1, end - 1));
+        out += entity.value_or(text.front());
+        text.remove_prefix(entity ? end + 1 : 1);
+    }
+    return out;
+}
 
 std::unique_ptr<FileStore> s3_store(const connection::Connection& connection) {
     return std::make_unique<S3Store>(connection);

@@ -5,7 +5,11 @@
 // has no version, so for the first minutes of a run a deletion leaves a mark: an older run may still have a write on
 // its way. The marks are then removed, together with whatever older runs have written since.
 //
+// With KEY, an event replaces the document of its key, and has a version too. A run that repeats events writes them in
+// their order, so it ends with the same documents.
+//
 // A time series collection has no unique index. There, events that may have been written are looked up first.
+#include "base/json.h"
 #include "os/clock.h"
 #include "record/json_syntax.h"
 #include "record/time.h"
@@ -13,8 +17,6 @@
 #include "target/detail/client_library.h"
 #include "target/sinks/sinks.h"
 #include "tls/system_bundle.h"
-
-#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <array>
@@ -66,9 +68,7 @@ class Mongo {
         const char* const database = CLIENT(mongoc_uri_get_database)(uri_);
         const bool is_done =
             CLIENT(mongoc_client_command_simple)(client_, database, &document, nullptr, &reply, &error);
-        char* const text = CLIENT(bson_as_relaxed_extended_json)(&reply, nullptr);
-        nlohmann::json result = nlohmann::json::parse(text == nullptr ? "" : text, nullptr, false);
-        CLIENT(bson_free)(text);
+        nlohmann::json result = json_of(reply);
         CLIENT(bson_destroy)(&reply);
         if (!is_done) return failure(error.message);
         if (!result.is_object()) return failure("the reply cannot be read");
@@ -76,9 +76,23 @@ class Mongo {
         return result;
     }
 
+    // As run() would show it in a reply.
+    static nlohmann::json json_of(const std::string& bytes) {
+        bson_t document;
+        CLIENT(bson_init_static)(&document, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
+        return json_of(document);
+    }
+
     static Error failure(const std::string& why) { return {Errc::io, "MongoDB: " + why}; }
 
   private:
+    static nlohmann::json json_of(const bson_t& document) {
+        char* const text = CLIENT(bson_as_relaxed_extended_json)(&document, nullptr);
+        nlohmann::json json = nlohmann::json::parse(text == nullptr ? "" : text, nullptr, false);
+        CLIENT(bson_free)(text);
+        return json;
+    }
+
     mongoc_uri_t* uri_ = nullptr;
     mongoc_client_t* client_ = nullptr;
 };
@@ -197,6 +211,8 @@ class MongoTarget final : public Target {
         TRY(server_.connect(sink_.connection));
         if (sink_.relation.kind == Relation::Kind::keyed && !sink_.overwrites) TRY(check_owner());
         if (sink_.relation.kind == Relation::Kind::events) is_time_series_ = TRY(is_time_series());
+        if (is_time_series_ && has_key())
+            return Error{Errc::unsupported, "KEY cannot replace the documents of a time series collection"};
         Bson claim = command("findAndModify", "weir_sinks");
         claim.boolean("upsert", true).object("query").text("_id", sink_.id);
         add_not_newer(claim).end();
@@ -213,8 +229,7 @@ class MongoTarget final : public Target {
     }
 
     Status write(const Batch& batch) override {
-        if (!batch.rows.empty())
-            TRY(sink_.relation.kind == Relation::Kind::keyed ? replace(batch) : insert(batch.rows));
+        if (!batch.rows.empty()) TRY(has_key() ? replace(batch) : insert(batch.rows));
         position_ = batch.after.text();
         return save_position();
     }
@@ -243,7 +258,63 @@ class MongoTarget final : public Target {
         return send(add_not_newer(remove));
     }
 
+    Status describe(std::span<const Row> rows, const OnContent& on_row) override {
+        Bson all;
+        all.array("documents");
+        for (const Row& row : rows) {
+            TRY(add_id(all.object(""), row));
+            TRY(add_members(all, row));
+            all.end();
+        }
+        nlohmann::json read = Mongo::json_of(all.finish());
+        if (!read.contains("documents")) return Error{Errc::invalid_argument, "the document is not valid BSON"};
+        return show(read["documents"], on_row);
+    }
+
+    Status scan(std::int64_t from_ms, const OnContent& on_row) override {
+        constexpr std::int64_t documents_max = 2'000;
+        Bson ask;
+        ask.text("find", sink_.target).integer("batchSize", documents_max).object("filter");
+        ask.object("_weir.deleted").boolean("$ne", true).end();
+        ask.object("_weir.window").object("$not").integer("$lt", from_ms);
+        for (const char* batch = "firstBatch"; true; batch = "nextBatch") {
+            nlohmann::json reply = TRY(server_.run(ask));
+            nlohmann::json& cursor = reply["cursor"];
+            if (!cursor.contains(batch) || !cursor["id"].is_number_integer())
+                return Mongo::failure("the reply cannot be read");
+            TRY(show(cursor[batch], on_row));
+            if (cursor["id"] == 0) return {};
+            (ask = Bson()).integer("getMore", cursor["id"].get<std::int64_t>()).text("collection", sink_.target);
+            ask.integer("batchSize", documents_max);
+        }
+    }
+
+    bool has_places() const override { return !has_key(); }
+
   private:
+    bool has_key() const { return sink_.relation.kind == Relation::Kind::keyed || !sink_.relation.key.empty(); }
+
+    // A column that was added later gives its member another type from then on, so that is left out.
+    Status show(nlohmann::json& documents, const OnContent& on_row) const {
+        const std::string own = sink_.id + '-' + sink_.origin + '-';
+        for (nlohmann::json& document : documents) {
+            if (!document.is_object()) return Mongo::failure("the reply cannot be read");
+            document.erase("_weir");
+            for (const Column& column : sink_.relation.columns) {
+                const bool is_typed = column.type == Type::timestamp || column.subtype == record::Subtype::decimal;
+                if (column.is_new && is_typed && column.path && !column.path->empty())
+                    document.erase(column.path->front().name);
+            }
+            std::string key = json_text(document["_id"]);
+            if (!has_key() && key.compare(1, own.size(), own) == 0) {
+                key = key.substr(1 + own.size(), key.size() - 2 - own.size());
+                std::ranges::replace(key, '-', ':');
+            }
+            TRY(on_row(key, json_text(document)));
+        }
+        return {};
+    }
+
     bool has_marks() const { return marks_until_us_ != 0; }
 
     // `query` has an open object of conditions.
@@ -306,7 +377,7 @@ class MongoTarget final : public Target {
                                  text = error.value("errmsg", nlohmann::json());
             const std::string message = text.is_string() ? text.get<std::string>() : "a write failed";
             if (code == 11000 && message.find(" index: _id_ ") != std::string::npos) {
-                if (sink_.relation.kind == Relation::Kind::keyed) return superseded();
+                if (has_key()) return superseded();
                 continue;  // an earlier run has written it
             }
             const bool is_of_rows = std::ranges::any_of(of_rows, [&code](int known) { return code == known; });
@@ -359,64 +430,81 @@ class MongoTarget final : public Target {
     }
 
     Status insert_except(std::span<const Row> rows, const std::set<std::string>& written) {
-        const std::vector<Column>& columns = sink_.relation.columns;
         Bson change = command("insert", sink_.target);
         change.boolean("ordered", false).array("documents");
-        std::vector<TypedMember> typed;
         for (const Row& row : rows) {
             const std::string id = id_of(row);
             if (written.contains(id)) continue;
-            typed.clear();
-            for (std::size_t c = 0; c < columns.size(); c++) {
-                const store::Value& value = row.values[c];
-                if (!columns[c].path) continue;
-                if (columns[c].subtype == record::Subtype::decimal && value.type == store::ValueType::text)
-                    typed.push_back({&*columns[c].path, 0, value.text});
-                if (columns[c].type != Type::timestamp || sink_.created_in < Format::v4) continue;
-                // A time with microseconds comes as text.
-                const auto ms =
-                    value.type == store::ValueType::integer ? value.integer : record::parse_rfc3339(value.text);
-                if (ms) typed.push_back({&*columns[c].path, *ms});
-            }
-            change.object("").text("_id", id).date("_time", row.time_ms);
-            TRY(JsonToBson::add(change, "value", row.json, true, typed));
+            TRY(add_members(change.object("").text("_id", id), row));
             change.end();
         }
         return send(change);
     }
 
-    void add_query(Bson& out, const Row& row) const {
+    // All but _id and _weir.
+    Status add_members(Bson& out, const Row& row) const {
+        const std::vector<Column>& columns = sink_.relation.columns;
+        if (sink_.relation.kind == Relation::Kind::events) return add_event(out, row);
+        for (std::size_t c = 0; c < columns.size() && !row.is_deleted; c++) {
+            if (columns[c].type == Type::json && record::is_json(row.values[c].text))
+                TRY(JsonToBson::add(out, mongo_field(columns[c].name), row.values[c].text, false));
+            else
+                add_scalar(out, mongo_field(columns[c].name), columns[c].type, row.values[c]);
+        }
+        return {};
+    }
+
+    Status add_event(Bson& out, const Row& row) const {
+        const std::vector<Column>& columns = sink_.relation.columns;
+        std::vector<TypedMember> typed;
+        for (std::size_t c = 0; c < columns.size(); c++) {
+            const store::Value& value = row.values[c];
+            if (!columns[c].path) continue;
+            if (columns[c].subtype == record::Subtype::decimal && value.type == store::ValueType::text)
+                typed.push_back({&*columns[c].path, 0, value.text});
+            if (columns[c].type != Type::timestamp || sink_.created_in < Format::v4) continue;
+            // A time with microseconds comes as text.
+            const auto ms = value.type == store::ValueType::integer ? value.integer : record::parse_rfc3339(value.text);
+            if (ms) typed.push_back({&*columns[c].path, *ms});
+        }
+        return JsonToBson::add(out.date("_time", row.time_ms), "value", row.json, true, typed);
+    }
+
+    Status add_id(Bson& out, const Row& row) const {
         const Relation& relation = sink_.relation;
-        out.object("").object("q");
+        for (const std::size_t c : relation.key) {
+            if (relation.kind == Relation::Kind::events && row.values[c].type == store::ValueType::null)
+                return Error{Errc::invalid_argument, "the key column " + relation.columns[c].name + " is NULL"};
+        }
         if (relation.key.size() == 1)
             add_scalar(out, "_id", relation.columns[relation.key[0]].type, row.values[relation.key[0]]);
         else
-            out.text("_id", row.key.value_or(""));
+            out.text("_id", has_key() ? std::string(row.key.value_or("")) : id_of(row));
+        return {};
+    }
+
+    Status add_query(Bson& out, const Row& row) const {
+        TRY(add_id(out.object("").object("q"), row));
         add_not_newer(out).end();
+        return {};
     }
 
     Status replace(const Batch& batch) {
-        const std::vector<Column>& columns = sink_.relation.columns;
         Bson update = command("update", sink_.target), remove = command("delete", sink_.target);
         update.array("updates");
         remove.array("deletes");
         std::size_t removed = 0;
         for (const Row& row : batch.rows) {
             if (row.is_deleted && !has_marks()) {
-                add_query(remove, row);
+                TRY(add_query(remove, row));
                 remove.integer("limit", 1).end();
                 removed++;
                 continue;
             }
-            add_query(update, row);
+            TRY(add_query(update, row));
             update.boolean("upsert", true).object("u");
             add_version(update, batch.pass, row.time_ms, row.is_deleted);
-            for (std::size_t c = 0; c < columns.size() && !row.is_deleted; c++) {
-                if (columns[c].type == Type::json && record::is_json(row.values[c].text))
-                    TRY(JsonToBson::add(update, mongo_field(columns[c].name), row.values[c].text, false));
-                else
-                    add_scalar(update, mongo_field(columns[c].name), columns[c].type, row.values[c]);
-            }
+            TRY(add_members(update, row));
             update.end().end();
         }
         if (removed > 0) TRY(send(remove));

@@ -1,8 +1,9 @@
 // PostgreSQL. Each batch is one transaction, which first moves the sink's row in weir_sinks from the position that it
 // expects. So every row arrives once, and a run that was replaced changes nothing.
 //
-// Events go into the table by COPY where it can do the job, and otherwise by INSERT, as keyed rows always do. Nothing
-// outlives a transaction, neither a setting nor a temporary table, because a pooler gives the session to others.
+// Events go into the table by COPY where it can do the job, and otherwise by INSERT, as rows with a key always do.
+// Nothing outlives a transaction, neither a setting nor a temporary table, because a pooler gives the session to
+// others.
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/number_text.h"
@@ -18,6 +19,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <fcntl.h>
+#include <functional>
 #include <optional>
 #include <strings.h>
 #include <unistd.h>
@@ -148,7 +150,8 @@ class PostgresTarget final : public Target {
         Status written = transaction(batch.after.text(), [&]() -> Status {
             if (batch.rows.empty()) return {};
             if (is_keyed_) TRY(remove(batch.rows));
-            return can_copy(batch.rows) ? copy(batch.rows) : insert(batch.rows);
+            if (is_upsert()) return insert(last_of_each_key(batch.rows));  // a statement changes a row only once
+            return can_copy(batch.rows) ? copy(table_, batch.rows) : insert(batch.rows);
         });
         if (!batch.is_snapshot) return written;
         if (written) return note_seen(batch.rows, false);
@@ -183,6 +186,40 @@ class PostgresTarget final : public Target {
                      swept.error().detail + ", while the sink deleted rows that the view or table does not have"};
     }
 
+    // PostgreSQL converts the rows itself, in a temporary table with the same types.
+    Status describe(std::span<const Row> rows, const OnContent& on_row) override {
+        return read_only([&]() -> Status {
+            TRY(database_.run("CREATE TEMP TABLE weir_rows ON COMMIT DROP AS SELECT " +
+                              for_each_name(names_of(fields_), "%") + " FROM " + table_ + " LIMIT 0"));
+            TRY(copy("pg_temp.weir_rows", rows));
+            return show(TRY(database_.run(select_contents() + "pg_temp.weir_rows")), on_row);
+        });
+    }
+
+    Status scan(std::int64_t from_ms, const OnContent& on_row) override {
+        if (from_ms == INT64_MAX) return {};
+        return read_only([&]() -> Status {
+            std::string text = "DECLARE weir_scan NO SCROLL CURSOR FOR " + select_contents() + table_;
+            Texts parameters;
+            if (const Field* window = field_of(sink_.relation.time_column.value_or(0));
+                window != nullptr && from_ms != INT64_MIN) {
+                text += " WHERE " + window->name + " >= $1";
+                append_postgres_value(parameters.emplace_back(), Type::timestamp, store::Value::of(from_ms),
+                                      window->type);
+            }
+            TRY(database_.run(text, parameters));
+            while (true) {
+                const Texts cells = TRY(database_.run("FETCH 10000 FROM weir_scan"));
+                if (cells.empty()) return {};
+                TRY(show(cells, on_row));
+            }
+        });
+    }
+
+    bool has_places() const override {
+        return key_.empty() && field_of(columns_.size() - 2) != nullptr && field_of(columns_.size() - 1) != nullptr;
+    }
+
     std::string warning() const override {
         if (left_out_.empty()) return {};
         return "the table " + table_ + " has no column for " + for_each_name(left_out_, "%") +
@@ -205,6 +242,38 @@ class PostgresTarget final : public Target {
         Texts names(fields.size());
         std::ranges::transform(fields, names.begin(), &Field::name);
         return names;
+    }
+
+    bool is_upsert() const { return !is_keyed_ && !sink_.relation.key.empty(); }
+
+    Status read_only(const std::function<Status()>& work) {
+        TRY(begin_transaction());
+        Status done = work();
+        TRY(database_.run("ROLLBACK"));
+        return done;
+    }
+
+    // A query for each row's key and checksum, without its table. It leaves out the columns that a default may have
+    // filled, and those that the table got after some of its events.
+    std::string select_contents() const {
+        Fields compared = fields_;
+        std::erase_if(compared, [this](const Field& field) {
+            return field.fills_missing || (!is_keyed_ && columns_[field.column].is_new);
+        });
+        const std::string row = "ROW(" + for_each_name(names_of(compared), "%") + ")::text",
+                          checksum = "hashtextextended(" + row + ", 0)";
+        const Texts key = has_places() ? Texts{"_partition", "_offset"} : names_of(key_);
+        return "SELECT " +
+               (key.empty()
+                    ? "left(" + row + ", 80) || ' #' || " + checksum
+                    : for_each_name(key, key.size() == 1 || has_places() ? "%::text" : "ROW(%)::text", " || ':' || ")) +
+               ", " + checksum + " FROM ";
+    }
+
+    static Status show(const Texts& cells, const OnContent& on_row) {
+        for (std::size_t at = 0; at + 1 < cells.size(); at += 2)
+            TRY(on_row(cells[at], cells[at + 1]));
+        return {};
     }
 
     const Field* field_of(std::size_t column) const {  // null: the table lacks it
@@ -237,7 +306,7 @@ class PostgresTarget final : public Target {
             TRY(database_.run("SELECT 1 FROM " + positions_ + " WHERE id = $1", {sink_.id})).empty();
         TRY(claim());
         TRY(match_columns());
-        if (is_keyed_) TRY(find_key());
+        if (is_keyed_ || is_upsert()) TRY(find_key());
         if (is_keyed_) TRY(take_table(is_first_run && !sink_.overwrites));
         // COPY knows no policies, and cannot write through a view.
         may_copy_ = !is_keyed_ &&
@@ -306,6 +375,10 @@ class PostgresTarget final : public Target {
             Texts definitions;
             for (const Column& column : columns_)
                 definitions.push_back(TRY(definition_of(column)));
+            Texts key;
+            for (const std::size_t c : sink_.relation.key)
+                key.push_back(sql_name(columns_[c].name));
+            if (is_upsert()) definitions.push_back("PRIMARY KEY (" + for_each_name(key, "%") + ')');
             TRY(database_.run("CREATE TABLE " + table_ + " (" + for_each_name(definitions, "%") +
                               (is_keyed_ ? " PRIMARY KEY)" : ")")));
             present = TRY(fields_in(table_));
@@ -328,8 +401,18 @@ class PostgresTarget final : public Target {
             if (field_of(c) == nullptr) return unusable("lacks the key column " + columns_[c].name);
             key_.push_back(*field_of(c));
         }
+        if (is_upsert()) return check_unique_index();
         if (const Field* whole = field_of(columns_.size() - 1)) key_ = {*whole};
         return key_.empty() ? unusable("needs the column _key text PRIMARY KEY") : Status();
+    }
+
+    // Planning an upsert finds the index, and writes nothing.
+    Status check_unique_index() {
+        const std::string key = for_each_name(names_of(key_), "%");
+        const Result<Texts> planned =
+            database_.run("EXPLAIN INSERT INTO " + table_ + " DEFAULT VALUES ON CONFLICT (" + key + ") DO NOTHING");
+        if (planned) return {};
+        return Error{Errc::io, planned.error().detail + ". With KEY, " + table_ + " needs a unique index on " + key};
     }
 
     Error unusable(const std::string& why) const {
@@ -391,8 +474,8 @@ class PostgresTarget final : public Target {
                });
     }
 
-    Status copy(std::span<const Row> rows) {
-        TRY(database_.run("COPY " + table_ + " (" + for_each_name(names_of(fields_), "%") + ") FROM STDIN"));
+    Status copy(const std::string& table, std::span<const Row> rows) {
+        TRY(database_.run("COPY " + table + " (" + for_each_name(names_of(fields_), "%") + ") FROM STDIN"));
         std::string text;
         for (const Row& row : rows) {
             append_copy_line(text, row, fields_);
@@ -415,8 +498,8 @@ class PostgresTarget final : public Target {
                 append_integer(out += '$', std::ssize(parameters));
             } else if (!row.is_deleted && std::ranges::count(key_, field) > 0) {
                 return Error{Errc::invalid_argument,
-                             "the key column " + field.name +
-                                 " is NULL; for such rows the table needs the column _key text PRIMARY KEY"};
+                             "the key column " + field.name + " is NULL" +
+                                 (is_keyed_ ? "; for such rows the table needs the column _key text PRIMARY KEY" : "")};
             } else {
                 out += field.fills_missing && &fields == &fields_ ? "DEFAULT" : "NULL";
             }
@@ -449,10 +532,11 @@ class PostgresTarget final : public Target {
         std::erase_if(changed, [this](const Field& field) { return std::ranges::count(key_, field) > 0; });
         const std::string action =
             changed.empty() ? "NOTHING" : "UPDATE SET " + for_each_name(names_of(changed), "% = excluded.%");
-        return run_for_rows(rows, false,
-                            "INSERT INTO " + table_ + " (" + for_each_name(names_of(fields_), "%") +
-                                ") OVERRIDING SYSTEM VALUE VALUES ",
-                            is_keyed_ ? " ON CONFLICT (" + for_each_name(names_of(key_), "%") + ") DO " + action : "");
+        return run_for_rows(
+            rows, false,
+            "INSERT INTO " + table_ + " (" + for_each_name(names_of(fields_), "%") +
+                ") OVERRIDING SYSTEM VALUE VALUES ",
+            !key_.empty() ? " ON CONFLICT (" + for_each_name(names_of(key_), "%") + ") DO " + action : "");
     }
 
     std::string where_key_in() const {

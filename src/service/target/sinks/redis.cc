@@ -8,9 +8,15 @@
 //
 // Redis may evict any of these. Going on without the position would write events twice, and going on without one of the
 // others would lose rows, so the sink stops. Only a database that was emptied is filled again.
+#include "base/number_text.h"
+#include "os/clock.h"
+#include "record/time.h"
 #include "target/detail/redis_client.h"
 #include "target/sinks/sinks.h"
 #include "target/values.h"
+
+#include <algorithm>
+#include <map>
 
 namespace weir::target {
 namespace {
@@ -56,15 +62,26 @@ if was[1] ~= ARGV[1] or was[2] ~= ARGV[2] or was[3] ~= ARGV[3] then return 'supe
 constexpr const char* redis_move =
     "redis.call('HSET', KEYS[1], 'position', ARGV[4], 'filled', tostring(is_filled())) return reply";
 
-constexpr const char* redis_add_events = "for i = 5, #ARGV do redis.call('XADD', KEYS[2], '*', 'event', ARGV[i]) end ";
+// MAXLEN and TTL ('0': none), then the events. An entry's id begins with Redis's time.
+constexpr const char* redis_add_events = R"lua(
+for i = 7, #ARGV do redis.call('XADD', KEYS[2], '*', 'event', ARGV[i]) end
+if ARGV[5] ~= '0' then redis.call('XTRIM', KEYS[2], 'MAXLEN', ARGV[5]) end
+if ARGV[6] ~= '0' then
+  local now = redis.call('TIME')
+  local oldest = math.max(now[1] * 1000 + math.floor(now[2] / 1000) - ARGV[6], 0)
+  redis.call('XTRIM', KEYS[2], 'MINID', string.format('%.0f', oldest))
+end
+)lua";
 
-// For each row: its name, its note ('' deletes it), the number of fields, and their names and values.
+// MAXLEN and TTL, then for each row: its name, its note ('' deletes it), the number of fields, and their names and
+// values.
 constexpr const char* redis_put_rows = R"lua(
-local i = 5
+local i = 7
 while i <= #ARGV do
   local name, note, after = ARGV[i], ARGV[i + 1], i + 3 + 2 * tonumber(ARGV[i + 2])
   redis.call('DEL', name)
   for field = i + 3, after - 1, 2 do redis.call('HSET', name, ARGV[field], ARGV[field + 1]) end
+  if ARGV[6] ~= '0' then redis.call('PEXPIRE', name, ARGV[6]) end
   if note == '' then redis.call('HDEL', KEYS[2], name) else redis.call('HSET', KEYS[2], name, note) end
   i = after
 end
@@ -83,6 +100,27 @@ end
 reply = found[1]
 )lua";
 
+// Both return a cursor ('0': the end), and for each entry or hash: its name, the number of texts that follow, and its
+// fields and values. ARGV: log, run, the cursor, the hashes' names as a pattern.
+constexpr const char* redis_read_events = R"lua(
+local out = {'0'}
+for _, entry in ipairs(redis.call('XRANGE', KEYS[2], ARGV[3] == '0' and '-' or ARGV[3], '+', 'COUNT', 200)) do
+  out[1], out[#out + 1], out[#out + 2] = '(' .. entry[1], entry[1], tostring(#entry[2])
+  for _, text in ipairs(entry[2]) do out[#out + 1] = text end
+end
+return out
+)lua";
+constexpr const char* redis_read_rows = R"lua(
+local found = redis.call('SCAN', ARGV[3], 'MATCH', ARGV[4], 'COUNT', 200)
+local out = {found[1]}
+for _, name in ipairs(found[2]) do
+  local texts = redis.pcall('HGETALL', name)
+  out[#out + 1], out[#out + 2] = name, tostring(#texts)
+  for _, text in ipairs(texts) do out[#out + 1] = text end
+end
+return out
+)lua";
+
 class RedisTarget final : public Target {
   public:
     explicit RedisTarget(const Sink& sink) : sink_(sink), is_keyed_(sink.relation.kind == Relation::Kind::keyed) {}
@@ -96,6 +134,7 @@ class RedisTarget final : public Target {
 
     Status write(const Batch& batch) override {
         RedisCommand command = guarded(is_keyed_ ? redis_put_rows : redis_add_events, batch.after.text());
+        command.add(std::to_string(sink_.max_length)).add(std::to_string(sink_.ttl_ms));
         for (const Row& row : batch.rows) {
             if (is_keyed_)
                 add_row(command, row, batch.pass);
@@ -116,15 +155,66 @@ class RedisTarget final : public Target {
         return {};
     }
 
+    // Old entries must also go while no events arrive.
+    Status maintain() override {
+        const std::int64_t now_us = os::RealClock().monotonic_us();
+        if (is_keyed_ || sink_.ttl_ms == 0 || now_us < next_trim_us_) return {};
+        next_trim_us_ = now_us + 1'000'000;
+        TRY(run(guarded(redis_add_events, position_).add("0").add(std::to_string(sink_.ttl_ms))));
+        return {};
+    }
+
+    Status describe(std::span<const Row> rows, const OnContent& on_row) override {
+        for (const Row& row : rows) {
+            const std::vector<std::string> fields =
+                is_keyed_ ? fields_in(row) : std::vector<std::string>{"event", std::string(row.json)};
+            if (!fields.empty() || row.is_deleted) TRY(show(is_keyed_ ? name_of(row) : "", fields, on_row));
+        }
+        return {};
+    }
+
+    Status scan(std::int64_t from_ms, const OnContent& on_row) override {
+        if (from_ms == INT64_MAX) return {};
+        std::string first;  // names begin with their window's start, which sorts as text
+        if (from_ms != INT64_MIN) first = sink_.target + ':' + record::format_rfc3339(from_ms);
+        std::string cursor = "0";
+        do {
+            const std::vector<std::string> texts = TRY(client_.run_for_list(
+                script(is_keyed_ ? redis_read_rows : redis_read_events).add(cursor).add(pattern())));
+            cursor = texts.empty() ? "0" : texts[0];
+            for (std::size_t at = 1, count = 0; at + 1 < texts.size(); at += 2 + count) {
+                count = std::min(leading_number<std::size_t>(texts[at + 1]), texts.size() - at - 2);
+                if (texts[at] >= first) TRY(show(texts[at], std::span(texts).subspan(at + 2, count), on_row));
+            }
+        } while (cursor != "0");
+        return {};
+    }
+
+    bool has_places() const override { return false; }
+
   private:
-    Status take_target() {
-        std::string pattern;
+    // An entry's id says nothing about its event, so its content is its key.
+    Status show(const std::string& name, std::span<const std::string> fields, const OnContent& on_row) const {
+        std::map<std::string_view, std::string_view> sorted;
+        for (std::size_t at = 0; at + 1 < fields.size(); at += 2)
+            sorted[fields[at]] = fields[at + 1];
+        std::string content;
+        for (const auto& [field, value] : sorted)
+            content.append(field).append(1, '\0').append(value).append(1, '\0');
+        return on_row(is_keyed_ ? name : key_of_content(fields.empty() ? "" : fields.back(), content), content);
+    }
+
+    std::string pattern() const {
+        std::string text;
         for (const char letter : sink_.target)
-            pattern += {'\\', letter};
-        pattern += ":*";
+            text += {'\\', letter};
+        return text + ":*";
+    }
+
+    Status take_target() {
         for (std::string cursor; !sink_.overwrites && cursor != "0";) {
-            cursor =
-                TRY(run(script(redis_find_foreign).add(sink_.target).add(pattern).add(cursor.empty() ? "0" : cursor)));
+            cursor = TRY(
+                run(script(redis_find_foreign).add(sink_.target).add(pattern()).add(cursor.empty() ? "0" : cursor)));
             if (cursor == "found") return has_foreign_rows(sink_, "replace or delete those that have one of its keys");
         }
         TRY(run(RedisCommand().add("HSET").add("weir:targets").add(sink_.target).add(sink_.name)));
@@ -169,29 +259,31 @@ class RedisTarget final : public Target {
         return name;
     }
 
-    void add_row(RedisCommand& command, const Row& row, const std::string& pass) const {
+    // Names and values, in turn.
+    std::vector<std::string> fields_in(const Row& row) const {
         const std::vector<Column>& columns = sink_.relation.columns;
-        const auto is_field = [&row](std::size_t c) {
-            return !row.is_deleted && row.values[c].type != store::ValueType::null;
-        };
-        std::size_t fields = 0;
-        for (std::size_t c = 0; c < columns.size(); c++)
-            fields += is_field(c) ? 1 : 0;
-        command.add(name_of(row)).add(row.is_deleted ? "" : pass + ' ' + std::to_string(row.time_ms));
-        command.add(std::to_string(fields));
-        std::string text;
-        for (std::size_t c = 0; c < columns.size(); c++) {
-            if (!is_field(c)) continue;
-            text.clear();
-            append_plain(text, columns[c].type, row.values[c]);
-            command.add(columns[c].name).add(text);
+        std::vector<std::string> texts;
+        for (std::size_t c = 0; c < columns.size() && !row.is_deleted; c++) {
+            if (row.values[c].type == store::ValueType::null) continue;
+            texts.push_back(columns[c].name);
+            append_plain(texts.emplace_back(), columns[c].type, row.values[c]);
         }
+        return texts;
+    }
+
+    void add_row(RedisCommand& command, const Row& row, const std::string& pass) const {
+        const std::vector<std::string> texts = fields_in(row);
+        command.add(name_of(row)).add(row.is_deleted ? "" : pass + ' ' + std::to_string(row.time_ms));
+        command.add(std::to_string(texts.size() / 2));
+        for (const std::string& text : texts)
+            command.add(text);
     }
 
     const Sink& sink_;
     const bool is_keyed_;
     RedisClient client_;
     std::string position_;  // as Redis has it
+    std::int64_t next_trim_us_ = 0;
 };
 
 }  // namespace

@@ -32,6 +32,11 @@ inline Error has_foreign_rows(const Sink& sink, const std::string& loss) {
                                    loss + ". Use another target, or allow it: RESUME SINK " + sink.name + " OVERWRITE"};
 }
 
+// The key of a row that has none: the beginning of `shown`, and a checksum.
+inline std::string key_of_content(std::string_view shown, std::string_view content) {
+    return std::string(shown.substr(0, 80)) + " #" + std::to_string(std::hash<std::string_view>()(content));
+}
+
 inline Error superseded() {
     return {Errc::conflict, "the position in the target has changed: another run has taken over, or it was reset"};
 }

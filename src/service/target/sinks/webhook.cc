@@ -1,4 +1,5 @@
-// Webhooks: a POST of a JSON array for each batch. The runner repeats a stream's batch with the same id and rows.
+// Webhooks: a POST of a JSON array for each batch, or of each row by itself. The runner repeats a stream's batch with
+// the same id and rows.
 #include "connection/webhook.h"
 
 #include "os/clock.h"
@@ -24,9 +25,10 @@ class WebhookTarget final : public Target {
             message.body.append(row.is_deleted ? "null" : row.json).append(is_keyed ? "}," : ",");
         }
         message.body.back() = ']';
+        if (!sink_.connection.batches) message.body = message.body.substr(1, message.body.size() - 2);
         if (is_keyed) message.headers = {{"weir-index", batch.index}, {"weir-pass", batch.pass}};
         Status sent = send(std::move(message));
-        if (sent || sent.error().code != Errc::invalid_argument) return sent;
+        if (sent || sent.error().code != Errc::invalid_argument || !sink_.connection.batches) return sent;
         // A receiver may answer so to everything, for example to a wrong signature. The rows are at fault only if an
         // empty batch is accepted.
         const Status probed = send({batch.id + "-probe", "[]"});
@@ -66,7 +68,10 @@ std::unique_ptr<Target> webhook_target(const Sink& sink) {
 
 Result<std::string> test_webhook(const connection::Connection& connection) {
     const std::string id = "test-" + std::to_string(os::random_u64());
-    TRY(connection::WebhookSender(connection).send({id, "[]"}, os::RealClock().wall_ms()));
+    const Status sent = connection::WebhookSender(connection).send({id, "[]"}, os::RealClock().wall_ms());
+    if (!sent && sent.error().code == Errc::invalid_argument && !connection.batches)
+        return "the receiver answers, but takes no empty batch (" + sent.error().detail + ')';
+    TRY(Status(sent));
     return std::string("the receiver accepted an empty batch");
 }
 
