@@ -176,6 +176,7 @@ apply::Applier::Outputs Node::applier_outputs() {
                 m.leadership_id = leadership_id;
                 m.last_append_ms = applier->last_append_ms();
                 m.producers = applier->producers().untracked();
+                m.staging = applier->staging();
                 for (auto& f : facts) {
                     if (world.off == Guard::ids_above_the_runs) f.recent.clear();
                     see_runs(f.runs);

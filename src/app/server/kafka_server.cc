@@ -15,13 +15,17 @@ constexpr const char* group_lag_sql =
     "g JOIN _objects o ON o.id = g.stream JOIN _ends e ON e.stream = g.stream AND e.partition = g.partition WHERE "
     "g.committed >= 0 GROUP BY g.stream, g.name ORDER BY g.stream, g.name LIMIT 1000";
 
-Result<std::vector<obs::Metrics::Sample>> read_group_lags(const shard::Handle& shard, Clock& clock) {
+// Each row has the values of `labels`, and then the number.
+Result<std::vector<obs::Metrics::Sample>> read_samples(const shard::Handle& shard, Clock& clock, const char* sql,
+                                                       const std::vector<std::string>& labels) {
     std::vector<obs::Metrics::Sample> samples;
     const auto reader = TRY(store::Reader::open(shard.data_dir() + "/view.db", [&] { return clock.monotonic_us(); }));
     TRY(reader->begin_snapshot());
-    TRY(reader->query_internal(group_lag_sql, [&samples](const std::vector<store::Value>& row) {
-        samples.push_back({{{"group", std::string(row[0].text)}, {"stream", std::string(row[1].text)}},
-                           static_cast<double>(row[2].integer)});
+    TRY(reader->query_internal(sql, [&](const std::vector<store::Value>& row) {
+        obs::Labels values;
+        for (std::size_t i = 0; i < labels.size(); ++i)
+            values.emplace(labels[i], row[i].text);
+        samples.push_back({std::move(values), static_cast<double>(row.back().integer)});
     }));
     reader->end_snapshot();
     return samples;
@@ -57,11 +61,18 @@ std::string kafka_banner(const kafka::Server* port) {
 }
 
 void register_group_metrics(obs::Metrics& metrics, const shard::Handle& shard, Clock& clock) {
-    metrics.on_scrape("weir_group_lag_events", "Stored events after a consumer group's committed offsets, by stream.",
-                      false, [&shard, &clock] {
-                          auto samples = read_group_lags(shard, clock);
-                          return samples ? std::move(samples).value() : std::vector<obs::Metrics::Sample>();
-                      });
+    const auto add = [&](const char* name, const char* help, const char* sql, const std::vector<std::string>& labels) {
+        metrics.on_scrape(name, help, false, [&shard, &clock, sql, labels] {
+            auto samples = read_samples(shard, clock, sql, labels);
+            return samples ? std::move(samples).value() : std::vector<obs::Metrics::Sample>();
+        });
+    };
+    add("weir_group_lag_events", "Stored events after a consumer group's committed offsets, by stream.", group_lag_sql,
+        {"group", "stream"});
+    add("weir_transactions_open", "Unfinished Kafka transactions that write to this shard.",
+        "SELECT count(*) FROM _staged", {});
+    add("weir_transactions_staged_bytes", "Bytes that unfinished Kafka transactions have staged in this shard.",
+        "SELECT coalesce(sum(bytes), 0) FROM _staged", {});
 }
 
 }  // namespace weir::server

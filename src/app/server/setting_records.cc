@@ -143,6 +143,14 @@ Status apply_kafka_partitions(const SettingInput& input, Settings& settings) {
     return {};
 }
 
+Status apply_kafka_transaction_bytes(const SettingInput& input, Settings& settings) {
+    return apply_size(input, limits::mib, settings.kafka.transaction_bytes);
+}
+
+Status apply_kafka_staged_bytes(const SettingInput& input, Settings& settings) {
+    return apply_size(input, limits::mib, settings.kafka.staged_bytes);
+}
+
 Status apply_cluster_nodes(const SettingInput& input, Settings& settings) {
     settings.cluster_nodes = {};
     if (input.items.empty()) return {};
@@ -420,6 +428,13 @@ constexpr std::array records{
     SettingRecord{"kafka", "partitions", SettingType::integer, "", "", "1",
                   "partitions of a topic whose creator does not say", "a number from 1 to 256", apply_kafka_partitions,
                   [](const Settings& s) { return std::to_string(s.kafka.partitions); }},
+    SettingRecord{"kafka", "transaction_bytes", SettingType::size, "", "", "4GiB",
+                  "disk space for the records of one open transaction", "a size such as 4GiB, at least 1MiB",
+                  apply_kafka_transaction_bytes,
+                  [](const Settings& s) { return size_text(s.kafka.transaction_bytes); }},
+    SettingRecord{"kafka", "staged_bytes", SettingType::size, "", "", "16GiB",
+                  "disk space for the records of all open transactions", "a size such as 16GiB, at least 1MiB",
+                  apply_kafka_staged_bytes, [](const Settings& s) { return size_text(s.kafka.staged_bytes); }},
     SettingRecord{"postgres", "listen", SettingType::address, "--postgres", "HOST:PORT", "off",
                   "address for PostgreSQL clients", "an address such as 127.0.0.1:5432, or off", apply_postgres_listen,
                   [](const Settings& s) { return s.postgres.address ? s.postgres.address->text() : "off"; }},

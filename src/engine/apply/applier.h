@@ -18,6 +18,7 @@
 #include "apply/object_store.h"
 #include "apply/parts.h"
 #include "apply/repair.h"
+#include "apply/transaction_store.h"
 #include "apply/view_plan.h"
 #include "base/clock.h"
 #include "base/ids.h"
@@ -197,6 +198,7 @@ class Applier {
     std::int64_t after_gap_ms() const { return after_gap_ms_; }
     const std::vector<log::Leap>& leaps() const { return leaps_; }
     const log::Producers& producers() const { return producers_; }
+    const log::Staging& staging() const { return staging_.table(); }
     // Rows were made that the next settle() or one after it writes: no reader sees anything new before.
     bool rows_wait() const { return recovered_ && unsettled_ && builds_ == 0; }
     bool recovered() const { return recovered_; }
@@ -246,6 +248,7 @@ class Applier {
     // topics.cc
     Status recover_producers();
     Status trim(const log::Trim& trim, std::int64_t append_ms);
+    Status trim_staging(std::int64_t append_ms);
     Status add_partitions(Stream& stream, const record::Stream& next);
     // stream_schemas.cc
     Status put_in_registry(const log::ObjectPut& put, std::int64_t append_ms);
@@ -352,6 +355,7 @@ class Applier {
     ObjectStore objects_;
     GroupStore consumer_groups_;
     log::Producers producers_;
+    StagingStore staging_;
     std::vector<Stream*> touched_;              // since the last row commit
     std::vector<ObjectId> catalog_changed_;     // since the last checkpoint
     std::vector<stream::StateChange> removed_;  // keys to delete at the next checkpoint

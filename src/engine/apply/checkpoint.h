@@ -10,6 +10,7 @@
 //   "k" ..., "q" ...   a catalog object (object_store.h)
 //   "p" ...            idempotent Kafka producers (log/producers.h)
 //   "g" name           a consumer group (group_store.h)
+//   "x" ...            what a Kafka transaction has staged (transaction_store.h)
 //   "o" id(8, big) ... a flow's state: its operator's, its table's, its overlays
 #pragma once
 

@@ -125,6 +125,7 @@ Status Applier::begin_checkpoint() {
     catalog_changed_.clear();
     TRY(objects_.collect(changes));
     TRY(consumer_groups_.collect(changes));
+    TRY(staging_.collect(changes));
     TRY(producers_.take_changes([&changes](std::string key, std::optional<std::string> value) {
         return changes.add({std::move(key), std::move(value)});
     }));

@@ -171,28 +171,43 @@ Result<GroupStore::RowChange> GroupStore::put(const log::GroupGeneration& sectio
 }
 
 Result<GroupStore::RowChange> GroupStore::commit(log::GroupCommit section, std::int64_t append_ms) {
+    const auto present = groups_.find(section.group);
+    if (section.term == Term() && present != groups_.end() && present->second.members > 0)
+        return group_has_members(section.group);
+    TRY(check_room_for(section));
+    return put_offsets(std::move(section), append_ms);
+}
+
+Status GroupStore::check_room_for(const log::GroupCommit& section) const {
     TRY(check_room_for(section.group));
     const auto present = groups_.find(section.group);
-    const bool is_new = present == groups_.end();
-    if (section.term == Term() && !is_new && present->second.members > 0) return group_has_members(section.group);
-    std::map<log::GroupPartition, GroupRecord::Commit> commits;  // the last one of a partition counts
+    std::map<log::GroupPartition, std::size_t> sizes;  // the last one of a partition counts
     for (const log::GroupOffset& one : section.offsets)
-        commits[one.at] = {append_ms, static_cast<std::uint32_t>(one.metadata.size())};
+        sizes[one.at] = one.metadata.size();
     std::size_t count = offsets_, bytes = offsets_bytes_;
-    for (const auto& [at, one] : commits) {
-        const bool is_known = !is_new && present->second.offsets.contains(at);
+    for (const auto& [at, size] : sizes) {
+        const bool is_known = present != groups_.end() && present->second.offsets.contains(at);
         count += is_known ? 0 : 1;
-        bytes = bytes + one.metadata_bytes - (is_known ? present->second.offsets.at(at).metadata_bytes : 0);
+        bytes = bytes + size - (is_known ? present->second.offsets.at(at).metadata_bytes : 0);
     }
-    if (count > log::group_offsets_max || bytes > log::group_offsets_bytes_max)
-        return Error{Errc::too_large, "all consumer groups together are limited to " +
-                                          people_count(log::group_offsets_max) +
-                                          " offsets with 16 MiB of metadata: remove some with `weir group rm`"};
+    // Transactions that commit together may have gone beyond the limit. What adds nothing still passes then.
+    if (count <= std::max(log::group_offsets_max, offsets_) &&
+        bytes <= std::max(log::group_offsets_bytes_max, offsets_bytes_))
+        return {};
+    return Error{Errc::too_large, "all consumer groups together are limited to " +
+                                      people_count(log::group_offsets_max) +
+                                      " offsets with 16 MiB of metadata: remove some with `weir group rm`"};
+}
+
+GroupStore::RowChange GroupStore::put_offsets(log::GroupCommit section, std::int64_t append_ms) {
+    const bool is_new = !groups_.contains(section.group);
     GroupRecord& group = groups_.try_emplace(section.group, GroupRecord{append_ms}).first->second;
-    for (const auto& [at, one] : commits)
-        group.offsets[at] = one;
-    offsets_ = count;
-    offsets_bytes_ = bytes;
+    for (const log::GroupOffset& one : section.offsets) {
+        erase_offset(group, one.at);
+        group.offsets[one.at] = {append_ms, static_cast<std::uint32_t>(one.metadata.size())};
+        offsets_++;
+        offsets_bytes_ += one.metadata.size();
+    }
     changed_.insert(section.group);
     return RowChange([stored = std::move(section), is_new, append_ms](store::Database& tables) {
         return write_commit(tables, stored, is_new, append_ms);

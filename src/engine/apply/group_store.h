@@ -59,6 +59,9 @@ class GroupStore {
     // Their errors are answers: too_large, conflict (the group has members, or has not expired), not_found.
     Result<RowChange> put(const log::GroupGeneration& section, std::int64_t append_ms);
     Result<RowChange> commit(log::GroupCommit section, std::int64_t append_ms);
+    // The two halves of commit(), for a transaction.
+    Status check_room_for(const log::GroupCommit& section) const;
+    RowChange put_offsets(log::GroupCommit section, std::int64_t append_ms);
     Result<RowChange> drop(const log::GroupDrop& section, std::int64_t append_ms, const std::vector<log::Leap>& leaps);
     RowChange forget_stream(ObjectId stream);       // empty: no group had offsets in it
     Status collect(stream::StateChanges& changes);  // for a checkpoint: what changed since the last one

@@ -96,6 +96,7 @@ Status Applier::recover() {
     TRY(recover_catalog());
     TRY(recover_producers());
     TRY(consumer_groups_.recover(state_));
+    TRY(staging_.recover(state_));
     TRY(open_database());
     // Before any file is removed: what looks unlisted may be listed in the part that is missing.
     TRY(may_start(parts(engine)));
@@ -301,6 +302,7 @@ Status Applier::open_database() {
     database_ = TRY(store::Database::open(path, database));
     TRY(database_->exec(tables_ddl));
     TRY(database_->exec(group_tables_ddl));
+    TRY(database_->exec(transaction_tables_ddl));
     TRY(database_->exec(resent_ddl));
     TRY(database_->exec(activity_ddl));
     TRY(database_->exec(fields_ddl));

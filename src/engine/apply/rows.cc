@@ -108,6 +108,7 @@ Status Applier::write_rows() {
     }
     touched_.clear();
     TRY(fields_->write(*database_));
+    TRY(staging_.write_rows(*database_, options_.shard));
     for (auto& [id, view] : views_) {
         if (view->touched) TRY(write_view_rows(*view));
     }
@@ -351,7 +352,8 @@ Result<std::string> Applier::digest() {
     TRY(add_table("SELECT * FROM _bad_times ORDER BY stream"));
     TRY(add_table("SELECT * FROM _queries ORDER BY name"));
     TRY(add_table("SELECT * FROM _catalog_objects ORDER BY kind, name"));
-    for (const char* table : {"_groups", "_group_members", "_group_owners", "_group_offsets"})
+    for (const char* table : {"_groups", "_group_members", "_group_owners", "_group_offsets", "_transactions",
+                              "_transaction_offsets", "_staged"})
         TRY(add_table(std::string("SELECT * FROM ") + table + " ORDER BY 1, 2, 3"));
     TRY(add_table("SELECT * FROM _resent ORDER BY stream, id"));
     TRY(add_table("SELECT * FROM _changes ORDER BY stream, number"));

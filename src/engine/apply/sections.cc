@@ -42,7 +42,7 @@ class Applier::Sections {
 
     Status operator()(const log::BatchSection& batch) {
         if (batch.stream.is_null() && !self_.streams_.contains(batch.stream))
-            TRY(self_.define_stream({batch.stream, 1, "answers", answers_statement}, append_ms_));
+            TRY(self_.define_stream(hidden_definition(batch.stream), append_ms_));
         Stream* stream = find_stream(batch.stream);
         if (stream == nullptr) return {};  // an earlier entry dropped it, and its events go with it
         TRY(self_.apply_batch(batch, part_, append_ms_));
@@ -166,12 +166,31 @@ class Applier::Sections {
         return change_groups(generation.term, [&] { return self_.consumer_groups_.put(generation, append_ms_); });
     }
 
-    Status operator()(log::GroupCommit commit) {
-        // An earlier entry may have dropped a stream, and its offsets go with it. Other shards' are unknown here.
-        std::erase_if(commit.offsets, [this](const auto& one) {
-            return one.at.stream.shard == self_.options_.shard && !self_.catalog_.contains(one.at.stream);
+    Status operator()(const log::GroupCommit& commit) {
+        return change_groups(commit.term,
+                             [&] { return self_.consumer_groups_.commit(without_dropped(commit), append_ms_); });
+    }
+
+    Status operator()(const log::Transaction& transaction) {
+        using State = log::Transaction::State;
+        return change_groups(transaction.term, [&]() -> Result<GroupStore::RowChange> {
+            GroupStore& groups = self_.consumer_groups_;
+            // A commit cannot be refused, so the limits of groups are checked while the transaction is open.
+            for (const log::GroupCommit& commit : transaction.commits) {
+                if (transaction.state == State::open) TRY(groups.check_room_for(commit));
+                if (transaction.state == State::committed && !commit.offsets.empty())
+                    write_later(groups.put_offsets(without_dropped(commit), append_ms_));
+            }
+            return GroupStore::RowChange([transaction, at_ms = append_ms_](store::Database& database) {
+                return write_transaction(database, transaction, at_ms);
+            });
         });
-        return change_groups(commit.term, [&] { return self_.consumer_groups_.commit(std::move(commit), append_ms_); });
+    }
+
+    Status operator()(const log::StagingStep& step) {
+        Status taken = self_.staging_.take(step, self_.writes_rows());
+        if (self_.staging().find(step.producer) == nullptr) TRY(self_.trim_staging(append_ms_));
+        return step.comes_with_batch() ? Status() : answer(std::move(taken));
     }
 
     Status operator()(const log::GroupDrop& drop) {
@@ -209,6 +228,19 @@ class Applier::Sections {
     }
 
   private:
+    static log::DefineStream hidden_definition(ObjectId id) {
+        if (id == log::staging_stream) return {id, 1, "staged_transactions", staging_statement};
+        return {id, 1, "answers", answers_statement};
+    }
+
+    // An earlier entry may have dropped a stream, and its offsets go with it. Other shards' are unknown here.
+    log::GroupCommit without_dropped(log::GroupCommit commit) const {
+        std::erase_if(commit.offsets, [this](const auto& one) {
+            return one.at.stream.shard == self_.options_.shard && !self_.catalog_.contains(one.at.stream);
+        });
+        return commit;
+    }
+
     // A disk error is no answer, because a replay would give another one.
     Status answer(Status status) {
         if (!status && (status.error().code == Errc::io || status.error().code == Errc::disk_full)) return status;

@@ -1,4 +1,5 @@
-// What Kafka's clients do to a stream beside sending records: their producers, DeleteRecords and CreatePartitions.
+// What Kafka's clients do to a stream beside sending records: their producers, DeleteRecords, CreatePartitions, and the
+// end of transactions.
 #include "apply/applier.h"
 #include "apply/detail/state.h"
 #include "apply/flows/flows.h"
@@ -9,6 +10,13 @@
 #include <utility>
 
 namespace weir::apply {
+namespace {
+
+// Less stays in a lane for a while, or each small transaction would create a file.
+constexpr std::uint64_t lane_bytes_min = 16 * limits::mib;
+constexpr std::int64_t lane_kept_ms = 10'000;
+
+}  // namespace
 
 Status Applier::recover_producers() {
     Status restored;
@@ -44,6 +52,25 @@ Status Applier::trim(const log::Trim& trim, std::int64_t append_ms) {
     unlink_later(stream.trim_journal(append_ms), false);
     stream.touched_partitions.insert(trim.partition);
     drop_late_rows(stream, trim.partition, offset);
+    touch(stream);
+    return {};
+}
+
+// Removes the staged batches that no transaction needs any more.
+Status Applier::trim_staging(std::int64_t append_ms) {
+    const auto found = streams_.find(log::staging_stream);
+    if (found == streams_.end()) return {};
+    Stream& stream = *found->second;
+    TRY(flush_logs());
+    for (PartitionNo p = 0; p < log::staging_lanes; p++) {
+        log::PartitionLog& lane = stream.partition(p);
+        const auto& segments = lane.state().segments;
+        if (segments.empty()) continue;
+        if (lane.bytes() < lane_bytes_min && append_ms - segments.front().first_append_ms < lane_kept_ms) continue;
+        unlink_later(lane.advance_start(staging().first_needed(p).value_or(lane.end_offset())), false);
+        stream.touched_partitions.insert(p);
+    }
+    unlink_later(stream.trim_journal(append_ms), false);
     touch(stream);
     return {};
 }

@@ -4,6 +4,7 @@
 #include "apply/tables.h"
 #include "query/groups.h"
 #include "query/schema_tables.h"
+#include "query/transactions.h"
 #include "sql/tokens.h"
 #include "types/functions.h"
 
@@ -113,6 +114,13 @@ std::vector<StoredTable> make_stored_tables() {
         {"sys.group_offsets", RowsFrom::group_positions, Access::by_reader, group_offset_table({}).columns, "",
          [](const Source& from) {
              return group_offset_rows(from.reader, from.disk, from.shard_dir, from.scope, from.now_ms);
+         }},
+        {"sys.transactions", RowsFrom::every_shard, Access::by_reader,
+         typed_columns("transactional_id TEXT, shard INTEGER, state TEXT, producer_id INTEGER, started_at TIMESTAMP, "
+                       "age_ms INTEGER, records INTEGER, bytes INTEGER"),
+         "",
+         [](const Source& from) -> Result<OwnedRows> {
+             return from.scope.is_limited() ? OwnedRows() : transaction_rows(from.reader, from.now_ms);
          }},
         {"sys.audit", RowsFrom::every_shard, Access::admin,
          typed_columns(

@@ -47,8 +47,13 @@ enum class Code : std::int16_t {
     out_of_order_sequence_number = 45,
     duplicate_sequence_number = 46,
     invalid_producer_epoch = 47,
+    invalid_txn_state = 48,
+    invalid_producer_id_mapping = 49,
+    invalid_transaction_timeout = 50,
+    concurrent_transactions = 51,
     transactional_id_authorization_failed = 53,
     security_disabled = 54,
+    operation_not_attempted = 55,
     kafka_storage_error = 56,
     sasl_authentication_failed = 58,
     unknown_producer_id = 59,
@@ -64,9 +69,17 @@ enum class Code : std::int16_t {
     fenced_instance_id = 82,
     group_subscribed_to_topic = 86,
     invalid_record = 87,
+    unstable_offset_commit = 88,
+    producer_fenced = 90,
     unknown_topic_id = 100,
+    transactional_id_not_found = 105,
     unsupported_endpoint_type = 115,
 };
+
+// Versions of a request from before KIP-588 say that a producer is fenced with another code.
+constexpr Code fenced_as(Code code, bool knows_producer_fenced) {
+    return code == Code::producer_fenced && !knows_producer_fenced ? Code::invalid_producer_epoch : code;
+}
 
 // For an error about a topic or a partition. What can succeed later gets a code that clients retry.
 constexpr Code code_of(Errc code) {

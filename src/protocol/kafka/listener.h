@@ -13,6 +13,8 @@ struct Listener {
     std::optional<os::HostPort> advertise;  // nullopt: the address that a client has reached
     bool uses_tls = false;
     std::int32_t partitions = 1;  // of a topic whose creator does not say
+    // What a shard stages for one transaction, and for all.
+    std::uint64_t transaction_bytes = std::uint64_t{4} << 30, staged_bytes = std::uint64_t{16} << 30;
 };
 
 }  // namespace weir::kafka

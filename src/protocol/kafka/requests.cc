@@ -12,7 +12,8 @@ namespace {
 
 constexpr std::int16_t never_flexible = INT16_MAX;
 
-// No version that finds topics by id is offered for Fetch and Produce, and none that needs transactions.
+// No version that finds topics by id is offered for Fetch and Produce, and none of the second protocol of transactions
+// (KIP-890).
 constexpr auto api_table = std::to_array<Api>({
     {Key::produce, "Produce", 0, 9, 9, read_produce},
     {Key::fetch, "Fetch", 4, 12, 12, read_fetch},
@@ -34,6 +35,10 @@ constexpr auto api_table = std::to_array<Api>({
     {Key::delete_records, "DeleteRecords", 0, 2, 2, read_delete_records},
     {Key::init_producer_id, "InitProducerId", 0, 4, 2, read_init_producer_id},
     {Key::offset_for_leader_epoch, "OffsetForLeaderEpoch", 2, 4, 4, read_offset_for_leader_epoch},
+    {Key::add_partitions_to_txn, "AddPartitionsToTxn", 0, 3, 3, read_add_partitions_to_txn},
+    {Key::add_offsets_to_txn, "AddOffsetsToTxn", 0, 3, 3, read_add_offsets_to_txn},
+    {Key::end_txn, "EndTxn", 0, 3, 3, read_end_txn},
+    {Key::txn_offset_commit, "TxnOffsetCommit", 0, 3, 3, read_txn_offset_commit},
     {Key::describe_acls, "DescribeAcls", 1, 3, 2, read_describe_acls},
     {Key::create_acls, "CreateAcls", 1, 3, 2, read_create_acls},
     {Key::delete_acls, "DeleteAcls", 1, 3, 2, read_delete_acls},
@@ -47,6 +52,9 @@ constexpr auto api_table = std::to_array<Api>({
     {Key::list_partition_reassignments, "ListPartitionReassignments", 0, 0, 0, read_list_partition_reassignments},
     {Key::offset_delete, "OffsetDelete", 0, 0, never_flexible, read_offset_delete},
     {Key::describe_cluster, "DescribeCluster", 0, 1, 0, read_describe_cluster},
+    {Key::describe_producers, "DescribeProducers", 0, 0, 0, read_describe_producers},
+    {Key::describe_transactions, "DescribeTransactions", 0, 0, 0, read_describe_transactions},
+    {Key::list_transactions, "ListTransactions", 0, 1, 0, read_list_transactions},
     {Key::consumer_group_heartbeat, "ConsumerGroupHeartbeat", 0, 1, 0, read_consumer_group_heartbeat},
 });
 

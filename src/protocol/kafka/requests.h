@@ -37,6 +37,10 @@ enum class Key : std::int16_t {
     delete_records = 21,
     init_producer_id = 22,
     offset_for_leader_epoch = 23,
+    add_partitions_to_txn = 24,
+    add_offsets_to_txn = 25,
+    end_txn = 26,
+    txn_offset_commit = 28,
     describe_acls = 29,
     create_acls = 30,
     delete_acls = 31,
@@ -50,6 +54,9 @@ enum class Key : std::int16_t {
     list_partition_reassignments = 46,
     offset_delete = 47,
     describe_cluster = 60,
+    describe_producers = 61,
+    describe_transactions = 65,
+    list_transactions = 66,
     consumer_group_heartbeat = 68,
 };
 

@@ -33,6 +33,7 @@ enum class ShardCall : std::uint8_t {
     groups,
     schemas,
     topics,
+    transactions,
 };
 
 // Thread-safe.

@@ -82,6 +82,18 @@ StreamAdmission no_answers(ShardId shard) {
     return admission;
 }
 
+// The hidden stream of transactions, before it has a record.
+StreamAdmission nothing_staged() {
+    auto stream = std::make_shared<record::Stream>();
+    stream->id = log::staging_stream;
+    stream->schema.partitions = log::staging_lanes;
+    stream->retain_ms = record::retain_forever_ms;
+    StreamAdmission admission;
+    admission.stream = std::move(stream);
+    admission.end_offsets.resize(log::staging_lanes);
+    return admission;
+}
+
 // Moves the next `count` rows out of `carried`, beginning with its element `at`.
 std::vector<log::CarriedRows> take_rows(std::vector<log::CarriedRows>& carried, std::size_t& at, std::size_t count) {
     std::vector<log::CarriedRows> taken;
@@ -198,10 +210,12 @@ void Admission::on_message(AdmissionMessage&& any) {
         void operator()(message::Resigned&&) const { self.resign(); }
         void operator()(message::Recovered&& m) const {
             self.define(no_answers(self.options_.shard));
+            self.define(nothing_staged());
             for (auto& stream : m.streams)
                 self.define(std::move(stream));
             self.clock_.begin(m.last_append_ms, m.after_gap_ms, std::move(m.leaps));
             self.producers_ = std::move(m.producers);
+            self.staging_ = std::move(m.staging);
             self.recovered_ = true;
             // Apply may tell this before the raft loop tells of the commit. Its ids would look as if in flight.
             if (self.leading_) self.committed_ = std::max(self.committed_, LogIndex(self.next_index_.value - 1));
@@ -399,6 +413,7 @@ bool Admission::may_propose() const {
 
 void Admission::add_control(message::Control&& control) {
     open_pending();
+    if (const auto step = log::staging_step_in(control.section)) (void)staging_.take(*step);  // apply gives the answer
     pending_->bytes += control.section.size();
     pending_->bytes_max += control.section.size();
     pending_->control_sections.push_back(std::move(control.section));

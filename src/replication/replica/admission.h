@@ -17,6 +17,7 @@
 #include "log/committed.h"
 #include "log/entry.h"
 #include "log/producers.h"
+#include "log/staging.h"
 #include "record/batch.h"
 #include "replica/append_clock.h"
 #include "replica/former_ids.h"
@@ -90,6 +91,7 @@ struct Recovered {   // apply: everything before this leadership is applied
     std::int64_t after_gap_ms = INT64_MIN;  // the last append that came 30 days after the one before
     std::vector<log::Leap> leaps;           // of append time, oldest first
     log::Producers producers = log::Producers();
+    log::Staging staging = {};
 };
 struct StreamDefined {
     StreamAdmission stream;
@@ -225,6 +227,9 @@ class Admission {
     bool is_in_sequence(const log::Produced& produced, bool follows_unstored, IngestOutcome& outcome,
                         LogIndex& wait_on);
     Status store_batch(StreamState& state, IngestRequest& request, IngestOutcome& outcome, LogIndex& wait_on);
+    bool is_in_transaction(const IngestRequest& request, IngestOutcome& outcome) const;
+    Status stage_batch(const StreamState& state, const IngestRequest& request, IngestOutcome& outcome);
+    void add_step(const log::StagingStep& step);
     bool is_duplicate(StreamState& state, const record::Fingerprint& id, dedup::Place place, dedup::Index::Found& hit);
     std::int64_t time_of(std::int64_t event_time_ms, IngestOutcome& outcome) const;
     void close_batch(const StreamState& state, PartitionTail& tail) const;
@@ -268,6 +273,7 @@ class Admission {
     std::unique_ptr<Pending> pending_;
     std::vector<StreamState*> touched_;  // have records in the pending entry
     log::Producers producers_;           // what is pending and in flight counted
+    log::Staging staging_;               // the same
 
     bool leading_ = false, recovered_ = false, stopping_ = false;
     std::atomic<bool>&ready_, &idle_, &disk_full_;  // the board's

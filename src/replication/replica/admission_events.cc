@@ -41,9 +41,13 @@ bool refuses_bad_events(const IngestRequest& request) {
     return schema.on_error == record::OnError::reject || (schema.lenient && request.batch && !request.source);
 }
 
-// A producer learns only whether its whole batch was stored. A source counts the records that were not.
+bool is_released(const ClientBatch& batch) {
+    return batch.transaction && batch.transaction->is_released();
+}
+
+// A producer learns only whether its whole batch was stored. A source and a commit count the records that were not.
 bool is_all_or_nothing(const IngestRequest& request) {
-    return request.batch && !request.source && refuses_bad_events(request);
+    return request.batch && !request.source && !is_released(*request.batch) && refuses_bad_events(request);
 }
 
 // Kafka's LogAppendTime.
@@ -304,6 +308,14 @@ void Admission::keep_rejected(StreamState& state, const IngestRequest& request, 
 
 void Admission::admit_batch(StreamState& state, IngestRequest& request, IngestOutcome& outcome, LogIndex& wait_on) {
     const ClientBatch& batch = *request.batch;
+    if (batch.transaction && !is_in_transaction(request, outcome)) return;
+    if (is_released(batch)) {  // its sequence was checked when it was staged
+        outcome.status = store_batch(state, request, outcome, wait_on);
+        if (!outcome.status) return;
+        add_step(batch.transaction->step);
+        wait_on = next_index_;
+        return;
+    }
     const bool is_idempotent = batch.producer >= 0;
     log::Produced produced{state.stream->id,     batch.partition,
                            batch.producer,       batch.epoch,
@@ -317,7 +329,8 @@ void Admission::admit_batch(StreamState& state, IngestRequest& request, IngestOu
                                                            outcome.errors[0].message + "; the batch was not stored"};
         return;
     }
-    outcome.status = store_batch(state, request, outcome, wait_on);
+    outcome.status =
+        batch.transaction ? stage_batch(state, request, outcome) : store_batch(state, request, outcome, wait_on);
     if (!is_idempotent || !outcome.status) return;
     open_pending();
     produced.base_offset = outcome.base_offset;

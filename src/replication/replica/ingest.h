@@ -15,6 +15,10 @@
 #include <string>
 #include <vector>
 
+namespace weir::log {
+struct TransactionPart;
+}
+
 namespace weir::replica {
 
 struct DuplicateOf {
@@ -69,7 +73,15 @@ struct RequestKey {
 inline constexpr const char* disk_full_detail = "the disk is full; nothing was stored: free space, then send again";
 
 // Why a Kafka client's batch was refused, where the status does not say enough.
-enum class BatchFault : std::uint8_t { none, bad_crc, invalid_record, invalid_timestamp, out_of_order, old_epoch };
+enum class BatchFault : std::uint8_t {
+    none,
+    bad_crc,
+    invalid_record,
+    invalid_timestamp,
+    out_of_order,
+    old_epoch,
+    outside_transaction
+};
 
 // The base offset of a batch that lost records. Clients add each record's position to it, and the sum must not look
 // like an offset.
@@ -114,6 +126,7 @@ struct ClientBatch {
     std::int16_t epoch = 0;
     std::int32_t first_sequence = 0;
     bool follows_unstored = false;  // the producer's batch before it was refused, or has no outcome yet
+    std::shared_ptr<const log::TransactionPart> transaction;  // null: it is neither staged nor released
     // By DecodedEvents::index. Empty: the stream takes any record as it is, and the request has no events.
     std::vector<record::Record> records;
     record::RecordIterator reader;  // has the bytes that they point into, if the body is compressed

@@ -447,6 +447,7 @@ apply::Applier::Outputs Shard::applier_outputs(
         recovered.after_gap_ms = applier_->after_gap_ms();
         recovered.leaps = applier_->leaps();
         recovered.producers = applier_->producers().untracked();
+        recovered.staging = applier_->staging();
         for (auto& stream : facts)
             recovered.streams.push_back(admission_of(std::move(stream)));
         is_raising_format_ = options_.raises_format && applier_->format() < format_newest;

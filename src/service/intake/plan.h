@@ -10,9 +10,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+
+namespace weir::log {
+struct TransactionPart;
+}
 
 namespace weir::intake {
 
@@ -42,9 +47,10 @@ struct Plan {
     bool dry_run = false;           // only report what would become of the events
     // Set if the body is only part of one event. Gets the decompressed body, on any thread.
     std::function<MadeEvent(std::string_view body)> make_event;
-    // Set if the body is a Kafka record batch for this partition. Only `stream` and the next count beside it.
+    // Set if the body is a Kafka record batch for this partition. Only `stream` and the next two count beside it.
     std::optional<std::int32_t> partition = std::nullopt;
-    bool follows_unstored = false;  // see replica::ClientBatch
+    bool follows_unstored = false;                              // see replica::ClientBatch
+    std::shared_ptr<const log::TransactionPart> transaction{};  // the same. Only a transactional batch is staged
     // Set if the body is in another format. Gets the decompressed body, on any thread. After too_large it may be called
     // again, with a higher limit.
     std::function<Result<record::Translated>(std::string_view body, std::size_t bytes_max)> translate{};

@@ -41,6 +41,8 @@ enum class SectionType : std::uint8_t {
     produced = 60,
     new_producer = 61,
     trim = 62,
+    transaction = 63,
+    staging_step = 64,
     claimed_object_put = 20,
     activity = 70,
 };
@@ -79,6 +81,8 @@ SectionType type_of(const Section& section) {
         SectionType operator()(const Produced&) const { return SectionType::produced; }
         SectionType operator()(const NewProducer&) const { return SectionType::new_producer; }
         SectionType operator()(const Trim&) const { return SectionType::trim; }
+        SectionType operator()(const Transaction&) const { return SectionType::transaction; }
+        SectionType operator()(const StagingStep&) const { return SectionType::staging_step; }
         SectionType operator()(const GroupGeneration&) const { return SectionType::group_generation; }
         SectionType operator()(const GroupCommit&) const { return SectionType::group_commit; }
         SectionType operator()(const GroupDrop&) const { return SectionType::group_drop; }
@@ -223,6 +227,8 @@ void write_body(WireWriter& out, const Section& section) {
             out.i32(s.partition);
             out.i64(s.offset);
         }
+        void operator()(const Transaction& s) const { out.raw(s.encode()); }
+        void operator()(const StagingStep& s) const { out.raw(s.encode()); }
         void operator()(const GroupGeneration& s) const { write_group_section(out, s); }
         void operator()(const GroupCommit& s) const { write_group_section(out, s); }
         void operator()(const GroupDrop& s) const { write_group_section(out, s); }
@@ -370,6 +376,10 @@ Result<Section> read_body(SectionType type, std::string_view body) {
             return whole(NewProducer{});
         case SectionType::trim:
             return whole(Trim{ObjectId::from_packed(in.u64()), in.i32(), in.i64()});
+        case SectionType::transaction:
+            return Section(TRY(Transaction::decode(body)));
+        case SectionType::staging_step:
+            return Section(TRY(StagingStep::decode(body)));
         case SectionType::group_generation:
             return whole(read_group_generation(in));
         case SectionType::group_commit:
@@ -448,6 +458,13 @@ Result<Entry> decode_entry(const EntryBuffer& buffer) {
         }
     }
     return entry;
+}
+
+std::optional<StagingStep> staging_step_in(std::string_view section) {
+    if (section.size() < section_head_bytes || static_cast<SectionType>(section[0]) != SectionType::staging_step)
+        return std::nullopt;
+    Result<StagingStep> step = StagingStep::decode(section.substr(section_head_bytes));
+    return step ? std::optional(std::move(step).value()) : std::nullopt;
 }
 
 std::string encode_batch_head(const BatchSection& s) {

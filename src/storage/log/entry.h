@@ -32,6 +32,7 @@
 //   new producer:  nothing; the entry's index becomes its id (log/producers.h)
 //   trim:          stream u64 | partition i32 | offset i64     the partition begins there from now on
 //   group generation, group commit, group drop: see log/groups.h
+//   transaction, staging step: see log/transactions.h
 //   activity:      node | run u64 | number u64 | count u32 | {kind u8 | time i64 | action | key | address | object |
 //                  detail | count i64}... | {key | events, bytes, queries, query us, throttled u64}...
 //   raise format:  format u32     the entries after this one may use it (base/format.h)
@@ -45,10 +46,12 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "log/groups.h"
+#include "log/transactions.h"
 #include "record/fingerprint.h"
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -220,9 +223,10 @@ inline Leaps followed(std::vector<Leap> leaps, std::int64_t append_ms) {
     return std::make_shared<const std::vector<Leap>>(std::move(leaps));
 }
 
-using Section = std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream,
-                             DropView, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap, Relayed, Produced,
-                             NewProducer, Trim, RaiseFormat, GroupGeneration, GroupCommit, GroupDrop, ActivityRows>;
+using Section =
+    std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream, DropView,
+                 Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap, Relayed, Produced, NewProducer, Trim,
+                 RaiseFormat, GroupGeneration, GroupCommit, GroupDrop, Transaction, StagingStep, ActivityRows>;
 
 struct Entry {
     std::int64_t append_time_ms = 0;
@@ -234,6 +238,9 @@ Result<Entry> decode_entry(std::string_view bytes);
 // The same of an entry that is still in memory in pieces (log/committed.h).
 struct EntryBuffer;
 Result<Entry> decode_entry(const EntryBuffer& buffer);
+
+// What encode_section() has made, if it is a step.
+std::optional<StagingStep> staging_step_in(std::string_view section);
 
 // One section, framed. A batch section's batch bytes are appended too.
 std::string encode_section(const Section& section);

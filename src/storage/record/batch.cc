@@ -24,7 +24,6 @@ constexpr std::int8_t magic_v2 = 2;
 // length, attributes, two deltas, two null markers, header count: one byte each.
 constexpr std::size_t record_bytes_min = 7;
 constexpr std::size_t header_entry_bytes_min = 2;
-constexpr int transactional_bit = 0x10;
 constexpr int control_bit = 0x20;
 constexpr int delete_horizon_bit = 0x40;  // KIP-534: the base timestamp means something else; only brokers set it
 constexpr std::size_t varint_bytes_max = 10;

@@ -41,6 +41,7 @@ struct BatchHeader {
 static_assert(sizeof(BatchHeader) == 61 && alignof(BatchHeader) == 1);
 
 constexpr int log_append_time_bit = 0x08;  // of `attributes`
+constexpr int transactional_bit = 0x10;
 constexpr std::size_t batch_header_bytes = sizeof(BatchHeader);
 // Where batches that we build are closed: Kafka's consumers ask for this much of a partition at a time.
 constexpr std::size_t batch_bytes_target = std::size_t{1} << 20;

@@ -8,6 +8,7 @@
 #include "apply/recompute.h"
 #include "apply/tables.h"
 #include "apply/tables_check.h"
+#include "apply/transaction_store.h"
 #include "base/wire.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
@@ -201,6 +202,7 @@ Result<std::string> Doctor::check_checkpoint() {
     TRY(std::move(wrong));
     TRY(apply::read_objects(*state));
     TRY(apply::GroupStore().recover(*state));
+    TRY(apply::StagingStore().recover(*state));
     state_ = std::move(state);
     parts_.checkpoint = records_.applied.index;
     parts_.engine = records_.applied.engine;

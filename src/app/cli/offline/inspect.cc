@@ -122,6 +122,10 @@ struct SectionWords {
         return "producer " + std::to_string(s.producer) + " up to sequence " + std::to_string(s.last_sequence);
     }
     std::string operator()(const log::NewProducer&) const { return "new producer"; }
+    std::string operator()(const log::Transaction& s) const { return "transaction " + printable(s.name); }
+    std::string operator()(const log::StagingStep& s) const {
+        return "step of the transaction of producer " + std::to_string(s.producer);
+    }
     std::string operator()(const log::Trim& s) const {
         return "partition " + std::to_string(s.partition) + " of " + s.stream.file_text() + " starts at " +
                std::to_string(s.offset);
@@ -264,12 +268,13 @@ Status dump_state(stream::StateStore& state, Output& out) {
     };
     std::map<std::pair<std::string, std::string>, Sum> sums;  // as many as there are objects
     TRY(state.scan("", [&](std::string_view key, std::string_view value) {
-        const std::map<char, const char*> kinds{{'s', "stream"},         {'v', "view"},        {'c', "catalog"},
-                                                {'o', "operator state"}, {'q', "saved query"}, {'k', "catalog object"},
-                                                {'g', "consumer group"}};
+        const std::map<char, const char*> kinds{
+            {'s', "stream"},      {'v', "view"},           {'c', "catalog"},        {'o', "operator state"},
+            {'q', "saved query"}, {'k', "catalog object"}, {'g', "consumer group"}, {'x', "staged transaction"}};
         const auto kind = kinds.find(key.empty() ? '\0' : key[0]);
         std::string id = "0";
-        if (kind != kinds.end() && kind->first != 'q' && kind->first != 'k' && kind->first != 'g' && key.size() >= 9) {
+        if (kind != kinds.end() && std::string_view("svco").find(kind->first) != std::string_view::npos &&
+            key.size() >= 9) {
             beu64 packed;
             std::memcpy(&packed, key.data() + 1, sizeof packed);
             id = ObjectId::from_packed(packed).file_text();

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
@@ -20,7 +21,8 @@ class Batches {
 
     // Batches are stored in the order of these calls, even if their connection ends. `done` runs on the loop, perhaps
     // at once.
-    void store(std::string_view topic, PartitionNo partition, std::string_view batch, bool follows_unstored, Done done);
+    void store(std::string_view topic, PartitionNo partition, std::string_view batch, bool follows_unstored, Done done,
+               std::shared_ptr<const log::TransactionPart> transaction);
 
     int descriptor() const { return intake_.descriptor(); }
     void on_readable();

@@ -1,5 +1,6 @@
 #include "kafka/detail/broker.h"
 
+#include "log/producers.h"
 #include "os/digest.h"
 
 #include <algorithm>
@@ -40,6 +41,8 @@ Broker::Broker(Options given, const Parts& node_parts, net::Loop& loop)
       batches({parts.catalog, parts.metrics, parts.clock}, budget),
       fetches(*this),
       groups(*this, parts.metrics),
+      transactions(*this, parts.metrics),
+      participant(*this, parts.metrics),
       readers_("weir-fetch", {.threads = fetch_threads}),
       changers_("weir-topics", {.threads = 2}),
       waiter_("weir-catch-up", {}),
@@ -165,6 +168,16 @@ void Broker::propose(const log::Section& section, std::function<void(LogIndex, c
         applied({}, Error{Errc::shutting_down, "the server is stopping"});
 }
 
+// The id comes from an entry of its own, so any node can give one.
+void Broker::new_producer(std::function<void(std::int64_t id)> done) {
+    const auto applied = [this, told = std::move(done)](LogIndex index, const Status& status) {
+        // Producers outlive a server that is emptied, and its new log has the same number and indexes.
+        const auto salt = static_cast<std::uint32_t>(std::hash<std::string>()(cluster_id_));
+        told(status ? log::producer_id(current_log(home().logs()) + salt, home().id(), index) : -1);
+    };
+    propose(log::NewProducer{}, applied, /*gives_id=*/true);
+}
+
 void Broker::soon(std::function<void()> task) {
     soon_.push_back(std::move(task));
 }
@@ -191,12 +204,15 @@ bool Broker::may_warn() {
 void Broker::start() {
     net.watch(batches.descriptor(), [this] { batches.on_readable(); });
     fetches.start();
+    participant.start();
     surveyed_.serve(cluster::ShardCall::topics, [this](std::string_view call) { return answer_survey(*this, call); });
 }
 
 void Broker::on_tick() {
     fetches.on_tick();
     groups.on_tick();
+    transactions.on_tick();
+    participant.on_tick();
     if (parts.clock.monotonic_us() < next_soon_us_) return;
     next_soon_us_ = parts.clock.monotonic_us() + soon_us;
     batches.on_tick();
@@ -216,6 +232,7 @@ void Broker::on_drain() {
 
 void Broker::join_threads() {
     fetches.stop();
+    participant.stop();
     surveyed_.stop();
     for (os::TaskPool* pool : {&surveyor_, &readers_, &changers_, &waiter_})
         pool->stop();

@@ -1,4 +1,4 @@
-// What requests work with: the node's parts, the threads beside the loop, waiting fetches and groups.
+// What requests work with: the node's parts, the threads beside the loop, waiting fetches, groups and transactions.
 //
 //   weir-fetch     read view.db and segments
 //   weir-topics    wait for the catalog
@@ -17,6 +17,7 @@
 #include "kafka/detail/pipelines.h"
 #include "kafka/detail/survey.h"
 #include "kafka/detail/tables.h"
+#include "kafka/detail/transactions.h"
 #include "kafka/server.h"
 #include "log/entry.h"
 #include "net/loop.h"
@@ -69,6 +70,8 @@ class Broker {
     Pipelines pipelines;
     Fetches fetches;
     Groups groups;
+    Transactions transactions;
+    Participant participant;
 
     // Any thread.
     shard::Handle& home() const { return parts.catalog.home(); }
@@ -90,7 +93,8 @@ class Broker {
     void survey(std::function<void(SurveyPtr)> then);
     const SurveyPtr& last_survey() const { return last_survey_; }  // null: there was none
     void propose(const log::Section& section, std::function<void(LogIndex, const Status&)> done, bool gives_id = false);
-    void soon(std::function<void()> task);  // on the loop, within a second
+    void new_producer(std::function<void(std::int64_t id)> done);  // -1: it failed
+    void soon(std::function<void()> task);                         // on the loop, within a second
     void read(std::function<void(Tables&)> task);
     void change(std::function<void()> task);
     bool may_warn();  // true at most once a second, so that no client can fill the log

@@ -84,6 +84,12 @@ Code Call::check_group(std::string_view name, Need need) const {
     return log::check_group_name(name) ? Code::none : Code::invalid_group_id;
 }
 
+Code Call::check_transaction(std::string_view name, Need need) const {
+    if (check(need) != Code::none || !broker.auth.check_group(client->caller, name, header.api->name))
+        return Code::transactional_id_authorization_failed;
+    return log::check_group_name(name) ? Code::none : Code::invalid_request;
+}
+
 void Call::audit(std::string_view action, std::string_view object, std::string_view detail) const {
     broker.auth.activity().note_change(client->caller, action, printable(object),
                                        detail.empty() ? std::string("Kafka ") + header.api->name : std::string(detail));

@@ -96,6 +96,7 @@ class Call {
     Code check_topic(std::string_view name, Need need) const;
     FoundTopic find_topic(std::string_view name, Need need) const;
     Code check_group(std::string_view name, Need need = Need::read) const;  // also invalid_group_id
+    Code check_transaction(std::string_view name, Need need) const;         // a key uses the ids that match its groups
     // False for a name outside of the key's scope, and for a flow that is computed from one. find_topic() does not find
     // such a flow.
     bool sees(std::string_view name) const;

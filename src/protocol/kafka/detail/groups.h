@@ -40,6 +40,8 @@ class Groups {
     void commit(log::GroupCommit section, std::function<void(Code)> done);
     void drop(log::GroupDrop section, std::function<void(Code)> done);
 
+    Term term() const { return term_; }  // of the coordinator
+
     void on_tick();
 
   private:

@@ -15,7 +15,7 @@ void look_up_offsets(const CallPtr& call, OffsetLookUps topics, FindOffset* find
             for (Topic<OffsetLookUp>& topic : *all) {
                 const FoundTopic found = call->find_topic(topic.name, Need::read);
                 for (OffsetLookUp& one : topic.partitions) {
-                    one.code = found.code_at(one.partition);
+                    if (const Code code = found.code_at(one.partition); code != Code::none) one.code = code;
                     if (one.code == Code::none) one.code = Broker::check_leader(now, one.current_epoch);
                     const bool gives_up = freshness != Freshness::current || call->broker.is_stopping();
                     if (one.code == Code::none && gives_up) one.code = Code::not_leader_or_follower;

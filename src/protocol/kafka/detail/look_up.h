@@ -15,7 +15,7 @@ struct OffsetLookUp {
     PartitionNo partition = 0;
     std::int32_t current_epoch = -1;
     std::int64_t wanted = 0;  // a time, or an epoch
-    Code code = Code::none;
+    Code code = Code::none;   // an error that is there at the start stays
     query::FoundRecord found = {};
 };
 using OffsetLookUps = std::vector<Topic<OffsetLookUp>>;

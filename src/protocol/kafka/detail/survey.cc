@@ -84,7 +84,8 @@ bool needs_survey(Key key) {
         {Key::metadata, Key::describe_cluster, Key::find_coordinator, Key::sync_group, Key::offset_commit,
          Key::offset_fetch, Key::offset_delete, Key::list_groups, Key::describe_groups, Key::delete_groups,
          Key::create_topics, Key::delete_topics, Key::create_partitions, Key::describe_configs, Key::alter_configs,
-         Key::incremental_alter_configs});
+         Key::incremental_alter_configs, Key::add_partitions_to_txn, Key::txn_offset_commit,
+         Key::describe_transactions});
     return std::ranges::count(keys, key) > 0;
 }
 

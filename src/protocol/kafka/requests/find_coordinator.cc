@@ -13,14 +13,15 @@ struct Coordinated {
 };
 
 Coordinated coordinator_of(const Call& call, std::string_view key, bool is_group, const Brokers& brokers) {
-    // This code makes clients fail at once, with our message. Most others they would retry for a minute.
-    if (!is_group)
-        return {Code::transactional_id_authorization_failed,
-                "Weirhouse has no transactions yet: remove transactional.id, or choose at-least-once delivery"};
     // Some clients look up the empty name, and only fail when they use it.
-    if (const Code code = call.check_group(key); code == Code::group_authorization_failed)
-        return {code, "this API key may not use the group"};
-    const Status format = require_format(call.broker.parts.catalog.snapshot()->format, Format::v3, "a consumer group");
+    if (is_group && call.check_group(key) == Code::group_authorization_failed)
+        return {Code::group_authorization_failed, "this API key may not use the group"};
+    if (!is_group && call.check_transaction(key, Need::any) == Code::transactional_id_authorization_failed)
+        return {Code::transactional_id_authorization_failed,
+                "this API key may only use transactional ids that match its groups"};
+    const Format in_force = call.broker.parts.catalog.snapshot()->format;
+    const Status format = is_group ? require_format(in_force, Format::v3, "a consumer group")
+                                   : require_format(in_force, Format::v4, "a transaction");
     if (brokers.leader.id < 0 || !call.broker.home().ready())
         return {Code::coordinator_not_available, "there is no leader with a Kafka port now"};
     if (!format) return {Code::coordinator_not_available, format.error().detail};

@@ -1,7 +1,9 @@
+// OffsetCommit and TxnOffsetCommit.
 #include "kafka/detail/broker.h"
 #include "kafka/requests/readers.h"
 
 #include <memory>
+#include <string>
 #include <utility>
 
 namespace weir::kafka {
@@ -21,7 +23,7 @@ using Committings = std::vector<Topic<Committing>>;
 // `code`: for the partitions that have none of their own.
 void answer_commit(Call& call, const Committings& topics, Code code) {
     Writer out = call.response();
-    if (out.since(3)) out.i32(call.throttle_ms);
+    if (out.since(3) || call.header.api->key == Key::txn_offset_commit) out.i32(call.throttle_ms);
     out.topics(topics, [&](const Committing& one) {
         out.i32(one.partition);
         out.code(one.code == Code::none ? code : one.code);
@@ -64,6 +66,30 @@ Action read_offset_commit(Reader& in) {
             call->broker.groups.commit(std::move(section),
                                        [call, topics](Code stored) { answer_commit(*call, *topics, stored); });
         });
+    };
+}
+
+Action read_txn_offset_commit(Reader& in) {
+    ProducerClaim producer{std::string(in.string())};
+    MemberClaim member{std::string(in.string())};
+    producer = {producer.name, in.i64(), in.i16()};
+    if (in.since(3)) member = {member.group, in.i32(), std::string(in.string()), std::string(in.string())};
+    const auto topics = std::make_shared<Committings>(in.topics([&in] {
+        return Committing{in.i32(), in.i64(), in.since(2) ? in.i32() : -1, in.string()};
+    }));
+    return [producer, member, topics](const CallPtr& call) {
+        Code code = call->check_transaction(producer.name, Need::send);
+        if (code == Code::none) code = call->check_group(member.group);
+        if (code != Code::none) return answer_commit(*call, *topics, code);
+        std::vector<log::GroupOffset> offsets = offsets_to_store(*call, *topics);
+        for (Topic<Committing>& topic : *topics)
+            for (Committing& one : topic.partitions)  // clients retry this code here, and not the other
+                if (one.code == Code::leader_not_available) one.code = Code::coordinator_load_in_progress;
+        call->broker.transactions.stage_offsets(
+            producer, member, std::move(offsets), [call, topics](Code staged, const log::Transaction&) {
+                const bool is_busy = staged == Code::concurrent_transactions;
+                answer_commit(*call, *topics, is_busy ? Code::coordinator_load_in_progress : fenced_as(staged, false));
+            });
     };
 }
 

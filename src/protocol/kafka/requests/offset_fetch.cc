@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -16,6 +17,7 @@ struct OffsetsAsked {
     std::string_view group;
     bool wants_all = false;
     std::vector<Topic<std::int32_t>> topics;
+    bool wants_stable = false;
 };
 
 // A restored shard gives out some offsets a second time, and the group must not skip those records.
@@ -52,10 +54,26 @@ bool needs_silent_shard(const Call& call, const OffsetsAsked& asked, const Shown
     return false;
 }
 
+// Where an unfinished transaction will move the group.
+Result<std::set<log::GroupPartition>> read_unstable(Tables& tables, const OffsetsAsked& asked) {
+    std::set<log::GroupPartition> all;
+    if (!asked.wants_stable) return all;
+    store::Reader* reader = TRY(tables.snapshot());
+    TRY(reader->query_internal("SELECT stream, partition FROM main._transaction_offsets WHERE group_name = ?1",
+                               [&all](const std::vector<store::Value>& row) {
+                                   all.insert({ObjectId::from_packed(static_cast<std::uint64_t>(row[0].integer)),
+                                               static_cast<PartitionNo>(row[1].integer)});
+                               },
+                               {store::Value::of(asked.group)}));
+    return all;
+}
+
 void write_group_offsets(Writer& out, const Call& call, Tables& tables, const OffsetReader& offsets,
                          const OffsetsAsked& asked, Code code) {
     if (const Code refused = call.check_group(asked.group); refused != Code::none) code = refused;
     Result<ShownOffsets> shown = code == Code::none ? offsets.read(asked.group) : ShownOffsets();
+    const auto unstable = read_unstable(tables, asked);
+    if (!unstable) shown = unstable.error();
     if (shown)
         follow_restored_shards(call, shown.value());
     else
@@ -76,15 +94,17 @@ void write_group_offsets(Writer& out, const Call& call, Tables& tables, const Of
     out.structs(topics, [&](const Topic<std::int32_t>& topic) {
         const Code topic_code = code != Code::none ? code : call.check_topic(topic.name, Need::read);
         const auto known = stored.find(topic.name);
+        const record::StreamPtr stream = topic_code == Code::none ? call.names()->stream(topic.name) : nullptr;
         out.string(topic.name);
         out.structs(topic.partitions, [&](std::int32_t partition) {
-            const bool is_known = known != stored.end() && known->second.contains(partition);
+            const bool is_unstable = stream && unstable.value().contains({stream->id, partition});
+            const bool is_known = !is_unstable && known != stored.end() && known->second.contains(partition);
             const Committed committed = is_known ? known->second.at(partition) : Committed();
             out.i32(partition);
             out.i64(committed.offset);
             if (out.since(5)) out.i32(committed.leader_epoch);
             out.string(committed.metadata);
-            out.code(topic_code);
+            out.code(is_unstable ? Code::unstable_offset_commit : topic_code);
         });
     });
     if (out.since(2)) out.code(code);
@@ -96,6 +116,9 @@ Action read_offset_fetch(Reader& in) {
     const auto read_group = [&in] { return OffsetsAsked{in.string(), in.is_null(), in.topic_numbers()}; };
     const auto groups =
         std::make_shared<std::vector<OffsetsAsked>>(in.since(8) ? in.structs(read_group) : std::vector{read_group()});
+    const bool wants_stable = in.since(7) && in.boolean();
+    for (OffsetsAsked& asked : *groups)
+        asked.wants_stable = wants_stable;
     return [groups](const CallPtr& call) {
         const auto answer = [call, groups](Code code) {
             call->broker.read([call, groups, code](Tables& tables) {

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstring>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,6 +30,7 @@ struct Producing {
     std::vector<Topic<SentBatch>> topics;
     std::vector<std::string> names = {};  // of `topics`, once the request's bytes are gone
     std::size_t open = 1;                 // batches without an outcome, and one until all have been handed on
+    std::shared_ptr<const log::TransactionPart> transaction = nullptr;
 };
 
 Code code_of_batch(const replica::IngestOutcome& outcome) {
@@ -45,6 +47,8 @@ Code code_of_batch(const replica::IngestOutcome& outcome) {
             return Code::out_of_order_sequence_number;
         case replica::BatchFault::old_epoch:
             return Code::invalid_producer_epoch;
+        case replica::BatchFault::outside_transaction:
+            return Code::invalid_txn_state;
     }
     return code_of(outcome.status.error().code);
 }
@@ -116,16 +120,28 @@ void store_batches(const std::shared_ptr<Producing>& producing, Code refusal) {
             if (batch.code != Code::none) continue;
             ++producing->open;
             charge_batch(call, batch.bytes);
-            call.broker.batches.store(topic.name, batch.partition, batch.bytes, sent.follows_unstored,
-                                      [producing, &batch, sent](replica::IngestOutcome&& outcome) {
-                                          if (outcome.status) producing->call->broker.pipelines.on_stored(sent);
-                                          note_outcome(batch, std::move(outcome));
-                                          if (--producing->open == 0) answer_produce(*producing);
-                                      });
+            call.broker.batches.store(
+                topic.name, batch.partition, batch.bytes, sent.follows_unstored,
+                [producing, &batch, sent](replica::IngestOutcome&& outcome) {
+                    if (outcome.status) producing->call->broker.pipelines.on_stored(sent);
+                    note_outcome(batch, std::move(outcome));
+                    if (--producing->open == 0) answer_produce(*producing);
+                },
+                producing->transaction);
         }
     }
     call.drop_body();
     if (--producing->open == 0) answer_produce(*producing);
+}
+
+std::shared_ptr<const log::TransactionPart> transaction_part(const Listener& listener, std::string_view name) {
+    const auto limit = [](std::uint64_t bytes) {
+        return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, INT64_MAX));
+    };
+    return std::make_shared<log::TransactionPart>(
+        log::TransactionPart{{.kind = log::StagingStep::Kind::staged, .name = std::string(name)},
+                             limit(listener.transaction_bytes),
+                             limit(listener.staged_bytes)});
 }
 
 }  // namespace
@@ -133,18 +149,22 @@ void store_batches(const std::shared_ptr<Producing>& producing, Code refusal) {
 Action read_produce(Reader& in) {
     // Versions 0 to 2 have older record formats. They are offered because librdkafka would not compress otherwise.
     const bool is_old = !in.since(3);
-    const bool is_transactional = !is_old && in.nullable_string().has_value();
+    const std::optional<std::string_view> transaction = is_old ? std::nullopt : in.nullable_string();
     const std::int16_t acks = in.i16();
     in.i32();  // the timeout: the intake has its own
     auto topics = in.topics([&in] { return SentBatch{in.i32(), in.bytes()}; });
     const Code refusal = is_old                  ? Code::unsupported_version
-                         : is_transactional      ? Code::transactional_id_authorization_failed
                          : acks < -1 || acks > 1 ? Code::invalid_required_acks
                                                  : Code::none;
-    return [producing = std::make_shared<Producing>(Producing{nullptr, acks, std::move(topics)}),
-            refusal](const CallPtr& call) {
+    return [producing = std::make_shared<Producing>(Producing{nullptr, acks, std::move(topics)}), refusal,
+            transaction](const CallPtr& call) {
         producing->call = call;
-        store_batches(producing, refusal == Code::none ? Broker::check_leader(call->broker.leadership(), -1) : refusal);
+        Code code = refusal;
+        if (code == Code::none && transaction) {
+            code = call->check_transaction(*transaction, Need::send);
+            producing->transaction = transaction_part(call->broker.options.listener, *transaction);
+        }
+        store_batches(producing, code == Code::none ? Broker::check_leader(call->broker.leadership(), -1) : code);
     };
 }
 

@@ -15,5 +15,7 @@ ReadRequest read_join_group, read_sync_group, read_heartbeat, read_leave_group;
 ReadRequest read_offset_commit, read_offset_fetch, read_offset_delete;
 ReadRequest read_list_groups, read_describe_groups, read_delete_groups, read_consumer_group_heartbeat;
 ReadRequest read_describe_acls, read_create_acls, read_delete_acls;
+ReadRequest read_add_partitions_to_txn, read_add_offsets_to_txn, read_txn_offset_commit, read_end_txn;
+ReadRequest read_list_transactions, read_describe_transactions, read_describe_producers;
 
 }  // namespace weir::kafka

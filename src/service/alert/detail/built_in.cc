@@ -309,6 +309,17 @@ Findings check_slots(const Health& health, const State&) {
     return found;
 }
 
+Findings check_transactions(const Health& health, const State&) {
+    Found found;
+    for (const auto& [name, age_ms] : health.old_transactions) {
+        found.push_back({foreign(name), "The Kafka transaction " + foreign(name) + " has been open for " +
+                                            duration_words(age_ms) +
+                                            ", and nobody can read its records yet. Check its producer; "
+                                            "sys.transactions shows what it holds."});
+    }
+    return found;
+}
+
 constexpr std::array all_built_in{
     BuiltIn{"sys.node_down", "A node is down", Subject::server, check_nodes},
     BuiltIn{"sys.no_majority", "A node has no majority", Subject::own_node, check_majority},
@@ -327,6 +338,7 @@ constexpr std::array all_built_in{
     BuiltIn{"sys.group_lag", "A consumer group lags", Subject::relation, check_lag<Consumer::Kind::group>},
     BuiltIn{"sys.group_retention", "A consumer group is about to miss events", Subject::relation,
             check_retention<Consumer::Kind::group>},
+    BuiltIn{"sys.transaction_open", "A Kafka transaction stays open", Subject::server, check_transactions},
     BuiltIn{"sys.sink_lag", "A sink lags", Subject::server, check_lag<Consumer::Kind::sink>},
     BuiltIn{"sys.sink_retention", "A sink is about to miss events", Subject::server,
             check_retention<Consumer::Kind::sink>},

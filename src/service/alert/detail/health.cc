@@ -178,9 +178,16 @@ Status read_shard_health(const Parts& parts, bool leads, Health& health) {
     TRY(reader->begin_snapshot());
     health.add(TRY(read_counts(*reader, health.now_ms)));
     health.consumers.clear();
+    health.old_transactions.clear();
     if (!leads) return {};
     health.type_changes = TRY(read_type_changes(*reader, health.now_ms, health.reloadable.settings.every_ms));
     TRY(add_groups(parts, *reader, health.now_ms, health.consumers));
+    TRY(reader->query_internal(
+        "SELECT name, ?1 - started_at AS age FROM main._transactions WHERE is_unfinished = 1 AND age >= ?2",
+        [&health](const std::vector<store::Value>& row) {
+            health.old_transactions.emplace(row[0].text, row[1].integer);
+        },
+        {store::Value::of(parts.own_shard.append_clock_ms()), store::Value::of(old_transaction_ms)}));
     reader->end_snapshot();
     for (const query::ServerTable& table : parts.connector_tables) {
         if (table.name == "sys.sinks") add_connectors(table, Consumer::Kind::sink, health.consumers);

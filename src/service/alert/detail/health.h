@@ -54,6 +54,8 @@ struct Consumer {
     std::int64_t slot_bytes = 0, slot_limit = 0;  // of a PostgreSQL source
 };
 
+inline constexpr std::int64_t old_transaction_ms = 15 * 60'000;
+
 struct Health {
     std::int64_t now_ms = 0;
     std::string node;
@@ -74,6 +76,7 @@ struct Health {
     // Only on the leader.
     std::vector<TypeChange> type_changes;
     std::vector<Consumer> consumers;
+    std::map<std::string, std::int64_t> old_transactions;  // their age, by transactional id
 
     void add(Counts next);
 };

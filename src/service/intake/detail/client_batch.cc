@@ -2,6 +2,7 @@
 // time needs no look at the values. Any other stream checks them as it does events that come over HTTP.
 #include "base/format.h"
 #include "intake/detail/decoder.h"
+#include "log/transactions.h"
 #include "record/batch.h"
 #include "record/registered_schemas.h"
 #include "record/time.h"
@@ -81,11 +82,17 @@ Step Decoder::find_topic(Work& work) {
 
 Step Decoder::decode_batch(Work& work) {
     const record::Schema& schema = work.stream->schema;
+    // A commit cannot be refused, even if the topic's limits have changed since the batch was staged.
+    const bool is_released = work.plan.transaction && work.plan.transaction->is_released();
+    work.is_copied = work.is_copied || is_released;
     if (const std::size_t limit = sql::max_message_bytes(schema); work.body.size() > limit && !work.is_copied)
         return refuse_size(work, "the batch has", limit, " bytes (max.message.bytes)");
     const auto read = record::read_batch(work.body);
     if (!read) return refuse_records(work, read.error().detail);
-    const record::BatchView& view = read.value();
+    record::BatchView view = read.value();
+    const bool is_staged = work.plan.transaction && (view.header.attributes & record::transactional_bit) != 0;
+    if (is_staged)
+        view.header.attributes = static_cast<std::int16_t>(view.header.attributes & ~record::transactional_bit);
     if (const char* fault = header_fault(view, work.body.size())) return refuse_records(work, fault);
     if (static_cast<std::size_t>(view.header.count) > limits::events_per_request_max)
         return refuse_size(work, "the batch has", limits::events_per_request_max, " records");
@@ -99,6 +106,7 @@ Step Decoder::decode_batch(Work& work) {
     batch->epoch = view.header.producer_epoch;
     batch->first_sequence = view.header.base_sequence;
     batch->follows_unstored = work.plan.follows_unstored;
+    if (is_staged || is_released) batch->transaction = work.plan.transaction;
     bool has_null = false, has_keyless = false;
     std::size_t value_bytes = 0;
     auto valid = record::validate(view, std::min(bytes_max_, inflated_bytes_max), [&](const record::Record& record) {
@@ -115,7 +123,8 @@ Step Decoder::decode_batch(Work& work) {
     if (!valid)
         return refuse_records(work, valid.error().detail,
                               record::check_crc(view) ? BatchFault::invalid_record : BatchFault::bad_crc);
-    if (has_keyless && schema.needs_keys()) return refuse_records(work, "each record of a compacted topic needs a key");
+    if (has_keyless && schema.needs_keys() && !is_released)
+        return refuse_records(work, "each record of a compacted topic needs a key");
     if (schema.keeps_all() && value_bytes > limits::event_bytes_max)
         return refuse_size(work, "a value has", limits::event_bytes_max, " bytes");
     batch->reader = std::move(valid).value();

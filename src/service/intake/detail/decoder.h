@@ -40,7 +40,7 @@ struct Work {
     bool has_slow_checks = false;  // that is why it needs another thread
     bool is_large = false;         // it needs weir-large
     bool has_waited_for_schemas = false;
-    bool is_copied = false;  // decode_copied_batch()
+    bool is_copied = false;  // decode_copied_batch(), or a batch that a transaction releases
     std::optional<replica::IngestRequest> request;
     replica::IngestOutcome outcome;
 
