@@ -1,5 +1,6 @@
 // Any bytes as a Parquet file without checksums. Every chunk that is read has its rows, and each row has an entry.
 #include "parquet/reader.h"
+#include "parquet/values.h"
 #include "require.h"
 
 #include <cstdint>
@@ -16,6 +17,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                         }};
     const auto footer = read_footer(source);
     if (!footer || footer.value().row_groups.empty()) return 0;
+    int rows = 0;
+    (void)read_rows(source, footer.value(), [&](std::span<const PlainValue> values) -> Status {
+        require(values.size() == footer.value().columns.size());
+        return ++rows < 1000 ? Status() : Error{Errc::cancelled, "enough"};
+    });
     for (std::size_t column = 0; column < footer.value().columns.size() && column < 8; ++column) {
         const auto read = read_chunk(source, footer.value(), 0, column);
         if (!read) continue;

@@ -46,7 +46,7 @@ class FileStore {
     virtual Status list(const std::string& prefix, const std::function<Status(const StoredFile&)>& on_file,
                         const std::function<Status(const Obstacle&)>& on_obstacle = {}) = 0;
     // A descriptor that the caller closes. A download goes to a nameless file in `scratch_dir`.
-    // A folder takes the version "" for any. Errors: also not_found (it is gone, or has another version now),
+    // The version "" stands for any. Errors: also not_found (it is gone, or has another version now),
     // forbidden (this file cannot be read now, but others may).
     virtual Result<int> open(const StoredFile& file, const std::string& scratch_dir) = 0;
     virtual std::string uri(const std::string& path) const = 0;  // as other programs name it

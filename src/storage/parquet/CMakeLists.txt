@@ -1,4 +1,4 @@
 room(parquet LEVEL 2
-  SOURCES chunk.cc reader.cc writer.cc detail/pages.cc
-  DECODERS reader.cc detail/pages.cc
+  SOURCES chunk.cc reader.cc values.cc writer.cc detail/pages.cc
+  DECODERS reader.cc values.cc detail/pages.cc
   USES base record)

@@ -11,7 +11,7 @@
 
 namespace weir::parquet {
 
-// Timestamps are in UTC, a date is days since 1970, and `real` is a DOUBLE. Only the writer has decimals.
+// Timestamps are in UTC, a date is days since 1970, and `real` is a DOUBLE. read_chunk() has no decimals.
 enum class Type : std::uint8_t {
     boolean,
     int32,

@@ -38,7 +38,8 @@ Footer::Column get_column(ThriftReader& in) {
         if (id == 1) column.type = static_cast<Physical>(in.number());
         if (id == 3) column.is_required = in.number() == 0;
         if (id == 4) column.name = in.binary();
-        return id == 1 || id == 3 || id == 4;
+        if (id == 2 || id == 9) (id == 2 ? column.fixed_bytes : column.id) = in.number();
+        return (id >= 1 && id <= 4) || id == 9;
     });
     return column;
 }
@@ -51,11 +52,12 @@ Footer::StoredChunk get_chunk(ThriftReader& in) {
         return id == 3 || id == 5 || id == 6;
     };
     const auto metadata = [&](int id) {
+        if (id == 4) chunk.codec = in.number();
         if (id == 5) chunk.statistics.values = in.number();
         if (id == 7) chunk.statistics.stored_bytes = in.number();
         if (id == 9 || id == 11) chunk.offset = static_cast<std::uint64_t>(in.number());  // the dictionary comes first
         if (id == 12) in.fields(statistics);
-        return id == 5 || id == 7 || id == 9 || id == 11 || id == 12;
+        return id == 4 || id == 5 || id == 7 || id == 9 || id == 11 || id == 12;
     };
     in.fields([&](int id) {
         if (id == 3) in.fields(metadata);
@@ -103,7 +105,7 @@ Result<Footer> read_footer(const Source& source) {
     if (!bytes.ok() || footer.columns.empty()) return broken_file("an unreadable footer");
     footer.columns.erase(footer.columns.begin());  // the schema's root
     for (const Footer::RowGroup& group : footer.row_groups)
-        if (group.rows > group_rows_max || group.chunks.size() != footer.columns.size())
+        if (group.rows > source.rows_max || group.chunks.size() != footer.columns.size())
             return broken_file("an unreadable row group");
     return footer;
 }

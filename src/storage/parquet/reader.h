@@ -1,4 +1,4 @@
-// Reads the Parquet files that parquet/writer.h writes, and no others. Any thread.
+// Reads the Parquet files that parquet/writer.h writes. values.h also reads those of other programs. Any thread.
 #pragma once
 
 #include "base/result.h"
@@ -20,6 +20,7 @@ struct Source {
     // Reads fewer bytes only at the end of the file.
     std::function<Result<std::size_t>(std::uint64_t offset, std::span<char> out)> read_at;
     Layout layout = Layout::portable;
+    std::size_t rows_max = group_rows_max;  // of a row group; more only for values.h
 };
 
 struct Footer {
@@ -27,10 +28,12 @@ struct Footer {
         std::string name;
         Physical type = Physical::bytes;
         bool is_required = false;
+        std::int64_t id = -1, fixed_bytes = 0;
     };
     struct StoredChunk {
         std::uint64_t offset = 0;
         ColumnStatistics statistics;
+        std::int64_t codec = 0;
     };
     struct RowGroup {
         std::size_t rows = 0;

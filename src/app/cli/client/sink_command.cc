@@ -1,4 +1,4 @@
-// `weir sink resend | discard NAME`: ALTER SINK, and what became of the dead letters.
+// `weir sink verify | resend | discard NAME`: ALTER SINK, and what came of it.
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/text.h"
@@ -7,8 +7,10 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <poll.h>
+#include <sstream>
 
 namespace weir::cli {
 namespace {
@@ -28,8 +30,19 @@ class SinkCommand {
         : console_(console), client_(client), name_(name) {}
 
     // These report a failure, and leave its code in `failure`.
-    bool alter(const char* verb) {
-        return run("ALTER SINK " + in_sql_quotes(name_, '"') + ' ' + verb + " DEAD LETTERS").has_value();
+    bool alter(const char* how) { return run("ALTER SINK " + in_sql_quotes(name_, '"') + ' ' + how).has_value(); }
+
+    // The sink's row of sys.sink_verifications by column, with its own state and error. Empty: it has none.
+    std::optional<std::map<std::string, std::string>> verification() {
+        const std::optional<RowSet> answer =
+            run("SELECT v.*, s.state AS sink_state, s.error AS sink_error FROM sys.sink_verifications v JOIN sys.sinks "
+                "s ON s.name = v.sink WHERE v.sink = " +
+                in_sql_quotes(name_, '\''));
+        if (!answer) return std::nullopt;
+        std::map<std::string, std::string> row;
+        for (std::size_t c = 0; !answer->rows.empty() && c < answer->names.size(); c++)
+            row[answer->names[c]] = answer->rows[0][c].kind == Cell::Kind::null ? "" : answer->rows[0][c].text;
+        return row;
     }
 
     std::optional<SinkLetters> letters() {
@@ -73,7 +86,7 @@ class SinkCommand {
 Exit run_sink_resend(const Asking& ask, const std::string& name) {
     SinkCommand sink(ask.console, ask.client, name);
     const std::optional<SinkLetters> before = sink.letters();
-    if (!before || !sink.alter("RESEND")) return sink.failure;
+    if (!before || !sink.alter("RESEND DEAD LETTERS")) return sink.failure;
     SinkLetters now = *before;
     for (std::int64_t moved_us = ask.console.clock->monotonic_us(); true; ::poll(nullptr, 0, letters_poll_ms)) {
         const std::optional<SinkLetters> next = sink.letters();
@@ -98,22 +111,61 @@ Exit run_sink_resend(const Asking& ask, const std::string& name) {
 Exit run_sink_discard(const Asking& ask, const std::string& name) {
     SinkCommand sink(ask.console, ask.client, name);
     const std::optional<SinkLetters> before = sink.letters();
-    if (!before || !sink.alter("DISCARD")) return sink.failure;
+    if (!before || !sink.alter("DISCARD DEAD LETTERS")) return sink.failure;
     sink.print({{"discarded", before->kept}}, ask.format);
     return Exit::ok;
+}
+
+// Waits for as long as the sink runs. Exit::partial: there are differences.
+Exit run_sink_verify(const Asking& ask, const std::string& name) {
+    SinkCommand sink(ask.console, ask.client, name);
+    auto before = sink.verification();
+    if (!before || !sink.alter("VERIFY")) return sink.failure;
+    std::map<std::string, std::string> now;
+    for (std::int64_t ran_us = ask.console.clock->monotonic_us(); true; ::poll(nullptr, 0, letters_poll_ms)) {
+        const auto next = sink.verification();
+        if (!next) return sink.failure;
+        now = *next;
+        if (now["number"] != (*before)["number"] && now["state"] != "waiting" && now["state"] != "running") break;
+        const std::string& state = now["sink_state"];
+        if (state == "running") ran_us = ask.console.clock->monotonic_us();
+        if (state == "paused" || state == "stopped" || ask.console.clock->monotonic_us() - ran_us > letters_patience_us)
+            return report(ask.console,
+                          problem_of({Errc::conflict, "only a running sink can be verified, and this one is " + state +
+                                                          ' ' + now["sink_error"]}));
+    }
+    if (now["state"].empty()) return report(ask.console, problem_of({Errc::not_found, "the sink was dropped"}));
+    if (now["state"] == "failed")
+        return report(ask.console, problem_of({Errc::conflict, "the sink could not be verified: " + now["error"]}));
+    Json totals = Json::object();
+    for (const char* count : {"rows", "target_rows", "missing", "extra", "changed", "unchecked"})
+        totals[count] = leading_number<std::int64_t>(now[count]);
+    const bool is_json = ask.format == OutputFormat::json;
+    if (is_json) totals["differences"] = Json::array();
+    std::istringstream lines(now["differences"]);
+    for (std::string line; std::getline(lines, line);)
+        is_json ? totals["differences"].push_back(line) : ask.console.say(printable(line));
+    sink.print(totals, ask.format);
+    return now["state"] == "equal" ? Exit::ok : Exit::partial;
 }
 
 }  // namespace
 
 void declare_sink(Command& weir) {
-    Command& sink = weir.add("sink", "resend or discard the rows that a sink's target has refused");
-    sink.help = {"resend NAME | discard NAME",
+    Command& sink = weir.add("sink", "verify a sink's target, or resend the rows that it has refused");
+    sink.help = {"verify NAME | resend NAME | discard NAME",
+                 "  weir sink verify orders_pg\n"
                  "  weir sql 'SELECT sink, data, error FROM sys.sink_dead_letters'\n"
                  "  weir sink resend orders_pg\n",
                  "Sinks are created and listed in SQL: weir sql 'SHOW SINKS'. For a view or table, resend writes the\n"
-                 "current row of each key. Exit code 7: some rows were refused again, or still wait; they are kept.\n"};
+                 "current row of each key. Exit code 7: some rows were refused again, or still wait; they are kept.\n"
+                 "After verify, it means that the target differs.\n"};
     sink.is_minor = true;
     auto& name = sink.keep<std::string>();
+
+    Command& verify = sink.add("verify", "compare a sink's target with its stream, view or table", Effect::write);
+    verify.required("NAME", &name, "name of the sink");
+    verify.with_output().asks([&](const Asking& ask) { return run_sink_verify(ask, name); });
 
     Command& resend = sink.add("resend", "write a sink's dead letters to its target again", Effect::write);
     resend.required("NAME", &name, "name of the sink");

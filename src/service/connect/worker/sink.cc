@@ -5,6 +5,7 @@
 #include "base/utf8.h"
 #include "connect/worker/dead_letters.h"
 #include "connect/worker/readers.h"
+#include "connect/worker/verifier.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -45,7 +46,8 @@ class SinkRun {
         : job_(job),
           progress_(job.progress),
           traits_(target::traits_of(job.connection.kind, job.definition.file_format())),
-          letters_(job, sink_) {}
+          letters_(job, sink_),
+          verifier_(job) {}
 
     Error run() {
         Error failure = copy();
@@ -134,11 +136,13 @@ class SinkRun {
             TRY(write());
             use_up_skip();
             const bool is_collecting = traits_.collects_files && position_ != progress_.position;
-            if (is_collecting && is_commit_due()) {
+            const bool verifies = traits_.stores_position && TRY(verifier_.is_asked());
+            if (is_collecting && (verifies || is_commit_due())) {
                 TRY(commit());
             } else if (!is_collecting) {
                 TRY(settle());
             }
+            if (verifies) TRY(verifier_.verify(sink_, *target_, position_));
             if (!rows_.rows.empty()) idle_ms_ = 0;
             if (!rows_.is_last) continue;
             TRY(is_collecting ? job_.wait(std::min(idle_wait_ms_min, job_.definition.said.every_ms)) : wait_for_news());
@@ -213,6 +217,7 @@ class SinkRun {
         progress_.position = position_;
         if (!is_snapshot_) job_.mark_healthy();  // a pass may be on its way to the row that ended the last one
         TRY(target_->maintain());
+        progress_.warning = job_.shown(target_->warning());
         if (!letters_.has_settled()) return job_.report();
         TRY(job_.save_progress());  // first, or a later resend could use the name of these rows' file
         return letters_.drop_settled();
@@ -238,7 +243,7 @@ class SinkRun {
             TRY(target_->sweep(pass_, kept_before_ms));
             is_snapshot_ = false;
             use_up_skip();
-            for (Message changed; changed.kind != Message::Kind::gap; changed = TRY(wait_for_news())) {
+            for (Message changed; changed.kind != Message::Kind::gap; changed = TRY(next_changes())) {
                 std::vector<std::string>& keys = changed.texts;
                 if (!keys.empty()) idle_ms_ = 0;
                 std::ranges::sort(keys, std::greater());  // they are taken from the back
@@ -256,6 +261,11 @@ class SinkRun {
                 TRY(job_.hold(0));
             }
         }
+    }
+
+    Result<Message> next_changes() {
+        const bool verifies = traits_.stores_position && TRY(verifier_.is_asked());
+        return verifies ? verifier_.verify(sink_, *target_, position_) : wait_for_news();
     }
 
     // A pass settles or renews the letter of each row that the view has. The other rows were deleted, or KEEP has
@@ -416,6 +426,7 @@ class SinkRun {
     target::Sink sink_;
     std::unique_ptr<target::Target> target_;
     DeadLetters letters_;
+    Verifier verifier_;
     Rows rows_;
     std::vector<std::int64_t> resent_;  // the numbers of rows_, while they are dead letters of a stream or of windows
     std::int64_t started_ms_ = 0;

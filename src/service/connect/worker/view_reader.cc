@@ -69,7 +69,7 @@ class ShardViewReader final : public ViewReader {
 
     Status seek(const target::Position& position) override {
         after_ = from_hex(position.cursor).value_or("");
-        if (is_keyed_) first_ = after_;
+        first_ = after_;
         return {};
     }
 

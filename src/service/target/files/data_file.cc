@@ -1,12 +1,14 @@
 #include "target/files/data_file.h"
 
 #include "base/ascii.h"
+#include "base/wire.h"
 #include "record/subtypes.h"
 #include "record/time.h"
 #include "target/values.h"
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <set>
 #include <string_view>
 
@@ -15,7 +17,7 @@ namespace {
 
 constexpr std::int64_t ms_a_day = 86'400'000;
 constexpr std::size_t data_bytes_max = 128'000'000;
-constexpr std::size_t open_days_max = 64;
+constexpr std::size_t open_days_max = 64, main_days_max = 2, main_day_rows_min = 2'000;
 constexpr std::int64_t time_ms_max = 253'402'300'800'000;          // the year 10000
 constexpr std::int64_t exact_integer_max = std::int64_t{1} << 53;  // in a double
 
@@ -112,6 +114,20 @@ std::vector<parquet::Field> fields_of(const Sink& sink, const std::function<bool
     return fields;
 }
 
+std::size_t time_field_of(const Sink& sink, const std::vector<parquet::Field>& fields) {
+    return sink.relation.time_column.value_or(fields.size() - 1);
+}
+
+std::int64_t plain_integer(std::string_view value) {
+    WireReader in(value);
+    return value.size() == 8 ? in.i64() : value.size() == 4 ? in.i32() : in.u8();
+}
+
+std::int64_t plain_time_ms(const parquet::Field& field, std::string_view value) {
+    const std::int64_t number = plain_integer(value);
+    return field.type == parquet::Type::date ? number * ms_a_day : number / 1000 - (number % 1000 < 0 ? 1 : 0);
+}
+
 Status DataFiles::add(std::span<const Row> rows) {
     const Relation& relation = sink_.relation;
     const bool is_parquet = sink_.format != FileFormat::ndjson;
@@ -122,22 +138,61 @@ Status DataFiles::add(std::span<const Row> rows) {
                              "the value of " + relation.columns[c].name + " does not fit the column's type"};
         }
     }
+    if (mixes_ && !rows.empty()) open_main_day(rows);
     for (const Row& row : rows) {
-        std::optional<std::int32_t> day = day_number(row.time_ms);
-        if (sink_.format == FileFormat::iceberg && relation.time_column) {  // readers rely on the column's own day
-            const store::Value& time = row.values[*relation.time_column];
-            day = time.type == store::ValueType::null ? std::nullopt : std::optional(day_number(time_of_cell(time)));
-        }
-        Open& open = days_[day];
-        open.file.rows++;
-        if (!is_parquet) {
-            open.file.bytes.append(row.json).push_back('\n');
+        const Day day = day_of(row);
+        if (is_parquet) {
+            add_parquet_row(next_row_of(!mixes_ || days_.contains(day) ? day : Day(mixed_days)), row);
             continue;
         }
-        if (!open.parquet) open.parquet = std::make_unique<parquet::Writer>(fields_);
-        add_parquet_row(*open.parquet, row);
+        DataFile& file = days_[day].file;
+        file.rows++;
+        file.bytes.append(row.json).push_back('\n');
     }
     return {};
+}
+
+DataFiles::Day DataFiles::day_of(const Row& row) const {
+    if (sink_.format != FileFormat::iceberg || !sink_.relation.time_column) return day_number(row.time_ms);
+    const store::Value& time = row.values[*sink_.relation.time_column];  // readers rely on the column's own day
+    return time.type == store::ValueType::null ? Day() : day_number(time_of_cell(time));
+}
+
+// The day with most of these rows gets a file, if there are few files or it has many rows.
+void DataFiles::open_main_day(std::span<const Row> rows) {
+    std::map<Day, std::size_t> counts;
+    for (const Row& row : rows)
+        counts[day_of(row)]++;
+    const auto main = std::ranges::max_element(counts, {}, [](const auto& day) { return day.second; });
+    if (days_.size() < main_days_max || main->second >= main_day_rows_min) days_.try_emplace(main->first);
+    // In order, the rows of two days meet at midnight.
+    if (counts.size() == 2 && days_.size() < main_days_max)
+        for (const auto& [day, count] : counts)
+            days_.try_emplace(day);
+}
+
+parquet::Writer& DataFiles::next_row_of(Day day) {
+    Open& open = days_[day];
+    open.file.rows++;
+    if (!open.parquet) open.parquet = std::make_unique<parquet::Writer>(fields_);
+    return *open.parquet;
+}
+
+void DataFiles::add_plain(std::span<const parquet::PlainValue> values) {
+    const std::size_t time = time_field_of(sink_, fields_);
+    const parquet::PlainValue when = values[time];
+    parquet::Writer& writer = next_row_of(when ? day_number(plain_time_ms(fields_[time], *when)) : Day());
+    for (std::size_t c = 0; c < fields_.size(); c++) {
+        const parquet::PlainValue& value = values[c];
+        if (!value) continue;
+        if (parquet::physical_of(fields_[c].type) >= parquet::Physical::bytes)
+            writer.add_bytes(c, *value);
+        else if (fields_[c].type == parquet::Type::real)
+            writer.add_real(c, std::bit_cast<double>(plain_integer(*value)));
+        else
+            writer.add_integer(c, plain_integer(*value));
+    }
+    writer.end_row();
 }
 
 void DataFiles::add_parquet_row(parquet::Writer& writer, const Row& row) const {
@@ -189,9 +244,12 @@ std::vector<DataFile> DataFiles::take() {
     std::vector<DataFile> files;
     files.reserve(days_.size());
     for (auto& [day, open] : days_) {
-        open.file.day = day;
+        open.file.is_mixed = day == mixed_days;
+        open.file.day = open.file.is_mixed ? Day() : day;
         open.file.folder =
-            day_key(sink_) + '=' + (day ? record::format_rfc3339(*day * ms_a_day).substr(0, 10) : "null");
+            open.file.is_mixed
+                ? "mixed"
+                : day_key(sink_) + '=' + (day ? record::format_rfc3339(*day * ms_a_day).substr(0, 10) : "null");
         if (open.parquet) {
             open.parquet->finish();
             open.file.bytes = open.parquet->take();

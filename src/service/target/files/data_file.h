@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "parquet/values.h"
 #include "parquet/writer.h"
 #include "target/target.h"
 
@@ -20,6 +21,7 @@ namespace weir::target {
 
 struct DataFile {
     std::optional<std::int32_t> day;  // since 1970; nullopt: the rows' time is NULL
+    bool is_mixed = false;            // its rows are of any days
     std::string folder;               // "day=2026-01-31"
     std::string bytes;
     std::int64_t size = 0;  // of the bytes, also once they are moved away
@@ -32,6 +34,10 @@ struct DataFile {
 std::vector<parquet::Field> fields_of(const Sink& sink,
                                       const std::function<bool(const std::string&)>& is_in_table = nullptr);
 
+std::size_t time_field_of(const Sink& sink, const std::vector<parquet::Field>& fields);  // whose day a file has
+std::int64_t plain_integer(std::string_view value);
+std::int64_t plain_time_ms(const parquet::Field& field, std::string_view value);  // of an Iceberg time or date
+
 class DataFiles {
   public:
     // `fields`: those of fields_of(), with their ids if they have any. `sink` outlives this object.
@@ -39,6 +45,10 @@ class DataFiles {
 
     // All rows or none. Errors: invalid_argument (a value does not fit its column's type).
     Status add(std::span<const Row> rows);
+    // For Parquet: a row as parquet::read_rows() gives it, with a value for each field. It goes to its own day.
+    void add_plain(std::span<const parquet::PlainValue> values);
+    // From now on only the main days get files of their own, and the other rows share one.
+    void mix_days() { mixes_ = true; }
     std::size_t held_bytes() const;
     bool is_full() const;
     std::vector<DataFile> take();
@@ -48,11 +58,18 @@ class DataFiles {
         std::unique_ptr<parquet::Writer> parquet;
         DataFile file;
     };
+    using Day = std::optional<std::int32_t>;
+    static constexpr std::int32_t mixed_days = INT32_MIN;
+
+    Day day_of(const Row& row) const;
+    void open_main_day(std::span<const Row> rows);
+    parquet::Writer& next_row_of(Day day);
     void add_parquet_row(parquet::Writer& writer, const Row& row) const;
 
     const Sink& sink_;
     const std::vector<parquet::Field> fields_;
-    std::map<std::optional<std::int32_t>, Open> days_;
+    std::map<Day, Open> days_;
+    bool mixes_ = false;
 };
 
 }  // namespace weir::target

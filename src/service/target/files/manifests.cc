@@ -13,7 +13,7 @@
 namespace weir::target {
 namespace {
 
-enum EntryStatus : std::uint8_t { entry_existing = 0, entry_added = 1 };
+enum EntryStatus : std::uint8_t { entry_existing = 0, entry_added = 1, entry_deleted = 2 };
 
 std::string avro_field(const char* name, const std::string& type, int id) {
     return R"({"name":")" + std::string(name) + R"(","type":)" + type + R"(,"field-id":)" + std::to_string(id) + '}';
@@ -21,9 +21,8 @@ std::string avro_field(const char* name, const std::string& type, int id) {
 std::string avro_record(const std::string& name, const std::vector<std::string>& fields) {
     std::string out = R"({"type":"record","name":")" + name + R"(","fields":[)";
     for (const std::string& field : fields)
-        out += field + ',';
-    out.back() = ']';
-    return out + '}';
+        out += (&field == fields.data() ? "" : ",") + field;
+    return out + "]}";
 }
 std::string avro_optional(const std::string& type) {
     return "[\"null\"," + type + ']';
@@ -39,11 +38,12 @@ std::string avro_map(const char* name, int id, int key_id, const char* value_typ
     return avro_field(name, avro_optional(R"({"type":"array","logicalType":"map","items":)" + item + '}'), id);
 }
 
-std::string manifest_schema() {
-    const std::string day = avro_field("_day", avro_optional(R"({"type":"int","logicalType":"date"})"), 1000);
+std::string manifest_schema(bool has_day) {
+    std::vector<std::string> day;
+    if (has_day) day.push_back(avro_field("_day", avro_optional(R"({"type":"int","logicalType":"date"})"), 1000));
     const std::string file = avro_record(
         "r2", {avro_field("content", avro_int, 134), avro_field("file_path", avro_string, 100),
-               avro_field("file_format", avro_string, 101), avro_field("partition", avro_record("r102", {day}), 102),
+               avro_field("file_format", avro_string, 101), avro_field("partition", avro_record("r102", day), 102),
                avro_field("record_count", avro_long, 103), avro_field("file_size_in_bytes", avro_long, 104),
                avro_map("value_counts", 109, 119, avro_long), avro_map("null_value_counts", 110, 121, avro_long),
                avro_map("lower_bounds", 125, 126, avro_bytes), avro_map("upper_bounds", 128, 129, avro_bytes)});
@@ -106,7 +106,8 @@ Manifest listed_manifest(const nlohmann::json& record, std::map<int, std::string
 
 }  // namespace
 
-ManifestWriter::ManifestWriter(std::int64_t snapshot, std::int64_t sequence) {
+ManifestWriter::ManifestWriter(std::int64_t snapshot, std::int64_t sequence, std::int64_t spec) {
+    listed_.spec = spec;
     listed_.snapshot = snapshot;
     listed_.sequence = listed_.min_sequence = sequence;
 }
@@ -116,7 +117,8 @@ void ManifestWriter::add(const DataFile& file, const std::string& uri, const std
     AvroOut entry;
     entry.number(entry_added).present().number(listed_.snapshot);
     entry.present().number(listed_.sequence).present().number(listed_.sequence);
-    entry.number(0).bytes(uri).bytes("PARQUET").present(file.day.has_value());
+    entry.number(0).bytes(uri).bytes("PARQUET");
+    if (listed_.spec == 0) entry.present(file.day.has_value());
     if (file.day) entry.number(*file.day);
     entry.number(file.rows).number(file.size);
     using Statistics = parquet::ColumnStatistics;
@@ -145,36 +147,77 @@ void ManifestWriter::note_day(std::optional<std::int32_t> day) {
     last_day_ = std::max(last_day_, day.value_or(INT32_MIN));
 }
 
-Status ManifestWriter::merge(const Manifest& earlier, std::string_view bytes) {
-    const AvroFile file = TRY(AvroFile::open(bytes));
-    const auto is_one_entry = [](const AvroFile::Block& block) { return block.count == 1 && !block.bytes.empty(); };
-    if (file.codec != "null" || file.schema != manifest_schema() || !std::ranges::all_of(file.blocks, is_one_entry) ||
-        std::ssize(file.blocks) != earlier.added_files + earlier.existing_files || !earlier.partitions)
-        return Error{Errc::corrupt, "it does not have the entries that its list names"};
-    for (const AvroFile::Block& block : file.blocks)
-        entries_.emplace_back(block.bytes).front() = entry_existing;
-    listed_.min_sequence = std::min(listed_.min_sequence, earlier.min_sequence);
-    listed_.existing_files += std::ssize(file.blocks);
-    listed_.existing_rows += earlier.added_rows + earlier.existing_rows;
-    for (const PartitionSummary& days : *earlier.partitions) {
-        if (days.has_null) note_day(std::nullopt);
-        if (days.lower) note_day(WireReader(*days.lower).i32());
-        if (days.upper) note_day(WireReader(*days.upper).i32());
-    }
-    return {};
+void ManifestWriter::keep(const OwnFile& file) {
+    entries_.push_back(AvroOut().number(entry_existing).present().number(file.snapshot).out + file.entry);
+    listed_.min_sequence = std::min(listed_.min_sequence, file.sequence);
+    listed_.existing_files++;
+    listed_.existing_rows += file.rows;
+    note_day(file.day);
+}
+
+void ManifestWriter::remove(const OwnFile& file) {
+    entries_.push_back(AvroOut().number(entry_deleted).present().number(listed_.snapshot).out + file.entry);
+    listed_.deleted_files++;
+    listed_.deleted_rows += file.rows;
+    note_day(file.day);
 }
 
 std::string ManifestWriter::finish(const std::string& uri, const std::map<std::string, std::string>& metadata) {
-    std::string file = encode_avro_file(manifest_schema(), metadata, entries_);
+    std::string file = encode_avro_file(manifest_schema(listed_.spec == 0), metadata, entries_);
     listed_.uri = uri;
     listed_.bytes = std::ssize(file);
-    PartitionSummary& days = listed_.partitions.emplace().emplace_back();
+    std::vector<PartitionSummary>& summaries = listed_.partitions.emplace();
+    if (listed_.spec != 0) return file;
+    PartitionSummary& days = summaries.emplace_back();
     days.has_null = has_null_day_;
     if (first_day_ <= last_day_) {
         days.lower = bytes_of(lei32(first_day_));
         days.upper = bytes_of(lei32(last_day_));
     }
     return file;
+}
+
+Result<std::vector<OwnFile>> decode_own_manifest(std::string_view bytes) {
+    const AvroFile manifest = TRY(AvroFile::open(bytes));
+    const bool has_day = manifest.schema == manifest_schema(true);
+    const Error damaged{Errc::corrupt, "it does not have the entries that a sink writes"};
+    if (manifest.codec != "null" || (!has_day && manifest.schema != manifest_schema(false))) return damaged;
+    std::vector<OwnFile> files;
+    for (const AvroFile::Block& block : manifest.blocks) {
+        WireReader in(block.bytes);
+        const auto after = [&in](int skipped) {  // a number that follows so many others
+            for (; skipped > 0; skipped--)
+                read_zigzag(in);
+            return read_zigzag(in);
+        };
+        OwnFile& file = files.emplace_back();
+        file.snapshot = after(2);
+        file.entry = block.bytes.substr(block.bytes.size() - in.left());
+        file.sequence = after(1);
+        file.uri = in.take(static_cast<std::size_t>(after(3)));
+        (void)in.take(static_cast<std::size_t>(after(0)));
+        if (has_day && after(0) == 1) file.day = static_cast<std::int32_t>(after(0));
+        file.rows = after(0);
+        file.size = after(0);
+        while (after(1) == 1 && in.ok())
+            file.field_ids.push_back(after(0));
+        if (block.count != 1 || !in.ok()) return damaged;
+    }
+    return files;
+}
+
+Result<std::vector<OwnFile>> decode_live_files(std::string_view bytes) {
+    std::vector<OwnFile> files;
+    try {
+        TRY(TRY(AvroFile::open(bytes)).read([&files](const nlohmann::json& entry) {
+            if (entry.at("status") == static_cast<int>(entry_deleted)) return;
+            files.emplace_back().uri = entry.at("data_file").at("file_path");
+            files.back().size = entry.at("data_file").at("file_size_in_bytes");
+        }));
+    } catch (const nlohmann::json::exception& failure) {
+        return Error{Errc::corrupt, failure.what()};
+    }
+    return files;
 }
 
 std::string encode_manifest_list(const std::vector<Manifest>& manifests) {

@@ -1,6 +1,6 @@
 // Iceberg's manifests and manifest lists (table spec, version 2), which are Avro container files.
 //
-// A manifest list can be read whoever wrote it. Manifests are only merged, and only our own.
+// Both can be read whoever wrote them. Only the entries of our own manifests are copied to others.
 #pragma once
 
 #include "base/result.h"
@@ -35,16 +35,29 @@ struct Manifest {
     bool operator==(const Manifest&) const = default;
 };
 
-// Builds the manifest of one snapshot.
+// An entry of a manifest that ManifestWriter wrote.
+struct OwnFile {
+    std::string uri;
+    std::optional<std::int32_t> day;
+    std::int64_t snapshot = 0, sequence = 0, rows = 0, size = 0;
+    std::vector<std::int64_t> field_ids;
+    std::string entry;  // from its sequence number on
+};
+Result<std::vector<OwnFile>> decode_own_manifest(std::string_view bytes);  // Errors: corrupt
+// The files that any manifest has, without the deleted ones; they only have `uri` and `size`. Errors: corrupt.
+Result<std::vector<OwnFile>> decode_live_files(std::string_view bytes);
+
+// Builds a manifest of one snapshot. Spec 0 is by day, and any other has no partitions.
 class ManifestWriter {
   public:
-    ManifestWriter(std::int64_t snapshot, std::int64_t sequence);
+    ManifestWriter(std::int64_t snapshot, std::int64_t sequence, std::int64_t spec = 0);
     void add(const DataFile& file, const std::string& uri, const std::vector<parquet::Field>& fields);
-    // Takes over the entries of an earlier manifest that this class wrote. Errors: corrupt.
-    Status merge(const Manifest& earlier, std::string_view bytes);
+    void keep(const OwnFile& file);
+    void remove(const OwnFile& file);
+    bool empty() const { return entries_.empty(); }
     // Returns the file. `metadata` has the table's schema and partition spec.
     std::string finish(const std::string& uri, const std::map<std::string, std::string>& metadata);
-    const Manifest& listed() const { return listed_; }  // after finish()
+    const Manifest& listed() const { return listed_; }  // whole after finish()
 
   private:
     void note_day(std::optional<std::int32_t> day);

@@ -136,7 +136,8 @@ class S3Store final : public FileStore {
         };
         if (copy.get() < 0) return failure();
         ::unlink(name.c_str());
-        connection::HttpRequest request{"GET", target_of(file.path), {{"if-match", file.version}}};
+        connection::HttpRequest request{"GET", target_of(file.path)};
+        if (!file.version.empty()) request.headers["if-match"] = file.version;
         request.on_body = [&](std::string_view bytes) { return copy.write(bytes) ? Status() : failure(); };
         TRY(send(std::move(request), file.path, Errc::forbidden));
         ::lseek(copy.get(), 0, SEEK_SET);

@@ -114,7 +114,7 @@ Result<bool> TableMetadata::match_schema(std::vector<parquet::Field>& fields, st
         json_["last-column-id"] = field.id;
         columns.push_back({{"id", field.id}, {"name", field.name}, {"required", false}, {"type", iceberg_type(field)}});
     }
-    // Our files always follow spec 0, also if somebody has added another.
+    // Our files of one day always follow spec 0, also if somebody has added another.
     const parquet::Field& time = fields.at(time_field);
     Json day{{"name", "_day"}, {"transform", "day"}, {"source-id", time.id}, {"field-id", day_field_id}};
     if (json_.at("partition-specs").empty())
@@ -132,12 +132,22 @@ Result<bool> TableMetadata::match_schema(std::vector<parquet::Field>& fields, st
     return true;
 }
 
-std::map<std::string, std::string> TableMetadata::manifest_metadata() const {
-    const nlohmann::json* const spec = find("partition-specs", "spec-id", 0);
+std::int64_t TableMetadata::mixed_spec() {
+    std::int64_t id = 0;
+    for (const Json& spec : json_.at("partition-specs")) {
+        if (spec.at("fields").empty()) return spec.at("spec-id");
+        id = std::max(id, spec.at("spec-id").get<std::int64_t>() + 1);
+    }
+    json_["partition-specs"].push_back({{"spec-id", id}, {"fields", Json::array()}});
+    return id;
+}
+
+std::map<std::string, std::string> TableMetadata::manifest_metadata(std::int64_t spec_id) const {
+    const nlohmann::json* const spec = find("partition-specs", "spec-id", spec_id);
     return {{"schema", schema().dump()},
             {"schema-id", json_.at("current-schema-id").dump()},
             {"partition-spec", spec != nullptr ? spec->at("fields").dump() : "[]"},
-            {"partition-spec-id", "0"},
+            {"partition-spec-id", std::to_string(spec_id)},
             {"format-version", "2"},
             {"content", "data"}};
 }

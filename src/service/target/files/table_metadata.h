@@ -34,7 +34,9 @@ class TableMetadata {
     // Gives the fields their ids, by name, and adds those that are missing. True: there were such.
     // Errors: as check().
     Result<bool> match_schema(std::vector<parquet::Field>& fields, std::size_t time_field);
-    std::map<std::string, std::string> manifest_metadata() const;
+    std::map<std::string, std::string> manifest_metadata(std::int64_t spec_id) const;
+    std::int64_t mixed_spec();  // the id of a spec without partitions; it is added if there is none
+    bool has_only_main() const { return json_.at("refs").size() == 1; }  // no tag, and no other branch
 
     std::string current_list() const;  // the URI of the current snapshot's manifest list; "": there is none
     void add_snapshot(std::int64_t id, const std::string& list, nlohmann::json summary, std::int64_t now_ms);

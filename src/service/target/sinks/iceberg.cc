@@ -1,26 +1,35 @@
-// An Iceberg table (format version 2) that needs no catalog: we only append, partitioned by day.
+// An Iceberg table (format version 2) that needs no catalog, partitioned by day.
 //
 //   TARGET/data/day=2026-01-31/*.parquet
+//   TARGET/data/mixed/*.parquet          a commit's rows of other days than its main ones, in a spec without partitions
 //   TARGET/metadata/vN.metadata.json     a commit is the creation of the next one, if it is absent
 //   TARGET/metadata/version-hint.text    N; readers trust it, so every start repairs it
 //
 // Iceberg's Hadoop tables commit in the same way, so other programs can compact or change the table. A commit that
 // finds a newer version is made again on top of that one, as long as the sink's position there is unchanged.
 //
+// Now and then a round of merges splits the mixed files by day, and joins the small files of each finished day. It
+// changes no row. Version 0.2 knows neither, so both wait for format 4.
+//
 // The position is part of the commit, so each row is in the table once. Old metadata files are removed oldest first,
 // and only after a day: a run that wakes up late finds either the next name taken, or its own version gone.
+#include "base/encodings.h"
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "base/wire.h"
 #include "os/clock.h"
 #include "record/inflate.h"
+#include "record/time.h"
 #include "target/file_store.h"
 #include "target/files/data_file.h"
 #include "target/files/manifests.h"
+#include "target/files/table_files.h"
 #include "target/files/table_metadata.h"
 #include "target/sinks/sinks.h"
 
 #include <algorithm>
+#include <bit>
 #include <set>
 #include <utility>
 
@@ -33,8 +42,11 @@ constexpr std::int64_t metadata_kept_ms = 86'400'000;
 constexpr std::size_t metadata_bytes_max = 64 * limits::mib;
 constexpr std::int64_t commit_us_max = 60'000'000;
 constexpr int commit_attempts_max = 10;
+constexpr std::int64_t round_commits = 60, round_ms_max = 3'600'000;  // between two rounds of merges
+constexpr std::size_t merge_memory_bytes_max = 96 * limits::mib;
 
 constexpr const char* expired_files_property = "weir.expired-files";  // no longer needed from this version on
+constexpr const char* merge_property = "weir.merge-files";            // "false": another program compacts
 constexpr const char* position_member = "weir.position";              // of a snapshot's summary
 
 // The files vN.metadata.json of a table. Other programs may compress theirs.
@@ -90,6 +102,23 @@ class VersionFiles {
     const std::string folder_;
 };
 
+// Of one snapshot.
+struct Change {
+    std::vector<std::pair<std::string, DataFile>> added = {};  // with their URIs
+    std::vector<OwnFile> removed = {};
+    bool removes_mixed = false;
+};
+
+std::string key_text(const parquet::Field& field, const parquet::PlainValue& value) {
+    if (!value) return "NULL";
+    if (parquet::physical_of(field.type) >= parquet::Physical::bytes) return in_sql_quotes(*value, '\'');
+    if (field.type == parquet::Type::timestamp_us) return record::format_rfc3339(plain_time_ms(field, *value));
+    if (field.type != parquet::Type::real) return std::to_string(plain_integer(*value));
+    std::string text;
+    append_real(text, std::bit_cast<double>(plain_integer(*value)));
+    return text;
+}
+
 class IcebergTarget final : public Target {
   public:
     explicit IcebergTarget(const Sink& sink)
@@ -102,6 +131,8 @@ class IcebergTarget final : public Target {
     Result<std::optional<Position>> begin() override {
         TRY(guarded([this] { return open_table(); }));
         files_ = std::make_unique<DataFiles>(sink_, fields_);
+        if (sink_.in_force >= Format::v4) files_->mix_days();
+        round_us_ = clock_.monotonic_us();
         return stored_position(position_);
     }
 
@@ -110,21 +141,57 @@ class IcebergTarget final : public Target {
     bool is_full() const override { return files_->is_full(); }
 
     Status commit(const std::string& id, const Position& after) override {
-        std::vector<DataFile> files = files_->take();
-        std::vector<std::string> uris;
-        for (DataFile& file : files) {
-            const std::string path =
-                sink_.target + "/data/" + file.folder + '/' + id + '-' + std::to_string(sink_.run) + ".parquet";
-            uris.push_back(store_->uri(path));
-            TRY(store_->put(path, std::move(file.bytes)));
-        }
+        Change change;
+        TRY(put_files(*files_, id + '-' + std::to_string(sink_.run), change));
         return guarded([&]() -> Status {
             for (int attempt = 0; attempt < commit_attempts_max; attempt++) {
                 if (!TRY(is_current())) TRY(follow_others());
-                if (TRY(append(files, uris, after))) return remove_old_versions();
+                if (TRY(add_snapshot(change, after.text()))) return remove_old_versions();
             }
             return table_is_busy();
         });
+    }
+
+    // A round of merges takes one commit in each call, so that new rows do not wait for all of it. A failure only ends
+    // the round.
+    Status maintain() override {
+        if (is_void_) return superseded();
+        if (sink_.in_force < Format::v4) return {};
+        if (round_sequence_ == 0) {
+            if (clock_.monotonic_us() - round_us_ < std::min(sink_.every_ms * round_commits, round_ms_max) * 1000)
+                return {};
+            round_sequence_ = table_.next_sequence();
+            warning_.clear();
+        }
+        bool has_merged = false;
+        const Status merged = guarded([&] { return merge_files(has_merged); });
+        if (!merged) warning_ = "small files were not merged: " + merged.error().detail;
+        if (merged && has_merged) return {};
+        round_sequence_ = 0;
+        round_us_ = clock_.monotonic_us();
+        return is_void_ ? merged : Status();
+    }
+
+    std::string warning() const override { return warning_; }
+
+    Status describe(std::span<const Row> rows, const OnContent& on_row) override {
+        DataFiles files(sink_, fields_);
+        files.mix_days();
+        TRY(files.add(rows));
+        for (const DataFile& file : files.take())
+            TRY(read_data_file(file.bytes, fields_, shower(INT64_MIN, on_row)));
+        return {};
+    }
+
+    Status scan(std::int64_t from_ms, const OnContent& on_row) override {
+        TRY(guarded([this]() -> Status { return TRY(is_current()) ? Status() : follow_others(); }));
+        if (has_delete_files())
+            return Error{Errc::io, unusable("has delete files, which are not read. Compact it first").detail};
+        for (const Manifest& manifest : manifests_) {
+            for (const OwnFile& file : TRY(decode_live_files(TRY(store_->get(path_of(manifest.uri))))))
+                TRY(read_file(file, shower(from_ms, on_row)));
+        }
+        return {};
     }
 
   private:
@@ -179,8 +246,7 @@ class IcebergTarget final : public Target {
         if (const Status usable = table_.check(store_->uri(sink_.target)); !usable)
             return unusable(usable.error().detail);
         if (const std::string list = table_.current_list(); !list.empty()) manifests_ = TRY(read_list(list));
-        // A manifest that only names deleted files matters only to the snapshot that deleted them.
-        std::erase_if(manifests_, [](const Manifest& one) { return one.added_files + one.existing_files == 0; });
+        forget_empty_manifests();
         return {};
     }
 
@@ -190,8 +256,7 @@ class IcebergTarget final : public Target {
             if (leading_number<std::uint64_t>(table_.property(run_property())) > sink_.run) return superseded();
             position_ = table_.property(position_property());
             fields_ = fields_of(sink_, [this](const std::string& name) { return table_.has_column(name); });
-            const Result<bool> is_changed =
-                table_.match_schema(fields_, sink_.relation.time_column.value_or(fields_.size() - 1));
+            const Result<bool> is_changed = table_.match_schema(fields_, time_field_of(sink_, fields_));
             if (!is_changed) return unusable(is_changed.error().detail);
             // Hadoop keeps a checksum beside each local file that it writes, and would refuse our next hint.
             if (sink_.connection.kind == connection::Kind::folder)
@@ -213,67 +278,236 @@ class IcebergTarget final : public Target {
     Status follow_others() {
         const std::string position = position_;
         const std::vector<parquet::Field> fields = fields_;
+        is_void_ = true;
         TRY(open_table());
         if (position_ != position) return superseded();
-        if (std::ranges::equal(fields, fields_, {}, &parquet::Field::id, &parquet::Field::id)) return {};
-        return Error{Errc::recovering, "the table's columns were changed"};
+        is_void_ = !std::ranges::equal(fields, fields_, {}, &parquet::Field::id, &parquet::Field::id);
+        return is_void_ ? Error{Errc::recovering, "the table's columns were changed"} : Status();
     }
 
-    // False: somebody else has committed first.
-    Result<bool> append(const std::vector<DataFile>& files, const std::vector<std::string>& uris,
-                        const Position& after) {
-        const auto snapshot = static_cast<std::int64_t>(os::random_u64() >> 1);
-        const std::int64_t sequence = table_.next_sequence();
-        const std::string name = std::to_string(sequence) + '-' + std::to_string(snapshot);  // no other run has it
-        ManifestWriter manifest(snapshot, sequence);
-        for (std::size_t at = 0; at < files.size(); at++)
-            manifest.add(files[at], uris[at], fields_);
-        TRY(merge_small_manifests(manifest));
-        const std::string manifest_path = folder_ + "manifest-" + name + ".avro",
-                          list_path = folder_ + "snap-" + name + ".avro";
-        TRY(store_->put(manifest_path, manifest.finish(store_->uri(manifest_path), table_.manifest_metadata())));
-        manifests_.push_back(manifest.listed());
-        TRY(store_->put(list_path, encode_manifest_list(manifests_)));
-
-        table_.add_snapshot(snapshot, store_->uri(list_path), summary(after), clock_.wall_ms());
-        table_.set_property(position_property(), after.text());
-        table_.set_property(run_property(), std::to_string(sink_.run));
-        TRY(expire_snapshots());
-        if (!TRY(publish())) return false;
-        position_ = after.text();
-        return true;
-    }
-
-    Status merge_small_manifests(ManifestWriter& manifest) {
-        const auto is_small = [this](const Manifest& one) {  // and ours
-            return one.bytes < small_manifest_bytes && path_of(one.uri).starts_with(folder_ + "manifest-");
-        };
-        if (static_cast<std::size_t>(std::ranges::count_if(manifests_, is_small)) < small_manifests_max) return {};
-        for (const Manifest& one : manifests_) {
-            if (!is_small(one)) continue;
-            const std::string bytes = TRY(store_->get(path_of(one.uri)));
-            if (!manifest.merge(one, bytes)) return unusable("has a damaged manifest: " + one.uri);
+    Status put_files(DataFiles& files, const std::string& name, Change& change) {
+        for (DataFile& file : files.take()) {
+            const std::string path = sink_.target + "/data/" + file.folder + '/' + name + ".parquet";
+            TRY(store_->put(path, std::move(file.bytes)));
+            change.added.emplace_back(store_->uri(path), std::move(file));
         }
-        std::erase_if(manifests_, is_small);
         return {};
     }
 
-    Json summary(const Position& after) const {
-        std::int64_t files = 0, rows = 0;
+    // The metadata is not trusted to stay within the table's folder.
+    Result<std::string> data_path_of(const std::string& uri) const {
+        const std::string path = uri.substr(std::min(uri.size(), store_->uri("").size()));
+        if (uri.starts_with(store_->uri(sink_.target) + '/') && check_path(path)) return path;
+        return Error{Errc::io, unusable("has a file outside its folder, " + uri).detail};
+    }
+
+    Status read_file(const OwnFile& file, const OnPlainRow& on_row) {
+        return read_data_file(*store_, {TRY(data_path_of(file.uri)), "", file.size}, sink_.scratch_dir, fields_,
+                              on_row);
+    }
+
+    // Old events lack the columns that were added later.
+    OnPlainRow shower(std::int64_t from_ms, const OnContent& on_row) const {
+        return [this, from_ms, &on_row](std::span<const parquet::PlainValue> values) -> Status {
+            const Relation& relation = sink_.relation;
+            const std::size_t own = relation.columns.size(), time = time_field_of(sink_, fields_);
+            if (from_ms != INT64_MIN && plain_time_ms(fields_[time], values[time].value_or("")) < from_ms) return {};
+            std::string key, content;
+            for (std::size_t c = 0; c < values.size(); c++)
+                if (const auto& value = values[c]; value && (c >= own || !relation.columns[c].is_new))
+                    WireWriter(content += std::to_string(c)).bytes(*value);
+            for (const std::size_t c : relation.key)
+                key += (key.empty() ? "" : ", ") + key_text(fields_[c], values[c]);
+            if (relation.key.empty())
+                key = place_of(plain_integer(values[own].value_or("")), plain_integer(values[own + 1].value_or("")));
+            return on_row(key, content);
+        };
+    }
+
+    bool has_delete_files() const {
+        return std::ranges::any_of(manifests_, [](const Manifest& one) { return one.content != 0; });
+    }
+    bool is_own(const Manifest& one, bool is_mixed) const {
+        return path_of(one.uri).starts_with(folder_ + (is_mixed ? "mixed-" : "manifest-"));
+    }
+
+    Result<std::vector<OwnFile>> files_in(const Manifest& manifest) {
+        auto files = decode_own_manifest(TRY(store_->get(path_of(manifest.uri))));
+        if (files && std::ssize(files.value()) == manifest.added_files + manifest.existing_files) return files;
+        return unusable("has a damaged manifest: " + manifest.uri);
+    }
+
+    // Files that were committed during this round wait for the next, or it would never end. A file with a column that
+    // the sink no longer has would lose it.
+    Result<std::vector<OwnFile>> files_to_merge(bool are_mixed, std::int32_t today) {
+        const auto is_known = [this](std::int64_t id) {
+            return std::ranges::count(fields_, id, &parquet::Field::id) > 0;
+        };
+        std::vector<OwnFile> files;
+        for (const Manifest& manifest : manifests_) {
+            if (!is_own(manifest, are_mixed)) continue;
+            for (OwnFile& file : TRY(files_in(manifest))) {
+                const bool is_merged = path_of(file.uri).starts_with(folder_ + "merged-");
+                if ((file.sequence < round_sequence_ || is_merged) && std::ranges::all_of(file.field_ids, is_known))
+                    files.push_back(std::move(file));
+            }
+        }
+        if (are_mixed) return choose_mixed_files(std::move(files));
+        return choose_small_files(std::move(files), today);
+    }
+
+    Status merge_files(bool& has_merged) {
+        const auto today = static_cast<std::int32_t>(clock_.wall_ms() / 86'400'000);
+        if (merged_at_ == std::pair(version_, today)) return {};
+        if (!TRY(is_current())) TRY(follow_others());
+        if (table_.property(merge_property) == "false") return {};
+        // Delete files name rows by their file, or by when that was added.
+        if (has_delete_files()) return Error{Errc::io, "the table has delete files; compact it with another program"};
+        Change change{.removed = TRY(files_to_merge(true, today))};
+        change.removes_mixed = !change.removed.empty();
+        if (!change.removes_mixed) change.removed = TRY(files_to_merge(false, today));
+        if (change.removed.empty()) {
+            if (round_sequence_ == table_.next_sequence()) merged_at_ = {version_, today};
+            return {};
+        }
+        const Status written = rewrite(change);
+        const bool is_open = written && TRY(is_current());
+        if (is_open && TRY(add_snapshot(change, position_))) {
+            has_merged = true;
+            return remove_old_versions();
+        }
+        // Nothing names these. But after a commit was tried, only S3 knows whether it had an effect.
+        for (std::size_t at = 0; !is_open && at < change.added.size(); at++)
+            TRY(store_->remove(TRY(data_path_of(change.added[at].first))));
+        return written;
+    }
+
+    Status rewrite(Change& change) {
+        DataFiles files(sink_, fields_);
+        const auto put = [&] { return put_files(files, "merged-" + std::to_string(os::random_u64()), change); };
+        for (const OwnFile& file : change.removed) {
+            std::int64_t rows = 0;
+            TRY(read_file(file, [&](std::span<const parquet::PlainValue> values) {
+                files.add_plain(values);
+                return ++rows % 256 == 0 && files.held_bytes() > merge_memory_bytes_max ? put() : Status();
+            }));
+            if (rows != file.rows) return Error{Errc::io, file.uri + " does not have the rows that its manifest names"};
+        }
+        return put();
+    }
+
+    // False: somebody else has committed first.
+    Result<bool> add_snapshot(const Change& change, std::string position) {
+        text_.clear();
+        const auto snapshot = static_cast<std::int64_t>(os::random_u64() >> 1);
+        const std::int64_t sequence = table_.next_sequence();
+        const std::string name =
+            std::to_string(sequence) + '-' + std::to_string(snapshot) + ".avro";  // no other run has it
+        for (const bool is_mixed : {false, true}) {
+            const auto is_added = [is_mixed](const auto& file) { return file.second.is_mixed == is_mixed; };
+            const bool removes = !change.removed.empty() && change.removes_mixed == is_mixed;
+            if (!removes && std::ranges::none_of(change.added, is_added)) continue;
+            ManifestWriter live(snapshot, sequence, is_mixed ? table_.mixed_spec() : 0), gone = live;
+            for (const auto& file : change.added)
+                if (is_added(file)) live.add(file.second, file.first, fields_);
+            TRY(take_over_manifests(removes ? change.removed : std::vector<OwnFile>(), live, gone));
+            TRY(put_manifest(live, (is_mixed ? "mixed-" : "manifest-") + name));
+            TRY(put_manifest(gone, "replaced-" + name));
+        }
+        TRY(store_->put(folder_ + "snap-" + name, encode_manifest_list(manifests_)));
+        forget_empty_manifests();
+        table_.add_snapshot(snapshot, store_->uri(folder_ + "snap-" + name), summary(change, position),
+                            clock_.wall_ms());
+        table_.set_property(position_property(), position);
+        table_.set_property(run_property(), std::to_string(sink_.run));
+        TRY(expire_snapshots());
+        if (!TRY(publish())) return false;
+        position_ = std::move(position);
+        return true;
+    }
+
+    Status put_manifest(ManifestWriter& manifest, const std::string& name) {
+        if (manifest.empty()) return {};
+        const std::string path = folder_ + name;
+        TRY(store_->put(path, manifest.finish(store_->uri(path), table_.manifest_metadata(manifest.listed().spec))));
+        manifests_.push_back(manifest.listed());
+        return {};
+    }
+
+    // Of our manifests with the spec of `live`: those that have a removed file, and the small ones if there are many.
+    Status take_over_manifests(const std::vector<OwnFile>& removed, ManifestWriter& live, ManifestWriter& gone) {
+        const bool is_mixed = live.listed().spec != 0;
+        const auto is_small = [&](const Manifest& one) {
+            return one.bytes < small_manifest_bytes && is_own(one, is_mixed);
+        };
+        const bool has_many =
+            static_cast<std::size_t>(std::ranges::count_if(manifests_, is_small)) >= small_manifests_max;
+        const auto is_removed = [&removed](const OwnFile& file) {
+            return std::ranges::count(removed, file.uri, &OwnFile::uri) > 0;
+        };
+        for (Manifest& one : manifests_) {
+            const bool is_taken = has_many && is_small(one);
+            if (!is_taken && (removed.empty() || !is_own(one, is_mixed))) continue;
+            const std::vector<OwnFile> files = TRY(files_in(one));
+            if (!is_taken && std::ranges::none_of(files, is_removed)) continue;
+            for (const OwnFile& file : files)
+                is_removed(file) ? gone.remove(file) : live.keep(file);
+            one.added_files = one.existing_files = 0;
+        }
+        forget_empty_manifests(live.listed().snapshot);
+        return {};
+    }
+
+    // A manifest that only names deleted files matters only to the snapshot that deleted them.
+    void forget_empty_manifests(std::int64_t but_of_snapshot = -1) {
+        std::erase_if(manifests_, [but_of_snapshot](const Manifest& one) {
+            return one.added_files + one.existing_files == 0 && one.snapshot != but_of_snapshot;
+        });
+    }
+
+    Json summary(const Change& change, const std::string& position) const {
+        std::int64_t files = 0, rows = 0, added_rows = 0;
         for (const Manifest& one : manifests_) {
             if (one.content != 0) continue;
             files += one.added_files + one.existing_files;
             rows += one.added_rows + one.existing_rows;
         }
-        return {{"operation", "append"},
-                {"added-data-files", std::to_string(manifests_.back().added_files)},
-                {"added-records", std::to_string(manifests_.back().added_rows)},
-                {"total-data-files", std::to_string(files)},
-                {"total-records", std::to_string(rows)},
-                {position_member, after.text()}};
+        for (const auto& [uri, file] : change.added)
+            added_rows += file.rows;
+        Json all{{"operation", change.removed.empty() ? "append" : "replace"},
+                 {"added-data-files", std::to_string(change.added.size())},
+                 {"added-records", std::to_string(added_rows)},
+                 {"total-data-files", std::to_string(files)},
+                 {"total-records", std::to_string(rows)},
+                 {position_member, position}};
+        if (change.removed.empty()) return all;
+        all["deleted-data-files"] = std::to_string(change.removed.size());
+        all["deleted-records"] = std::to_string(added_rows);
+        return all;
     }
 
-    // Notes the metadata files that only the expired snapshots had. Data files are never removed here.
+    // A merge's snapshot has expired. A tag may still have its old files, and so may the table after a rollback.
+    Status remove_replaced_files(const std::string& manifest_uri) {
+        const Result<std::string> bytes = store_->get(path_of(manifest_uri));
+        if (!bytes && bytes.error().code != Errc::not_found) return bytes.error();
+        const auto replaced = decode_own_manifest(bytes ? bytes.value() : "");
+        if (!replaced || !table_.has_only_main()) return {};
+        std::set<std::string> unused;
+        for (const OwnFile& file : replaced.value())
+            unused.insert(file.uri);
+        for (const Manifest& manifest : manifests_) {
+            const std::string entries = TRY(store_->get(path_of(manifest.uri)));
+            const auto own = decode_own_manifest(entries), live = own ? own : decode_live_files(entries);
+            if (!live) return {};
+            for (const OwnFile& file : live.value())
+                unused.erase(file.uri);
+        }
+        for (const std::string& uri : unused)
+            if (const auto path = data_path_of(uri)) TRY(store_->remove(path.value()));
+        return {};
+    }
+
+    // Notes the metadata files that only the expired snapshots had.
     Status expire_snapshots() {
         const TableMetadata::Expired expired = table_.expire_snapshots();
         if (expired.gone.empty()) return {};
@@ -321,8 +555,10 @@ class IcebergTarget final : public Target {
                 next_removal_ms_ = next.updated_ms() + metadata_kept_ms;
                 if (clock_.wall_ms() < next_removal_ms_) break;
                 const std::string files = next.property(expired_files_property);
-                for (const Json& uri : Json::parse(files.empty() ? "[]" : files))
+                for (const Json& uri : Json::parse(files.empty() ? "[]" : files)) {
+                    if (path_of(uri).starts_with(folder_ + "replaced-")) TRY(remove_replaced_files(uri));
                     TRY(store_->remove(path_of(uri)));
+                }
             }
             for (const bool is_gzip : {false, true})
                 TRY(store_->remove(versions_.path(oldest_, is_gzip)));
@@ -345,6 +581,11 @@ class IcebergTarget final : public Target {
     std::int64_t checked_us_ = 0;  // when version_ was last known to be the newest
     std::int64_t next_removal_ms_ = 0;
     std::string position_;
+    bool is_void_ = false;                             // follow_others() has failed, so this run must end
+    std::int64_t round_sequence_ = 0;                  // the first of this round of merges; 0: there is none
+    std::int64_t round_us_ = 0;                        // when the last one ended
+    std::pair<std::int64_t, std::int32_t> merged_at_;  // a version and a day with nothing to merge
+    std::string warning_;
 };
 
 }  // namespace

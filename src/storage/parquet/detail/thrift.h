@@ -12,7 +12,18 @@
 
 namespace weir::parquet::detail {
 
-enum class Wire : std::uint8_t { stop = 0, yes = 1, no = 2, i32 = 5, i64 = 6, binary = 8, list = 9, structure = 12 };
+enum class Wire : std::uint8_t {
+    stop = 0,
+    yes = 1,
+    no = 2,
+    i8 = 3,
+    i16 = 4,
+    i32 = 5,
+    i64 = 6,
+    binary = 8,
+    list = 9,
+    structure = 12
+};
 
 // Writes one struct, which the last end() closes. Field ids ascend by at most 15.
 class ThriftWriter {
@@ -107,7 +118,9 @@ class ThriftReader {
                 skip(static_cast<Wire>(head & 15), depth + 1);
         } else if (type == Wire::binary) {
             (void)binary();
-        } else if (type == Wire::i32 || type == Wire::i64) {
+        } else if (type == Wire::i8) {
+            (void)in_.u8();
+        } else if (type == Wire::i16 || type == Wire::i32 || type == Wire::i64) {
             (void)number();
         } else if (type != Wire::yes && type != Wire::no) {
             (void)in_.take(SIZE_MAX);

@@ -1,0 +1,174 @@
+#include "connect/worker/verifier.h"
+
+#include "base/number_text.h"
+#include "connect/worker/comparison.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+namespace weir::connect {
+namespace {
+
+constexpr std::size_t verified_rows_max = 10'000, verified_bytes_max = 1 << 20;  // at a time
+
+class VerifyRun {
+  public:
+    VerifyRun(Job& job, const target::Sink& sink, target::Target& target)
+        : job_(job),
+          sink_(sink),
+          target_(target),
+          traits_(target::traits_of(sink.connection.kind, sink.format)),
+          comparison_(job.shard_dir) {}
+
+    Status run(const target::Position& end, Message& changed, Verification& out) {
+        rules_.has_unique_keys = job_.definition.is_keyed ? !traits_.collects_files : !sink_.relation.key.empty();
+        TRY(job_.definition.is_keyed ? compare_view(end, changed) : compare_stream(end));
+        return comparison_.finish(rules_, out);
+    }
+
+  private:
+    using Side = Comparison::Side;
+
+    Status compare_stream(const target::Position& end) {
+        const auto reader = TRY(open_stream_reader(job_, traits_));
+        TRY(check_columns(*reader));
+        const target::Position start = TRY(reader->start());
+        TRY(reader->seek(start));
+        const std::int64_t trimmed = sink_.max_length > 0 ? end.passed - sink_.max_length : 0;
+        for (std::int64_t passed = start.passed; passed < end.passed; passed += std::ssize(rows_.rows)) {
+            TRY(reader->read(std::min(verified_rows_max, static_cast<std::size_t>(end.passed - passed)),
+                             verified_bytes_max, rows_));
+            if (rows_.rows.empty()) break;
+            for (const target::Row& row : rows_.rows)
+                first_offsets_.try_emplace(row.partition, row.offset);
+            const auto skipped =
+                static_cast<std::size_t>(std::clamp<std::int64_t>(trimmed - passed, 0, std::ssize(rows_.rows)));
+            const auto kept = std::span<const target::Row>(rows_.rows).subspan(skipped);
+            if (sink_.relation.key.empty())
+                TRY(expect(kept, Side::relation, rows_.arrived_ms));
+            else
+                TRY(expect(target::last_of_each_key(kept), Side::relation, 0));
+        }
+        // The target may still have the events before the first one: they have expired, or are before the sink's FROM.
+        if (start.passed > std::max<std::int64_t>(trimmed, 0))
+            rules_.may_be_extra = [this](std::string_view key) { return is_before_first(key); };
+        TRY(scan(INT64_MIN));
+        if (sink_.ttl_ms > 0) rules_.missing_before = job_.clock.wall_ms() - sink_.ttl_ms + 1;
+        return {};
+    }
+
+    bool is_before_first(std::string_view key) const {
+        if (!target_.has_places()) return true;
+        const auto partition = leading_number<std::int32_t>(key);
+        const auto offset = leading_number<std::int64_t>(key.substr(key.find(':') + 1));
+        const auto first = first_offsets_.find(partition);
+        return key == target::place_of(partition, offset) && (first == first_offsets_.end() || offset < first->second);
+    }
+
+    Status compare_view(const target::Position& end, Message& changed) {
+        const auto view = TRY(open_view_reader(job_, traits_));
+        TRY(check_columns(*view));
+        TRY(view->seek(TRY(view->start())));
+        do {
+            TRY(view->read(verified_rows_max, verified_bytes_max, rows_));
+            std::size_t count = rows_.rows.size();
+            while (traits_.collects_files && count > 0 && view->cursor_after(count - 1) > end.cursor)
+                count--;
+            if (count > 0) TRY(expect(std::span(rows_.rows).first(count), Side::relation, rows_.rows[0].time_ms));
+        } while (!rows_.is_last);
+        // Asked last, because KEEP may remove windows meanwhile.
+        rules_.missing_before = TRY(view->kept_before_ms());
+        TRY(scan(rules_.missing_before));
+        if (sink_.ttl_ms > 0) rules_.missing_before = INT64_MAX;  // nobody knows when a row was written
+        if (traits_.collects_files) return {};
+        changed = TRY(job_.wait(100));
+        if (changed.kind == Message::Kind::gap)
+            return Error{Errc::io, "too many rows changed meanwhile; try again when fewer do"};
+        for (std::vector<std::string> keys = changed.texts; !keys.empty();) {
+            TRY(view->read_changed(keys, verified_rows_max, verified_bytes_max, rows_));
+            TRY(expect(rows_.rows, Side::changing, 0));
+        }
+        return {};
+    }
+
+    Status check_columns(const RowReader& reader) const {
+        if (reader.relation().columns.size() == sink_.relation.columns.size()) return {};
+        return Error{Errc::recovering, "its columns have changed"};
+    }
+
+    // A row that the target refuses is missing there.
+    Status expect(std::span<const target::Row> rows, Side side, std::int64_t time_ms) {
+        const auto add = [&](std::string_view key, std::string_view content) {
+            return comparison_.add(side, key, content, time_ms);
+        };
+        for (std::vector parts{rows}; !parts.empty();) {
+            const std::span<const target::Row> part = parts.back();
+            parts.pop_back();
+            const Status described = part.empty() ? Status() : target_.describe(part, add);
+            if (described) continue;
+            if (described.error().code != Errc::invalid_argument) return described.error();
+            if (part.size() > 1)
+                parts.insert(parts.end(), {part.subspan(part.size() / 2), part.first(part.size() / 2)});
+            else if (sink_.relation.key.empty())
+                TRY(add(target::place_of(part[0].partition, part[0].offset), ""));
+            else
+                TRY(add(part[0].key.value_or(""), ""));
+        }
+        return {};
+    }
+
+    Status scan(std::int64_t from_ms) {
+        return target_.scan(from_ms, [this](std::string_view key, std::string_view content) {
+            return comparison_.add(Side::target, key, content);
+        });
+    }
+
+    Job& job_;
+    const target::Sink& sink_;
+    target::Target& target_;
+    const target::Traits traits_;
+    Comparison comparison_;
+    Comparison::Rules rules_;
+    Rows rows_;
+    std::map<std::int32_t, std::int64_t> first_offsets_;  // by partition
+};
+
+}  // namespace
+
+Result<bool> Verifier::is_asked() {
+    asked_ = leading_number<std::int64_t>(TRY(job_.load(request_part)));
+    if (asked_ == answered_) return false;
+    Verification last = decode_verification(TRY(job_.load(verification_part)));
+    if (last.number != asked_) return true;
+    answered_ = asked_;
+    if (last.state != "running") return false;
+    // It is not tried again, because it may be what ended the last run.
+    last.state = "failed";
+    last.error = "the sink was restarted meanwhile; try again";
+    TRY(job_.save(verification_part, encode_verification(last)));
+    return false;
+}
+
+Result<Message> Verifier::verify(const target::Sink& sink, target::Target& target, const target::Position& position) {
+    Verification begun;
+    begun.number = answered_ = asked_;
+    begun.time_ms = job_.clock.wall_ms();
+    TRY(job_.save(verification_part, encode_verification(begun)));
+    Verification outcome = begun;
+    Message changed;
+    if (const Status compared = VerifyRun(job_, sink, target).run(position, changed, outcome)) {
+        outcome.state = outcome.differences.empty() ? "equal" : "different";
+    } else {
+        // A reader's advice would be for a sink that has missed rows.
+        const Error& failure = compared.error();
+        const bool is_of_reader = failure.code == Errc::recovering || failure.detail.ends_with("FROM BEGINNING");
+        (outcome = begun).state = "failed";
+        outcome.error = is_of_reader ? "the relation was altered, or old rows expired meanwhile; try again"
+                                     : job_.shown(failure.detail);
+    }
+    TRY(job_.save(verification_part, encode_verification(outcome)));
+    return changed;
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,92 @@
+#include "target/files/table_files.h"
+
+#include "target/files/descriptor.h"
+
+#include <algorithm>
+#include <cstring>
+#include <map>
+#include <utility>
+
+namespace weir::target {
+namespace {
+
+constexpr std::size_t merged_files_max = 256;
+constexpr std::int64_t merged_bytes_max = 48 << 20, small_file_bytes = merged_bytes_max / 2, tiny_file_bytes = 1 << 20;
+
+Status read_fields(parquet::Source source, const std::vector<parquet::Field>& fields, const OnPlainRow& on_row) {
+    source.rows_max = SIZE_MAX;
+    const parquet::Footer footer = TRY(parquet::read_footer(source));
+    std::vector<std::size_t> columns;
+    for (const parquet::Field& field : fields) {
+        const auto at = std::ranges::find(footer.columns, field.id, &parquet::Footer::Column::id);
+        if (at != footer.columns.end() && at->type != parquet::physical_of(field.type))
+            return Error{Errc::corrupt, "the column " + field.name + " has another type"};
+        columns.push_back(static_cast<std::size_t>(at - footer.columns.begin()));
+    }
+    std::vector<parquet::PlainValue> row(fields.size());
+    return parquet::read_rows(source, footer, [&](std::span<const parquet::PlainValue> values) {
+        for (std::size_t c = 0; c < row.size(); c++)
+            row[c] = columns[c] < values.size() ? values[columns[c]] : std::nullopt;
+        return on_row(row);
+    });
+}
+
+// Keeps the first files that fit into one commit, and at least one. Returns their size.
+std::int64_t cut_to_one_commit(std::vector<OwnFile>& files) {
+    std::int64_t bytes = 0;
+    std::size_t count = 0;
+    while (count < std::min(files.size(), merged_files_max) &&
+           (count == 0 || bytes + files[count].size <= merged_bytes_max))
+        bytes += files[count++].size;
+    files.resize(count);
+    return bytes;
+}
+
+}  // namespace
+
+Status read_data_file(std::string_view bytes, const std::vector<parquet::Field>& fields, const OnPlainRow& on_row) {
+    const auto read_at = [bytes](std::uint64_t offset, std::span<char> out) -> Result<std::size_t> {
+        return bytes.copy(out.data(), out.size(), std::min<std::size_t>(offset, bytes.size()));
+    };
+    return read_fields({bytes.size(), read_at}, fields, on_row);
+}
+
+Status read_data_file(FileStore& store, const StoredFile& file, const std::string& scratch_dir,
+                      const std::vector<parquet::Field>& fields, const OnPlainRow& on_row) {
+    const Descriptor opened(TRY(store.open(file, scratch_dir)));
+    const auto read_at = [&](std::uint64_t offset, std::span<char> out) -> Result<std::size_t> {
+        const ssize_t got = ::pread(opened.get(), out.data(), out.size(), static_cast<off_t>(offset));
+        if (got < 0) return Error{Errc::io, std::strerror(errno)};
+        return static_cast<std::size_t>(got);
+    };
+    const auto size = static_cast<std::uint64_t>(TRY(describe_open_file(opened.get(), file.path)).bytes);
+    const Status read = read_fields({size, read_at}, fields, on_row);
+    return read ? read : Error{Errc::io, store.uri(file.path) + ": " + read.error().detail};
+}
+
+std::vector<OwnFile> choose_mixed_files(std::vector<OwnFile> files) {
+    cut_to_one_commit(files);
+    return files;
+}
+
+std::vector<OwnFile> choose_small_files(std::vector<OwnFile> files, std::int32_t today) {
+    std::ranges::stable_sort(files, {}, &OwnFile::size);
+    std::map<std::optional<std::int32_t>, std::vector<OwnFile>> days;
+    for (OwnFile& file : files)
+        if (file.day < today && file.size < small_file_bytes) days[file.day].push_back(std::move(file));
+    std::vector<OwnFile> chosen;
+    std::int64_t chosen_bytes = 0;
+    for (auto& [day, small] : days) {
+        // A few late rows are no reason to write a large file again.
+        std::int64_t bytes = cut_to_one_commit(small);
+        for (; !small.empty() && small.back().size > std::max(tiny_file_bytes, 4 * (bytes - small.back().size));
+             small.pop_back())
+            bytes -= small.back().size;
+        if (small.size() < 2) continue;
+        if ((chosen_bytes += bytes) > merged_bytes_max || chosen.size() + small.size() > merged_files_max) break;
+        chosen.insert(chosen.end(), small.begin(), small.end());
+    }
+    return chosen;
+}
+
+}  // namespace weir::target
