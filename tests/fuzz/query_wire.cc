@@ -36,6 +36,8 @@ void check(const Frame& frame, std::size_t columns) {
         case FrameType::columns:
             if (const auto read = read_columns(frame.body)) require(body_of(columns_frame(read.value())) == frame.body);
             return;
+        case FrameType::scan:  // one number
+            return;
         case FrameType::done:
             if (const auto done = read_done(frame.body)) {
                 const std::string again = done_frame(done.value().applied, done.value().truncated);

@@ -29,6 +29,17 @@ def is_compacted(folder: str) -> bool:
     return len(files(folder, "streams/*/p0/*.log")) == 1 and bool(files(folder, "columns/*/p0/*.parquet"))
 
 
+def test_scans_of_a_topic_ask_for_its_column_files() -> None:
+    with tempfile.TemporaryDirectory(prefix="weir-scans-") as folder, Server(folder) as server:
+        server.sql("CREATE STREAM s (payload JSON FROM '$') PARTITIONS 1 ON ERROR KEEP")
+        send(server, 0, 6000)
+
+        def has_files() -> bool:
+            assert server.sql("SELECT sum(payload->>'n') FROM s") == [[sum(range(6000))]]
+            return bool(files(folder, "columns/*/p0/*.parquet"))
+        wait_for(has_files, "column files", 60)
+
+
 def test_scans_of_a_compacted_stream_survive_a_kill_damage_and_a_backup() -> None:
     with tempfile.TemporaryDirectory(prefix="weir-scans-") as folder, Server(folder) as server:
         server.sql(STREAM)

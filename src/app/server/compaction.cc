@@ -1,16 +1,20 @@
 #include "server/compaction.h"
 
 #include "base/limits.h"
+#include "os/priority.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
 namespace weir::server {
 
-std::unique_ptr<query::Compactor> start_compactor(const shard::LocalShard& shard, os::Disk& disk, Clock& clock,
-                                                  obs::Metrics& metrics) {
+std::unique_ptr<query::Compactor> start_compactor(const shard::LocalShard& shard, std::uint64_t memory_bytes,
+                                                  os::Disk& disk, Clock& clock, obs::Metrics& metrics) {
     query::CompactorOptions options;
     options.shard_dir = shard.data_dir();
+    // Each may take 64 MiB.
+    options.threads = std::max<std::size_t>(1, std::min(os::usable_cores() / 4, memory_bytes / (512 * limits::mib)));
     options.shard = [&shard] {
         const bool has_time = shard.can_read() && shard.backlog_bytes() < limits::apply_queue_bytes_max / 2;
         return query::CompactorOptions::Shard{has_time, shard.visible(), shard.checkpointed(), shard.format(),

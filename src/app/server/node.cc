@@ -226,6 +226,7 @@ void Node::make_pools(const Opening& opening) {
     pool.server_tables.push_back(postgres::sessions_table([this] { return postgres_server(); }));
     pool.server_tables.push_back(list_table(pool.server_tables));
     pool.on_damaged_column_file = [this] { compactor_->check_column_files(); };
+    pool.on_scan = [this](ObjectId stream) { compactor_->want_column_files(stream); };
     pool.on_damage = [this](const Error& error) { disk_->report_damage(error); };
     queries_ = query::Pool::make(pool);
     pool.workers_max = 1;
@@ -279,7 +280,7 @@ Status Node::open_shard(const Opening& opening) {
     (void)copy_identity(*disk_, settings.data_dir);  // on a full disk, a later scrub does it
     if (member_) member_->attach(*shard_);
     catalog_->attach(member_ ? member_->port() : *shard_);
-    compactor_ = start_compactor(*shard_, *disk_, clock_, *metrics_);
+    compactor_ = start_compactor(*shard_, settings.memory_bytes, *disk_, clock_, *metrics_);
     shard_->start();
     register_stream_metrics(*metrics_, catalog_->home(), clock_);
     register_group_metrics(*metrics_, *shard_, clock_);

@@ -6,6 +6,7 @@
 #include "log/segment_file.h"
 #include "obs/log.h"
 #include "os/bell.h"
+#include "os/inbox.h"
 #include "os/priority.h"
 #include "os/thread.h"
 #include "query/catalog_reader.h"
@@ -33,6 +34,12 @@ std::string differences_path(const std::string& shard_dir) {
     return columns_dir(shard_dir) + "/sizes";  // {stream u64 | difference i64}
 }
 
+bool is_plain_topic(const record::Schema& schema) {
+    return schema.keeps_all() && std::ranges::all_of(schema.columns, [](const record::Column& column) {
+               return column.source != record::ColumnSource::value || column.path.empty();
+           });
+}
+
 class ShardCompactor final : public Compactor {
   public:
     ShardCompactor(CompactorOptions options, os::Disk& disk, Clock& clock)
@@ -56,6 +63,7 @@ class ShardCompactor final : public Compactor {
         if (thread_.joinable()) thread_.join();
     }
     void check_column_files() override { wants_check_ = true; }
+    void want_column_files(ObjectId stream) override { (void)scanned_.post(ObjectId(stream), sizeof stream); }
     const Counters& counters() const override { return counters_; }
 
     Result<bool> step() override {
@@ -66,6 +74,11 @@ class ShardCompactor final : public Compactor {
         const bool checks = wants_check_.exchange(false), revisits = checks || now_us >= revisit_us_;
         if (revisits) revisit_us_ = now_us + revisit_after_us;
         if (revisits || shard_.visible != listed_at_) TRY(list_streams(revisits));
+        std::vector<ObjectId> scanned;
+        scanned_.drain(scanned);
+        for (const ObjectId id : scanned)
+            if (const auto at = streams_.find(id); at != streams_.end() && !std::exchange(at->second.is_scanned, true))
+                at->second.is_due = true;
         bool has_more = false;
         Status all;
         for (auto& [id, stream] : streams_) {
@@ -90,7 +103,7 @@ class ShardCompactor final : public Compactor {
     struct Stream {
         std::string name;
         std::string state;  // changes with its definition and its bounds
-        bool is_due = true, has_failed = false, wants_check = false;
+        bool is_due = true, has_failed = false, wants_check = false, is_scanned = false;
         // By partition, the segments below these are sealed: as of `sealed_at`, and in a durable checkpoint.
         std::map<PartitionNo, std::int64_t> sealed, durable;
         LogIndex sealed_at;
@@ -98,8 +111,13 @@ class ShardCompactor final : public Compactor {
         // Column files that cannot be written because a batch is damaged: their partition, and where they would end.
         std::set<std::pair<PartitionNo, std::int64_t>> damaged;
     };
+    // One thread's part of a visit, and what it finds.
     struct Visit {
-        Stream& stream;
+        const Stream& stream;
+        std::string scratch;
+        std::set<std::pair<PartitionNo, std::int64_t>> damaged = stream.damaged;
+        bool is_due = false;
+        Status status = {};
         std::map<std::string, std::int64_t> differences = {};
     };
 
@@ -197,16 +215,39 @@ class ShardCompactor final : public Compactor {
                 stream.sealed[partition] = bound.last_segment;
             stream.sealed_at = applied;
         }
-        stream.is_due = false;
-        Visit present{stream};
-        for (const PartitionBound& partition : parts.partitions)
-            TRY(update_column_files(present, parts, partition));
+        Visit present{stream, columns_dir(options_.shard_dir) + "/compressing"};
+        if (stream.is_scanned || !is_plain_topic(parts.stream->schema) ||
+            TRY(disk_.exists(columns_dir(options_.shard_dir) + "/" + id.file_text())))
+            TRY(update_partitions(stream, parts, present));
         stream.wants_check = false;
         for (const auto& [partition, below] : stream.durable)
             TRY(compress_segments(present, apply::partition_dir(options_.shard_dir, id, partition),
                                   bounds[partition].start_offset, below));
+        stream.is_due = present.is_due;
         stream.differences = std::move(present.differences);
         return {};
+    }
+
+    Status update_partitions(Stream& stream, const StreamTableParts& parts, Visit& all) {
+        std::vector<Visit> lanes;
+        while (lanes.empty() || lanes.size() < std::min(options_.threads, parts.partitions.size()))
+            lanes.push_back({stream, columns_dir(options_.shard_dir) + "/writing" + std::to_string(lanes.size())});
+        const auto run = [&](std::size_t lane) {
+            for (std::size_t p = lane; p < parts.partitions.size() && lanes[lane].status; p += lanes.size())
+                lanes[lane].status = update_column_files(lanes[lane], parts, parts.partitions[p]);
+        };
+        std::vector<std::jthread> others;  // they inherit the low priority
+        for (std::size_t lane = 1; lane < lanes.size(); ++lane)
+            others.push_back(os::start_thread("weir-compact", [&run, lane] { run(lane); }));
+        run(0);
+        others.clear();
+        for (Visit& lane : lanes) {
+            stream.damaged.merge(lane.damaged);
+            all.differences.merge(lane.differences);
+            all.is_due = all.is_due || lane.is_due;
+            if (!lane.status) all.status = lane.status;
+        }
+        return all.status;
     }
 
     Status update_column_files(Visit& present, const StreamTableParts& parts, const PartitionBound& of) {
@@ -230,19 +271,19 @@ class ShardCompactor final : public Compactor {
             const bool serves = next != files.end() && next->from == at && next->to <= end &&
                                 next->columns == columns && (is_tail || !next->is_tail);
             if (!serves && is_tail && end - at < options_.tail_events_min) break;
-            if (!serves && present.stream.damaged.contains({of.partition, boundary})) {
+            if (!serves && present.damaged.contains({of.partition, boundary})) {
                 at = boundary;
                 continue;
             }
             if (!serves && written++ == files_per_visit) {
-                present.stream.is_due = true;
+                present.is_due = true;
                 break;
             }
-            Result<ColumnFileName> made =
-                serves ? Result<ColumnFileName>(*next)
-                       : write_column_file(parts, {of.partition, at, std::min(boundary, end)}, is_tail);
+            Result<ColumnFileName> made = serves ? Result<ColumnFileName>(*next)
+                                                 : write_column_file(parts, {of.partition, at, std::min(boundary, end)},
+                                                                     is_tail, present.scratch);
             if (!made && made.error().code == Errc::corrupt) {
-                present.stream.damaged.emplace(of.partition, boundary);
+                present.damaged.emplace(of.partition, boundary);
                 report(made.error());
                 continue;
             }
@@ -254,7 +295,7 @@ class ShardCompactor final : public Compactor {
             names.insert(file.text());
         for (const ColumnFileName& file : files) {
             // Outdated files still serve queries until their turn comes.
-            if (present.stream.is_due && file.to > at && file.to <= end) names.insert(file.text());
+            if (present.is_due && file.to > at && file.to <= end) names.insert(file.text());
             if (!names.contains(file.text())) TRY(disk_.remove(dir + "/" + file.text()));
         }
         for (const std::string& name : names)
@@ -280,19 +321,19 @@ class ShardCompactor final : public Compactor {
         return {};
     }
 
-    Result<ColumnFileName> write_column_file(const StreamTableParts& parts, const LogRange& range, bool is_tail) {
+    Result<ColumnFileName> write_column_file(const StreamTableParts& parts, const LogRange& range, bool is_tail,
+                                             const std::string& scratch) {
         TRY(may_write());
         const BuiltColumnFile built = TRY(build_column_file(parts, range, [this] { return go_on(); }));
         const ColumnFileName name{range.from, built.to, parts.stream->schema.columns.size(), is_tail};
         TRY(replace_unsynced(columns_dir(options_.shard_dir, parts.stream->id, range.partition) + "/" + name.text(),
-                             built.bytes));
+                             built.bytes, scratch));
         ++counters_.column_files;
         return name;
     }
 
     // What a power cut leaves of it is found by its checksums.
-    Status replace_unsynced(const std::string& path, std::string_view bytes) {
-        const std::string scratch = columns_dir(options_.shard_dir) + "/writing";
+    Status replace_unsynced(const std::string& path, std::string_view bytes, const std::string& scratch) {
         TRY(disk_.make_dirs(os::parent_of(path)));
         (void)disk_.remove(scratch);
         const auto file = TRY(disk_.open(scratch, os::OpenMode::create_new));
@@ -312,14 +353,13 @@ class ShardCompactor final : public Compactor {
             if (!present.stream.differences.contains(compressed) && TRY(disk_.exists(path))) {
                 if (TRY(TRY(disk_.open(path, os::OpenMode::read))->size()) < options_.segment_bytes_min) continue;
                 if (std::exchange(has_compressed, true)) {
-                    present.stream.is_due = true;
+                    present.is_due = true;
                     continue;
                 }
                 TRY(may_write());
-                const std::string scratch = columns_dir(options_.shard_dir) + "/compressing";
                 TRY(disk_.make_dirs(columns_dir(options_.shard_dir)));
-                (void)disk_.remove(scratch);
-                TRY(log::compress_segment(disk_, path, scratch, [this] { return go_on(); }));
+                (void)disk_.remove(present.scratch);
+                TRY(log::compress_segment(disk_, path, present.scratch, [this] { return go_on(); }));
                 ++counters_.compressed_segments;
             }
             TRY(note_size(present, compressed));
@@ -352,7 +392,7 @@ class ShardCompactor final : public Compactor {
         }
         const std::string path = differences_path(options_.shard_dir);
         if (bytes == written_differences_ && (!revisits || TRY(disk_.exists(path)) != bytes.empty())) return {};
-        TRY(bytes.empty() ? disk_.remove_tree(path) : replace_unsynced(path, bytes));
+        TRY(bytes.empty() ? disk_.remove_tree(path) : replace_unsynced(path, bytes, path + ".new"));
         written_differences_ = std::move(bytes);
         return {};
     }
@@ -364,12 +404,14 @@ class ShardCompactor final : public Compactor {
     CompactorOptions::Shard shard_;  // as of the beginning of the step
     std::map<ObjectId, Stream> streams_;
     LogIndex listed_at_;
-    std::int64_t revisit_us_ = INT64_MIN, report_us_ = INT64_MIN;
+    std::int64_t revisit_us_ = INT64_MIN;
+    std::atomic<std::int64_t> report_us_{INT64_MIN};
     std::int64_t measured_us_ = clock_.monotonic_us(), calm_us_ = measured_us_;  // of the rate of ingest
     std::uint64_t logged_bytes_ = 0;
     std::string written_differences_;
     Counters counters_;
     std::atomic<bool> wants_check_{false}, is_stopping_{false};
+    os::Inbox<ObjectId> scanned_{limits::mib};
     os::Bell bell_;
     std::jthread thread_;
 };

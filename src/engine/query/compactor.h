@@ -26,7 +26,8 @@ struct CompactorOptions {
         std::uint64_t logged_bytes = 0;  // by ingest, since the start
     };
     std::string shard_dir;
-    std::function<Shard()> shard;                 // called on the compactor's thread
+    std::function<Shard()> shard;                 // called on the compactor's threads
+    std::size_t threads = 1;                      // that write the column files of a stream's partitions side by side
     std::int64_t tail_events_min = 2'000;         // fewer new events of a partition are read from the log
     std::uint64_t segment_bytes_min = 64 << 10;   // smaller segments stay as they are
     std::uint64_t free_bytes_min = 384ULL << 20;  // with less room on the disk it writes nothing
@@ -48,6 +49,9 @@ class Compactor {
     virtual Result<bool> step() = 0;
     // A query met a damaged column file: all are checked, and the damaged ones written again. Any thread.
     virtual void check_column_files() = 0;
+    // A query scans it. A topic without declared members gets column files only after that: most are never queried,
+    // and the files would cost several times as much as storing the records. Any thread.
+    virtual void want_column_files(ObjectId stream) = 0;
     virtual const Counters& counters() const = 0;
 };
 

@@ -347,6 +347,10 @@ class WorkerPool final : public Pool {
                     if (!sink.part(part.value())) return failed(worker, cancelled());
                     break;
                 }
+                case FrameType::scan:
+                    if (frame.body.size() != sizeof(std::uint64_t)) return failed(worker, unexpected());
+                    if (options_.on_scan) options_.on_scan(ObjectId::from_packed(WireReader(frame.body).u64()));
+                    break;
                 case FrameType::done: {
                     auto done = read_done(frame.body);
                     if (!done || columns.empty()) return failed(worker, done ? unexpected() : std::move(done).error());

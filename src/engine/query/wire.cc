@@ -93,7 +93,7 @@ Result<std::optional<Frame>> FrameBuffer::next() {
     if (waiting.size() < head + size) return std::optional<Frame>();
     taken_ += head + size;
     const auto type = static_cast<std::uint8_t>(waiting[head]);
-    if (type < 1 || type > static_cast<std::uint8_t>(FrameType::part)) return broken("frame type");
+    if (type < 1 || type > static_cast<std::uint8_t>(FrameType::scan)) return broken("frame type");
     return std::optional<Frame>(Frame{static_cast<FrameType>(type), waiting.substr(head + 1, size - 1)});
 }
 
@@ -186,6 +186,10 @@ Result<std::vector<QueryColumn>> read_columns(std::string_view body) {
     result_columns_fields(in, columns);
     if (!in.is_whole()) return broken("list of columns");
     return columns;
+}
+
+std::string scan_frame(ObjectId stream) {
+    return frame_of(FrameType::scan, [&](MessageWriter& out) { out.u64(stream.packed()); });
 }
 
 std::string done_frame(LogIndex applied, bool truncated, const std::vector<std::string>& warnings,

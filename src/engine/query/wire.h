@@ -6,7 +6,8 @@
 //                             count u32 of the scope's patterns (0: all streams), patterns,
 //                             parameter count u32, values, table count u32,
 //                             {name, column count u32, {name, type}, row count u32, values row by row}
-//   worker to parent   columns: count u32, {name, type}            once a query
+//   worker to parent   scan: stream id u64                         before a query that would use its column files
+//                      columns: count u32, {name, type}            once a query
 //                      rows: count u32, values row by row
 //                      part: column u32, flags u8, value           of a row that is too large for them (RowPart)
 //                      done: applied index u64, flags u8, warnings       ends a query
@@ -40,7 +41,16 @@ constexpr std::size_t column_names_bytes_max = limits::mib;  // a short SELECT m
 constexpr std::size_t request_bytes_max = 16 * limits::mib;  // statement and parameters
 constexpr std::size_t result_columns_max = 2'000;
 
-enum class FrameType : std::uint8_t { hello = 1, query = 2, columns = 3, rows = 4, done = 5, error = 6, part = 7 };
+enum class FrameType : std::uint8_t {
+    hello = 1,
+    query = 2,
+    columns = 3,
+    rows = 4,
+    done = 5,
+    error = 6,
+    part = 7,
+    scan = 8
+};
 
 struct Frame {
     FrameType type = FrameType::hello;
@@ -92,6 +102,7 @@ std::string columns_frame(const std::vector<QueryColumn>& columns);
 Result<std::vector<QueryColumn>> read_columns(std::string_view body);
 std::string done_frame(LogIndex applied, bool truncated, const std::vector<std::string>& warnings = {},
                        bool met_damaged_column_file = false);
+std::string scan_frame(ObjectId stream);
 struct Done {
     LogIndex applied;
     bool truncated = false;

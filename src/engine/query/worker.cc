@@ -419,6 +419,10 @@ class QueryWorker {
         const std::optional<std::string> by_members = TRY(catalog_->look_up_members(query.sql));
         std::optional<sql::Pushdown> pushed;
         if (!by_members) pushed = TRY(catalog_->push_down(query, parameters));
+        // Before it runs, because without the files it may run out of time.
+        for (std::size_t i = 0; pushed && !explain && i < pushed->scans.size(); ++i)
+            if (const record::StreamPtr stream = catalog_->stream_named(pushed->scans[i].stream))
+                channel_.send(scan_frame(stream->id));
         const std::string& first_sql = by_members ? *by_members : pushed ? pushed->sql : query.sql;
         const bool is_changed = by_members || pushed;
         std::vector<store::Value> first_parameters = parameters;

@@ -91,6 +91,7 @@ struct SteppedCompactor {
         CompactorOptions options;
         options.shard_dir = shard.dir();
         options.shard = [this] { return state; };
+        options.threads = 2;
         options.tail_events_min = 20;
         options.segment_bytes_min = 1;
         options.free_bytes_min = 0;

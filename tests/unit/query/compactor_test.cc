@@ -97,6 +97,43 @@ TEST_CASE("compactor: what a file lacks is read from the log") {
     CHECK(s.log_records("SELECT sum(payload->>'m299') FROM s") == 20);
 }
 
+TEST_CASE("compactor: a member keeps its own values once they differ from its column's") {
+    for (const std::string other :
+         {R"({"n":"7"})", R"({"n":7.0})", R"({"n":[7]})", R"({"n":"x"})", "{}", R"({"m":7})"}) {
+        CompactedStream s;
+        s.shard.entry(*s.stream, 1, {{0, {{1, R"({"m":1,"n":1})"}, {1, R"({"n":2})"}, {1, other}}}});
+        s.send(20);
+        s.files.catch_up();
+        CHECK(s.log_records("SELECT n, count(*) FROM s GROUP BY 1 ORDER BY 1") == 0);
+        CHECK(s.log_records("SELECT count(payload->>'m'), sum(payload->>'m') FROM s") == 0);
+        CHECK(
+            s.log_records("SELECT typeof(payload->>'n'), count(*), max(payload->>'n') FROM s GROUP BY 1 ORDER BY 1") ==
+            (other.find('[') == std::string::npos ? 0 : 23));
+    }
+}
+
+TEST_CASE("compactor: a plain topic gets column files for all partitions once a query scans it") {
+    SmallShard shard;
+    const record::StreamPtr topic =
+        shard.add_stream(5, "CREATE STREAM t (key TEXT FROM KEY, payload JSON FROM '$') PARTITIONS 3 ON ERROR KEEP");
+    const auto send = [&] {
+        const std::vector<TestEvent> events(20, {1, R"({"n":2})"});
+        shard.entry(*topic, 1, {{0, events}, {1, events}, {2, events}});
+        shard.commit();
+    };
+    const auto log_records = [&] { return BothPaths(shard).run("SELECT sum(payload->>'n') FROM t").log_records; };
+    SteppedCompactor files{shard};
+    send();
+    files.catch_up();
+    CHECK(log_records() == 60);
+    files.compactor->want_column_files(topic->id);
+    files.catch_up();
+    CHECK(log_records() == 0);
+    send();
+    SteppedCompactor{shard}.catch_up();  // as after a restart
+    CHECK(log_records() == 0);
+}
+
 TEST_CASE("compactor: a damaged or missing column file costs only time, and is written again") {
     CompactedStream s;
     s.send(30);
