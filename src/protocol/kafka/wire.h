@@ -114,7 +114,7 @@ class Writer {
     bool ok() const { return ok_; }
     bool since(int version) const { return version_ >= version; }
     void reserve(std::size_t more_bytes) { out_.reserve(out_.size() + more_bytes); }
-    std::string take() { return std::move(out_); }
+    std::string take() { return std::exchange(out_, {}); }
 
     void raw(std::string_view value);
     void boolean(bool value) { i8(value ? 1 : 0); }

@@ -85,6 +85,8 @@ class Handle {
     virtual bool wait_visible(LogIndex index, std::chrono::milliseconds timeout) = 0;
     // A read comes, so what is applied should become visible without delay. wait_visible() implies it.
     virtual void expect_reads() {}
+    // A reader waits for the next row commit, so it should come as soon as there is something to show. Does not block.
+    void hurry() { (void)wait_visible(LogIndex(visible().value + 1), {}); }
     // Who looks on from here on, in the place of who did. A port that nobody can look on at ignores it.
     virtual void watch(log::Watch&& /*watch*/) {}
     virtual std::string data_dir() const = 0;  // <data>/shards/<n>: view.db, streams/

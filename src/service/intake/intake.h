@@ -11,6 +11,8 @@
 // A large body takes several times its size until it is stored. So large bodies take turns, in the order of their
 // arrival, and begin only when there is memory for them. A smaller one may pass one that waits for memory.
 //
+// Requests of one small event wait until before_sleep(), and then go together (detail/group.h).
+//
 // Kafka's batches reach the shard in the order of their submission. They wait while it is full, and those that the loop
 // cannot decode all go to weir-large.
 //
