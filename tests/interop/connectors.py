@@ -27,6 +27,8 @@ from harness import Server, Skip, free_ports  # noqa: E402
 from neighbours import program  # noqa: E402
 from targets import (REFUSED, STREAM, Folder, Program, Redis, Target, becomes, events, settings,  # noqa: E402
                      survives_faults)
+from test_sink_options import (ROWS, ROWS_STREAM, has_written, iceberg_summaries, measured_verify,  # noqa: E402
+                               send_rows, send_scattered_days, three_differences, verify)
 
 
 def module(name):
@@ -202,6 +204,75 @@ def test_mongodb_gets_all_digits_of_a_decimal():
             *(f"Decimal128('{amount}')" for amount in amounts[:4]), repr(amounts[4]), "None"]
 
 
+def test_mongodb_takes_upserts_and_is_verified():
+    with Mongo() as mongo, Server(env=settings(None, db=mongo.url)) as server:
+        server.sql(ROWS_STREAM)
+        send_rows(server)
+        server.sql("CREATE SINK mongodb FROM s INTO db('t')")
+        has_written(server, "mongodb", ROWS)
+        mongo.database.t.update_one({"n": 7}, {"$set": {"ok": False}})
+        mongo.database.t.delete_one({"n": 8})
+        mongo.database.t.insert_one({"_id": "theirs"})
+        assert measured_verify(server, "mongodb") == three_differences("0:7", '"theirs"', "0:8")
+
+        for statement in ["CREATE STREAM u (id INTEGER, n INTEGER) PARTITIONS 1",
+                          "CREATE MATERIALIZED VIEW v AS SELECT id, max(n) AS n FROM u WHERE id >= 0 GROUP BY id",
+                          "CREATE SINK upserts FROM u INTO db('upserts') KEY (id)",
+                          "CREATE SINK counts FROM v INTO db('counts')"]:
+            server.sql(statement)
+        server.post("u", "".join(json.dumps({"id": n % 2500, "n": n}) + "\n" for n in range(3000)) + "{}")
+        has_written(server, "upserts", 3000)
+        server.kill()
+        server.start()
+        server.post("u", '{"id": 1, "n": 5000}')
+        for name in "upserts", "counts":
+            collection = mongo.database[name]
+            becomes(lambda: [row["n"] for row in collection.find({"_id": {"$lt": 3}})], [2500, 5000, 2502], name)
+            assert verify(server, name) == ({} if name == "counts" else {"missing": 1,
+                                                                         "differences": ['missing {"id":null}']})
+        collection.update_one({"_id": 0}, {"$inc": {"n": 1}})
+        collection.delete_one({"_id": 1})
+        collection.insert_one({"_id": -1})
+        assert verify(server, "counts") == three_differences(0, -1, 1)
+
+
+def test_pyiceberg_reads_every_snapshot_of_a_table_whose_days_are_merged():
+    tables = module("pyiceberg.table")
+    with Folder() as files, Server(env=settings(None, out=files.url)) as server:
+        server.sql(ROWS_STREAM)
+        server.sql("CREATE SINK lake FROM s INTO out('t') FORMAT ICEBERG EVERY 10ms")
+        send_scattered_days(server, 3, 10)
+        becomes(lambda: iceberg_summaries(files.path + "/t")[-1]["total-data-files"], "10", "one file a day")
+        table = tables.StaticTable.from_metadata(files.url + "/t")
+        for snapshot in table.snapshots():
+            rows = table.scan(snapshot_id=snapshot.snapshot_id).to_arrow().sort_by("n").to_pylist()
+            assert [(row["n"], row["t"], row["price"], row["ok"]) for row in rows] == [
+                (n, "é" * (n % 10), n % 10 / 4, n % 10 > 1) for n in range(int(snapshot.summary["total-records"]))]
+            late = table.scan(snapshot_id=snapshot.snapshot_id, row_filter="ts > '2023-11-23T00:00:00+00:00'")
+            assert len(late.to_arrow()) == len(rows) // 10
+        assert len(late.plan_files()) == 1
+
+
+def test_iceberg_is_verified_after_pyarrow_has_rewritten_a_file():
+    arrow, parquet = module("pyarrow"), module("pyarrow.parquet")
+    with Folder() as files, Server(env=settings(None, out=files.url)) as server:
+        server.sql(ROWS_STREAM)
+        send_rows(server)
+        server.sql("CREATE SINK iceberg FROM s INTO out('t') FORMAT ICEBERG EVERY 1h")
+        becomes(lambda: verify(server, "iceberg") or server.sql("SELECT written FROM sys.sinks"), [[ROWS]], "a commit")
+        path = max(glob.glob(files.path + "/t/data/*/*"), key=os.path.getsize)
+        table = parquet.ParquetFile(path).read()
+        changed, missing = table.slice(7, 2).to_pylist()
+        others = arrow.Table.from_pylist([{**changed, "t": None}, {**missing, "_offset": ROWS}], table.schema)
+        table = arrow.concat_tables([table.slice(0, 7), others, table.slice(9)])
+        for codec in "snappy", "zstd", "gzip", "none":
+            parquet.write_table(table, path, compression=codec, data_page_size=500, write_batch_size=50)
+            assert measured_verify(server, "iceberg") == three_differences(
+                f"0:{changed['_offset']}", f"0:{ROWS}", f"0:{missing['_offset']}")
+        parquet.write_table(table, path, data_page_version="2.0")
+        assert b"not supported" in server.cli("sink", "verify", "iceberg").stderr
+
+
 def test_a_column_named_day_keeps_its_values_in_parquet_files():
     duckdb, parquet = module("duckdb"), module("pyarrow.parquet")
     with Folder() as files, Server(env=settings(None, out=files.url)) as server:
@@ -269,13 +340,14 @@ def test_pyiceberg_and_spark_read_a_table_after_1000_commits():
             if n == commits - 1:
                 server.sql("ALTER STREAM s ADD COLUMN note TEXT")
             server.post("s", events([n], **({"note": "x"} if n == commits - 1 else {})))
-            harness.wait_for(lambda: glob.glob(f"{files.path}/t/metadata/snap-{n + 1}-*"), "a commit")
+            harness.wait_for(lambda: glob.glob(f"{files.path}/t/data/*/*-{n}-{n + 1}-*"), "a commit")
         becomes(lambda: server.sql("SELECT written FROM sys.sinks"), [[commits]], "the last commit")
         table = tables.StaticTable.from_metadata(files.url + "/t")
         assert sorted(table.scan().to_arrow()["n"].to_pylist()) == list(range(commits))
         early = min(commits, 155)
-        assert len(table.scan(row_filter="ts < '2023-11-16T00:00:00+00:00'").plan_files()) == early
-        assert len(table.snapshots()) <= 50 and len(table.current_snapshot().manifests(table.io)) <= 16
+        planned = table.scan(row_filter="ts < '2023-11-16T00:00:00+00:00'").plan_files()
+        assert sum(task.file.record_count for task in planned) == early
+        assert len(table.snapshots()) <= 50 and len(table.current_snapshot().manifests(table.io)) <= 17
         with tempfile.TemporaryDirectory() as folder:
             with open(folder + "/Count.java", "w") as file:
                 file.write(SPARK_PROGRAM)
@@ -343,6 +415,8 @@ def test_spark_reads_and_maintains_a_table_while_its_sink_goes_on():
 
         server.sql(STREAM)
         server.sql("CREATE SINK lake FROM s INTO out('db/t') FORMAT ICEBERG EVERY 1ms")
+        harness.wait_for(lambda: glob.glob(files.path + "/db/t/metadata/version-hint.text"), "the table")
+        spark("ALTER TABLE lake.db.t SET TBLPROPERTIES ('weir.merge-files' = 'false')")
         commit(20)
         rows = spark("SELECT * FROM lake.db.t ORDER BY n")
         assert [row["n"] for row in rows] == sent

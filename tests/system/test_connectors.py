@@ -182,7 +182,7 @@ def test_connectors_files_get_final_windows_and_a_sink_notices_what_it_missed():
         version = open(files.path + "/lake/metadata/version-hint.text").read()
         table = json.load(open(f"{files.path}/lake/metadata/v{version}.metadata.json"))
         assert table["snapshots"][-1]["summary"]["total-records"] == "300"
-        assert len(glob.glob(files.path + "/lake/data/day=*")) == 4
+        becomes(lambda: len(glob.glob(files.path + "/lake/data/day=*")), 4, "a folder for each day")
 
         server.sql("PAUSE SINK lake")
         wait_for(lambda: len(workers_of(server.pid())) == 1, "the sink pauses")

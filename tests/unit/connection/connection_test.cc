@@ -62,5 +62,25 @@ TEST_CASE("a webhook's signature is the one that openssl computes") {
     CHECK(webhook_signature("whsec_a2V5", message, 1'700'000'000) == webhook_signature("key", message, 1'700'000'000));
 }
 
+TEST_CASE("a webhook's headers and template are checked, and its token is hidden") {
+    Connection hook = make_connection("c", "https://hooks.example/a").value();
+    const auto takes = [&hook](const std::string& header, const std::string& body) {
+        hook.headers = {header};
+        hook.alert_body = body;
+        return check_webhook_settings(hook).has_value();
+    };
+    for (const char* header : {"A", ": b", "A b: c", "A: b\r\nC: d", "Host: x", "Webhook-Id: 1", "A: {{token}}"})
+        CHECK_FALSE(takes(header, ""));
+    for (const char* body : {"{", R"("{{nothing}}")", R"("{{token}}")", R"("{{text")", "{{", R"("\{{text}}")"})
+        CHECK_FALSE(takes("A: b", body));
+    hook.token_file = "/token";
+    hook.token = "a\"b";
+    CHECK(takes("A: {{token}}", R"({"a": {"b": {{rows}}}, "c": "\"{{ token }}"})"));
+    CHECK(hook.without_secrets(R"(a"b or a\"b)") == "(hidden) or (hidden)");
+    Connection passed = make_connection("c", hook.url).value();
+    passed.set_options(hook.options());
+    CHECK((passed.headers == hook.headers && passed.token == hook.token && passed.batches));
+}
+
 }  // namespace
 }  // namespace weir::connection

@@ -6,6 +6,8 @@
 #include "target/file_store.h"
 #include "target/files/avro_file.h"
 #include "target/files/manifests.h"
+#include "target/files/s3_keys.h"
+#include "target/files/table_files.h"
 #include "target/values.h"
 
 #include <catch2/catch_test_macros.hpp>
@@ -14,6 +16,8 @@
 #include <filesystem>
 #include <set>
 #include <string>
+#include <tuple>
+#include <utility>
 #include <vector>
 
 namespace weir::target {
@@ -178,6 +182,70 @@ TEST_CASE("Iceberg's metadata stops growing, and old files go after a day") {
         const auto cut = decode_manifest_list(bytes.substr(0, size));
         REQUIRE((!cut || cut.value().size() < manifests.size()));
     }
+}
+
+TEST_CASE("files that a merge has replaced go a day after its snapshot, unless a tag may need them") {
+    for (const bool has_tag : {false, true}) {
+        const FolderSink folder(FileFormat::iceberg);
+        auto target = make_target(folder.sink);
+        test::ok(target->begin());
+        for (const int number : {1, 2})
+            test::ok(FolderSink::commit(*target, number));
+        test::ok(target->maintain());
+        nlohmann::json table = folder.table();
+        CHECK(table["snapshots"].back()["summary"]["operation"] == "replace");
+        if (has_tag) table["refs"]["audit"] = {{"snapshot-id", table["snapshots"][0]["snapshot-id"]}, {"type", "tag"}};
+        folder.commit_as_other(table);
+        for (int number = 3; number < 53; number++)
+            test::ok(FolderSink::commit(*target, number));
+        CHECK(folder.list("t/data/").size() == 53);
+
+        table = folder.table();
+        table["last-updated-ms"] = 0;
+        test::ok(folder.files->put(FolderSink::version_path(folder.version()), table.dump()));
+        for (int number = 1; number < folder.version() - 1; number++)
+            test::ok(folder.files->remove(FolderSink::version_path(number)));
+        target = make_target(folder.sink);
+        test::ok(target->begin());
+        test::ok(FolderSink::commit(*target, 53));
+        CHECK(folder.list("t/data/").size() == (has_tag ? 54 : 52));
+        int rows = 0;
+        test::ok(target->scan(INT64_MIN, [&rows](std::string_view, std::string_view) { return rows++, Status(); }));
+        CHECK(rows == 53);
+    }
+}
+
+TEST_CASE("only small files of finished days are merged, and a large one not for a few rows") {
+    const auto chosen = [](const std::vector<std::pair<int, std::int64_t>>& days_and_sizes) {
+        std::vector<OwnFile> files(days_and_sizes.size());
+        for (std::size_t at = 0; at < files.size(); at++)
+            std::tie(files[at].day, files[at].size) = days_and_sizes[at];
+        return choose_small_files(files, 10).size();
+    };
+    CHECK(chosen({{9, 1}, {9, 1}, {8, 1}, {10, 1}, {10, 1}}) == 2);
+    CHECK(chosen({{9, 1}, {9, 20 << 20}}) == 0);
+    CHECK(chosen({{9, 20 << 20}, {9, 20 << 20}, {9, 20 << 20}, {8, 30 << 20}, {8, 30 << 20}}) == 2);
+    CHECK(chosen({1440, {9, 1}}) == 256);
+}
+
+TEST_CASE("a program's keys are renewed before they expire, and serve while it fails") {
+    const FolderSink folder(FileFormat::parquet);
+    const auto prints = [&folder](const std::string& id, const std::string& hour) {
+        test::ok(folder.files->put("keys", R"({"Version": 1, "SecretAccessKey": "s", "AccessKeyId": ")" + id +
+                                               R"(", "Expiration": "1970-01-01T)" + hour + R"(:00:00Z"})"));
+    };
+    connection::Connection bucket;
+    bucket.credential_process = {"/bin/cat", folder.dir.path() + "/keys"};
+    S3KeySource source(bucket, "here");
+    const auto id_at = [&source](std::int64_t minute) { return test::ok(source.keys(minute * 60'000)).id; };
+    prints("first", "01");
+    CHECK(id_at(0) == "first");
+    prints("second", "02");
+    CHECK(id_at(54) == "first");
+    CHECK(id_at(55) == "second");
+    test::ok(folder.files->remove("keys"));
+    CHECK(id_at(119) == "second");
+    CHECK_FALSE(source.keys(7'200'000));
 }
 
 TEST_CASE("an Iceberg sink goes on after another program's commit, and keeps what that wrote") {

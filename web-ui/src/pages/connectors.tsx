@@ -29,16 +29,18 @@ interface Connector {
   warning: string | null;
   slot_bytes: number | null;
   slot_limit: number | null;
+  verified: string | null;
 }
 interface Refusal { name: string; time: string; partition: number | null; offset: number | null; key: string | null; error: string; data: string | null }
 interface Connection { name: string; kind: string; address: string }
 
 const members = "name, relation, connection, target, state, node, written, refused, lag, lag_ms, error, statement";
-const statement = `SELECT 'SINK' AS kind, ${members}, dead_letters, warning, NULL AS slot_bytes, NULL AS slot_limit FROM sys.sinks
-UNION ALL SELECT 'SOURCE', ${members}, 0, warning, slot_bytes, slot_limit FROM sys.sources ORDER BY name`;
+const statement = `SELECT 'SINK' AS kind, ${members}, dead_letters, warning, NULL AS slot_bytes, NULL AS slot_limit,
+(SELECT v.state FROM sys.sink_verifications v WHERE v.sink = s.name) AS verified FROM sys.sinks s
+UNION ALL SELECT 'SOURCE', ${members}, 0, warning, slot_bytes, slot_limit, NULL FROM sys.sources ORDER BY name`;
 const refusals = `SELECT sink AS name, time, partition, offset, key, error, substr(data, 1, 300) AS data FROM sys.sink_dead_letters
 UNION ALL SELECT source, time, partition, offset, key, error, NULL FROM sys.source_errors ORDER BY time DESC LIMIT 50`;
-const tones: Record<string, Tone> = { running: "ok", copying: "ok", retrying: "warn", paused: "off" };
+const tones: Record<string, Tone> = { running: "ok", copying: "ok", retrying: "warn", paused: "off", equal: "ok", waiting: "off" };
 const why = (e: unknown) => (e instanceof Problem ? e.detail : String(e));
 
 export default function Connectors() {
@@ -124,6 +126,7 @@ function List({ connectors, reload }: { connectors: Connector[]; reload: () => v
                     {c.error && <div class="dim">{c.error}</div>}
                     {c.slot_bytes !== null && <div><Status tone={c.slot_bytes > (c.slot_limit ?? 0) ? "warn" : "off"}>PostgreSQL keeps {f.bytes(c.slot_bytes)} of WAL</Status></div>}
                     {c.warning && <div><Status tone="warn">{c.warning}</Status></div>}
+                    {c.verified && <div><Status tone={tones[c.verified] ?? "warn"}>Last verification: {c.verified}</Status></div>}
                   </td>
                   <td class="right"><Count of={c.written} /></td>
                   <td class="right">
