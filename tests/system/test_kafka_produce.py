@@ -181,7 +181,7 @@ def test_kafka_refuses_batches_with_the_codes_that_clients_know() -> None:
         assert produce(at, "t", good, acks=2) == (21, -1)
         old = pack("hiA", 1, 0, one_partition("t", pack("iB", 0, good)))
         assert ask(at, PRODUCE, 2, old, "[S[ihqq]]i")[0] == [["t", [[0, 35, -1, -1]]]]
-        assert new_producer(at, "a transaction") == (53, -1)
+        assert new_producer(at, "a transaction") == (50, -1)  # it has no timeout
         assert delete_records(at, "t", 0) == (-1, 44)
         assert produce(at, "t", good) == (0, 0)
         # One connection: acks=0 gets no response, and the others come in order, whichever is ready first.

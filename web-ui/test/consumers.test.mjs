@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import net from "node:net";
 import test from "node:test";
 import { looks, Node, noFaults, tab } from "./harness.mjs";
 
@@ -25,6 +27,33 @@ test("a group's lag is shown; its offsets are reset, and it is deleted", async (
   await page.getByRole("dialog").getByRole("textbox").fill(name);
   await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
   await page.getByRole("heading", { name: "No consumer group yet" }).waitFor();
+  noFaults(page);
+  await page.context().close();
+});
+
+test("an open transaction is listed until it ends", async () => {
+  const node = await Node.start({ args: ["--kafka", "127.0.0.1:0"] });
+  const socket = net.connect(Number(/Kafka +127\.0\.0\.1:(\d+)/.exec(node.said)[1]), "127.0.0.1");
+  const text = (value) => [0, value.length, ...Buffer.from(value)];
+  // Version 0 of a request about one transactional id. Returns what follows the error code.
+  const ask = async (key, ...fields) => {
+    const frame = [0, key, 0, 0, 0, 0, 0, 1, 0, 0, ...text("<b>flink</b>"), ...fields];
+    for (;;) {
+      socket.write(Buffer.from([0, 0, 0, frame.length, ...frame]));
+      const [answer] = await once(socket, "data");
+      if ([14, 51].includes(answer.readInt16BE(12))) continue;
+      assert.equal(answer.readInt16BE(12), 0);
+      return answer.subarray(14);
+    }
+  };
+  const producer = await ask(22, 1, 0, 0, 0); // InitProducerId
+  await ask(25, ...producer, ...text("g")); // AddOffsetsToTxn
+  const page = await tab(`${node.url}/consumers`);
+  const row = page.getByRole("region", { name: "Open transactions" }).locator("tbody tr");
+  assert.match(await row.innerText(), /^<b>flink<\/b>\s+open\s/);
+  await ask(26, ...producer, 0); // EndTxn
+  await row.waitFor({ state: "detached" });
+  socket.destroy();
   noFaults(page);
   await page.context().close();
 });

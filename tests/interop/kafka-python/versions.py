@@ -26,7 +26,8 @@ VALUES: dict[str, Any] = {
 EXPECTED = {"Produce": {2, 87}, "JoinGroup": {79}, "SyncGroup": {25}, "Heartbeat": {25}, "LeaveGroup": {25},
             "CreateTopics": {36}, "DeleteTopics": {3}, "DeleteGroups": {69}, "SaslAuthenticate": {34},
             "CreatePartitions": {37, 39}, "OffsetDelete": {69}, "DescribeAcls": {54}, "CreateAcls": {54},
-            "DeleteAcls": {54}}
+            "DeleteAcls": {54}, "AddPartitionsToTxn": {49}, "AddOffsetsToTxn": {49}, "EndTxn": {49},
+            "TxnOffsetCommit": {49}, "DescribeTransactions": {105}}
 
 
 def holds(versions: str, version: int) -> bool:
@@ -92,6 +93,9 @@ def ask(request: Any, response: Any, version: int) -> io.BytesIO:
     values = {**VALUES, "Name": "none", "TopicNames": ["none"]} if name == "DeleteTopics" else VALUES
     if name == "JoinGroup":
         values = {**VALUES, "GroupId": f"join-{version}"}
+    if "Txn" in name or name == "DescribeTransactions":
+        values = {**VALUES, "TransactionalId": "versions", "TransactionalIds": ["versions"],
+                  "V3AndBelowTransactionalId": "versions"}
     codec = Codec(version, holds(request["flexibleVersions"], version), values)
     frame = struct.pack(">hhih", request["apiKey"], version, 7, 0) + bytes(codec.is_flexible)
     frame += codec.write_struct(request)

@@ -48,6 +48,13 @@ TEST_CASE("a disk alerts by its trend, but not for one large file") {
     CHECK(disk(0.25, 0, firing) == "ok");
 }
 
+TEST_CASE("an old transaction alerts with its id") {
+    Health health;
+    CHECK(verdict("sys.transaction_open", health) == "ok");
+    health.old_transactions["flink-1"] = old_transaction_ms;
+    CHECK(verdict("sys.transaction_open", health).starts_with("The Kafka transaction flink-1 has been open for 15 m"));
+}
+
 TEST_CASE("another SQLite alerts, but not a node that does not report its version") {
     const auto beside = [](const char* sqlite) {
         Health health;

@@ -50,6 +50,8 @@ TEST_CASE("print, whole") {
           "kafka.advertise = \"\"\n"
           "kafka.tls = false\n"
           "kafka.partitions = 1\n"
+          "kafka.transaction_bytes = \"4GiB\"\n"
+          "kafka.staged_bytes = \"16GiB\"\n"
           "postgres.listen = \"off\"\n"
           "postgres.tls = true\n"
           "postgres.timeout = \"1m\"\n"

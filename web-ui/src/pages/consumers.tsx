@@ -1,6 +1,7 @@
 // The consumer groups of the Kafka port: how far each is behind, who reads which partition, and a way to move offsets.
+// Below them, the transactions that are open.
 import { useSignal } from "@preact/signals";
-import { ask, get, quote, useResource } from "../api.ts";
+import { ask, get, quote, rows, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import type { PageProps } from "../pages.ts";
 import { go, Link, streamPath } from "../router.tsx";
@@ -26,8 +27,18 @@ interface Details extends Group {
   consumers: { member: string; instance_id: string | null; client_id: string; host: string }[];
   offsets: (Lag & { stream: string; partition: number; committed: number | null; end_offset: number; member: string | null })[];
 }
+interface Transaction {
+  id: string;
+  state: string;
+  age_ms: number;
+  records: number;
+  bytes: number;
+}
 
 const everyMs = 3_000;
+const oldMs = 15 * 60_000; // as the alert sys.transaction_open
+const transactionsSql = "SELECT transactional_id AS id, min(state) AS state, max(age_ms) AS age_ms, sum(records) AS records, " +
+  "sum(bytes) AS bytes FROM sys.transactions GROUP BY 1 ORDER BY 3 DESC LIMIT 100";
 const apiPath = (name: string) => `/v1/groups/${encodeURIComponent(name)}`;
 const age = ({ lag_ms }: Lag) => (lag_ms === null ? "–" : lag_ms === 0 ? "0 s" : f.seconds(lag_ms / 1000));
 const starts = [["beginning", "Beginning"], ["1d", "A day ago"], ["1h", "An hour ago"], ["end", "End"]] as const;
@@ -59,7 +70,35 @@ function Groups() {
           </Empty>
         )}
       </Shown>
+      <Transactions />
     </>
+  );
+}
+
+function Transactions() {
+  const open = useResource((signal) => rows<Transaction>(transactionsSql, { signal }), everyMs).data.value;
+  return !open?.length ? null : (
+    <section class="panel">
+      <div class="panel-head"><h2>Open transactions</h2><span class="dim">the oldest 100; their records cannot be read until the commit</span></div>
+      <Wide name="Open transactions">
+        <table class="table">
+          <thead>
+            <tr><th>Transactional id</th><th>State</th><th class="right">Age</th><th class="right">Records</th><th class="right">Size</th></tr>
+          </thead>
+          <tbody>
+            {open.map((t) => (
+              <tr key={t.id}>
+                <td>{t.id}</td>
+                <td><Status tone={t.age_ms < oldMs ? "ok" : "warn"}>{t.state}</Status></td>
+                <td class="right num">{f.seconds(t.age_ms / 1000)}</td>
+                <td class="right"><Count of={t.records} /></td>
+                <td class="right num">{f.bytes(t.bytes)}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </Wide>
+    </section>
   );
 }
 
