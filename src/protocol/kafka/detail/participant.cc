@@ -25,9 +25,8 @@ constexpr std::int64_t orphan_age_ms_min = 60'000;
 // How far a commit has read.
 struct LaneCursor {
     log::StagingStep step;             // `from` is where the step of the next batch begins
-    std::optional<std::int64_t> next;  // in the lane; nullopt: nothing was read yet
+    std::int64_t next = -1;            // in the lane; -1: nothing was read yet
     std::int64_t dropped_records = 0;  // whose stream is gone
-    bool is_at_end() const { return next && *next >= step.end; }
 };
 
 struct ReleasedBatch {
@@ -55,39 +54,53 @@ Status begin_reading(store::Reader& reader, LaneCursor& at) {
     return {};
 }
 
-Status read_staged_batches(Tables& tables, LaneCursor& at, std::vector<ReleasedBatch>& batches) {
-    store::Reader* reader = TRY(tables.snapshot());
-    if (!at.next) TRY(begin_reading(*reader, at));
-    if (at.is_at_end()) return {};
-    const query::StoredPartition* lane = TRY(tables.partition(log::staging_stream, at.step.lane));
-    std::int64_t next = at.next.value_or(0);
-    if (next < lane->bound.start_offset) {  // an operator has given up a damaged file
-        obs::log(obs::Level::error, "transaction_records_lost", {{"producer", std::to_string(at.step.producer)}});
-        at.next = lane->bound.start_offset;
+// Only an operator who gives up damaged files causes this.
+void report_lost_batches(const LaneCursor& at) {
+    obs::log(obs::Level::error, "transaction_records_lost", {{"producer", std::to_string(at.step.producer)}});
+}
+
+// `names`: of the streams that were looked up already.
+Status take_staged(store::Reader& reader, const record::Record& staged, std::map<ObjectId, std::string>& names,
+                   LaneCursor& at, std::vector<ReleasedBatch>& batches) {
+    const log::StagedKey key = TRY(log::StagedKey::decode(staged.key));
+    if (key.producer != at.step.producer) return {};
+    if (!names.contains(key.at.stream)) names[key.at.stream] = TRY(name_of_stream(reader, key.at.stream));
+    const std::string& topic = names[key.at.stream];
+    if (topic.empty()) {
+        at.dropped_records += TRY(record::read_batch(staged.value)).header.count;
         return {};
     }
-    const auto stored = TRY(log::PartitionReader::open(tables.disk, lane->dir, lane->bound, {next, at.step.end}, true));
+    log::StagingStep step = at.step;
+    step.kind = StepKind::released;
+    step.partitions = {key.at};
+    at.step.from = step.to = staged.offset + 1;
+    batches.push_back({std::move(step), topic, std::string(staged.value)});
+    return {};
+}
+
+Status read_staged_batches(Tables& tables, LaneCursor& at, std::vector<ReleasedBatch>& batches) {
+    store::Reader* reader = TRY(tables.snapshot());
+    if (at.next < 0) TRY(begin_reading(*reader, at));
+    if (at.next >= at.step.end) return {};
+    const query::StoredPartition* lane = TRY(tables.partition(log::staging_stream, at.step.lane));
+    if (at.next < lane->bound.start_offset) report_lost_batches(at);
+    at.next = std::max(at.next, lane->bound.start_offset);
+    const auto stored =
+        TRY(log::PartitionReader::open(tables.disk, lane->dir, lane->bound, {at.next, at.step.end}, true));
     std::map<ObjectId, std::string> names;
-    for (std::size_t bytes = 0; bytes < chunk_bytes_max && next < at.step.end;) {
+    for (std::size_t bytes = 0; bytes < chunk_bytes_max && at.next < at.step.end;) {
         const std::optional<std::string_view> wrapper = TRY(stored->next());
-        if (!wrapper) return Error{Errc::corrupt, lane->dir + " lacks the staged batch " + std::to_string(next)};
+        if (!wrapper) return Error{Errc::corrupt, lane->dir + " lacks the staged batch " + std::to_string(at.next)};
         auto records = TRY(record::RecordIterator::open(TRY(record::read_batch(*wrapper)), limits::batch_bytes_max));
-        record::Record one;
-        if (!TRY(records.next(one)) || one.offset < next) continue;
-        at.next = next = one.offset + 1;
-        bytes += one.value.size() + released_batch_bytes;
-        const log::StagedKey key = TRY(log::StagedKey::decode(one.key));
-        if (key.producer != at.step.producer) continue;
-        if (!names.contains(key.at.stream)) names[key.at.stream] = TRY(name_of_stream(*reader, key.at.stream));
-        if (names[key.at.stream].empty()) {
-            at.dropped_records += TRY(record::read_batch(one.value)).header.count;
-            continue;
+        for (record::Record one; TRY(records.next(one));) {
+            if (one.offset < at.next || one.offset >= at.step.end) continue;
+            at.next = one.offset + 1;
+            bytes += one.value.size() + released_batch_bytes;
+            if (one.has_value)
+                TRY(take_staged(*reader, one, names, at, batches));
+            else
+                report_lost_batches(at);
         }
-        log::StagingStep& step =
-            batches.emplace_back(ReleasedBatch{at.step, names[key.at.stream], std::string(one.value)}).step;
-        step.kind = StepKind::released;
-        step.partitions = {key.at};
-        at.step.from = step.to = next;
     }
     return {};
 }
@@ -166,8 +179,7 @@ void Participant::commit(const log::StagingStep& step, Done done) {
             earlier(Error{Errc::timed_out, "the commit is still running"});
         return;
     }
-    running = std::make_shared<Commit>(
-        Commit{{{StepKind::passed, step.producer, step.started_ms}, std::nullopt}, {std::move(done)}});
+    running = std::make_shared<Commit>(Commit{{{StepKind::passed, step.producer, step.started_ms}}, {std::move(done)}});
     const auto begin = [this, commit = running](Freshness) {
         line_.push_back(commit);
         read_next();
@@ -213,7 +225,7 @@ void Participant::release(const CommitPtr& commit, Chunk& chunk) {
             },
             std::make_shared<log::TransactionPart>(log::TransactionPart{std::move(batch.step)}));
     }
-    commit->will_read = commit->status && !commit->at.is_at_end();
+    commit->will_read = commit->status && commit->at.next < commit->at.step.end;
     if (commit->will_read) line_.push_back(commit);
     try_ending(commit);
 }
