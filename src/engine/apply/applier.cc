@@ -258,6 +258,8 @@ Status Applier::spill_views() {
         if (!view->stateful() && view->timelines.empty()) continue;
         if (writes_rows()) {
             if (view->touched) TRY(write_view_rows(*view));
+        } else if (!view->readers.empty()) {
+            TRY(write_dirty_rows(*view));
         } else if (!view->build || view->table) {
             view->discard_dirty_rows();
         }
@@ -278,6 +280,8 @@ void Applier::set_stopped(View& view, const std::string& why) {
     view.state = "stopped: " + why;
     view.state_changed = view.changed = view.touched = true;
     tell_view(view);
+    for (const View* reader : view.readers)
+        flows_->make_due(*reader);
     if (auto it = streams_.find(view.stream); it != streams_.end()) touch(*it->second);
 }
 

@@ -271,7 +271,8 @@ class Applier {
     Status check_replaceable(const View& view, const Stream& stream, const sql::CreateView& create) const;
     Status finish_replacement(View& view);
     Status drop_stream(ObjectId id, bool with_views);
-    Status drop_view(ObjectId id);
+    Status drop_view(ObjectId id);  // with the flows that read it
+    static Status check_unread(const View& view, bool is_replaced);
     void record_change(ObjectId stream, const std::string& object, const log::Author& author);  // definitions.cc
 
     Status apply_tick(Stream& stream, std::int64_t append_ms);
@@ -293,6 +294,8 @@ class Applier {
     Status write_stream_rows(Stream& stream);
     Status write_view_rows(View& view);
     Status write_dirty_rows(View& view);
+    Status write_row(View& view, std::string_view key, const std::vector<store::Value>* row);  // null: it is deleted
+    Status prepare_row_statements(View& view);
     Status write_flow_counts(View& view);
     Status write_windows(View& view);
     Status remove_old_rows(View& view);

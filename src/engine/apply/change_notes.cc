@@ -1,8 +1,18 @@
 #include "apply/change_notes.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace weir::apply {
+namespace {
+
+// A row may be written many times between two row commits.
+void drop_repeated(std::vector<std::string>& keys) {
+    if (!std::ranges::is_sorted(keys)) std::ranges::sort(keys);
+    keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+}
+
+}  // namespace
 
 void ChangeNotes::watch(log::Watch&& watch, LogIndex visible) {
     watch_ = std::move(watch);
@@ -24,6 +34,14 @@ void ChangeNotes::stream(ObjectId id) {
 void ChangeNotes::row(ObjectId view, std::string_view key) {
     Noted& noted = views_[view];
     if (noted.rows.too_many) return;
+    // At each doubling, so that a row costs O(log rows).
+    if (noted.rows.keys.size() >= noted.tidy_at) {
+        drop_repeated(noted.rows.keys);
+        noted.tidy_at = std::max(noted.tidy_at, 2 * noted.rows.keys.size());
+        noted.bytes = 0;
+        for (const std::string& one : noted.rows.keys)
+            noted.bytes += one.size() + sizeof(std::string);
+    }
     noted.bytes += key.size() + sizeof(std::string);
     if (noted.rows.keys.size() >= keys_max || noted.bytes > key_bytes_max) {
         noted.rows.too_many = true;
@@ -41,6 +59,7 @@ void ChangeNotes::tell(LogIndex visible) {
     changes.streams = std::exchange(streams_, {});
     for (auto& [view, noted] : views_) {
         noted.rows.view = view;
+        drop_repeated(noted.rows.keys);
         changes.views.push_back(std::move(noted.rows));
     }
     views_.clear();

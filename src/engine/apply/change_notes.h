@@ -28,6 +28,7 @@ class ChangeNotes {
     struct Noted {
         log::Changes::Rows rows;
         std::size_t bytes = 0;
+        std::size_t tidy_at = 1024;  // keys
     };
     log::Watch watch_;
     std::vector<ObjectId> streams_;

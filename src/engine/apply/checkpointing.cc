@@ -203,6 +203,7 @@ void Applier::checkpoint_done(CheckpointDone&& done) {
         outputs_.runs_adopted(facts_of(stream, false), result.has_all_ids ? done.applied.index : LogIndex(0));
     }
     adopt_repaired();
+    flows_->drop_seeds();
     outputs_.checkpointed(done.applied.index, done.applied.term);
     copy_log();
 }

@@ -48,6 +48,15 @@ Error name_taken(log::ObjectKind kind, const std::string& by, std::string_view w
                                       by + " already exists" + (by == wanted ? "" : " (names are case-insensitive)")};
 }
 
+record::StreamPtr Definitions::root_stream(std::string_view name) const {
+    const record::StreamPtr found = source(name);
+    if (found == nullptr || !found->view) return found;
+    const ObjectId root = flow(found->name)->stream;
+    for (const auto& one : streams)
+        if (one.value->id == root) return one.value;
+    return nullptr;
+}
+
 void rebucket(std::vector<std::shared_ptr<const dedup::Run>>& runs, std::int64_t from_ms, std::int64_t to_ms) {
     if (from_ms == to_ms) return;
     for (auto& run : runs)
@@ -187,7 +196,9 @@ Status Applier::define_stream(const log::DefineStream& define, std::int64_t appe
     tell_stream(def);
     if (flow) {
         const bool is_built = flow->first_ms != INT64_MAX && Flows::has_events_to_read(*flow);
-        flows_->add_stream_rows(*TRY(flows_->add(std::move(flow), is_built)));
+        View& added = *TRY(flows_->add(std::move(flow), is_built));
+        flows_->add_stream_rows(added);
+        TRY(flows_->seed(added));
     }
     if (recovered_) outputs_.stream_defined(facts_of(present, true));
     return {};
@@ -243,6 +254,7 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
         if (!view->op) continue;
         view->op->set_delay(schema.delay_ms);
         TRY(flows_->fit(*view));
+        if (!view->readers.empty()) flows_->make_due(*view);
     }
     stream.told_due_ms = INT64_MIN;  // ticks may be due at other times
     touch(stream);
@@ -324,11 +336,14 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
         record_change(define.stream, define.name, define.author);
         return drop_view(replaced->replacement->id);
     }
-    if (replaced != nullptr) TRY(check_replaceable(*replaced, *it->second, create));
+    if (replaced != nullptr) TRY(check_unread(*replaced, true));
+    for (std::size_t i = 0; replaced != nullptr && i < plan.inputs.size(); i++)
+        TRY(check_replaceable(*replaced, *streams_.at(plan.inputs[i]->id), create));
     if (replaced == nullptr) TRY(flows_->check_count());
 
     auto view = std::make_unique<View>();
     view->id = define.id;
+    view->stream = define.stream;
     view->name = define.name;
     view->statement = sql::definition(create);
     view->created_at_ms = append_ms;
@@ -394,7 +409,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     }
     record_change(define.stream, define.name, define.author);
     tell_view(present);
-    return {};
+    return flows_->seed(present);
 }
 
 // At its entry "view live" a replacement takes the name, unless its build has stopped. No statement waits for this
@@ -422,10 +437,22 @@ Status Applier::finish_replacement(View& view) {
     return {};
 }
 
+Status Applier::check_unread(const View& view, bool is_replaced) {
+    if (view.readers.empty()) return {};
+    const std::string& reader = view.readers[0]->name;
+    return Error{Errc::conflict, view.name + " is read by " + reader + (view.readers.size() > 1 ? " and others" : "") +
+                                     (is_replaced ? ", so it cannot be replaced: drop its readers first"
+                                                  : ": drop its readers first, or add CASCADE")};
+}
+
 Status Applier::drop_view(ObjectId id) {
     const auto it = views_.find(id);
     if (it == views_.end()) return {};
     View& view = *it->second;
+    while (!view.readers.empty()) {  // as deep as a chain is long
+        const View& reader = *view.readers.back();
+        TRY(reader.output != nullptr ? drop_stream(reader.id, true) : drop_view(reader.id));
+    }
     if (view.replacement != nullptr) TRY(drop_view(view.replacement->id));
     if (view.replaces != nullptr) {
         view.replaces->replacement = nullptr;
@@ -455,11 +482,12 @@ Status Applier::drop_view(ObjectId id) {
 
 Status Applier::drop_stream(ObjectId id, bool with_views) {
     const auto it = streams_.find(id);
-    if (it == streams_.end()) return {};
+    if (it == streams_.end()) return with_views ? drop_view(id) : Status();  // DROP VIEW ... CASCADE
     Stream& stream = *it->second;
+    const std::vector<View*> followers = stream.flow != nullptr ? stream.flow->readers : std::vector<View*>();
     std::vector<std::string> names;
     bool are_all_views = true;
-    for (const auto* readers : {&stream.views, &stream.joined_by}) {
+    for (const auto* readers : {&std::as_const(stream.views), &std::as_const(stream.joined_by), &followers}) {
         for (const View* view : *readers) {
             are_all_views = are_all_views && view->output == nullptr;
             if (std::ranges::count(names, view->name) == 0) names.push_back(view->name);  // a replacement has it too
@@ -538,8 +566,8 @@ void Applier::tell_view(const View& view) {
     }
     told.replacement_failure = named.replacement_failure;
     told.kind = named.kind;
-    for (const Stream* source : named.sources())
-        told.sources.push_back(source->def->id);
+    told.sources = named.source_ids();
+    told.as_table = named.as_table;
     present_.views.put(named.name, std::make_shared<ViewDefinition>(std::move(told)));
     loose_.erase(view.id);
     definitions_changed_ = true;

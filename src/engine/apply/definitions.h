@@ -36,7 +36,8 @@ struct ViewDefinition {
     std::string replacement_statement = {};
     std::string replacement_failure = {};  // why the last one stopped; forgotten at a restart
     FlowKind kind = FlowKind::view;
-    std::vector<ObjectId> sources = {};  // the streams that it reads and the tables that it joins
+    std::vector<ObjectId> sources = {};  // the streams, tables and views that it reads or joins
+    record::StreamPtr as_table = {};     // of a view: what other flows know of it
 };
 using ViewPtr = std::shared_ptr<const ViewDefinition>;
 
@@ -79,6 +80,15 @@ struct Definitions {
         ViewPtr found = flow(name);
         return found != nullptr && found->kind != FlowKind::stream ? found : nullptr;
     }
+    // What a flow can read under this name; null: nothing. A row view's text may have it in another letter case.
+    record::StreamPtr source(std::string_view name) const {
+        const std::string declared = format >= Format::v4 ? declared_name(name) : std::string(name);
+        if (record::StreamPtr found = stream(declared)) return found;
+        const ViewPtr found = flow(declared);
+        return found != nullptr ? found->as_table : nullptr;
+    }
+    // The stream of this name, or the one that the view of this name comes from.
+    record::StreamPtr root_stream(std::string_view name) const;
     ViewPtr flow(std::string_view name) const {
         const auto* found = views.find(name);
         return found != nullptr && found->name == name ? found->value : nullptr;

@@ -23,7 +23,8 @@ Error refusal_at(std::int64_t position, std::string why) {
 
 Status check_source(const record::Stream& source, std::int64_t position) {
     if (!source.is_table()) return {};
-    return refusal_at(position, source.name + " is a table, and FROM needs a stream: JOIN the table, or query it");
+    return refusal_at(position, source.name + (source.view ? " is a view" : " is a table") +
+                                    ", and FROM needs a stream here: JOIN it, or read it in CREATE MATERIALIZED VIEW");
 }
 
 Result<record::StreamPtr> source_of(const sql::FlowQuery& query, const sql::FindStream& find) {
@@ -32,6 +33,46 @@ Result<record::StreamPtr> source_of(const sql::FlowQuery& query, const sql::Find
         return Error{Errc::not_found, "there is no stream named " + query.stream, 0, query.stream_position};
     TRY(check_source(*source, query.stream_position));
     return source;
+}
+
+void add_once(std::vector<record::StreamPtr>& all, const record::StreamPtr& one) {
+    if (std::ranges::count(all, one) == 0) all.push_back(one);
+}
+
+Status check_joined_view(const Join& join, const record::Stream& table, int semantics) {
+    if (!table.view) return {};
+    if (semantics < 4) return refusal_at(join.position, "a join with a view needs SEMANTICS 4");
+    if (table.primary_key.empty()) {
+        return refusal_at(join.position, "a stream joins a view by its key, and " + table.name +
+                                             " has only one row: give it a GROUP BY, and join on that");
+    }
+    const auto hidden = std::ranges::find(table.primary_key, -1);
+    if (hidden == table.primary_key.end()) return {};
+    return refusal_at(join.position,
+                      "ON must give the whole key of " + table.name + ": it must select " +
+                          table.view->key_names[static_cast<std::size_t>(hidden - table.primary_key.begin())] +
+                          " for that");
+}
+
+Result<FlowPlan> plan_row_view(const sql::CreateView& statement, const sql::FindStream& find) {
+    FlowPlan plan;
+    const sql::RowPlan& rows =
+        plan.rows.emplace(TRY(sql::plan_rows(statement, find, [](const record::Schema& schema, const std::string& sql) {
+            return store::check_constants(schema, sql, store::Use::again, store::Semantics::fourth);
+        })));
+    for (const sql::RowStep& step : rows.steps)
+        if (step.source != nullptr) add_once(step.source->is_table() ? plan.followed : plan.inputs, step.source);
+    plan.printed = rows.printed;
+    plan.view.aggregation.lateness_ms = stream::never_late_ms;
+    plan.view.row_per_group = false;
+    const sql::TableShape shape = sql::view_shape(statement, {});
+    plan.as_table = sql::view_as_table(statement, shape);
+    for (const auto& [name, type] : shape.columns) {
+        const bool has_affinity =
+            type == "TEXT" || type == "INTEGER" || type == "REAL" || type == "TIMESTAMP" || type == "BOOLEAN";
+        plan.view.columns.push_back({name, has_affinity ? type : "", plan.view.columns.size()});
+    }
+    return plan;
 }
 
 std::string both(const std::string& first, const std::string& second) {
@@ -100,7 +141,7 @@ class FlowPlanner {
                                                      "can join two streams, and then it joins nothing else");
             } else {
                 TRY(plan_look_up(join, j + 1, planned));
-                if (std::ranges::count(plan_.tables, table) == 0) plan_.tables.push_back(table);
+                add_once(table->view ? plan_.followed : plan_.tables, table);
                 const std::size_t partner = planned.source.partner_column();
                 plan_.joins.used[partner] = true;
                 if (join.kind == Join::Kind::inner)
@@ -126,6 +167,7 @@ class FlowPlanner {
 
     Status plan_look_up(const Join& join, std::size_t source, JoinPlan& planned) {
         const record::Stream& table = *planned.source.stream;
+        TRY(check_joined_view(join, table, expressions_.semantics()));
         const record::Column& last_key = table.schema.columns[static_cast<std::size_t>(table.primary_key.back())];
         const bool is_by_time = last_key.type == record::ColumnType::timestamp;
         if (join.is_asof && !is_by_time && expressions_.semantics() < 4)
@@ -145,7 +187,8 @@ class FlowPlanner {
                 return given && given->op[0] == (is_bound ? '<' : '=');
             });
             if (gives == conditions.end() || !given) {
-                return refusal_at(sql::origin_of(join.on.places, 0), "ON must give the whole PRIMARY KEY of " +
+                return refusal_at(sql::origin_of(join.on.places, 0), std::string("ON must give the whole ") +
+                                                                         (table.view ? "key of " : "PRIMARY KEY of ") +
                                                                          table.name + ": add " +
                                                                          row_.schema().columns[column].name +
                                                                          (!is_bound    ? " = a value"
@@ -469,6 +512,7 @@ Result<FlowPlan> plan_flow(const sql::CreateStream& statement, const sql::FindSt
 
 Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& statement,
                            const sql::FindStream& find) {
+    if (statement.is_row_view) return plan_row_view(statement, find);
     TRY(check_source(source, statement.stream_position));
     const sql::JoinedRow row =
         TRY(sql::JoinedRow::make(statement.stream, source.schema, statement.alias, statement.joins, find));
@@ -482,6 +526,7 @@ Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& 
     plan.view = TRY(plan_view(joined, bound, expressions));
     plan.printed = expressions.used();
     plan.inputs.push_back(std::make_shared<const record::Stream>(source));
+    plan.as_table = sql::view_as_table(bound, sql::view_shape(bound, row.schema()));
     if (statement.joins.empty()) return plan;
     plan.view.aggregation.where_sql = both(has_partners, plan.view.aggregation.where_sql);
     planner.use(bound.where_sql);

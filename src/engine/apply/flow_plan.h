@@ -6,6 +6,7 @@
 #include "base/result.h"
 #include "record/stream.h"
 #include "sql/joined_row.h"
+#include "sql/row_plan.h"
 #include "sql/statement.h"
 #include "stream/aggregation.h"
 #include "stream/interval_join.h"
@@ -56,6 +57,10 @@ struct FlowPlan {
     std::vector<ProjectionPlan> unions;                   // of the inputs after the first, over their schemas
     ViewPlan view;                                        // of a view; a table has its columns here
     std::vector<sql::Printed> printed;                    // its expressions
+    std::optional<sql::RowPlan> rows;                     // of a row view; then `view` has only the columns
+    // The tables and views that a row view reads, or the views that a stream joins; each once.
+    std::vector<record::StreamPtr> followed;
+    record::Stream as_table;  // of a view: sql::view_as_table()
 
     bool events_wait() const { return stream_join || over; }  // in a stream::EventOperator
 };

@@ -98,6 +98,7 @@ class Recompute {
         if (!found_.why_not.empty()) return std::move(found_);
         state_ = TRY(stream::open_lmdb(input_.spill_dir + "/state", state_map_bytes));
         plan_.aggregation.drafts = &drafts_.emplace(*state_);
+        if (recorded_.flow.rows) return recompute_rows(disk_, view_db_, input_, recorded_.flow, *drafts_);
         if (recorded_.own != nullptr) return recompute_derived(disk_, view_db_, input_, recorded_, *drafts_);
         found_.why_not = replay_.emplace(disk_, input_, *drafts_).missing(recorded_.flow.tables);
         if (!found_.why_not.empty()) return std::move(found_);
@@ -175,13 +176,18 @@ class Recompute {
 
 Status Recompute::plan() {
     stream_id_ = input_.view.stream;
-    recorded_ = TRY(recorded_plan(
-        input_.view_id, input_.view,
-        input_.streams != nullptr ? *input_.streams : StreamRecords{{stream_id_, input_.stream}}, &view_db_));
-    if (recorded_.own == nullptr) schema_ = recorded_.flow.inputs[0]->schema;
+    recorded_ =
+        TRY(recorded_plan(input_.view_id, input_.view,
+                          input_.streams != nullptr ? *input_.streams : StreamRecords{{stream_id_, input_.stream}},
+                          input_.views != nullptr ? *input_.views : ViewRecords(), &view_db_));
+    if (recorded_.own == nullptr && !recorded_.flow.rows) schema_ = recorded_.flow.inputs[0]->schema;
     plan_ = recorded_.flow.view;
     if (input_.view.state != "live") {
         found_.why_not = "it is " + input_.view.state;
+    } else if (recorded_.flow.rows) {
+        return {};
+    } else if (!recorded_.flow.followed.empty()) {
+        found_.why_not = "it joins a view, whose earlier rows are not kept";
     } else if (recorded_.from_now) {
         found_.why_not = "it was created FROM NOW, in the middle of the log";
     } else if (input_.stream.version > 1 && !input_.view.has_one_delay && recorded_.own == nullptr) {
@@ -542,14 +548,22 @@ Status Recompute::compare_beside() {
 }  // namespace
 
 Result<RecordedPlan> recorded_plan(ObjectId id, const ViewRecord& view, const StreamRecords& streams,
-                                   store::Database* view_db) {
+                                   const ViewRecords& views, store::Database* view_db) {
     std::vector<ObjectId> needed = view.sources;
     needed.push_back(view.kind == FlowKind::view ? view.stream : id);
-    std::map<std::string, record::StreamPtr, std::less<>> by_name;
+    std::map<std::string, record::StreamPtr, NameLess> by_name;
     record::StreamPtr last;
     sql::CreateStream last_statement;
     for (const ObjectId stream : needed) {
         const auto stored = streams.find(stream);
+        // As deep as a chain is long: a source is older than its reader.
+        if (const auto read = views.find(stream); stored == streams.end() && read != views.end() && stream < id) {
+            auto def = std::make_shared<record::Stream>(
+                TRY(recorded_plan(stream, read->second, streams, views)).flow.as_table);
+            def->id = stream;
+            by_name[def->name] = def;
+            continue;
+        }
         if (stored == streams.end()) return Error{Errc::corrupt, "a stream of " + view.name + " is missing"};
         auto parsed = TRY(sql::parse(stored->second.statement));
         auto* create = std::get_if<sql::CreateStream>(&parsed);
@@ -561,7 +575,7 @@ Result<RecordedPlan> recorded_plan(ObjectId id, const ViewRecord& view, const St
         last_statement = std::move(*create);
     }
     const sql::FindStream find = [&by_name](std::string_view name) {
-        const auto found = by_name.find(name);
+        const auto found = by_name.find(std::string(name));
         return found == by_name.end() ? nullptr : found->second;
     };
     if (view.kind != FlowKind::view) {

@@ -25,6 +25,7 @@ namespace weir::apply {
 struct RecomputedView {
     std::string why_not;  // not empty: it was not compared, and the rest is 0
     std::uint64_t events = 0;
+    bool reads_rows = false;        // `events` also counts rows of tables and views
     std::uint64_t rows = 0;         // compared
     std::uint64_t unchecked = 0;    // rows that may be of events which retention has removed, or that EVERY holds back
     std::uint64_t differences = 0;  // of rows; the first of them are told
@@ -37,6 +38,7 @@ struct RecomputedView {
 constexpr std::size_t differences_told_max = 3;
 
 using StreamRecords = std::map<ObjectId, StreamRecord>;
+using ViewRecords = std::map<ObjectId, ViewRecord>;
 
 // A flow's definition and its streams', as the checkpoint has them. Errors: corrupt, invalid_argument, forbidden.
 struct RecordedPlan {
@@ -46,7 +48,7 @@ struct RecordedPlan {
 };
 // `view_db` has the registered schemas; null: no events will be read.
 Result<RecordedPlan> recorded_plan(ObjectId id, const ViewRecord& view, const StreamRecords& streams,
-                                   store::Database* view_db = nullptr);
+                                   const ViewRecords& views, store::Database* view_db = nullptr);
 
 struct RecomputeInput {
     std::string shard_dir;
@@ -56,6 +58,7 @@ struct RecomputeInput {
     const StreamRecord& stream;              // as of the checkpoint, at whose index view.db stands
     log::Leaps leaps = nullptr;              // of append time, that were followed by then
     const StreamRecords* streams = nullptr;  // all of the checkpoint's; null will do for a view without a join
+    const ViewRecords* views = nullptr;      // likewise; null will do for a flow that reads no view
 };
 
 // Errors: corrupt (journal or segments; what a definition says), io, disk_full (the spill folder).

@@ -213,7 +213,7 @@ Status Applier::remove_old_rows(View& view) {
     return {};
 }
 
-Status Applier::write_dirty_rows(View& view) {
+Status Applier::prepare_row_statements(View& view) {
     if (!view.put_row) {
         std::string names = "_k", values = "?1", updates;
         for (std::size_t i = 0; i < view.plan.columns.size(); i++) {
@@ -232,33 +232,38 @@ Status Applier::write_dirty_rows(View& view) {
         view.delete_row =
             TRY(database_->prepare("DELETE FROM " + store::quote_name(view_table(view.id)) + " WHERE _k = ?1"));
     }
-    const bool watched = changes_.wants(view.id);
-    std::string noted;  // a row may come twice in a row: as it became final, and corrected
-    auto note = [&](std::string_view key) {
-        if (!watched || key == noted) return;
-        changes_.row(view.id, key);
-        noted = std::string(key);
-    };
+    return {};
+}
+
+Status Applier::write_row(View& view, std::string_view key, const std::vector<Value>* row) {
+    if (!view.readers.empty()) TRY(flows_->tell_readers(view, key, row));
+    if (!writes_rows()) return {};
+    TRY(begin_rows());
+    TRY(prepare_row_statements(view));
+    if (changes_.wants(view.id)) changes_.row(view.id, key);
+    store::Statement& statement = row != nullptr ? *view.put_row : *view.delete_row;
+    statement.bind(1, Value::of_blob(key));
+    for (std::size_t i = 0; row != nullptr && i < view.plan.columns.size(); i++)
+        statement.bind(static_cast<int>(i) + 2, row->at(view.plan.columns[i].slot));
+    TRY(statement.step());
+    if (row != nullptr) counters_.rows.fetch_add(1, std::memory_order_relaxed);
+    return {};
+}
+
+// A row view has none: it writes each row at once.
+Status Applier::write_dirty_rows(View& view) {
     os::Pauses pauses(rows_a_turn);
-    auto on_row = [&](std::string_view key, const std::vector<Value>& row) -> Status {
-        note(key);
-        view.put_row->bind(1, Value::of_blob(key));
-        for (std::size_t i = 0; i < view.plan.columns.size(); i++) {
-            view.put_row->bind(static_cast<int>(i) + 2, row.at(view.plan.columns[i].slot));
-        }
-        TRY(view.put_row->step());
-        counters_.rows.fetch_add(1, std::memory_order_relaxed);
+    const auto on_row = [&](std::string_view key, const std::vector<Value>& row) {
         pauses.step();
-        return {};
+        return write_row(view, key, &row);
     };
-    auto on_gone = [&](std::string_view key) -> Status {
-        note(key);
-        view.delete_row->bind(1, Value::of_blob(key));
-        TRY(view.delete_row->step());
+    const auto on_gone = [&](std::string_view key) {
         pauses.step();
-        return {};
+        return write_row(view, key, nullptr);
     };
-    return view.op ? view.op->take_dirty_rows(on_row, on_gone) : view.table->take_dirty_rows(on_row, on_gone);
+    if (view.op) TRY(view.op->take_dirty_rows(on_row, on_gone));
+    if (view.table) TRY(view.table->take_dirty_rows(on_row, on_gone));
+    return flows_->drain_readers(view);
 }
 
 // Of all flows but views without a join.
@@ -267,15 +272,16 @@ Status Applier::write_flow_counts(View& view) {
     put_unmatched_->bind(1, number(view.id.packed()));
     put_unmatched_->bind(2, number(counts.unmatched));
     TRY(put_unmatched_->step());
-    if (view.output == nullptr) return {};
+    if (view.output == nullptr && !view.rows) return {};
     put_view_->bind(1, number(view.id.packed()));
-    put_view_->bind(2, number(view.table ? view.table->rows() : view.output->counters.stored));
+    put_view_->bind(2,
+                    view.rows ? Value::null() : number(view.table ? view.table->rows() : view.output->counters.stored));
     put_view_->bind(3, number(counts.seen));
     put_view_->bind(4, number(counts.filtered));
     const std::uint64_t late = view.waiting ? view.waiting->counts().late : 0;
     put_view_->bind(5, number(counts.seen - counts.filtered - late));
     put_view_->bind(6, number(late));
-    put_view_->bind(7, number(view.waiting ? view.waiting->waiting() : 0));
+    put_view_->bind(7, number(view.rows ? view.rows->state().items() : view.waiting ? view.waiting->waiting() : 0));
     TRY(put_view_->step());
     return {};
 }

@@ -243,7 +243,7 @@ class Comparison {
             if (view.kind != FlowKind::view) {
                 const FlowCounts& counts = view.history.counts;
                 std::uint64_t late = 0, waiting = 0;
-                const FlowPlan flow = TRY(recorded_plan(id, view, records_.streams)).flow;
+                const FlowPlan flow = TRY(recorded_plan(id, view, records_.streams, records_.views)).flow;
                 if (const auto op = TRY(open_event_operator(flow, {}, state_, object_key('o', id)))) {
                     for (std::size_t i = 0; i < flow.inputs.size(); ++i) {
                         const record::Stream& input = *flow.inputs[i];
@@ -263,7 +263,11 @@ class Comparison {
                 if (is_building(view)) views.rows[{field(id)}].assign(6, any_value);
                 continue;
             }
-            const FlowPlan plan = TRY(recorded_plan(id, view, records_.streams)).flow;
+            const FlowPlan plan = TRY(recorded_plan(id, view, records_.streams, records_.views)).flow;
+            if (plan.rows) {  // the view's own check makes its rows again
+                views.rows[{field(id)}].assign(6, any_value);
+                continue;
+            }
             const auto op =
                 TRY(stream::open_aggregation(plan.joins.schema, plan.view.aggregation, state_, object_key('o', id)));
             const bool is_moving = is_building(view);

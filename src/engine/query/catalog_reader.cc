@@ -11,6 +11,7 @@
 #include "query/stored_tables.h"
 #include "record/time.h"
 #include "sql/joined_row.h"
+#include "sql/row_plan.h"
 #include "sql/tokens.h"
 #include "store/database.h"
 #include "types/functions.h"
@@ -269,14 +270,30 @@ Result<CatalogReader::Table> CatalogReader::table_of(Object object) {
     return table;
 }
 
-Result<sql::TableShape> CatalogReader::shape_of_view(const sql::CreateView& view, const record::Stream& stream) {
-    std::map<std::string, record::StreamPtr, std::less<>> joined;
+// Recurses through table_of(), as deep as a chain of views is long.
+Result<sql::FindStream> CatalogReader::sources_of(const sql::CreateView& view) {
+    std::vector<std::string> names{view.stream};
     for (const sql::Join& join : view.joins)
-        if (const auto object = TRY(object_where("name = ?1", Value::of(std::string_view(join.name)))))
-            joined[join.name] = TRY(stream_of(*object));
-    const sql::JoinedRow row =
-        TRY(sql::JoinedRow::make(view.stream, stream.schema, view.alias, view.joins,
-                                 [&joined](std::string_view name) { return joined[std::string(name)]; }));
+        names.push_back(join.name);
+    std::map<std::string, record::StreamPtr> sources;
+    for (const std::string& name : names) {
+        const auto object = TRY(object_where("name = ?1 COLLATE NOCASE", Value::of(std::string_view(name))));
+        if (!object) continue;
+        sources[lower_ascii(name)] = !object->is_view
+                                         ? TRY(stream_of(*object))
+                                         : std::make_shared<const record::Stream>(sql::view_as_table(
+                                               TRY(sql::stored_view(object->statement)), TRY(table_of(*object)).shape));
+    }
+    return sql::FindStream([sources](std::string_view name) {
+        const auto found = sources.find(lower_ascii(name));
+        return found == sources.end() ? nullptr : found->second;
+    });
+}
+
+Result<sql::TableShape> CatalogReader::shape_of_view(const sql::CreateView& view, const record::Stream& stream) {
+    if (view.is_row_view) return sql::view_shape(view, {});
+    const sql::FindStream find = view.joins.empty() ? sql::FindStream() : TRY(sources_of(view));
+    const sql::JoinedRow row = TRY(sql::JoinedRow::make(view.stream, stream.schema, view.alias, view.joins, find));
     return sql::view_shape(TRY(row.bind(view)), row.schema());
 }
 

@@ -12,6 +12,7 @@
 #include "query/stream_table.h"
 #include "record/fingerprint.h"
 #include "record/stream.h"
+#include "sql/joined_row.h"
 #include "sql/pushdown.h"
 #include "sql/rewrite.h"
 #include "sql/statement.h"
@@ -118,6 +119,8 @@ class CatalogReader {
     Result<record::StreamPtr> stream_of(const Object& object);
     Result<Table> table_of(Object object);
     Result<sql::TableShape> shape_of_view(const sql::CreateView& view, const record::Stream& stream);
+    Result<sql::FindStream> sources_of(const sql::CreateView& view);
+    Status explain_rows(ObjectId id, const sql::CreateView& view, std::vector<std::string>& lines);  // explain_rows.cc
     Result<bool> is_in_scope(ObjectId id);
     // explain_flow.cc
     Result<std::vector<std::string>> explain_flow(const Table& table);

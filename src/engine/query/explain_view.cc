@@ -125,7 +125,7 @@ Result<std::vector<std::string>> CatalogReader::explain_view(std::string_view na
     std::vector<std::string> lines;
     std::string head = view.name + ": " + view.state;
     if (view.state == "building") head += " (" + std::to_string(static_cast<int>(view.progress * 100)) + " %)";
-    lines.push_back(head + ", over stream " + table.stream->name);
+    lines.push_back(head + (create.is_row_view ? ", follows changing rows" : ", over stream " + table.stream->name));
     lines.push_back(view.statement);
     const std::string replacement = apply::replacement_name(view.name);
     TRY(reader_.query_internal("SELECT CAST(progress * 100 AS INTEGER) FROM main._objects WHERE name = ?1",
@@ -135,6 +135,10 @@ Result<std::vector<std::string>> CatalogReader::explain_view(std::string_view na
                                                    " %), and replaces this one when it is done");
                                },
                                {Value::of(std::string_view(replacement))}));
+    if (create.is_row_view) {
+        TRY(explain_rows(view.id, create, lines));
+        return lines;
+    }
     lines.push_back(windows_text(create) + ", EMIT " +
                     (create.emit == sql::EmitMode::final_only ? "FINAL" : "CHANGES") +
                     (create.emit_every_ms > 0 ? " EVERY " + record::format_duration(create.emit_every_ms) : ""));

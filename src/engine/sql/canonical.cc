@@ -154,6 +154,11 @@ record::Stream stream_of(const CreateStream& statement, std::string text) {
 std::string canonical(const CreateView& statement) {
     std::string out = statement.or_replace ? "CREATE OR REPLACE MATERIALIZED VIEW " : "CREATE MATERIALIZED VIEW ";
     if (statement.if_not_exists) out += "IF NOT EXISTS ";
+    if (statement.is_row_view) {
+        return out + quoted_if_needed(statement.name) + " AS (" + statement.query.sql + ")" +
+               (statement.from_retained ? " FROM RETAINED" : "") +
+               semantics_text(statement.semantics, statement.printed);
+    }
     out += quoted_if_needed(statement.name) + " AS SELECT ";
     for (const ViewItem& item : statement.items) {
         if (&item != statement.items.data()) out += ", ";

@@ -1,6 +1,7 @@
 #include "sql/flow_expressions.h"
 
 #include "sql/binder/binder.h"
+#include "sql/row_plan.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
 #include "types/type.h"
@@ -15,20 +16,6 @@ namespace {
 
 bool counts_rows(AggregateKind kind) {
     return kind == AggregateKind::count_star || kind == AggregateKind::count || kind == AggregateKind::count_distinct;
-}
-
-std::string aggregate_type(AggregateKind kind, const std::string& argument, int semantics) {
-    const bool is_number = argument == "INTEGER" || argument == "REAL";
-    const bool is_duration =
-        argument == some_duration || (semantics >= 4 && (argument == "INTERVAL" || argument == real_duration));
-    const bool gives_real = kind == AggregateKind::avg ||
-                            (kind >= AggregateKind::approx_quantile && kind != AggregateKind::percentile_disc);
-    if (is_duration && keeps_duration(kind)) return std::string(gives_real ? real_duration : argument);
-    if (gives_real) return semantics >= 4 && is_mean(kind) && argument == "TIMESTAMP" ? argument : "REAL";
-    if (kind == AggregateKind::percentile_disc && argument == "TIMESTAMP") return argument;
-    if (kind != AggregateKind::sum && kind != AggregateKind::percentile_disc) return argument;
-    if (semantics >= 4 && (argument == "BOOLEAN" || argument == some_condition)) return "INTEGER";
-    return is_number ? argument : std::string(some_number);
 }
 
 // For the keys, then for all aggregates.
@@ -125,6 +112,20 @@ std::string FlowExpressions::type_of(const std::string& text, const TableShape& 
     return bound ? std::move(bound).value().type : std::string();
 }
 
+std::string aggregate_type(AggregateKind kind, const std::string& argument, int semantics) {
+    const bool is_number = argument == "INTEGER" || argument == "REAL";
+    const bool is_duration =
+        argument == some_duration || (semantics >= 4 && (argument == "INTERVAL" || argument == real_duration));
+    const bool gives_real = kind == AggregateKind::avg ||
+                            (kind >= AggregateKind::approx_quantile && kind != AggregateKind::percentile_disc);
+    if (is_duration && keeps_duration(kind)) return std::string(gives_real ? real_duration : argument);
+    if (gives_real) return semantics >= 4 && is_mean(kind) && argument == "TIMESTAMP" ? argument : "REAL";
+    if (kind == AggregateKind::percentile_disc && argument == "TIMESTAMP") return argument;
+    if (kind != AggregateKind::sum && kind != AggregateKind::percentile_disc) return argument;
+    if (semantics >= 4 && (argument == "BOOLEAN" || argument == some_condition)) return "INTEGER";
+    return is_number ? argument : std::string(some_number);
+}
+
 bool keeps_duration(AggregateKind kind) {
     return !counts_rows(kind) && kind != AggregateKind::var_samp && kind != AggregateKind::var_pop;
 }
@@ -162,10 +163,16 @@ std::string stored_type(std::string_view type) {
 }
 
 TableShape view_shape(const CreateView& view, const record::Schema& schema) {
-    FlowExpressions expressions(view.semantics, view.printed);
-    const TableShape row = slot_shape(view, schema, expressions);
     TableShape shape;
     shape.name = view.name;
+    if (view.is_row_view) {
+        for (const Printed& one : view.printed)
+            if (one.written.starts_with(printed_column))
+                shape.columns.emplace_back(one.written.substr(printed_column.size()), one.type);
+        return shape;
+    }
+    FlowExpressions expressions(view.semantics, view.printed);
+    const TableShape row = slot_shape(view, schema, expressions);
     std::size_t next_aggregate = view.keys.size();
     for (const ViewItem& item : view.items) {
         const std::string type =

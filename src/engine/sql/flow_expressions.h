@@ -48,6 +48,8 @@ TableShape slot_shape(const CreateView& view, const record::Schema& schema, Flow
 Placed slot_text(const std::vector<RowPiece>& pieces, std::size_t keys);
 // The type that a flow of SEMANTICS 4 gives to a column with such values: a condition is stored as a BOOLEAN.
 std::string stored_type(std::string_view type);
+// Of an aggregate over values of this type, as in a TableShape.
+std::string aggregate_type(AggregateKind kind, const std::string& argument, int semantics);
 // Whether the aggregate is an average or a percentile, which may lie between two values.
 bool is_mean(AggregateKind kind);
 

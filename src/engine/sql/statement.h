@@ -156,6 +156,10 @@ struct CreateView {
     std::string alias = {};  // of the stream; empty: none
     std::vector<Join> joins = {};
     std::vector<Printed> printed = {};
+    Placed query = {};  // all of the SELECT, without the clauses that only views have
+    // Only `query` defines it (row_plan.h). `stream` and `joins` then name all that it reads; `items` and `keys` of a
+    // stored definition name its columns and the parts of its key.
+    bool is_row_view = false;
 };
 
 // What a view's text leaves to defaults and functions is fixed when the view is created: its definition names the

@@ -5,7 +5,7 @@
 #include "stream/detail/aggregate_value.h"
 #include "stream/detail/percentiles.h"
 #include "stream/detail/sketch.h"
-#include "stream/detail/spread.h"
+#include "stream/spread.h"
 
 #include <algorithm>
 

@@ -3,8 +3,8 @@
 #include "stream/detail/aggregate_value.h"
 #include "stream/detail/percentiles.h"
 #include "stream/detail/sketch.h"
-#include "stream/detail/spread.h"
 #include "stream/detail/word_sum.h"
+#include "stream/spread.h"
 
 #include <bit>
 

@@ -165,6 +165,12 @@ bool row_key_values(std::string_view key, std::vector<store::Value>& values, std
     return detail::decode_key(key, values, scratch);
 }
 
+void append_key_value(std::string& key, const store::Value& value) {
+    detail::KeyWriter writer;
+    writer.add_value(value);
+    key += writer.key();
+}
+
 std::string row_key_from(std::int64_t window_start_ms) {
     detail::KeyWriter key;
     key.begin(window_start_ms);

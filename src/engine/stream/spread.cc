@@ -1,10 +1,10 @@
-#include "stream/detail/spread.h"
+#include "stream/spread.h"
 
 #include <algorithm>
 #include <array>
 #include <cmath>
 
-namespace weir::stream::detail {
+namespace weir::stream {
 
 namespace {
 
@@ -16,8 +16,8 @@ std::array<double, 2> exact_product(double a, double b) {
     return {rounded, std::isfinite(rounded) ? std::fma(a, b, -rounded) : 0.0};
 }
 
-void add_exactly(double value, std::uint64_t* near, std::string& far) {
-    if (!store::add_near(near, value)) store::add_far(far, value);
+void add_exactly(double value, std::uint64_t* near, std::string& far, int times = 1) {
+    if (!store::add_near(near, value, times)) store::add_far(far, value, times);
 }
 
 // An exact sum as doubles that add up to its first 200 bits or more. nullopt: it is not finite.
@@ -36,11 +36,11 @@ std::optional<std::array<double, 4>> expansion_of(const std::uint64_t* words, st
 
 }  // namespace
 
-void add_to_spread(double value, std::uint64_t* words, std::string* texts) {
-    ++words[0];
-    add_exactly(value, words + sum_at, texts[0]);
+void add_to_spread(double value, std::uint64_t* words, std::string* texts, int times) {
+    words[0] += static_cast<std::uint64_t>(std::int64_t{times});
+    add_exactly(value, words + sum_at, texts[0], times);
     for (const double part : exact_product(value, value))
-        add_exactly(part, words + squares_at, texts[1]);
+        add_exactly(part, words + squares_at, texts[1], times);
 }
 
 void merge_spreads(const std::uint64_t* from, const std::string* from_texts, std::uint64_t* words, std::string* texts) {
@@ -71,4 +71,4 @@ std::optional<double> variance_of(const std::uint64_t* words, const std::string*
     return std::isfinite(variance) ? std::optional(std::max(variance, 0.0)) : std::nullopt;
 }
 
-}  // namespace weir::stream::detail
+}  // namespace weir::stream

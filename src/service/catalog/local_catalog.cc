@@ -70,7 +70,7 @@ Status check_default(const sql::CreateStream& statement, std::size_t c) {
 }
 
 sql::FindStream streams_of(const CatalogSnapshot& present) {
-    return [&present](std::string_view name) { return present.stream(name); };
+    return [&present](std::string_view name) { return present.source(name); };
 }
 
 // Errors: as apply::plan_flow; invalid_argument where no event could be in the view as it is written, or a column could
@@ -104,6 +104,11 @@ Status check_view(const CatalogSnapshot& present, const record::Stream& stream, 
 // Checks the view, and gives it what SEMANTICS 4 stores of its expressions.
 Status settle_view(const CatalogSnapshot& present, const record::Stream& stream, sql::CreateView& statement,
                    bool has_said) {
+    if (statement.is_row_view) {
+        statement.printed = TRY(apply::plan_flow(stream, statement, streams_of(present))).printed;
+        TRY(require_format(present.format, Format::v4, "a view that does more than group one stream"));
+        return sql::check_length(sql::canonical(statement), "with its expressions printed");
+    }
     const Status sound = check_view(present, stream, statement);
     if (!sound && !has_said && statement.semantics < 4) {
         sql::CreateView later = statement;
@@ -119,11 +124,26 @@ Status settle_view(const CatalogSnapshot& present, const record::Stream& stream,
     return sql::check_length(sql::canonical(statement), "with its expressions printed");
 }
 
+// Only the catalog knows that what FROM names is no stream.
+Result<sql::CreateView> as_row_view(sql::CreateView view) {
+    if (view.from_now || view.emit_every_ms > 0 || (view.semantics != 0 && view.semantics < 4)) {
+        return Error{Errc::unsupported,
+                     "the rows of " + view.stream +
+                         " can change, so a view that reads them cannot have FROM NOW, EVERY "
+                         "or an earlier SEMANTICS: leave that out",
+                     0, view.stream_position};
+    }
+    view.is_row_view = true;
+    view.semantics = sql::view_semantics;
+    return view;
+}
+
 // The view as it was sent, with bare names of members written out. What PRINTED said does not count.
 Result<sql::CreateView> with_members(const CatalogSnapshot& present, sql::CreateView view) {
     view.printed.clear();
-    const record::StreamPtr stream = present.stream(view.stream);
-    if (stream == nullptr) return view;
+    const record::StreamPtr stream = present.source(view.stream);
+    if (stream == nullptr || view.is_row_view) return view;
+    if (stream->is_table()) return as_row_view(std::move(view));
     const auto row = sql::JoinedRow::make(view.stream, stream->schema, view.alias, view.joins, streams_of(present));
     if (row) TRY(sql::write_members(view, row.value()));
     return view;
@@ -219,13 +239,6 @@ Result<sql::CreateStream> stream_of(const record::Stream& stream) {
     return std::move(*create);
 }
 
-// The name of the stream that a view reads; empty: it is being dropped.
-std::string source_of(const CatalogSnapshot& present, const ViewDefinition& view) {
-    for (const auto& stream : present.streams)
-        if (stream.value->id == view.stream) return stream.name;
-    return {};
-}
-
 // It does not name the view's stream, which the sender's key may not be allowed to know.
 Error takes_no_events(const ViewDefinition& view) {
     return {Errc::conflict, view.name + " is a view; send events to the stream that it reads"};
@@ -234,17 +247,6 @@ Error takes_no_events(const ViewDefinition& view) {
 // `otherwise`: the text of a statement that no client sent.
 log::Author author_of(const sql::Sent& sent, std::string_view otherwise) {
     return {sent.key, std::string(cut_utf8(sent.text.empty() ? otherwise : sent.text, log::Author::text_bytes_max))};
-}
-
-// What FROM names is no stream.
-Error no_source(const CatalogSnapshot& present, const sql::CreateView& statement) {
-    Error error{Errc::not_found, "there is no stream named " + statement.stream, 0, statement.stream_position};
-    const auto view = present.view(statement.stream);
-    if (view == nullptr) return error;
-    const std::string source = source_of(present, *view);
-    error.detail = view->name + " is a view, and a view reads a stream";
-    if (!source.empty()) error.detail += ": TUMBLE(" + source + ", ...), as " + view->name + " does";
-    return error;
 }
 
 // Whether a DROP, or the release of an unused claim, came between a claim and its entry.
@@ -408,7 +410,7 @@ void Local::resume(const CatalogSnapshot& present, const std::vector<Loose>& hal
         if (loose.kind == log::ObjectKind::view) {
             const auto parsed = sql::parse(loose.statement);
             const auto* view = parsed ? std::get_if<sql::CreateView>(&parsed.value()) : nullptr;
-            const auto of = view != nullptr ? present.stream(view->stream) : nullptr;
+            const auto of = view != nullptr ? present.root_stream(view->stream) : nullptr;
             if (of == nullptr) {
                 finish_drop(loose.id, promise);  // its stream went away in between
                 continue;
@@ -541,10 +543,6 @@ Result<Changed> Local::create(const sql::CreateStream& as_written) {
         }
         if (const auto* taken = present->views.find(statement.name))
             return apply::name_taken(log::ObjectKind::view, taken->name, statement.name);
-        if (statement.query && present->stream(statement.query->stream) == nullptr &&
-            present->view(statement.query->stream))
-            return Error{Errc::invalid_argument, statement.query->stream + " is a view, and FROM needs a stream", 0,
-                         statement.query->stream_position};
         const sql::CreateStream settled =
             statement.query ? TRY(apply::settle_flow(statement, nullptr, streams_of(*present), present->format))
                             : statement;
@@ -619,9 +617,9 @@ Result<Changed> Local::create(const sql::CreateView& sent) {
     sql::CreateView statement = as_written;
     const Format format = snapshot()->format;
     sql::settle(statement, sql::newest_semantics(format));
-    if (statement.semantics >= 4) TRY(require_format(format, Format::v4, "SEMANTICS 4"));
+    if (statement.semantics >= 4 && !statement.is_row_view) TRY(require_format(format, Format::v4, "SEMANTICS 4"));
     if (statement.from_retained) TRY(require_format(format, Format::v3, "FROM RETAINED"));
-    if (statement.semantics >= 3) {
+    if (statement.semantics >= 3 && !statement.is_row_view) {
         const std::string_view feature = sql::third_feature(statement);
         TRY(require_format(format, Format::v3, feature.empty() ? "SEMANTICS 3" : feature));
     }
@@ -645,9 +643,10 @@ Result<Changed> Local::create(const sql::CreateView& sent) {
             }
             if (!statement.or_replace) return apply::name_taken(log::ObjectKind::view, taken->name, statement.name);
         }
-        const auto stream = present->stream(statement.stream);
-        if (stream == nullptr) return no_source(*present, statement);
-        TRY(check_time_column(*stream, statement.window));
+        const auto stream = present->root_stream(statement.stream);
+        if (stream == nullptr)
+            return Error{Errc::not_found, "there is no stream named " + statement.stream, 0, statement.stream_position};
+        if (!statement.is_row_view) TRY(check_time_column(*stream, statement.window));
         TRY(settle_view(*present, *stream, statement, sent.semantics != 0));
         const std::uint64_t epoch = TRY(claim({{}, statement.name, apply::NameType::view},
                                               present->views.find(statement.name) != nullptr, statement.if_not_exists));
@@ -702,7 +701,9 @@ Result<Changed> Local::drop(const sql::DropObject& statement) {
     const ObjectId id = statement.is_view ? view->id : stream->id;
     // Which views CASCADE drops the entry decides, where it stands in the log.
     log::Section section = log::DropStream{id, statement.cascade};
-    if (statement.is_view)
+    const auto reads_it = [id](const auto& other) { return std::ranges::count(other.value->sources, id) > 0; };
+    if (statement.is_view &&
+        !(statement.cascade && std::any_of(present->views.begin(), present->views.end(), reads_it)))
         section = log::DropView{id, author_of(statement.sent, "DROP VIEW " + sql::quoted_if_needed(view->name))};
     auto promise = std::make_shared<std::promise<Outcome>>();
     const bool taken = propose(section, [this, promise, id](LogIndex index, Status status) {
@@ -850,23 +851,23 @@ std::shared_ptr<const CatalogSnapshot> within(std::shared_ptr<const CatalogSnaps
     std::set<ObjectId> ids;
     for (const auto& stream : all->streams)
         if (scope.has(stream.name)) ids.insert(stream.value->id);
-    // A derived stream or a table is younger than what it reads, so that has been decided when its turn comes.
+    // A flow is younger than what it reads, so that has been decided when its turn comes.
     std::map<ObjectId, const ViewDefinition*> flows;
     for (const auto& view : all->views)
-        if (view.value->kind != apply::FlowKind::view) flows.emplace(view.value->id, view.value.get());
+        flows.emplace(view.value->id, view.value.get());
     const auto sees_sources = [&ids](const ViewDefinition& flow) {
         return std::ranges::all_of(flow.sources, [&ids](ObjectId source) { return ids.contains(source); });
     };
-    for (const auto& [id, flow] : flows)
+    for (const auto& [id, flow] : flows) {
+        if (flow->kind == apply::FlowKind::view) ids.insert(id);
         if (!sees_sources(*flow)) ids.erase(id);
+    }
     std::vector<NameMap<record::StreamPtr>::Entry> streams;
     for (const auto& stream : all->streams)
         if (ids.contains(stream.value->id)) streams.push_back(stream);
     std::vector<NameMap<ViewPtr>::Entry> views;
-    for (const auto& view : all->views) {
-        const ViewDefinition& flow = *view.value;
-        if (flow.kind == apply::FlowKind::view ? sees_sources(flow) : ids.contains(flow.id)) views.push_back(view);
-    }
+    for (const auto& view : all->views)
+        if (ids.contains(view.value->id)) views.push_back(view);
     auto visible = std::make_shared<CatalogSnapshot>();
     visible->index = all->index;
     visible->format = all->format;

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,12 @@ namespace weir::record {
 
 // RETAIN FOREVER: longer than any duration that SQL takes, and small enough to subtract from a time.
 constexpr std::int64_t retain_forever_ms = std::int64_t{1} << 60;
+
+struct ViewColumns {
+    std::vector<std::string> types;  // of its columns, as SQL's binder names them
+    std::vector<std::string> key_names;
+    bool has_windows = false;  // the first part of the key is a window's start
+};
 
 struct Stream {
     ObjectId id;
@@ -26,7 +33,11 @@ struct Stream {
     bool is_derived = false;            // AS SELECT: nobody can send to it
     std::vector<int> primary_key = {};  // of a table, whose changes it holds
 
-    bool is_table() const { return !primary_key.empty(); }
+    // Set where this only describes a view to the flows that read it, as if it were a table. A part of its key that no
+    // column shows is -1 in `primary_key`.
+    std::optional<ViewColumns> view = {};
+
+    bool is_table() const { return !primary_key.empty() || view.has_value(); }
 };
 
 using StreamPtr = std::shared_ptr<const Stream>;

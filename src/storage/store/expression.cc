@@ -39,6 +39,7 @@ constexpr int expression_depth_max = 200;  // an OR of 200 terms is this deep; g
 struct BatchSource {
     std::vector<record::Column> columns;  // of the schema; names and types
     const record::ColumnBatch* batch = nullptr;
+    const Value* cells = nullptr;         // not null: in the place of the batch
     const std::uint32_t* rows = nullptr;  // null: row i is i
     std::size_t begin = 0;                // positions [begin, end) of `rows`
     std::size_t end = 0;
@@ -136,6 +137,10 @@ int batch_column(sqlite3_vtab_cursor* raw, sqlite3_context* context, int index) 
     const BatchSource& source = *cursor->source;
     const std::size_t row = source.rows == nullptr ? cursor->at : source.rows[cursor->at];
     const auto c = static_cast<std::size_t>(index);
+    if (source.cells != nullptr) {
+        detail::set_result(context, source.cells[row * source.columns.size() + c], true);
+        return SQLITE_OK;
+    }
     if (c >= source.batch->columns.size()) return SQLITE_OK;
     const record::ColumnData& column = source.batch->columns[c];
     if (column.present[row] == 0) return SQLITE_OK;  // NULL is what a context begins with
@@ -354,6 +359,14 @@ class SqliteExpression final : public Expression {
         return {};
     }
 
+    Status evaluate_values(std::span<const Value> cells, std::span<const std::uint32_t> rows, Evaluated& out) override {
+        const record::ColumnBatch none;
+        source_.cells = cells.data();
+        Status evaluated = evaluate(none, rows, out);
+        source_.cells = nullptr;
+        return evaluated;
+    }
+
     const std::vector<bool>& columns_used() const override { return columns_used_; }
 
   private:
@@ -398,9 +411,11 @@ class SqliteExpression final : public Expression {
     std::size_t made_bytes_of(std::size_t at) const {
         const std::size_t row = source_.rows == nullptr ? at : source_.rows[at];
         std::size_t bytes = 0;
-        for (std::size_t c = 0; c < source_.columns.size(); ++c)
-            if (columns_used_[c] && record::is_sliced(source_.columns[c].type))
-                bytes += source_.batch->text(c, row).size();
+        for (std::size_t c = 0; c < source_.columns.size(); ++c) {
+            if (!columns_used_[c] || !record::is_sliced(source_.columns[c].type)) continue;
+            bytes += source_.cells != nullptr ? source_.cells[row * source_.columns.size() + c].text.size()
+                                              : source_.batch->text(c, row).size();
+        }
         return std::clamp(again_times_max * bytes, made_bytes_max_, result_bytes_max);
     }
 

@@ -65,6 +65,10 @@ class Expression {
     // batch must have the schema's columns. `out` is overwritten. Errors: overloaded (ResultBounds: ask for fewer
     // rows); else none in practice (io: SQLite broke).
     virtual Status evaluate(const record::ColumnBatch& batch, std::span<const std::uint32_t> rows, Evaluated& out) = 0;
+    // The same of rows that are values, one row after the other. A value need not have its column's type. `rows` is
+    // not empty.
+    virtual Status evaluate_values(std::span<const Value> cells, std::span<const std::uint32_t> rows,
+                                   Evaluated& out) = 0;
     // Columns that the expressions read (by the authoriser): what must be decoded.
     virtual const std::vector<bool>& columns_used() const = 0;
 };

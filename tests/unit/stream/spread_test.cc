@@ -1,4 +1,4 @@
-#include "stream/detail/spread.h"
+#include "stream/spread.h"
 
 #include <catch2/catch_test_macros.hpp>
 

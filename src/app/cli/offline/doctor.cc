@@ -450,9 +450,10 @@ Result<std::string> Doctor::check_view(ObjectId id, const apply::ViewRecord& vie
     const apply::TempFolder spill = TRY(apply::TempFolder::make());
     temp_cleaner.watch(spill);
     TRY(take_lock_disk_space(disk_, spill.path() + "/state"));  // where apply/recompute.cc opens one
-    const apply::RecomputedView found = TRY(apply::recompute_view(
-        disk_, *database_,
-        {shard_dir_, spill.path(), id, view, stream->second, records_.applied.leaps_followed(), &records_.streams}));
+    const apply::RecomputedView found =
+        TRY(apply::recompute_view(disk_, *database_,
+                                  {shard_dir_, spill.path(), id, view, stream->second,
+                                   records_.applied.leaps_followed(), &records_.streams, &records_.views}));
     if (!found.why_not.empty()) return nothing(found.why_not);
     const auto count = [](std::uint64_t number, const char* noun) {
         return people_count_of(static_cast<std::int64_t>(number), noun);
@@ -475,7 +476,8 @@ Result<std::string> Doctor::check_view(ObjectId id, const apply::ViewRecord& vie
     }
     if (!found.beside.empty()) wrong += (wrong.empty() ? "" : "; ") + parts_listed(found.beside);
     if (!wrong.empty()) return corrupt(wrong + unchecked);
-    return count(found.rows, "row") + " recomputed from " + count(found.events, "event") + unchecked;
+    return count(found.rows, "row") + " recomputed from " +
+           count(found.events, found.reads_rows ? "source row" : "event") + unchecked;
 }
 
 std::vector<DoctorCheck> Doctor::examine() {

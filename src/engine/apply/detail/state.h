@@ -4,7 +4,9 @@
 #include "apply/applier.h"
 #include "apply/detail/ticks.h"
 #include "apply/flows/deriver.h"
+#include "apply/flows/joined_views.h"
 #include "apply/flows/joins.h"
+#include "apply/flows/row_flow.h"
 #include "apply/flows/table.h"
 #include "record/json.h"
 #include "store/database.h"
@@ -130,7 +132,7 @@ struct Applier::Stream {
 struct Applier::View {
     ObjectId id;
     FlowKind kind = FlowKind::view;
-    ObjectId stream;  // the first that it reads; of a declared table: its own
+    ObjectId stream;  // the first that it reads, perhaps through views; of a declared table: its own
     std::string name;
     std::string statement;
     std::int64_t created_at_ms = 0;
@@ -147,6 +149,10 @@ struct Applier::View {
     bool reorders = false;                           // its events leave the order of their times
     std::unique_ptr<Deriver> deriver;                // null for a view and a declared table
     std::unique_ptr<Table> table;
+    std::unique_ptr<RowFlow> rows;              // of a row view, which has no `op`
+    std::unique_ptr<JoinedViews> joined_views;  // of a stream's flow; null: it joins no view
+    std::vector<View*> followed, readers;  // flows/readers.cc: whose rows it is told of, and who is told of its own
+    record::StreamPtr as_table;            // of a view
     std::map<ObjectId, std::unique_ptr<stream::Timeline>> overlays;  // by table, while it is built
     std::vector<stream::Timeline*> timelines;                        // of `table` and `overlays`
     FlowHistory history;
@@ -163,8 +169,10 @@ struct Applier::View {
     View* replacement = nullptr;
     std::string replacement_failure;
     bool stopped() const { return state.starts_with("stopped"); }
-    bool is_plain_view() const { return kind == FlowKind::view && tables.empty(); }
-    std::vector<Stream*> sources() const;  // inputs, then tables
+    bool is_plain_view() const { return kind == FlowKind::view && tables.empty() && followed.empty() && !rows; }
+    Follower& follower() const { return rows ? static_cast<Follower&>(*rows) : *joined_views; }
+    std::vector<ObjectId> source_ids() const;  // of sources(), then of `followed`
+    std::vector<Stream*> sources() const;      // inputs, then tables
     std::size_t partitions_read() const;
     std::size_t chain_length() const;      // of the longest chain of flows that ends in it
     bool is_out_of_order() const;          // its events come from a join of two streams

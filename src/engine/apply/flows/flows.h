@@ -6,6 +6,7 @@
 //
 //   links.cc        creating, replacing and dropping flows, and what they depend on
 //   step.cc         the step, and the turns of builds
+//   readers.cc      flows that follow the rows of tables and views
 //   build.cc        the entries that a new flow has missed
 #pragma once
 
@@ -73,7 +74,23 @@ class Applier::Flows {
     Result<std::int64_t> run_builds();
     Status make_live(View& view);
 
+    // ---- readers.cc. Errors end the process.
+
+    Status seed(View& view);  // after add(), and after its table was asked for
+    Status tell_readers(View& source, std::string_view key, const std::vector<store::Value>* row);
+    Status drain_readers(View& source);
+    void drop_seeds();  // after a checkpoint
+
   private:
+    Status check_followed(const View& view, const FlowPlan& plan) const;
+    Status open_follower(View& view, FlowPlan& plan);
+    Status after_telling(View& reader, Status told);
+    Status publish(View& source);
+    Status seed_from(View& view, View& source);
+    Status step_rows(View& view, Entry& entry);
+
+    static Status check_feeder(const View& view, const View& feeder);
+    Status run(View& view, Entry& entry);
     Status check_inputs(const View& view, const FlowPlan& plan) const;
     Status open(View& view, FlowPlan plan);
     Status link(View& view);
@@ -97,6 +114,8 @@ class Applier::Flows {
     Entry live_;
     std::set<ObjectId> due_;  // flows, in this entry
     record::ColumnBatch columns_;
+    const View* seeded_ = nullptr;    // by seed(), right now
+    bool has_seeds_ = true;           // view.db may have seed tables
     std::int64_t next_build_us_ = 0;  // when flows that are being built may go on
 };
 

@@ -224,10 +224,7 @@ Status refuse_collation(const sql::Placed& value, const char* why) {
 }
 
 types::Type column_type(const std::string& bound_type) {
-    const std::string type = sql::stored_type(bound_type);
-    if (type == sql::real_duration) return types::Type::interval;
-    if (type == sql::some_text) return types::Type::text;
-    return type.ends_with('?') ? types::Type::any : types::type_named(type).value_or(types::Type::any);
+    return types::type_of(sql::column_of_type({}, bound_type));
 }
 
 std::optional<std::int64_t> constant_ms(const std::string& text) {

@@ -27,7 +27,7 @@ Result<sql::CreateStream> stored_stream(const record::Stream& def) {
 }  // namespace
 
 sql::FindStream Applier::Flows::find_by_name() const {
-    return [this](std::string_view name) { return self_.present_.stream(name); };
+    return [this](std::string_view name) { return self_.present_.source(name); };
 }
 
 const Applier::View* Applier::Flows::build_that_needs(const Stream& stream) {
@@ -51,16 +51,28 @@ Status Applier::Flows::check_count() const {
                                       " views, derived streams and tables, which is the limit: drop some first"};
 }
 
+Status Applier::Flows::check_feeder(const View& view, const View& feeder) {
+    // How far its build is differs between replicas.
+    if (feeder.build)
+        return Error{Errc::building, feeder.name + " is being built: send the statement again when it is live"};
+    if (feeder.stopped()) return Error{Errc::conflict, feeder.name + " has " + feeder.state};
+    // Flows run in the order of their creation.
+    if (feeder.id >= view.id) {
+        return Error{Errc::conflict, view.name + " cannot read " + feeder.name +
+                                         ", which was created after it: drop it and create it again"};
+    }
+    if (feeder.chain_length() < chain_flows_max) return {};
+    return Error{Errc::too_large, feeder.name +
+                                      " is the end of a chain of 8 flows, which is the limit: "
+                                      "combine some of them"};
+}
+
 Status Applier::Flows::check_inputs(const View& view, const FlowPlan& plan) const {
     for (const auto* sources : {&plan.inputs, &plan.tables}) {
         for (const record::StreamPtr& source : *sources) {
             const View* feeder = self_.streams_.at(source->id)->flow;
             if (feeder == nullptr) continue;
-            // How far its build is differs between replicas.
-            if (feeder->build)
-                return Error{Errc::building,
-                             source->name + " is being built: send the statement again when it is live"};
-            if (feeder->stopped()) return Error{Errc::conflict, source->name + " has " + feeder->state};
+            TRY(check_feeder(view, *feeder));
             const bool has_lateness =
                 plan.events_wait() ||
                 (view.kind == FlowKind::view && plan.view.aggregation.lateness_ms != stream::never_late_ms);
@@ -69,18 +81,9 @@ Status Applier::Flows::check_inputs(const View& view, const FlowPlan& plan) cons
                                                  " come from a join of two streams and are out of order, so what reads "
                                                  "them cannot have LATENESS or EMIT FINAL"};
             }
-            // Flows run in the order of their creation.
-            if (feeder->id >= view.id) {
-                return Error{Errc::conflict, view.name + " cannot read " + source->name +
-                                                 ", which was created after it: drop it and create it again"};
-            }
-            if (feeder->chain_length() < chain_flows_max) continue;
-            return Error{Errc::too_large, source->name +
-                                              " is the end of a chain of 8 flows, which is the limit: "
-                                              "combine some of them"};
         }
     }
-    return {};
+    return check_followed(view, plan);
 }
 
 stream::Timeline::Options Applier::Flows::timeline_options(const View& view, const std::string& name) const {
@@ -91,14 +94,14 @@ stream::Timeline::Options Applier::Flows::timeline_options(const View& view, con
 Status Applier::Flows::open(View& view, FlowPlan plan) {
     std::unique_ptr<Joins> joins;
     if (!plan.joins.joins.empty()) joins = TRY(Joins::open(plan.joins));
-    if (view.kind == FlowKind::view) {
+    if (view.kind == FlowKind::view && !plan.rows) {
         stream::AggregationPlan& aggregation = plan.view.aggregation;
         aggregation.groups_max = self_.options_.groups_max;
         aggregation.shared_cache = self_.view_cache_;
         aggregation.drafts = &self_.drafts_;
         view.op =
             TRY(stream::open_aggregation(plan.joins.schema, aggregation, self_.drafts_, object_key('o', view.id)));
-    } else if (!plan.inputs.empty()) {
+    } else if (view.kind != FlowKind::view && !plan.inputs.empty()) {
         const stream::StateBudget budget{self_.options_.groups_max, self_.view_cache_, &self_.drafts_};
         auto waiting = TRY(open_event_operator(plan, budget, self_.drafts_, object_key('o', view.id)));
         view.deriver = TRY(waiting ? open_join_deriver(plan, *waiting, view.late) : open_deriver(plan, joins.get()));
@@ -106,6 +109,9 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
         view.reorders = plan.stream_join.has_value();
     }
     unlink(view);
+    TRY(open_follower(view, plan));
+    plan.as_table.id = view.id;
+    if (view.kind == FlowKind::view) view.as_table = std::make_shared<const record::Stream>(std::move(plan.as_table));
     view.joins = std::move(joins);
     view.plan = std::move(plan.view);
     view.inputs.clear();
@@ -114,7 +120,7 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
         view.inputs.push_back(self_.streams_.at(input->id).get());
     for (const record::StreamPtr& table : plan.tables)
         view.tables.push_back(self_.streams_.at(table->id).get());
-    view.stream = plan.inputs.empty() ? view.id : plan.inputs[0]->id;
+    if (!view.rows) view.stream = plan.inputs.empty() ? view.id : plan.inputs[0]->id;
     return {};
 }
 
@@ -149,13 +155,18 @@ Status Applier::Flows::link(View& view) {
         view.joins->look_up_in(table->def->id, *table->flow->table, nullptr);
         table->flow->changed = true;  // it may get an index
     }
+    for (View* source : view.followed) {
+        source->readers.push_back(&view);
+        if (view.joined_views) view.joins->look_up_in(source->id, view.joined_views->table(source->id), nullptr);
+    }
     if (view.joins) TRY(view.joins->order_tables(self_.drafts_));
     if (view.kind == FlowKind::view || view.output != nullptr) return {};
     view.output = self_.streams_.at(view.id).get();
     view.output->flow = &view;
     if (view.kind != FlowKind::table) return {};
     view.table = TRY(Table::open(view.output->def, timeline_options(view, table_letter), self_.drafts_));
-    view.timelines = view.table->timelines();
+    for (stream::Timeline* timeline : view.table->timelines())
+        view.timelines.push_back(timeline);
     return {};
 }
 
@@ -164,10 +175,13 @@ void Applier::Flows::unlink(View& view) {
         std::erase(input->views, &view);
     for (Stream* table : view.tables)
         std::erase(table->joined_by, &view);
+    for (View* source : view.followed)
+        std::erase(source->readers, &view);
 }
 
 Status Applier::Flows::begin_build(View& view, LogIndex cursor) {
     view.build = std::make_shared<Build>(self_, view, cursor);
+    if (view.rows) view.rows->hold();
     for (const Stream* table : view.tables) {
         const ObjectId id = table->def->id;
         auto& overlay = view.overlays[id];
@@ -250,6 +264,10 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
                 "a join of two streams, a UNION ALL or OVER cannot be replaced, or replace another SELECT: drop " +
                     def->name + " and create it again"};
         }
+        if (!own->followed.empty() || !plan.followed.empty()) {
+            return Error{Errc::conflict, "a join with a view cannot be replaced, or replace another SELECT: drop " +
+                                             def->name + " and create it again"};
+        }
         TRY(check_inputs(*own, plan));
         TRY(open(*own, std::move(plan)));
         TRY(link(*own));
@@ -276,16 +294,21 @@ Status Applier::Flows::recover(ObjectId id, const ViewRecord& record) {
     std::vector<ObjectId> needed = record.sources;
     needed.push_back(record.stream);
     if (record.kind != FlowKind::view) needed.push_back(id);
-    if (!std::ranges::all_of(needed, [this](ObjectId stream) { return self_.streams_.contains(stream); }))
+    const auto source_of = [this](ObjectId source) -> record::StreamPtr {
+        if (const auto stream = self_.streams_.find(source); stream != self_.streams_.end()) return stream->second->def;
+        return self_.views_.contains(source) ? self_.views_.at(source)->as_table : nullptr;
+    };
+    if (!std::ranges::all_of(needed, [&](ObjectId source) { return source_of(source) != nullptr; }))
         return Error{Errc::corrupt, "the checkpoint lacks a stream that it needs"};
     const sql::FindStream find = [&](std::string_view name) -> record::StreamPtr {
-        for (const ObjectId stream : needed)
-            if (const auto& def = self_.streams_.at(stream)->def; def->name == name) return def;
+        for (const ObjectId source : needed)
+            if (record::StreamPtr def = source_of(source); compare_names(def->name, name) == 0) return def;
         return nullptr;
     };
     View& view = *(self_.views_[id] = std::make_unique<View>());
     view.id = id;
     view.kind = record.kind;
+    view.stream = record.stream;
     view.name = record.name;
     view.statement = record.statement;
     view.created_at_ms = record.created_at_ms;
@@ -311,8 +334,7 @@ ViewRecord Applier::Flows::record_of(const View& view) {
     if (view.is_plain_view()) return record;
     record.kind = view.kind;
     record.history = view.history;
-    for (const Stream* source : view.sources())
-        record.sources.push_back(source->def->id);
+    record.sources = view.source_ids();
     return record;
 }
 

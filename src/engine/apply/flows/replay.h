@@ -56,5 +56,8 @@ class Replay {
 // recompute_view() of a derived stream or a table.
 Result<RecomputedView> recompute_derived(os::Disk& disk, store::Database& view_db, const RecomputeInput& input,
                                          const RecordedPlan& recorded, stream::StateDrafts& drafts);
+// The same of a row view (row_check.cc).
+Result<RecomputedView> recompute_rows(os::Disk& disk, store::Database& view_db, const RecomputeInput& input,
+                                      const FlowPlan& plan, stream::StateDrafts& drafts);
 
 }  // namespace weir::apply

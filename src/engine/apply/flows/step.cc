@@ -49,8 +49,20 @@ Status Applier::Flows::end_entry(std::int64_t append_ms) {
 }
 
 Status Applier::Flows::step(View& view, Entry& entry) {
-    if (view.stopped()) return {};
+    if (!view.stopped()) TRY(run(view, entry));
+    return publish(view);
+}
+
+Status Applier::Flows::run(View& view, Entry& entry) {
     view.changed = view.touched = true;
+    for (const View* source : view.followed) {
+        if (!source->stopped() || view.build) continue;  // how far a build is differs between replicas
+        view.history.stopped = entry.index;
+        self_.stop_view(view, source->name + ", which it reads, has stopped");
+        return {};
+    }
+    if (view.rows) return step_rows(view, entry);
+    if (view.joined_views && view.build) TRY(view.joined_views->catch_up(entry.index));
     for (Stream* table : view.tables) {
         const LogIndex stopped_at = table->flow->history.stopped;
         if (stopped_at.value != 0 && stopped_at <= entry.index) {
@@ -368,6 +380,9 @@ Status Applier::Flows::make_live(View& view) {
     while (!TRY(feed_build(view, INT64_MAX))) {
     }
     if (view.op) view.op->release_rows();  // what it was made from is shown at once
+    if (view.rows && !view.stopped()) TRY(view.rows->release());
+    if (view.joined_views) TRY(view.joined_views->catch_up(self_.applied_));
+    if (!view.followed.empty()) make_due(view);
     view.changed = view.touched = view.state_changed = true;
     end_build(view);
     if (!view.stopped()) view.state = "live";

@@ -256,6 +256,37 @@ Status Table::apply(const stream::PartitionRows& changes, std::span<Timeline* co
     return {};
 }
 
+Status Table::put(std::span<const store::Value> key, const std::vector<store::Value>* row) {
+    for (std::size_t part = 0; part < key.size(); ++part)
+        if (!add_to_key(key_, part, key[part])) return {};
+    item_.assign(item_head_bytes, row != nullptr ? row_item : deleted_item);
+    WireWriter out(item_);
+    for (std::size_t c = 0; row != nullptr && c < width(); ++c) {
+        const record::Column& column = changes_->schema.columns[c];
+        store::Value value = record::is_sliced(column.type) ? row->at(c) : key_number(row->at(c), column.type);
+        if (value.type == store::ValueType::real && column.type != ColumnType::real && !record::is_sliced(column.type))
+            value = std::abs(value.real) < 0x1p63 ? store::Value::of(static_cast<std::int64_t>(value.real))
+                                                  : store::Value();
+        out.u8(value.type != store::ValueType::null ? 1 : 0);
+        if (value.type == store::ValueType::null) continue;
+        const bool is_real = value.type == store::ValueType::real;
+        if (column.type == ColumnType::real) {
+            out.i64(std::bit_cast<std::int64_t>(is_real ? value.real : static_cast<double>(value.integer)));
+        } else if (!record::is_sliced(column.type)) {
+            out.i64(value.integer);
+        } else if (column.is_untyped || value.type < store::ValueType::text) {
+            scratch_.clear();
+            append_json_value(scratch_, column, value);
+            out.bytes(scratch_);
+        } else {
+            out.bytes(value.text);
+        }
+    }
+    TRY(store_change(false, false));
+    dirty_.clear();
+    return {};
+}
+
 Status Table::apply_to_overlay(const stream::PartitionRows& changes, Timeline& overlay) {
     for (std::size_t i = 0; i < changes.rows.size(); ++i) {
         if (!read_change(changes, i)) continue;

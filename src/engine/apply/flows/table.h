@@ -45,6 +45,8 @@ class Table {
 
     Status apply(const stream::PartitionRows& changes, std::span<stream::Timeline* const> overlays);
     Status apply_to_overlay(const stream::PartitionRows& changes, stream::Timeline& overlay);
+    // Of one that holds the rows of a view, in the place of apply(). `row` null: there is none with this key.
+    Status put(std::span<const store::Value> key, const std::vector<store::Value>* row);
     // After an entry with changes. Errors: also too_large (the table stops).
     Status end_entry(std::int64_t append_ms, std::uint64_t keys_max);
 

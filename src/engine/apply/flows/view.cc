@@ -25,6 +25,15 @@ std::vector<Applier::Stream*> Applier::View::sources() const {
     return all;
 }
 
+std::vector<ObjectId> Applier::View::source_ids() const {
+    std::vector<ObjectId> ids;
+    for (const Stream* source : sources())
+        ids.push_back(source->def->id);
+    for (const View* source : followed)
+        ids.push_back(source->id);
+    return ids;
+}
+
 std::size_t Applier::View::partitions_read() const {
     std::size_t count = table ? output->partitions.size() : 0;
     for (const Stream* source : sources())
@@ -36,9 +45,12 @@ std::size_t Applier::View::chain_length() const {
     std::size_t length = 0;
     for (std::set<const View*> level{this}; !level.empty(); length++) {
         std::set<const View*> feeders;
-        for (const View* view : level)
+        for (const View* view : level) {
             for (const Stream* source : view->sources())
                 if (source->flow != nullptr && source->flow->deriver) feeders.insert(source->flow);
+            for (const View* source : view->followed)
+                if (source->deriver || !source->table) feeders.insert(source);
+        }
         level = std::move(feeders);
     }
     return length;
@@ -89,9 +101,8 @@ std::string Applier::View::dependencies_sql() const {
     std::string sql = "INSERT OR REPLACE INTO _flows VALUES (" + own + ", '" + flow_kind_name(kind) + "', " +
                       (inputs.empty() ? "NULL" : std::to_string(stream.packed())) +
                       ", 0); DELETE FROM _sources WHERE flow = " + own;
-    for (const Stream* source : sources())
-        sql +=
-            "; INSERT OR IGNORE INTO _sources VALUES (" + own + ", " + std::to_string(source->def->id.packed()) + ")";
+    for (const ObjectId source : source_ids())
+        sql += "; INSERT OR IGNORE INTO _sources VALUES (" + own + ", " + std::to_string(source.packed()) + ")";
     return sql;
 }
 

@@ -1,6 +1,7 @@
 #include "base/limits.h"
 #include "sql/detail/parse_flow.h"
 #include "sql/detail/parse_having.h"
+#include "sql/detail/parse_row_view.h"
 #include "sql/detail/parse_stream.h"
 #include "sql/detail/parse_window.h"
 #include "sql/detail/view_aggregates.h"
@@ -26,12 +27,18 @@ class ViewParser {
     Result<CreateView> parse() {
         TRY(parse_new_name(cursor_, "VIEW", view_.name, view_.if_not_exists));
         TRY(cursor_.expect({"AS"}));
+        const std::size_t first = cursor_.at();
+        CreateView named = view_;
+        return parse_either_view(cursor_, first, std::move(named), parse_grouping());
+    }
+
+  private:
+    Result<CreateView> parse_grouping() {
         const Token& select = cursor_.peek();
-        if (cursor_.sees({"WITH"})) return cursor_.unsupported(select, "WITH in a view is not built yet");
         TRY(cursor_.expect({"SELECT"}));
         if (cursor_.sees({"DISTINCT"}))
-            return cursor_.unsupported(cursor_.peek(),
-                                       "SELECT DISTINCT in a view is not built yet: GROUP BY makes rows distinct");
+            return cursor_.unsupported(
+                cursor_.peek(), "a view with a window cannot have SELECT DISTINCT: GROUP BY makes rows distinct");
         do {
             TRY(item());
         } while (cursor_.accept_op(","));
@@ -60,7 +67,6 @@ class ViewParser {
         return std::move(view_);
     }
 
-  private:
     Status item() {
         Item item;
         const Token& where = cursor_.peek();
@@ -242,7 +248,7 @@ class ViewParser {
         if (cursor_.sees({"HAVING"})) return cursor_.error(where, "HAVING must come after GROUP BY");
         if (cursor_.sees({"ORDER"}) || cursor_.sees({"LIMIT"})) {
             return cursor_.unsupported(
-                where, "ORDER BY and LIMIT in a view are not built yet: use them when you query the view");
+                where, "the rows of a view have no order: add LIMIT to keep the first ones, or sort when you query it");
         }
         if (cursor_.sees({"LATE", "TO"}))
             return cursor_.unsupported(where, "LATE TO is not built yet: late rows are in " + view_.name + "_late");

@@ -114,7 +114,7 @@ std::optional<Outcome> check_dependents(const Run& run, const std::string& name)
     if (!run.caller.streams.is_limited()) return std::nullopt;
     const Snapshot all = run.context.catalog.snapshot();
     const Snapshot visible = catalog::within(all, run.caller.streams);
-    const record::StreamPtr stream = all->stream(name);
+    const record::StreamPtr stream = all->source(name);
     if (stream == nullptr) return std::nullopt;
     std::vector<ObjectId> dropped{stream->id};
     for (std::size_t i = 0; i < dropped.size(); ++i) {
@@ -189,6 +189,13 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     if (const Status known = check_subject(run, create.schema.subject); writes && !known) return {known.error()};
     Outcome outcome = changed(run, catalog.create(create));
     if (!as_written.query) return outcome;
+    if (outcome.summary && create.is_table && !as_written.query->where.sql.empty()) {
+        outcome.summary.value().warnings.push_back(
+            "WHERE leaves changes out, so a row stays in " + create.name +
+            " after it has stopped matching. If it should go, create the table without WHERE, and then CREATE "
+            "MATERIALIZED VIEW ... AS SELECT * FROM " +
+            sql::quoted_if_needed(create.name) + " WHERE ...; or use DELETE WHEN");
+    }
     for (const sql::FlowQuery* select : as_written.query->selects())
         warn_of_members(run, *select, outcome);
     return outcome;
@@ -198,10 +205,14 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     sql::CreateView create = as_written;
     if (auto absent = check_sources(run, create.stream, create.joins)) return std::move(*absent);
     if (auto refused = check_new_name(run, create.name, true)) return std::move(*refused);
+    if (create.or_replace)
+        if (auto refused = check_dependents(run, create.name)) return std::move(*refused);
     catalog::Catalog& catalog = run.context.catalog;
     const bool writes = !create.if_not_exists || catalog.snapshot()->views.find(create.name) == nullptr;
     if (const Status space = check_disk_space(run.context); writes && !space) return {space.error()};
     Outcome outcome = changed(run, catalog.create(create));
+    const record::StreamPtr source = catalog.snapshot()->source(create.stream);
+    if (create.is_row_view || (source != nullptr && source->is_table())) return outcome;
     warn_of_members(run, as_written, outcome);
     if (outcome.summary && !create.window.warning.empty())
         outcome.summary.value().warnings.push_back(create.window.warning);
@@ -235,8 +246,7 @@ Outcome perform(const Run& run, const sql::DropObject& as_written) {
                                                     : "stream",
                                     drop.name, drop.if_exists))
         return std::move(*absent);
-    if (!drop.is_view)
-        if (auto refused = check_dependents(run, drop.name)) return std::move(*refused);
+    if (auto refused = check_dependents(run, drop.name)) return std::move(*refused);
     return changed(run, drop_object(run, drop));
 }
 

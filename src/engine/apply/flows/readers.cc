@@ -1,0 +1,185 @@
+// Flows that follow the rows of tables and views: the part of Applier::Flows that gives them those rows.
+//
+// A table or view with readers writes its rows in each entry, and not only at a row commit, whose timing differs
+// between nodes. Each row that it writes also goes to its readers, which keep what they need of it. One without readers
+// pays nothing.
+//
+// A new reader begins with the rows that view.db has, because those of closed windows are nowhere else. After a crash,
+// view.db may be ahead of the entry that created the reader. So that entry copies the rows to a seed table, in its own
+// transaction, and a replay reads the copy. It is dropped when a checkpoint has the reader.
+#include "apply/flows/flows.h"
+#include "apply/tables.h"
+#include "base/number_text.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::apply {
+namespace {
+
+// In the state store, behind the prefix of their flow.
+constexpr const char* row_flow_letter = "R";
+constexpr const char* joined_views_letter = "V";
+constexpr std::string_view seed_prefix = "seed_";  // then the index of the entry, '_', the reader and the source
+constexpr std::uint64_t items_a_key = 4;           // a row has an item in most steps that it passes
+
+}  // namespace
+
+Status Applier::Flows::check_followed(const View& view, const FlowPlan& plan) const {
+    for (const record::StreamPtr& followed : plan.followed) {
+        const View& source = *self_.views_.at(followed->id);
+        if (compare_names(source.name, view.name) == 0)
+            return Error{Errc::conflict, view.name + " cannot read itself: give the new view another name"};
+        if (source.replacement != nullptr)
+            return Error{Errc::building,
+                         source.name + " is being replaced: send the statement again when that is done"};
+        TRY(check_feeder(view, source));
+    }
+    return {};
+}
+
+Status Applier::Flows::open_follower(View& view, FlowPlan& plan) {
+    if (plan.rows) {
+        const auto output = [this, &view](std::string_view key, const std::vector<store::Value>* row) {
+            return self_.write_row(view, key, row);
+        };
+        view.rows =
+            TRY(RowFlow::open(std::move(*plan.rows), timeline_options(view, row_flow_letter), self_.drafts_, output));
+        view.timelines.push_back(&view.rows->state());
+    } else if (!plan.followed.empty()) {
+        const auto waits_at = [this, &view] {
+            return view.build && seeded_ != &view ? std::optional(self_.applied_) : std::nullopt;
+        };
+        view.joined_views =
+            TRY(JoinedViews::open(plan.followed, timeline_options(view, joined_views_letter), self_.drafts_, waits_at));
+        const std::vector<stream::Timeline*>& timelines = view.joined_views->timelines();
+        view.timelines.insert(view.timelines.end(), timelines.begin(), timelines.end());
+    }
+    for (const record::StreamPtr& followed : plan.followed)
+        view.followed.push_back(self_.views_.at(followed->id).get());
+    return {};
+}
+
+// `told`: what its Follower answered.
+Status Applier::Flows::after_telling(View& reader, Status told) {
+    reader.changed = reader.touched = true;
+    if (told || told.error().code != Errc::too_large) return told;
+    self_.stop_view(reader, told.error().detail + "; DROP it, and CREATE it with smaller rows");
+    return {};
+}
+
+Status Applier::Flows::tell_readers(View& source, std::string_view key, const std::vector<store::Value>* row) {
+    std::vector<store::Value> shown;
+    shown.reserve(source.plan.columns.size());
+    for (const ViewColumn& column : source.plan.columns)
+        if (row != nullptr) shown.push_back(as_stored(row->at(column.slot), column.type));
+    for (View* reader : source.readers)
+        if (!reader->stopped())
+            TRY(after_telling(*reader, reader->follower().put(source.id, key, row != nullptr ? &shown : nullptr)));
+    return {};
+}
+
+// Their own readers follow when their steps end.
+Status Applier::Flows::drain_readers(View& source) {
+    const std::int64_t removed_ms = source.op ? source.op->removed_before_ms() : INT64_MIN;
+    for (View* reader : source.readers) {
+        make_due(*reader);
+        if (!reader->stopped() && removed_ms != INT64_MIN)
+            TRY(after_telling(*reader, reader->follower().remove_before(source.id, stream::row_key_from(removed_ms))));
+        if (!reader->stopped()) TRY(after_telling(*reader, reader->follower().drain()));
+    }
+    return {};
+}
+
+// At the end of its step.
+Status Applier::Flows::publish(View& source) {
+    if (source.readers.empty()) return {};
+    const auto dirty_of_readers = [&source] {
+        std::uint64_t bytes = 0;
+        for (const View* reader : source.readers)
+            bytes += reader->dirty_bytes();
+        return bytes;
+    };
+    const std::uint64_t before = dirty_of_readers();
+    TRY(self_.write_dirty_rows(source));
+    return count_fed(std::max(dirty_of_readers(), before) - before);
+}
+
+Status Applier::Flows::seed_from(View& view, View& source) {
+    const std::string name = std::string(seed_prefix) + std::to_string(self_.applied_.value) + "_" +
+                             view_table(view.id) + view_table(source.id);
+    // The reader is told of these twice, which changes nothing.
+    TRY(self_.write_dirty_rows(source));
+    if (self_.writes_rows()) {
+        TRY(self_.begin_rows());
+        if (source.op) TRY(self_.remove_old_rows(source));
+        TRY(self_.database_->exec("CREATE TABLE IF NOT EXISTS " + name + " AS SELECT * FROM " +
+                                  store::quote_name(view_table(source.id))));
+    }
+    has_seeds_ = true;
+    const auto rows = TRY(self_.database_->prepare("SELECT * FROM " + name));
+    std::vector<store::Value> row(source.plan.columns.size());
+    while (!view.stopped() && TRY(rows->step())) {
+        for (std::size_t c = 0; c < row.size(); ++c)
+            row[c] = rows->column(static_cast<int>(c) + 1);
+        TRY(after_telling(view, view.follower().put(source.id, rows->column(0).text, &row)));
+    }
+    return {};
+}
+
+Status Applier::Flows::seed(View& view) {
+    if (!view.rows && !view.joined_views) return {};
+    seeded_ = &view;
+    Status seeded = view.rows ? after_telling(view, view.rows->start()) : Status();
+    for (View* source : view.followed)
+        if (seeded) seeded = seed_from(view, *source);
+    if (seeded && !view.stopped()) seeded = after_telling(view, view.follower().drain());
+    seeded_ = nullptr;
+    self_.checkpoint_wanted_ = self_.checkpoint_wanted_ || !view.followed.empty();
+    make_due(view);
+    // The flow exists by now, so a failure cannot be the statement's answer.
+    if (seeded || seeded.error().code == Errc::disk_full) return seeded;
+    return Error{Errc::io, "reading the rows for " + view.name + ": " + seeded.error().detail};
+}
+
+void Applier::Flows::drop_seeds() {
+    if (!std::exchange(has_seeds_, false)) return;
+    const auto list = [this]() -> Status {
+        const auto names = TRY(self_.database_->prepare("SELECT name FROM sqlite_master WHERE name GLOB 'seed_*'"));
+        while (TRY(names->step())) {
+            const std::string name(names->column(0).text);
+            const std::string_view rest = std::string_view(name).substr(seed_prefix.size());
+            if (number_from<std::uint64_t>(rest.substr(0, rest.find('_'))).value_or(0) > self_.checkpointed_.value) {
+                has_seeds_ = true;
+                continue;
+            }
+            self_.row_changes_.emplace_back(
+                [this, name] { return self_.database_->exec("DROP TABLE IF EXISTS " + store::quote_name(name)); });
+            self_.unsettled_ = true;
+        }
+        return {};
+    };
+    if (!list()) has_seeds_ = true;  // they only take room, so the next checkpoint may try again
+}
+
+Status Applier::Flows::step_rows(View& view, Entry& entry) {
+    for (Stream* input : view.inputs) {
+        TRY(read(*input, entry, view, false, [&](const stream::PartitionRows& rows, auto) -> Status {
+            view.history.counts.seen += rows.rows.size();
+            if (view.stopped()) return {};
+            return after_telling(view, view.rows->add_events(input->def->id, rows));
+        }));
+    }
+    if (!view.stopped()) TRY(after_telling(view, view.rows->drain()));
+    const stream::Timeline& state = view.rows->state();
+    const std::uint64_t items_max = items_a_key * self_.options_.groups_max;
+    if (!view.stopped() && (state.items() > items_max || state.bytes() > limits::view_state_bytes_max)) {
+        self_.stop_view(view,
+                        "it keeps more than " +
+                            (state.items() > items_max ? std::to_string(items_max) + " rows and values" : "4 GiB") +
+                            ": DROP it, and CREATE it with WHERE, or over a view with KEEP");
+    }
+    return count_fed(4096);
+}
+
+}  // namespace weir::apply

@@ -1,0 +1,95 @@
+// Runs the steps of a row view (sql/row_plan.h). Private to the room. Owner: the apply thread.
+//
+// A step takes the changes of its input in slices, and passes on how its own rows change. Each step keeps what it needs
+// of its inputs. So the state and the result follow from what the sources hold, in whichever order and slices that
+// came. That is why a new view can take the rows of tables at once, and the events of streams over time.
+//
+// All state is in one Timeline. A key begins with the number of its step:
+//
+//   step     then                  name               value
+//   source   `_k` of the source                       the row's key and the row. With windows `_k` is the name
+//   group    see row_groups.h
+//   top      the partition         order | row's key  the row's key and the row
+//   join     'l' or 'r' | ON's key the row's key      the row
+//
+// and under the empty key, by their keys, the view's rows while it is built.
+#pragma once
+
+#include "apply/flows/follower.h"
+#include "apply/flows/row_values.h"
+#include "sql/row_plan.h"
+#include "store/expression.h"
+#include "stream/operator.h"
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace weir::apply {
+
+class RowFlow final : public Follower {
+  public:
+    // The view is to have this row under this `_k`, or none.
+    using Output = std::function<Status(std::string_view key, const std::vector<store::Value>* row)>;
+
+    // `drafts` outlives it. Errors: as store::Expression::compile(); corrupt, io.
+    static Result<std::unique_ptr<RowFlow>> open(sql::RowPlan plan, stream::Timeline::Options options,
+                                                 stream::StateDrafts& drafts, Output output);
+
+    Status start();  // once, when the view is created
+    Status add_events(ObjectId source, const stream::PartitionRows& events);
+    Status put(ObjectId source, std::string_view key, const std::vector<store::Value>* row) override;
+    Status remove_before(ObjectId source, std::string_view key) override;
+    Status drain() override;
+
+    // Until release(), rows stay in the state. A build may pass other rows after a restart than it did before, and
+    // nothing would delete the earlier ones from view.db.
+    void hold() { holds_ = true; }
+    Status release();
+
+    stream::Timeline& state() { return *state_; }
+
+  private:
+    struct Step {
+        sql::RowStep plan;
+        std::string prefix;
+        std::size_t reader = SIZE_MAX;  // the step that takes its changes; none for the last
+        std::unique_ptr<store::Expression> where = {}, terms = {};
+        std::vector<RowChange> waiting = {};  // for the reader
+        std::size_t waiting_bytes = 0;
+    };
+    using Items = std::vector<std::pair<std::string, std::string>>;  // names and values
+
+    RowFlow(stream::StateDrafts& drafts, Output output) : drafts_(drafts), output_(std::move(output)) {}
+    Status emit(Step& step, RowChange&& change);
+    Status pass_on(Step& step);
+    Status show(std::string_view key, std::string_view row);
+    Result<Items> read_items(const std::string& key, std::string_view from, std::size_t count_max,
+                             std::size_t bytes_max);
+    Status for_each_item(const std::string& key, const std::function<Result<bool>(Items::value_type&)>& on_item);
+
+    Status change_source(Step& step, std::string_view stored_key, std::string key, std::string row);
+    Status map(Step& step, std::span<RowChange> changes);
+    Result<std::vector<std::string>> mapped(Step& step, std::span<const RowChange> changes);
+    Status top(Step& step, std::span<const RowChange> changes);
+    Status pass_top(Step& step, const std::string& partition, const Items& before, const Items& after);
+    Result<std::string> join_key(const Step& step, std::string_view row, bool is_left);
+    Result<std::string> partner(const Step& step, const std::string& key);
+    Status join_left(Step& step, RowChange& change);
+    Status join_right(Step& step, const RowChange& change);
+
+    stream::StateDrafts& drafts_;
+    Output output_;
+    std::unique_ptr<stream::Timeline> state_;
+    std::vector<Step> steps_;
+    bool holds_ = false;
+    std::vector<store::Value> values_;  // of one row, between two calls of other steps
+    std::vector<std::string> scratch_;
+};
+
+}  // namespace weir::apply

@@ -1,0 +1,80 @@
+#include "apply/flows/row_values.h"
+
+#include "base/wire.h"
+#include "stream/operator.h"
+#include "stream/row_key.h"
+
+#include <bit>
+#include <cmath>
+#include <cstdint>
+
+namespace weir::apply {
+
+void append_row_value(std::string& row, const store::Value& value) {
+    WireWriter out(row);
+    const bool is_nan = value.type == store::ValueType::real && std::isnan(value.real);
+    const store::ValueType type = is_nan ? store::ValueType::null : value.type;
+    out.u8(static_cast<std::uint8_t>(type));
+    if (type == store::ValueType::integer) out.i64(value.integer);
+    if (type == store::ValueType::real) out.u64(std::bit_cast<std::uint64_t>(value.real == 0 ? 0.0 : value.real));
+    if (type >= store::ValueType::text) out.bytes(value.text);
+}
+
+Status read_row(std::string_view row, std::vector<store::Value>& values) {
+    WireReader in(row);
+    while (!in.at_end()) {
+        store::Value& value = values.emplace_back();
+        value.type = static_cast<store::ValueType>(in.u8());
+        if (value.type == store::ValueType::integer) value.integer = in.i64();
+        if (value.type == store::ValueType::real) value.real = std::bit_cast<double>(in.u64());
+        if (value.type >= store::ValueType::text) value.text = in.bytes();
+    }
+    return in.ok() ? Status() : Error{Errc::corrupt, "a row in the state of a view is malformed"};
+}
+
+store::Value whole_if_possible(const store::Value& value) {
+    const bool is_whole =
+        value.type == store::ValueType::real && value.real == std::floor(value.real) && std::abs(value.real) < 0x1p63;
+    return is_whole ? store::Value::of(static_cast<std::int64_t>(value.real)) : value;
+}
+
+store::Value as_stored(const store::Value& value, std::string_view type) {
+    if (type.empty()) return value;
+    if (type != "REAL") return whole_if_possible(value);
+    return value.type == store::ValueType::integer ? store::Value::of(static_cast<double>(value.integer)) : value;
+}
+
+std::string key_of_columns(RowValues row, const std::vector<std::size_t>& columns) {
+    std::string key;
+    for (const std::size_t c : columns)
+        stream::append_key_value(key, whole_if_possible(row[c]));
+    return key;
+}
+
+void reverse_order(std::string& key, std::size_t from) {
+    for (; from < key.size(); ++from)
+        key[from] = static_cast<char>(~key[from]);
+}
+
+void append_order(std::string& key, RowValues row, const std::vector<sql::RowSort>& order) {
+    for (const sql::RowSort& sort : order) {
+        if (row[sort.column].type == store::ValueType::null) {
+            key += sort.has_nulls_first ? '\x00' : '\xff';
+            continue;
+        }
+        const std::size_t from = key.size();
+        stream::append_key_value(key, whole_if_possible(row[sort.column]));
+        if (sort.is_descending) reverse_order(key, from);
+    }
+}
+
+Status view_key_values(const record::Stream& view, std::string_view stored, std::vector<store::Value>& values,
+                       std::vector<std::string>& scratch) {
+    const bool is_key = stream::row_key_values(stored, values, scratch);
+    if (view.view && view.view->has_windows)
+        values.insert(values.begin(), store::Value::of(stream::row_window_start(stored).value_or(0)));
+    if (is_key && values.size() == view.primary_key.size()) return {};
+    return Error{Errc::corrupt, "a key of view " + view.name + " cannot be read"};
+}
+
+}  // namespace weir::apply

@@ -1,0 +1,43 @@
+// The rows and keys that the steps of a row view pass on and store. Private to the room.
+//
+//   row   for each column: store::ValueType u8 | 8 bytes of a number, or length u32 and bytes
+//   key   the values as stream/row_key.h writes them, which sort as SQL does
+#pragma once
+
+#include "base/result.h"
+#include "record/schema.h"
+#include "sql/row_plan.h"
+#include "store/value.h"
+
+#include <cstddef>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::apply {
+
+using RowValues = std::span<const store::Value>;
+
+// What becomes of the row with this key. An empty row: there is none.
+struct RowChange {
+    std::string key, before, after;
+};
+
+void append_row_value(std::string& row, const store::Value& value);
+// Appends the row's values, whose texts point into it. Errors: corrupt.
+Status read_row(std::string_view row, std::vector<store::Value>& values);
+
+// 2.0 as 2, so that numbers which are equal in SQL have equal keys.
+store::Value whole_if_possible(const store::Value& value);
+// As SQLite stores it in a column of a view that has this ViewColumn::type.
+store::Value as_stored(const store::Value& value, std::string_view type);
+std::string key_of_columns(RowValues row, const std::vector<std::size_t>& columns);
+void append_order(std::string& key, RowValues row, const std::vector<sql::RowSort>& order);
+void reverse_order(std::string& key, std::size_t from);  // of its bytes from there on
+
+// The key of a view's row (`_k`) as values, with the start of the window if the view has one. Errors: corrupt.
+Status view_key_values(const record::Stream& view, std::string_view stored, std::vector<store::Value>& values,
+                       std::vector<std::string>& scratch);
+
+}  // namespace weir::apply

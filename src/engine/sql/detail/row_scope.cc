@@ -1,0 +1,152 @@
+#include "sql/detail/row_scope.h"
+
+#include "base/limits.h"
+#include "base/number_text.h"
+#include "sql/detail/view_aggregates.h"
+
+#include <algorithm>
+
+namespace weir::sql {
+
+record::Schema RowRelation::schema() const {
+    record::Schema made;
+    for (const RowColumn& column : columns)
+        made.columns.push_back(column_of_type(column.id, column.type));
+    return made;
+}
+
+TableShape RowRelation::shape() const {
+    TableShape made;
+    for (const RowColumn& column : columns)
+        made.columns.emplace_back(column.id, column.type);
+    return made;
+}
+
+int RowRelation::column_of(const std::string& sql) const {
+    const auto is_it = [&sql](const RowColumn& column) { return quoted_name(column.id) == sql; };
+    const auto found = std::ranges::find_if(columns, is_it);
+    return found == columns.end() ? -1 : static_cast<int>(found - columns.begin());
+}
+
+void RowScope::use(const RowColumn& column) {
+    if (column.source >= 0) steps_[static_cast<std::size_t>(column.source)].used[column.source_column] = true;
+}
+
+Result<std::pair<const RowColumn*, std::size_t>> RowScope::find(const syntax::Expr& name) const {
+    for (std::size_t parts = std::min<std::size_t>(name.path.size(), 2); parts > 0; --parts) {
+        const RowColumn* found = nullptr;
+        for (const RowColumn& column : ungrouped ? ungrouped->columns : rows.columns) {
+            if (!same_word(column.name, name.path[parts - 1].text)) continue;
+            if (parts == 2 && !same_word(column.table, name.path[0].text)) continue;
+            if (found != nullptr) {
+                return cursor_.error(cursor_.token(name.span.first), "column " + column.name + " is ambiguous: write " +
+                                                                         found->table + "." + column.name + " or " +
+                                                                         column.table + "." + column.name);
+            }
+            found = &column;
+        }
+        if (found != nullptr) return std::pair(found, parts);
+    }
+    return std::pair<const RowColumn*, std::size_t>();
+}
+
+const syntax::Item* RowScope::aliased(const syntax::Expr& name) const {
+    const auto found = std::ranges::find_if(select_.items, [&name](const syntax::Item& item) {
+        return name.path.size() == 1 && item.alias && same_word(*item.alias, name.path[0].text);
+    });
+    return found == select_.items.end() ? nullptr : &*found;
+}
+
+std::string RowScope::key_of(const syntax::Expr& expr) const {
+    const auto found = find(expr.bare());
+    const bool is_column = found && found.value().first != nullptr && found.value().second == expr.bare().path.size();
+    return is_column ? found.value().first->id : cursor_.key(expr.bare().span);
+}
+
+Result<const syntax::Expr*> RowScope::item_or(const syntax::Expr& term, bool prefers_columns) {
+    if (term.kind == syntax::Kind::number) {
+        const std::size_t number = number_from<std::size_t>(term.text).value_or(0);
+        const auto is_star = [](const syntax::Item& item) { return item.value == nullptr; };
+        if (number >= 1 && number <= select_.items.size() && std::ranges::none_of(select_.items, is_star))
+            return select_.items[number - 1].value;
+        return cursor_.error(cursor_.token(term.token), "there is no item " + term.text + ": write the column's name");
+    }
+    const syntax::Item* item = aliased(term);
+    return item == nullptr || (prefers_columns && TRY(find(term)).first != nullptr) ? &term : item->value;
+}
+
+Edit RowScope::instead_of(TokenSpan span, std::string text) const {
+    return {Edit::Order::opens, cursor_.token(span.first).position, cursor_.token(span.last - 1).end(),
+            std::move(text)};
+}
+
+Result<Placed> RowScope::write(const syntax::Expr& expr, bool sees_aliases) {
+    std::vector<Edit> edits;
+    TRY(visit(expr, sees_aliases, edits));
+    const Edit whole = instead_of(expr.bare().span, {});
+    Placed written;
+    written.sql = apply_edits(text_, whole.from, whole.to, edits, &written.places);
+    return written;
+}
+
+Status RowScope::visit(const syntax::Expr& expr, bool sees_aliases, std::vector<Edit>& edits) {
+    const Token& token = cursor_.token(expr.token);
+    if (!computed.empty() && expr.kind != syntax::Kind::parentheses) {
+        const auto found = std::ranges::find(computed, key_of(expr), &std::pair<std::string, std::string>::first);
+        if (found != computed.end()) {
+            edits.push_back(instead_of(expr.span, quoted_name(found->second)));
+            return {};
+        }
+    }
+    if (expr.kind == syntax::Kind::column) return visit_name(expr, sees_aliases, edits);
+    if (expr.query != nullptr) {
+        return cursor_.unsupported(token,
+                                   "a view can have a subquery only in FROM or WITH: JOIN it there, and for NOT IN or "
+                                   "NOT EXISTS use LEFT JOIN ... WHERE its key IS NULL");
+    }
+    if (expr.over != nullptr) {
+        return cursor_.unsupported(token,
+                                   "the only window function of a view is one row_number() among its columns or in "
+                                   "QUALIFY: use others in CREATE STREAM ... AS SELECT, or when you query the view");
+    }
+    TRY(refuse_aggregate(cursor_, expr));
+    for (const syntax::Expr* part : parts_of(expr))
+        TRY(visit(*part, sees_aliases, edits));
+    return {};
+}
+
+Status RowScope::visit_name(const syntax::Expr& name, bool sees_aliases, std::vector<Edit>& edits) {
+    const Token& token = cursor_.token(name.span.first);
+    const auto [column, parts] = TRY(find(name));
+    if (column != nullptr && !ungrouped) {
+        use(*column);
+        edits.push_back(instead_of({name.span.first, name.span.first + 2 * parts - 1}, quoted_name(column->id)));
+        return {};
+    }
+    if (const syntax::Item* item = sees_aliases ? aliased(name) : nullptr) {
+        const std::string sql = TRY(write(*item->value, false)).sql;
+        edits.push_back(instead_of(name.span, rows.column_of(sql) >= 0 ? sql : "(" + sql + ")"));
+        if (edits.size() * sql.size() <= limits::sql_bytes_max) return {};
+        return cursor_.error(token, "with its columns written out, this expression is too long");
+    }
+    if (column == nullptr && (token.is_word("true") || token.is_word("false"))) return {};
+    const std::vector<RowColumn>& columns = ungrouped ? ungrouped->columns : rows.columns;
+    const auto is_payload = [](const RowColumn& one) { return one.source >= 0 && one.name == "payload"; };
+    if (column == nullptr && (std::ranges::count_if(columns, is_payload) != 1 || is_hidden_column(token.text))) {
+        Error error = cursor_.error(token, "no such column: " + cursor_.text(name.span));
+        explain_hidden_column(error);
+        return error;
+    }
+    if (ungrouped)
+        return cursor_.error(token, "'" + cursor_.text(name.span) + "' is neither an aggregate nor in GROUP BY");
+    const RowColumn& payload = *std::ranges::find_if(columns, is_payload);
+    use(payload);
+    std::string path = "$";
+    for (std::size_t i = name.path.size() > 1 && same_word(name.path[0].text, payload.table) ? 1 : 0;
+         i < name.path.size(); ++i)
+        path += name.path[i].quote != 0 ? ".\"" + name.path[i].text + '"' : "." + name.path[i].text;
+    edits.push_back(instead_of(name.span, "(" + quoted_name(payload.id) + " ->> " + quote_string(path) + ")"));
+    return {};
+}
+
+}  // namespace weir::sql

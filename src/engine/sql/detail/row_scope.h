@@ -1,0 +1,70 @@
+// What the names in one SELECT of a row view stand for. Private to sql/.
+#pragma once
+
+#include "base/result.h"
+#include "sql/detail/cursor.h"
+#include "sql/detail/edits.h"
+#include "sql/row_plan.h"
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::sql {
+
+struct RowColumn {
+    std::string table, name;  // as the statement can write them; no name: it cannot
+    std::string type;         // as in a TableShape
+    std::string id;           // its name in expressions for SQLite. No other column of the view has it
+    int part = -1;            // of the row's key, which it shows
+    int source = -1;          // the step that reads it, where nothing was computed since
+    std::size_t source_column = 0;
+};
+
+// What a step gives.
+struct RowRelation {
+    std::size_t step = 0;
+    std::vector<RowColumn> columns = {};
+    std::vector<std::string> key = {};  // the names of its parts
+    bool is_events = false;
+
+    record::Schema schema() const;
+    TableShape shape() const;
+    int column_of(const std::string& sql) const;  // -1: the text is more than one column
+};
+
+class RowScope {
+  public:
+    // All outlive it. `text` is what the cursor's tokens are slices of.
+    RowScope(const Cursor& cursor, std::string_view text, const syntax::Select& select, std::vector<RowStep>& steps)
+        : cursor_(cursor), text_(text), select_(select), steps_(steps) {}
+
+    // The expression over RowColumn::id. Errors: invalid_argument, unsupported.
+    Result<Placed> write(const syntax::Expr& expr, bool sees_aliases = true);
+    // The item that a term of GROUP BY or ORDER BY names by its number or alias; else the term.
+    Result<const syntax::Expr*> item_or(const syntax::Expr& term, bool prefers_columns);
+    void use(const RowColumn& column);
+
+    RowRelation rows;
+    // After GROUP BY: the columns before it. Expressions can then only read `computed`.
+    std::optional<RowRelation> ungrouped;
+    std::vector<std::pair<std::string, std::string>> computed;  // by key_of(): the id of the column that holds it
+    std::string key_of(const syntax::Expr& expr) const;
+
+  private:
+    // The column that a name begins with, and how many parts of the name it takes. Null: there is none.
+    Result<std::pair<const RowColumn*, std::size_t>> find(const syntax::Expr& name) const;
+    const syntax::Item* aliased(const syntax::Expr& name) const;
+    Status visit(const syntax::Expr& expr, bool sees_aliases, std::vector<Edit>& edits);
+    Status visit_name(const syntax::Expr& name, bool sees_aliases, std::vector<Edit>& edits);
+    Edit instead_of(TokenSpan span, std::string text) const;
+
+    const Cursor& cursor_;
+    std::string_view text_;
+    const syntax::Select& select_;
+    std::vector<RowStep>& steps_;
+};
+
+}  // namespace weir::sql

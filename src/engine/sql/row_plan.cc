@@ -1,0 +1,711 @@
+#include "sql/row_plan.h"
+
+#include "base/limits.h"
+#include "base/number_text.h"
+#include "sql/detail/parse_window.h"
+#include "sql/detail/row_scope.h"
+#include "sql/detail/view_aggregates.h"
+#include "sql/flow_expressions.h"
+#include "syntax/parser.h"
+#include "types/type.h"
+
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+namespace weir::sql {
+namespace {
+
+using syntax::Expr;
+using Exprs = std::vector<const Expr*>;
+using StepKind = RowStep::Kind;
+
+struct TypedTerm {
+    RowTerm term;
+    std::string type = {};
+    std::string sql = {};  // also of a column
+};
+
+// The names of WITH that a query sees, the innermost last.
+using WithNames = std::vector<const syntax::CommonTable*>;
+
+// What the query around a subquery asks of its rows. It may bound a row_number().
+struct OuterConditions {
+    std::string alias = {};
+    Exprs conditions = {};
+};
+
+bool is_row_number(const Expr& expr) {
+    return expr.is_call("row_number") && expr.over != nullptr;
+}
+
+// The n of `x <= n`, `x < n + 1`, `x = n` and `x BETWEEN 1 AND n`.
+std::optional<std::int64_t> upper_bound_of(const Expr& test, const std::function<bool(const Expr&)>& is_x) {
+    using syntax::Op;
+    const bool is_mirrored = test.is(Op::greater) || test.is(Op::greater_equal);
+    const bool is_between = test.kind == syntax::Kind::between && !test.is_negated;
+    if (!is_mirrored && !is_between && !test.is(Op::less) && !test.is(Op::less_equal) && !test.is(Op::equal))
+        return std::nullopt;
+    const Expr& bound = (is_mirrored ? test.args[0] : test.args.back())->bare();
+    if (bound.kind != syntax::Kind::number || !is_x(test.args[is_mirrored ? 1 : 0]->bare())) return std::nullopt;
+    const auto n = number_from<std::int64_t>(bound.text);
+    return n && (test.is(Op::less) || test.is(Op::greater)) ? *n - 1 : n;
+}
+
+class RowViewPlanner {
+  public:
+    RowViewPlanner(const CreateView& view, std::vector<Token> tokens, const FindStream& find,
+                   const CheckExpression& check)
+        : view_(view), cursor_(std::move(tokens)), find_(find), check_(check), expressions_(4, view.printed) {}
+
+    Result<RowPlan> plan() {
+        syntax::Tree tree(cursor_.tokens());
+        const RowRelation rows = TRY(plan_query(*TRY(parse_query(tree, syntax::Grammar::weir)), {}, {}));
+        if (rows.is_events) {
+            return cursor_.error(cursor_.token(0),
+                                 "a view needs an aggregate or GROUP BY, or ORDER BY ... LIMIT, if it reads a stream; "
+                                 "CREATE STREAM ... AS SELECT filters and reshapes events");
+        }
+        if (rows.columns.size() > limits::columns_max)
+            return cursor_.error(cursor_.token(0), "a view has at most 200 columns");
+        const auto count_named = [&rows](const std::string& name) {
+            return std::ranges::count_if(rows.columns, [&](const RowColumn& one) { return same_word(one.name, name); });
+        };
+        for (const RowColumn& column : rows.columns) {
+            const std::string& name = column.name;
+            if (count_named(name) > 1 || name.size() > limits::name_bytes_max || same_word(name, "true") ||
+                same_word(name, "false")) {
+                return cursor_.error(cursor_.token(0), (count_named(name) > 1 ? "two columns of the view are called "
+                                                                              : "no column can be called ") +
+                                                           name.substr(0, 60) + "; give one another name with AS");
+            }
+            note(std::string(printed_column) + name,
+                 column.type == some_document ? column.type : stored_type(column.type));
+        }
+        for (std::size_t part = 0; part < rows.key.size(); ++part) {
+            const auto shown = std::ranges::find(rows.columns, static_cast<int>(part), &RowColumn::part);
+            const bool is_shown = shown != rows.columns.end();
+            const std::string& name = is_shown ? shown->name : rows.key[part];
+            const bool is_taken = !is_shown && (count_named(name) > 0 || std::ranges::count(rows.key, name) > 1);
+            note(std::string(printed_key) + name + (is_taken ? "_key" + std::to_string(part + 1) : ""),
+                 is_shown ? std::to_string(shown - rows.columns.begin()) : "");
+        }
+        plan_.printed.insert(plan_.printed.end(), expressions_.used().begin(), expressions_.used().end());
+        return std::move(plan_);
+    }
+
+  private:
+    void note(const std::string& what, const std::string& value) { plan_.printed.push_back({what, value, what}); }
+    Error refuse(std::size_t token, const std::string& why) const {
+        return cursor_.unsupported(cursor_.token(token), why);
+    }
+
+    RowColumn new_column(const std::string& name, std::string type) {
+        return {{}, name, std::move(type), name.substr(0, 30) + "#" + std::to_string(++columns_made_)};
+    }
+
+    // `rows` is its first input, and then what it gives; the caller sets the columns and the key.
+    void add_step(RowStep step, RowRelation& rows) {
+        step.inputs.insert(step.inputs.begin(), rows.step);
+        step.schema = rows.schema();
+        step.only_grows = rows.is_events;
+        rows.step = plan_.steps.size();
+        rows.is_events = rows.is_events && step.kind == StepKind::map;
+        plan_.steps.push_back(std::move(step));
+    }
+
+    // ---- Expressions
+
+    Result<TypedTerm> bind(const RowRelation& rows, const Placed& text, Role role = Role::value) {
+        if (const int column = rows.column_of(text.sql); column >= 0 && role == Role::value)
+            return TypedTerm{{column}, rows.columns[static_cast<std::size_t>(column)].type, text.sql};
+        BoundExpression bound = TRY(expressions_.bind(text, rows.shape(), role));
+        if (Status sound = check_(rows.schema(), bound.text.sql); !sound) {
+            Error error = std::move(sound).error();
+            error.position = origin_of(bound.text.places, error.position);
+            return error;
+        }
+        return TypedTerm{{-1, bound.text.sql}, bound.type, "(" + bound.text.sql + "\n)"};
+    }
+
+    Result<TypedTerm> term_of(RowScope& scope, const Expr& expr, Role role = Role::value) {
+        return bind(scope.rows, TRY(scope.write(expr)), role);
+    }
+
+    // Keys and orders are compared as bytes.
+    Result<TypedTerm> exact_term(RowScope& scope, const Expr& expr) {
+        if (contains(expr, [](const Expr& part) { return part.kind == syntax::Kind::collate; }))
+            return refuse(expr.token, "a view groups, sorts and joins without COLLATE: use lower(x)");
+        return term_of(scope, expr);
+    }
+
+    Result<std::string> condition_of(RowScope& scope, const Exprs& conditions) {
+        std::string all;
+        for (const Expr* one : conditions)
+            if (one != nullptr) all += (all.empty() ? "" : " AND ") + TRY(term_of(scope, *one, Role::condition)).sql;
+        return all;
+    }
+
+    static TypedTerm raw_term(const std::string& sql) { return {{-1, sql}, {}, sql}; }
+
+    // As in a query, text from JSON that says a number is ordered as that number.
+    static TypedTerm in_order(const TypedTerm& term, const char* function = "weir_json_order(") {
+        return term.type == some_json || term.type == some_document ? raw_term(function + term.sql + ")") : term;
+    }
+
+    // ---- Steps
+
+    // A step `map` that is being put together.
+    struct Mapping {
+        std::vector<RowTerm> terms;
+        std::vector<RowColumn> columns;
+    };
+
+    static Mapping all_of(const RowRelation& rows) {
+        Mapping all{{}, rows.columns};
+        for (std::size_t c = 0; c < rows.columns.size(); ++c)
+            all.terms.push_back({static_cast<int>(c)});
+        return all;
+    }
+
+    // The column that has the term, which is added if there is none.
+    std::size_t place(Mapping& map, const TypedTerm& term) {
+        const auto found = std::ranges::find(map.terms, term.term);
+        if (found != map.terms.end()) return static_cast<std::size_t>(found - map.terms.begin());
+        map.terms.push_back(term.term);
+        map.columns.push_back(new_column({}, term.type));
+        return map.terms.size() - 1;
+    }
+
+    void add_map(RowRelation& rows, const std::string& where, Mapping map) {
+        if (map.terms.empty()) place(map, raw_term("1"));  // a row without bytes would mean that there is none
+        if (!where.empty() || map.terms != all_of(rows).terms)
+            add_step({.kind = StepKind::map, .where_sql = where, .terms = std::move(map.terms)}, rows);
+        rows.columns = std::move(map.columns);
+    }
+
+    Result<std::vector<RowSort>> sorts_of(RowScope& scope, const std::vector<syntax::Sort>& sorts, Mapping& map) {
+        std::vector<RowSort> all;
+        for (const syntax::Sort& sort : sorts) {
+            const std::size_t column = place(map, in_order(TRY(exact_term(scope, *sort.value))));
+            all.push_back({column, sort.is_descending, sort.has_nulls_first.value_or(!sort.is_descending)});
+        }
+        return all;
+    }
+
+    Status add_top(RowStep top, std::int64_t count, std::size_t token, RowRelation& rows) {
+        if (count < 1 || count > top_rows_max)
+            return refuse(token, "a view keeps the first 1 to 10000 rows: for more, sort when you query it");
+        top.kind = StepKind::top;
+        top.count = static_cast<std::size_t>(count);
+        if (top.is_ranked || count == 1) {
+            rows.key.resize(top.keys.size());
+            for (RowColumn& column : rows.columns)
+                column.part = -1;
+            for (std::size_t part = 0; part < top.keys.size(); ++part) {
+                RowColumn& column = rows.columns[top.keys[part]];
+                column.part = static_cast<int>(part);
+                rows.key[part] = column.name.empty() ? "partition" : column.name;
+            }
+        }
+        add_step(std::move(top), rows);
+        return {};
+    }
+
+    // ---- FROM
+
+    // Also moves `name` to the stream in TUMBLE(stream, size).
+    Result<ViewWindow> window_of(const syntax::Table& table, std::string& name) {
+        CreateView windowed;
+        if (table.form == syntax::Table::Form::name) return windowed.window;
+        if (!same_word(name, "tumble") && !same_word(name, "hop")) {
+            return refuse(table.span.first, name + "() cannot stand in such a view: use it in a " +
+                                                (same_word(name, "session") ? "view" : "derived stream") +
+                                                " of its own, and read that");
+        }
+        Cursor cursor(
+            TRY(tokenize(std::string_view(view_.query.sql).substr(0, cursor_.token(table.span.last - 1).end()))));
+        cursor.back_to(table.span.first);
+        TRY(parse_source(cursor, windowed));
+        if (windowed.window.in_months || !windowed.window.time_column.empty())
+            return refuse(table.span.first,
+                          "here a window is TUMBLE(stream, size) or HOP(stream, size, slide), without "
+                          "months: create a view for others, and read that");
+        settle(windowed, view_semantics);
+        name = windowed.stream;
+        return windowed.window;
+    }
+
+    // A stream may gain columns, which must not change what a star or a name means.
+    std::size_t width_of(const record::Stream& source) {
+        const std::size_t now = source.schema.columns.size() - (source.is_table() ? 1 : 0);
+        const std::string what = "(width) " + source.name;
+        const auto stored = std::ranges::find(view_.printed, what, &Printed::written);
+        const std::size_t width =
+            stored == view_.printed.end() ? now : std::min(now, number_from<std::size_t>(stored->type).value_or(now));
+        if (std::ranges::count(plan_.printed, what, &Printed::written) == 0) note(what, std::to_string(width));
+        return width;
+    }
+
+    Result<RowRelation> plan_source(const syntax::Table& table, std::string& name) {
+        RowStep step{.kind = StepKind::source, .window = TRY(window_of(table, name))};
+        // A key's scope was checked for these names.
+        const auto is_it = [&name](const Join& join) { return same_word(join.name, name); };
+        if (same_word(view_.stream, name) || std::ranges::any_of(view_.joins, is_it)) step.source = find_(name);
+        if (step.source == nullptr) {
+            Error error = refuse(table.span.first, "there is no stream, table or view named " + name);
+            error.code = Errc::not_found;
+            return error;
+        }
+        const record::Stream& source = *step.source;
+        const bool has_window = step.window.kind != WindowKind::none;
+        if (has_window && source.is_table()) {
+            return refuse(table.span.first, "the rows of " + name +
+                                                " can change, and windows need a stream: read FROM " + name +
+                                                ", and GROUP BY bucket(its time, '1h')");
+        }
+        RowRelation rows{.step = plan_.steps.size(), .is_events = !source.is_table()};
+        const TableShape shape = stream_shape(name, source.schema);
+        step.used.resize(width_of(source));
+        for (std::size_t c = 0; c < step.used.size(); ++c) {
+            RowColumn& column = rows.columns.emplace_back(
+                new_column(shape.columns[c].first, source.view ? source.view->types[c] : shape.columns[c].second));
+            column.source = static_cast<int>(rows.step);
+            column.source_column = c;
+        }
+        if (rows.is_events) rows.key = {"_event_time", "_partition", "_offset"};
+        if (source.view) rows.key = source.view->key_names;
+        for (std::size_t part = 0; part < source.primary_key.size(); ++part) {
+            if (source.primary_key[part] < 0) continue;
+            RowColumn& column = rows.columns[static_cast<std::size_t>(source.primary_key[part])];
+            column.part = static_cast<int>(part);
+            if (!source.view) rows.key.push_back(column.name);
+        }
+        if (has_window) {
+            rows.key.insert(rows.key.begin(), "window_start");
+            rows.columns.emplace_back(new_column("window_start", "TIMESTAMP")).part = 0;
+            rows.columns.push_back(new_column("window_end", "TIMESTAMP"));
+        }
+        plan_.steps.push_back(std::move(step));
+        return rows;
+    }
+
+    Result<RowRelation> plan_table(const syntax::Table& table, const WithNames& with, Exprs conditions) {
+        using Form = syntax::Table::Form;
+        if (table.form == Form::group) return refuse(table.span.first, "write the joins of a view without parentheses");
+        const auto named = std::find_if(with.rbegin(), with.rend(), [&table](const syntax::CommonTable* one) {
+            return table.form == Form::name && same_word(one->name, table.name);
+        });
+        std::string name = table.name;
+        const OuterConditions outer{table.alias.value_or(name), std::move(conditions)};
+        const std::vector<std::string>& names =
+            table.columns.empty() && named != with.rend() ? (*named)->columns : table.columns;
+        const OuterConditions& seen = names.empty() ? outer : OuterConditions();
+        RowRelation rows =
+            TRY(table.form == Form::query ? plan_query(*table.query, with, seen)
+                : named != with.rend()    ? plan_query(*(*named)->query, {with.begin(), named.base() - 1}, seen)
+                                          : plan_source(table, name));
+        for (std::size_t c = 0; c < rows.columns.size(); ++c) {
+            rows.columns[c].table = table.alias.value_or(name);
+            if (c < names.size()) rows.columns[c].name = names[c];
+        }
+        return rows;
+    }
+
+    // Takes `right.column = value` out of the conditions, for one part of the right side's key.
+    Status take_key(RowScope& left, RowScope& right, int part, Exprs& conditions, Mapping& probes, RowStep& join) {
+        for (auto test = conditions.begin(); test != conditions.end(); ++test) {
+            for (std::size_t side = 0; (*test)->is(syntax::Op::equal) && side < 2; ++side) {
+                const auto own = right.write(*(*test)->args[side], false);
+                const int column = own ? right.rows.column_of(own.value().sql) : -1;
+                if (column < 0 || right.rows.columns[static_cast<std::size_t>(column)].part != part) continue;
+                if (!left.write(*(*test)->args[1 - side], false)) continue;
+                join.keys.push_back(place(probes, TRY(exact_term(left, *(*test)->args[1 - side]))));
+                join.right_keys.push_back(static_cast<std::size_t>(column));
+                conditions.erase(test);
+                return {};
+            }
+        }
+        return {};
+    }
+
+    Status plan_join(RowScope& scope, const syntax::Select& select, const syntax::Table& table, const WithNames& with) {
+        const std::size_t at = table.join_span.first;
+        if (table.join == syntax::Join::right || table.join == syntax::Join::full || table.is_natural ||
+            table.is_asof || !table.using_columns.empty())
+            return refuse(at, "a view of changing rows has only JOIN and LEFT JOIN, with ON a.x = b.x");
+        Exprs conditions = syntax::conjuncts(table.on);
+        const bool is_left = table.join == syntax::Join::left;
+        Exprs bounds = syntax::conjuncts(select.where);
+        if (!is_left && table.on == nullptr) conditions = bounds;  // FROM a, b WHERE ...
+        bounds.insert(bounds.end(), conditions.begin(), conditions.end());
+        RowScope right(cursor_, view_.query.sql, select, plan_.steps);
+        right.rows = TRY(plan_table(table, with, bounds));
+        if (scope.rows.is_events || right.rows.is_events) {
+            return refuse(at,
+                          "this view cannot join a stream's events: join them in CREATE STREAM ... AS SELECT, or in a "
+                          "view that only groups them, and read that; or group them in a subquery first");
+        }
+        RowStep join{.kind = StepKind::join, .inputs = {right.rows.step}, .right_schema = right.rows.schema()};
+        Mapping probes = all_of(scope.rows);
+        for (std::size_t part = 0; part < right.rows.key.size(); ++part) {
+            TRY(take_key(scope, right, static_cast<int>(part), conditions, probes, join));
+            if (join.keys.size() > part) continue;
+            const auto shown = std::ranges::find(right.rows.columns, static_cast<int>(part), &RowColumn::part);
+            const std::string& name = right.rows.columns[0].table;
+            return refuse(at, "ON must give the whole key of " + name + ": " +
+                                  (shown == right.rows.columns.end()
+                                       ? "it must select " + right.rows.key[part] + " for that"
+                                       : "add " + name + "." + shown->name + " = a value, joined by AND") +
+                                  ". If one row has many partners, put those first");
+        }
+        RowRelation& rows = scope.rows;
+        add_map(rows, {}, std::move(probes));
+        add_step(std::move(join), rows);
+        const std::size_t first = rows.columns.size();
+        for (RowColumn& column : right.rows.columns)
+            rows.columns.emplace_back(std::move(column)).part = -1;
+        rows.columns.push_back(new_column({}, "INTEGER"));
+        TRY(condition_of(scope, {table.on}));  // only here can a name of the key be ambiguous
+        const std::string rest = table.on == nullptr ? "" : TRY(condition_of(scope, conditions));
+        Mapping kept = all_of(rows);
+        for (std::size_t c = first; is_left && !rest.empty() && c < kept.terms.size(); ++c)
+            kept.terms[c] = {-1, "CASE WHEN " + rest + " THEN " + quoted_name(rows.columns[c].id) + " END"};
+        add_map(rows, is_left ? "" : quoted_name(rows.columns.back().id) + (rest.empty() ? "" : " AND " + rest),
+                std::move(kept));
+        return {};
+    }
+
+    // ---- GROUP BY
+
+    static bool joins_values(const Expr& call) {
+        return call.is_call("string_agg") || call.is_call("group_concat") || call.is_call("array_agg") ||
+               call.is_call("json_group_array");
+    }
+
+    Status find_aggregates(const Expr& expr, Exprs& found) const {
+        if (expr.over == nullptr && (joins_values(expr) || TRY(aggregate_of(cursor_, expr)))) {
+            found.push_back(&expr);
+            return {};
+        }
+        for (const Expr* part : parts_of(expr))
+            TRY(find_aggregates(*part, found));
+        return {};
+    }
+
+    // What an aggregate reads, before FILTER.
+    struct AggregateInputs {
+        TypedTerm value = raw_term("1"), needed = raw_term("1");
+        std::string type = "INTEGER";  // of its result
+    };
+
+    Result<AggregateInputs> plan_joined_values(RowScope& scope, const Expr& call, Mapping& map, RowAggregate& made) {
+        made.is_array = call.text.find("array") != std::string::npos;
+        if (call.is_distinct || call.args.empty() || call.args.size() > (made.is_array ? 1u : 2u) ||
+            (call.args.size() == 2 && call.args[1]->kind != syntax::Kind::string))
+            return refuse(call.token,
+                          "a view has string_agg(x, 'text') and array_agg(x), perhaps with ORDER BY; "
+                          "for DISTINCT, read a subquery with SELECT DISTINCT");
+        made.separator = call.args.size() == 2 ? call.args[1]->text : ",";
+        made.order = TRY(sorts_of(scope, call.order_by, map));
+        const Placed argument = TRY(scope.write(*call.args[0]));
+        TRY(bind(scope.rows, argument));  // its errors have the right places
+        const TypedTerm text = TRY(bind(
+            scope.rows, {made.is_array ? "json_quote(" + argument.sql + ")" : "CAST(" + argument.sql + " AS TEXT)"}));
+        return AggregateInputs{text, text, std::string(made.is_array ? some_document : some_text)};
+    }
+
+    Result<AggregateInputs> plan_aggregate(RowScope& scope, const Expr& call, Mapping& map, RowAggregate& made) {
+        using enum AggregateKind;
+        const std::optional<AggregateCall> known = joins_values(call) ? std::nullopt : TRY(aggregate_of(cursor_, call));
+        if (!known) return plan_joined_values(scope, call, map, made);
+        const AggregateKind kind = made.kind = known->kind;
+        made.quantile = known->quantile;
+        if (kind == count_star) return AggregateInputs();
+        const Expr& argument = call.is_within_group ? *call.order_by[0].value : *call.args[0];
+        TypedTerm value = TRY(term_of(scope, argument, kind == count_distinct ? Role::distinct : Role::value));
+        if (kind == count || kind == count_distinct) return AggregateInputs{value, value};
+        const std::string type = aggregate_type(kind, value.type, view_semantics);
+        if ((kind == sum || kind == avg || kind >= approx_quantile) && value.type != "INTEGER" && value.type != "REAL")
+            value = raw_term(value.sql + " + 0");
+        const bool has_by = kind == arg_max || kind == arg_min;
+        const TypedTerm by = has_by ? in_order(TRY(exact_term(scope, *call.args[1]))) : value;
+        if (has_by || kind == min || kind == max)
+            made.order = {
+                {place(map, has_by ? by : in_order(value, "weir_json_key(")), kind == max || kind == arg_max}};
+        return AggregateInputs{value, by, type == "TEXT" ? std::string(some_text) : type};
+    }
+
+    Status plan_groups(RowScope& scope, const syntax::Select& select, const Exprs& calls, const std::string& where) {
+        Mapping map;
+        RowStep group{.kind = StepKind::group};
+        RowRelation grouped;
+        std::vector<std::pair<std::string, std::string>> computed;
+        const auto add_column = [&](const Expr& expr, const std::string& type) {
+            grouped.columns.push_back(new_column({}, type));
+            computed.emplace_back(scope.key_of(expr), grouped.columns.back().id);
+        };
+        const auto is_new = [&](const Expr& expr) {
+            return std::ranges::count(computed, scope.key_of(expr), &std::pair<std::string, std::string>::first) == 0;
+        };
+        for (const Expr* written : select.group_by) {
+            const Expr& key = *TRY(scope.item_or(*written, true));
+            if (!is_new(key)) continue;
+            const TypedTerm term = TRY(exact_term(scope, key));
+            group.keys.push_back(place(map, term));
+            add_column(key, term.type);
+            grouped.columns.back().part = static_cast<int>(grouped.key.size());
+            grouped.key.push_back(key.path.empty() ? cursor_.text(key.span) : key.path.back().text);
+        }
+        std::vector<std::size_t> mean_times;
+        for (const Expr* call : calls) {
+            if (!is_new(*call)) continue;
+            RowAggregate made;
+            AggregateInputs inputs = TRY(plan_aggregate(scope, *call, map, made));
+            if (const std::string filter = TRY(condition_of(scope, {call->filter})); !filter.empty())
+                inputs.needed = raw_term("CASE WHEN " + filter + " THEN " + inputs.needed.sql + " END");
+            made.value = place(map, inputs.value);
+            made.needed = place(map, inputs.needed);
+            if (inputs.type == "TIMESTAMP" && is_mean(made.kind)) mean_times.push_back(grouped.columns.size());
+            add_column(*call, inputs.type);
+            group.aggregates.push_back(std::move(made));
+        }
+        scope.ungrouped = scope.rows;
+        scope.computed = std::move(computed);
+        add_map(scope.rows, where, std::move(map));
+        add_step(std::move(group), scope.rows);
+        grouped.step = scope.rows.step;
+        scope.rows = std::move(grouped);
+        Mapping rounded = all_of(scope.rows);
+        for (const std::size_t c : mean_times)
+            rounded.terms[c] = {-1, "bucket(" + quoted_name(rounded.columns[c].id) + ", '1ms')"};
+        add_map(scope.rows, {}, std::move(rounded));
+        return {};
+    }
+
+    // ---- row_number()
+
+    Status plan_rank(RowScope& scope, const syntax::Select& select, const Expr& call, const OuterConditions& outer,
+                     const std::string& where) {
+        const std::string key = cursor_.key(call.span);
+        const auto item = std::ranges::find_if(select.items, [&](const syntax::Item& one) {
+            return one.value != nullptr && cursor_.key(one.value->bare().span) == key;
+        });
+        const std::string alias = item == select.items.end() ? "" : item->alias.value_or("");
+        const auto is_rank = [&](const Expr& expr) {
+            if (expr.path.empty()) return cursor_.key(expr.span) == key;
+            return same_word(expr.path.back().text, alias) &&
+                   (expr.path.size() == 1 || same_word(expr.path[0].text, outer.alias));
+        };
+        std::int64_t count = INT64_MAX;
+        for (const Exprs& conditions : {syntax::conjuncts(select.qualify), outer.conditions})
+            for (const Expr* test : conditions)
+                count = std::min(count, upper_bound_of(*test, is_rank).value_or(INT64_MAX));
+        if (count == INT64_MAX || !call.over->base.empty()) {
+            return refuse(call.token,
+                          "a view needs a bound for row_number(): SELECT * FROM (SELECT ..., row_number() OVER "
+                          "(PARTITION BY k ORDER BY x DESC) AS rank FROM ...) WHERE rank <= 10, or QUALIFY rank <= 10");
+        }
+        Mapping map = all_of(scope.rows);
+        RowStep top{.order = TRY(sorts_of(scope, call.over->order_by, map)), .is_ranked = true};
+        for (const Expr* term : call.over->partition_by)
+            top.keys.push_back(place(map, TRY(exact_term(scope, *term))));
+        RowRelation& rows = scope.rows;
+        add_map(rows, where, std::move(map));
+        TRY(add_top(std::move(top), count, call.token, rows));
+        rows.columns.push_back(new_column({}, "INTEGER"));
+        scope.computed.emplace_back(key, rows.columns.back().id);
+        if (count == 1) return {};
+        rows.columns.back().part = static_cast<int>(rows.key.size());
+        rows.key.push_back(alias.empty() ? "row_number" : alias);
+        return {};
+    }
+
+    // ---- SELECT
+
+    Result<Mapping> plan_items(RowScope& scope, const syntax::Select& select) {
+        Mapping items;
+        const auto add = [&](const std::string& name, const TypedTerm& term) {
+            items.terms.push_back(term.term);
+            items.columns.push_back(new_column(name, term.type));
+            if (term.term.column >= 0)
+                items.columns.back().part = scope.rows.columns[static_cast<std::size_t>(term.term.column)].part;
+        };
+        for (const syntax::Item& item : select.items) {
+            if (item.value != nullptr) {
+                const std::string name =
+                    item.value->path.empty() ? cursor_.text(item.span) : item.value->path.back().text;
+                add(item.alias.value_or(name), TRY(bind(scope.rows, TRY(scope.write(*item.value, false)))));
+                continue;
+            }
+            const std::size_t before = items.terms.size();
+            for (std::size_t c = 0; c < scope.rows.columns.size(); ++c) {
+                const RowColumn& column = scope.rows.columns[c];
+                if (column.name.empty() || (!item.table.empty() && !same_word(item.table.back().text, column.table)))
+                    continue;
+                scope.use(column);
+                add(column.name, {{static_cast<int>(c)}, column.type});
+            }
+            if (items.terms.size() > before && items.terms.size() <= limits::columns_max) continue;
+            return cursor_.error(cursor_.token(item.span.first),
+                                 scope.ungrouped ? "SELECT * in a view: name the GROUP BY terms and aggregates"
+                                                 : "this star must stand for 1 to 200 columns");
+        }
+        return items;
+    }
+
+    // The columns, DISTINCT, ORDER BY and LIMIT.
+    Status plan_result(RowScope& scope, const syntax::Query& query, const std::string& where) {
+        const syntax::Select& select = *query.selects[0];
+        RowRelation& rows = scope.rows;
+        Mapping map = TRY(plan_items(scope, select));
+        const std::size_t width = map.terms.size();
+        std::vector<syntax::Sort> sorts = query.order_by;
+        for (syntax::Sort& sort : sorts)
+            sort.value = TRY(scope.item_or(*sort.value, false));
+        RowStep top{.order = TRY(sorts_of(scope, sorts, map))};
+        add_map(rows, where, std::move(map));
+        if (select.is_distinct) {
+            if (rows.columns.size() > width)
+                return refuse(sorts[0].value->token, "with DISTINCT, sort by columns of the SELECT that have a type");
+            RowStep group{.kind = StepKind::group, .keys = std::vector<std::size_t>(width)};
+            std::iota(group.keys.begin(), group.keys.end(), 0);
+            add_step(std::move(group), rows);
+            rows.key.clear();
+            for (RowColumn& column : rows.columns) {
+                column.part = static_cast<int>(rows.key.size());
+                rows.key.push_back(column.name);
+            }
+        }
+        if (query.limit == nullptr) return {};
+        const bool is_number = query.limit->kind == syntax::Kind::number;
+        TRY(add_top(std::move(top), is_number ? number_from<std::int64_t>(query.limit->text).value_or(0) : 0,
+                    query.limit->token, rows));
+        Mapping shown = all_of(rows);
+        shown.terms.resize(width);
+        shown.columns.resize(width);
+        add_map(rows, {}, std::move(shown));
+        return {};
+    }
+
+    Status check_clauses(const syntax::Query& query) const {
+        const syntax::Select& select = *query.selects[0];
+        const std::size_t at = select.span.first;
+        if (plan_.steps.size() > row_steps_max)
+            return refuse(at, "a view has at most 100 steps: split it into several");
+        if (query.selects.size() > 1) {
+            return refuse(
+                query.selects[1]->span.first - 1,
+                "a view cannot have UNION, INTERSECT or EXCEPT: CREATE STREAM ... AS SELECT takes UNION ALL of "
+                "streams, and a view can read that");
+        }
+        if (query.is_recursive) return refuse(query.span.first, "a view cannot be RECURSIVE: use that when you query");
+        if (select.from.empty()) return refuse(at, "each SELECT of a view needs FROM");
+        if (select.from.size() > joins_max + 1) return refuse(at, "a statement has at most 8 joins");
+        if (!select.distinct_on.empty())
+            return refuse(at, "for DISTINCT ON (k), write QUALIFY row_number() OVER (PARTITION BY k ORDER BY x) = 1");
+        if (select.groups_by_all || select.has_rollup)
+            return refuse(select.where_end,
+                          "GROUP BY ALL and ROLLUP are only for queries: in a materialized view, list "
+                          "the terms or their numbers");
+        if (query.offset != nullptr) return refuse(query.offset->token, "use OFFSET when you query the view");
+        if (query.limit == nullptr && !query.order_by.empty())
+            return refuse(
+                query.order_by[0].value->span.first - 2,
+                "the rows of a view have no order: add LIMIT to keep the first ones, or sort when you query it");
+        return {};
+    }
+
+    Result<RowRelation> plan_query(const syntax::Query& query, WithNames with, const OuterConditions& outer) {
+        TRY(check_clauses(query));
+        if (++queries_ > row_steps_max) return refuse(query.span.first, "a view has at most 100 subqueries");
+        for (const syntax::CommonTable& named : query.with)
+            with.push_back(&named);
+        const syntax::Select& select = *query.selects[0];
+        RowScope scope(cursor_, view_.query.sql, select, plan_.steps);
+        scope.rows = TRY(plan_table(select.from[0], with, syntax::conjuncts(select.where)));
+        for (std::size_t i = 1; i < select.from.size(); ++i)
+            TRY(plan_join(scope, select, select.from[i], with));
+
+        Exprs results{select.having, select.qualify}, calls;
+        for (const syntax::Item& item : select.items)
+            results.push_back(item.value);
+        for (const syntax::Sort& sort : query.order_by)
+            results.push_back(sort.value);
+        std::erase(results, nullptr);
+        const Expr* rank = nullptr;
+        for (const Expr* result : results) {
+            TRY(find_aggregates(*result, calls));
+            walk(*result, [&rank](const Expr& part) { return (rank = is_row_number(part) ? &part : rank) != &part; });
+        }
+        std::string where = TRY(condition_of(scope, {select.where}));
+        if (!calls.empty() || !select.group_by.empty()) {
+            TRY(plan_groups(scope, select, calls, where));
+            where = TRY(condition_of(scope, {select.having}));
+        } else if (select.having != nullptr) {
+            return refuse(select.having->span.first - 1, "HAVING needs GROUP BY or an aggregate: use WHERE");
+        }
+        if (rank != nullptr) {
+            // The outer bound applies after DISTINCT and LIMIT, so those need all rows.
+            const bool is_last = !select.is_distinct && query.limit == nullptr;
+            TRY(plan_rank(scope, select, *rank, is_last ? outer : OuterConditions(), std::exchange(where, {})));
+        }
+        if (const std::string qualify = TRY(condition_of(scope, {select.qualify})); !qualify.empty())
+            where += (where.empty() ? "" : " AND ") + qualify;
+        TRY(plan_result(scope, query, where));
+        return std::move(scope.rows);
+    }
+
+    const CreateView& view_;
+    Cursor cursor_;
+    const FindStream& find_;
+    const CheckExpression& check_;
+    FlowExpressions expressions_;
+    RowPlan plan_;
+    std::size_t columns_made_ = 0, queries_ = 0;
+};
+
+}  // namespace
+
+Result<RowPlan> plan_rows(const CreateView& view, const FindStream& find, const CheckExpression& check) {
+    auto plan = RowViewPlanner(view, TRY(tokenize(view.query.sql)), find, check).plan();
+    if (plan) return plan;
+    Error error = std::move(plan).error();
+    error.position = origin_of(view.query.places, error.position);
+    return error;
+}
+
+record::Column column_of_type(const std::string& name, const std::string& type) {
+    record::Column column = member_column(name, std::nullopt);
+    const std::string stored = stored_type(type);
+    types::set_type(column, stored == real_duration ? types::Type::interval
+                            : stored == some_text   ? types::Type::text
+                            : stored.ends_with('?') ? types::Type::any
+                                                    : types::type_named(stored).value_or(types::Type::any));
+    return column;
+}
+
+record::Stream view_as_table(const CreateView& view, const TableShape& shape) {
+    record::Stream table;
+    table.name = view.name;
+    record::ViewColumns& rows = table.view.emplace();
+    for (const auto& [name, type] : shape.columns) {
+        table.schema.columns.push_back(column_of_type(name, type));
+        rows.types.push_back(type);
+    }
+    table.schema.columns.push_back(member_column(std::string(deleted_column), record::ColumnType::boolean));
+    const auto add_part = [&](std::ptrdiff_t term, const std::string& name) {
+        const auto item = std::ranges::find(view.items, static_cast<int>(term), &ViewItem::key);
+        table.primary_key.push_back(item == view.items.end() ? -1 : static_cast<int>(item - view.items.begin()));
+        rows.key_names.push_back(name);
+    };
+    rows.has_windows = view.window.kind != WindowKind::none;
+    if (rows.has_windows)
+        add_part(std::ranges::find(view.keys, ViewKey::Kind::window_start, &ViewKey::kind) - view.keys.begin(),
+                 "window_start");
+    for (const ViewKey& key : view.keys)
+        if (key.kind == ViewKey::Kind::expression) add_part(&key - view.keys.data(), key.name);
+    return table;
+}
+
+}  // namespace weir::sql

@@ -1,0 +1,99 @@
+// The plan of a row view: a materialized view that reads tables or views, or does more than group one stream.
+//
+// It is a tree of steps. Each gives keyed rows, and tells the next step how they change. Subqueries and WITH are steps
+// like any other, so they are created and dropped with their view. apply/flows/row_flow.h runs them.
+#pragma once
+
+#include "base/result.h"
+#include "record/stream.h"
+#include "sql/joined_row.h"
+#include "sql/rewrite.h"
+#include "sql/statement.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::sql {
+
+constexpr std::size_t row_steps_max = 100;
+constexpr std::int64_t top_rows_max = 10'000;
+
+// Columns are those of the step's input, here and below.
+struct RowTerm {
+    int column = -1;
+    std::string sql = {};  // for SQLite, where it is no column
+    bool operator==(const RowTerm&) const = default;
+};
+
+struct RowSort {
+    std::size_t column = 0;
+    bool is_descending = false;
+    bool has_nulls_first = true;
+};
+
+struct RowAggregate {
+    AggregateKind kind = AggregateKind::count;
+    std::size_t value = 0;
+    std::size_t needed = 0;           // a row counts if this is not NULL
+    std::vector<RowSort> order = {};  // of those that pick or join values. The row's key decides ties
+    double quantile = 0;
+    std::optional<std::string> separator = {};  // set: string_agg or array_agg, whatever `kind` says
+    bool is_array = false;
+};
+
+struct RowStep {
+    enum class Kind : std::uint8_t {
+        source,  // the used columns of a table, a view or a stream; with a window, then its start and end
+        map,     // `terms` of the rows for which `where_sql` holds
+        group,   // `keys`, then `aggregates`
+        top,     // the first `count` rows for each value of `keys`; if `is_ranked`, then the rank
+        join,    // the left row, the right one, then 1 if there is a right one
+    };
+    Kind kind = Kind::map;
+    std::vector<std::size_t> inputs = {};  // earlier steps
+    record::Schema schema = {};            // of its first input
+    bool only_grows = false;               // that input is events, which never change
+
+    record::StreamPtr source = {};
+    std::vector<bool> used = {};
+    ViewWindow window = {};
+
+    std::string where_sql = {};
+    std::vector<RowTerm> terms = {};
+
+    std::vector<std::size_t> keys = {};  // of a join: the left columns that give `right_keys`
+    std::vector<RowAggregate> aggregates = {};
+    std::vector<RowSort> order = {};
+    std::size_t count = 0;
+    bool is_ranked = false;
+
+    std::vector<std::size_t> right_keys = {};
+    record::Schema right_schema = {};
+};
+
+struct RowPlan {
+    std::vector<RowStep> steps;    // the last one gives the view's rows
+    std::vector<Printed> printed;  // its expressions, columns and key, as the definition stores them
+};
+
+// Whether an expression over such rows compiles. Errors have positions in it.
+using CheckExpression = std::function<Status(const record::Schema& schema, const std::string& sql)>;
+
+// Errors: not_found, invalid_argument, unsupported, forbidden; with a position in the statement that was parsed.
+Result<RowPlan> plan_rows(const CreateView& view, const FindStream& find, const CheckExpression& check);
+
+// What stands in Printed::written before the name of a column, and of a part of the key. The `type` of a part is the
+// number of the column that shows it, or empty.
+constexpr std::string_view printed_column = "(column) ", printed_key = "(key) ";
+
+// A column for values of this type of a TableShape.
+record::Column column_of_type(const std::string& name, const std::string& type);
+// Any view as other flows read it, without its id.
+record::Stream view_as_table(const CreateView& view, const TableShape& shape);
+
+}  // namespace weir::sql
