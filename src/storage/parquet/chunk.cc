@@ -4,32 +4,68 @@
 #include "record/fingerprint.h"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 namespace weir::parquet {
 namespace {
 
 constexpr std::size_t sampled_values = 16'384;  // if three quarters of them differ, a dictionary is of no use
+constexpr std::size_t merged_values = 32, merged_text_bytes_max = 256;  // a longer text is merged at once
+static_assert(sampled_values % merged_values == 0);
 
 }  // namespace
 
-template <class IsSame, class Append>
-void ChunkBuilder::add(std::size_t row, std::uint64_t hash, const IsSame& is_same, const Append& append) {
+void ChunkBuilder::add(std::size_t row, std::uint64_t hash, Code code) {
     CHECK(row >= chunk_.codes.size() && row < group_rows_max);
     if (row > chunk_.codes.size()) chunk_.codes.resize(row);
-    if (++values_ == sampled_values && chunk_.entries.size() > sampled_values / 4 * 3) {
+    chunk_.codes.push_back(code);
+    ++values_;
+    if (!looks_up_) return;
+    unmerged_.push_back({static_cast<std::uint32_t>(hash >> 32), static_cast<std::uint32_t>(row)});
+    if (!slots_.empty()) __builtin_prefetch(&slots_[unmerged_.back().hash & (slots_.size() - 1)]);
+    if (values_ % merged_values == 0 || (has_texts_ && chunk_.text(code).size() > merged_text_bytes_max)) merge();
+    if (values_ == sampled_values && chunk_.entries.size() > sampled_values / 4 * 3) {
         looks_up_ = false;
         slots_ = {};
     }
-    if (!looks_up_) return chunk_.codes.push_back(append());
-    if (chunk_.entries.size() * 2 > slots_.size()) grow();
-    const auto short_hash = static_cast<std::uint32_t>(hash >> 32);
+}
+
+void ChunkBuilder::merge() {
+    if (unmerged_.empty()) return;
+    std::vector<std::int64_t>& entries = chunk_.entries;
+    std::size_t kept = entries.size() - unmerged_.size();
+    while (entries.size() * 2 > slots_.size())
+        grow();
     const std::size_t mask = slots_.size() - 1;
-    std::size_t at = short_hash & mask;
-    while (slots_[at].code != 0 && (slots_[at].hash != short_hash || !is_same(slots_[at].code)))
-        at = (at + 1) & mask;
-    if (slots_[at].code == 0) slots_[at] = {short_hash, append()};
-    chunk_.codes.push_back(slots_[at].code);
+    for (const Unmerged& value : unmerged_)
+        __builtin_prefetch(&entries[slots_[value.hash & mask].code]);
+    for (std::size_t i = 0; has_texts_ && i < unmerged_.size(); ++i)
+        __builtin_prefetch(chunk_.text(slots_[unmerged_[i].hash & mask].code).data());
+    auto kept_bytes = static_cast<std::size_t>(has_texts_ ? chunk_.text(kept).data() - chunk_.bytes.data() : 0);
+    for (const Unmerged& value : unmerged_) {
+        Code& code = chunk_.codes[value.row];
+        const auto is_same = [&](Code other) {
+            return has_texts_ ? chunk_.text(other) == chunk_.text(code) : entries[other] == entries[code];
+        };
+        std::size_t at = value.hash & mask;
+        while (slots_[at].code != 0 && (slots_[at].hash != value.hash || !is_same(slots_[at].code)))
+            at = (at + 1) & mask;
+        if (slots_[at].code == 0) {
+            if (has_texts_) {
+                const std::string_view text = chunk_.text(code);
+                std::memmove(chunk_.bytes.data() + kept_bytes, text.data(), text.size());
+                entries[code] = Chunk::place(kept_bytes, text.size());
+                kept_bytes += text.size();
+            }
+            entries[kept] = entries[code];
+            slots_[at] = {value.hash, static_cast<Code>(kept++)};
+        }
+        code = slots_[at].code;
+    }
+    entries.resize(kept);
+    chunk_.bytes.resize(kept_bytes);
+    unmerged_.clear();
 }
 
 void ChunkBuilder::grow() {
@@ -48,23 +84,22 @@ void ChunkBuilder::grow() {
 void ChunkBuilder::add_number(std::size_t row, std::int64_t number) {
     constexpr std::uint64_t odd = 0x9e3779b97f4a7c15;
     const std::uint64_t mixed = (static_cast<std::uint64_t>(number) ^ seed_) * odd;
-    add(
-        row, (mixed ^ mixed >> 32) * odd, [&](Code code) { return chunk_.entries[code] == number; },
-        [&] { return chunk_.append_number(number); });
+    add(row, (mixed ^ mixed >> 32) * odd, chunk_.append_number(number));
 }
 
 void ChunkBuilder::add_text(std::size_t row, std::string_view text) {
-    add(
-        row, looks_up_ ? record::fingerprint({seed_}, text).hi : 0,
-        [&](Code code) { return chunk_.text(code) == text; }, [&] { return chunk_.append_text(text); });
+    has_texts_ = true;
+    add(row, looks_up_ ? record::fingerprint({seed_}, text).hi : 0, chunk_.append_text(text));
 }
 
 Chunk ChunkBuilder::take(std::size_t rows) {
     CHECK(rows >= chunk_.codes.size());
+    merge();
     chunk_.codes.resize(rows);
     slots_ = {};
     values_ = 0;
     looks_up_ = true;
+    has_texts_ = false;
     return std::exchange(chunk_, {});
 }
 

@@ -54,14 +54,19 @@ class ChunkBuilder {
         std::uint32_t hash = 0;
         Code code = 0;  // 0: free
     };
-    template <class IsSame, class Append>
-    void add(std::size_t row, std::uint64_t hash, const IsSame& is_same, const Append& append);
+    // A value gets an entry at once, and is looked up later with others, so that their cache misses overlap.
+    struct Unmerged {
+        std::uint32_t hash = 0, row = 0;
+    };
+    void add(std::size_t row, std::uint64_t hash, Code code);
+    void merge();
     void grow();
 
     Chunk chunk_;
     std::vector<Slot> slots_;
+    std::vector<Unmerged> unmerged_;  // the last entries
     std::size_t values_ = 0;
-    bool looks_up_ = true;
+    bool looks_up_ = true, has_texts_ = false;
     // Differs from run to run, so that senders cannot choose values that collide. No output depends on it.
     std::uint64_t seed_ = reinterpret_cast<std::uintptr_t>(this);
 };

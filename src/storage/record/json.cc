@@ -271,10 +271,16 @@ bool is_shallow_json(std::string_view text) {
 }
 
 std::optional<JsonFault> json_fault(std::string_view text) {
-    detail::Plan plan;
-    plan.build(Schema{}, {});
-    detail::Scanner scanner;
-    scanner.use(plan);
+    struct Walker {
+        Walker() {
+            plan.build(Schema{}, {});
+            scanner.use(plan);
+        }
+        detail::Plan plan;
+        detail::Scanner scanner;
+    };
+    thread_local Walker walker;  // building one costs as much as walking an event
+    detail::Scanner& scanner = walker.scanner;
     const char* const end = text.data() + text.size();
     const char* behind = scanner.walk<false>(text.data(), end);
     Fault fault = behind == nullptr ? scanner.fault() : Fault::none;

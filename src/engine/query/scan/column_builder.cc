@@ -85,14 +85,25 @@ class MemberWalk {
 struct BuiltInput {
     std::size_t column = 0;
     std::vector<std::string> path;
+    std::string key;                               // the last name of the path, as it was first written
     std::array<parquet::ChunkBuilder, 3> by_type;  // integers, reals, texts
     bool is_stored = true;
     std::size_t last_row = SIZE_MAX;
     std::vector<BuiltInput*> members;
+    // Most members are also declared columns. While one has had its column's value in every row, it builds nothing.
+    BuiltInput* twin = nullptr;  // of each, the other
+    store::Value present;        // of a column, in the present row
     // Of a JSON column.
     bool is_json = true, lists_all_members = true;
 
     std::size_t values() const { return by_type[0].values() + by_type[1].values() + by_type[2].values(); }
+    // Of a member, before the column has the present row.
+    void leave_twin() {
+        if (twin == nullptr) return;
+        by_type = twin->by_type;
+        is_stored = twin->is_stored;
+        std::exchange(twin, nullptr)->twin = nullptr;
+    }
     void leave_in_log() {
         if (std::exchange(is_stored, false)) by_type = {};
     }
@@ -104,6 +115,14 @@ struct BuiltInput {
         if (value.type == store::ValueType::text) by_type[2].add_text(row, value.text);
     }
 };
+
+bool is_same_value(const store::Value& a, const store::Value& b) {
+    if (a.type != b.type) return false;
+    if (a.type == store::ValueType::integer) return a.integer == b.integer;
+    if (a.type == store::ValueType::real)
+        return std::bit_cast<std::int64_t>(a.real) == std::bit_cast<std::int64_t>(b.real);
+    return a.type == store::ValueType::null || a.text == b.text;
+}
 
 class ColumnFileBuilder {
   public:
@@ -127,28 +146,37 @@ class ColumnFileBuilder {
     bool add_row(store::Scan& scan) {
         const auto cell = [&scan](std::size_t column) { return scan.column(static_cast<int>(column)); };
         for (BuiltInput& input : plain_)
-            input.add(rows_, cell(input.column));
+            input.present = cell(input.column);
+        const store::Value event = cell(value_);
         for (BuiltInput& root : roots_)
-            add_members(root, cell(root.column));
-        if (whole_event_ != SIZE_MAX && cell(whole_event_).text != cell(value_).text) whole_event_ = SIZE_MAX;
-        unmeasured_bytes_ += cell(value_).text.size() + 64;
+            add_members(root, root.column == value_ ? event : cell(root.column));
+        for (BuiltInput& input : plain_) {
+            if (input.twin != nullptr && input.twin->last_row != rows_ && input.present.type != store::ValueType::null)
+                input.twin->leave_twin();
+            input.add(rows_, input.present);
+        }
+        if (whole_event_ != SIZE_MAX && cell(whole_event_).text != event.text) whole_event_ = SIZE_MAX;
+        unmeasured_bytes_ += event.text.size() + 64;
         ++rows_;
         if (unmeasured_bytes_ < 64 * limits::kib) return true;
         unmeasured_bytes_ = 0;
         std::size_t bytes = 0;
         for (const auto* inputs : {&plain_, &members_})
             for (const BuiltInput& input : *inputs)
-                for (const parquet::ChunkBuilder& chunk : input.by_type)
+                for (const parquet::ChunkBuilder& chunk :
+                     (input.twin && inputs == &members_ ? *input.twin : input).by_type)
                     bytes += chunk.values() > 0 ? chunk.memory_bytes() : 0;
         return bytes < column_file_bytes_max;
     }
 
     std::string finish(std::int64_t from) {
-        parquet::ChunkBuilder offsets;
+        for (BuiltInput& member : members_)
+            member.leave_twin();
+        parquet::Chunk offsets;
         for (std::size_t row = 0; row < rows_; ++row)
-            offsets.add_number(row, from + static_cast<std::int64_t>(row));
+            offsets.codes.push_back(offsets.append_number(from + static_cast<std::int64_t>(row)));
         fields_.push_back({"_offset", parquet::Type::int64});
-        chunks_.push_back(offsets.take(rows_));
+        chunks_.push_back(std::move(offsets));
         for (BuiltInput& input : plain_)
             metadata_.emplace_back(InputKey(columns_[input.column].name, {}).text, store_values(input));
         store_members();
@@ -176,21 +204,41 @@ class ColumnFileBuilder {
             objects_.pop_back();
             std::size_t expected = 0;
             for (record::JsonPiece name, value; walk.next(name, value);) {
-                BuiltInput* member = member_of(parent, store::value_of_piece(name, scratch_).text, expected);
+                BuiltInput* member = member_of(parent, name, expected);
                 if (member == nullptr) root.lists_all_members = false;
                 // Of equal names the first is read.
                 if (member == nullptr || std::exchange(member->last_row, rows_) == rows_) continue;
                 if (value.kind == record::JsonPiece::Kind::object) objects_.emplace_back(member, value.raw);
-                if (value.kind == record::JsonPiece::Kind::object || value.kind == record::JsonPiece::Kind::array)
+                if (value.kind == record::JsonPiece::Kind::object || value.kind == record::JsonPiece::Kind::array) {
+                    member->leave_twin();
                     member->leave_in_log();
-                else
-                    member->add(rows_, store::value_of_piece(value, scratch_));
+                } else {
+                    add_to_member(*member, store::value_of_piece(value, scratch_));
+                }
             }
         }
     }
 
+    void add_to_member(BuiltInput& member, const store::Value& value) {
+        const auto is_empty = [](const BuiltInput& input) {
+            return !input.twin && input.is_stored && input.values() == 0;
+        };
+        if (value.type != store::ValueType::null && is_empty(member)) {
+            const auto column = std::ranges::find_if(plain_, [&](const BuiltInput& input) {
+                return is_empty(input) && is_same_value(input.present, value);
+            });
+            if (column != plain_.end()) (member.twin = &*column)->twin = &member;
+        }
+        if (member.twin != nullptr && is_same_value(member.twin->present, value)) return;
+        member.leave_twin();
+        member.add(rows_, value);
+    }
+
     // Null: too many members are watched. `expected`: where to look first, because events repeat their order.
-    BuiltInput* member_of(BuiltInput& parent, std::string_view name, std::size_t& expected) {
+    BuiltInput* member_of(BuiltInput& parent, const record::JsonPiece& key, std::size_t& expected) {
+        if (expected < parent.members.size() && parent.members[expected]->key == key.raw)
+            return parent.members[expected++];
+        const std::string_view name = store::value_of_piece(key, scratch_).text;
         for (std::size_t tried = 0; tried < parent.members.size(); ++tried) {
             if (expected >= parent.members.size()) expected = 0;
             BuiltInput* member = parent.members[expected++];
@@ -199,6 +247,7 @@ class ColumnFileBuilder {
         if (members_.size() == watched_members_max || name.size() > member_name_bytes_max) return nullptr;
         BuiltInput& added = members_.emplace_back();
         added.column = parent.column;
+        added.key = key.raw;
         added.path = parent.path;
         added.path.emplace_back(name);
         parent.members.push_back(&added);
