@@ -31,6 +31,8 @@ using detail::moment_of;
 using detail::partition_of;
 using detail::saturating_add;
 
+constexpr std::size_t prefetched_events = 32;
+
 Error malformed_join() {
     return {Errc::corrupt, "the state of a join does not match the join's definition"};
 }
@@ -93,6 +95,7 @@ class TimelineJoin final : public EventOperator {
         JoinSide& side = sides_.at(input.side);
         TRY(side.pick(input.rows, counts_, late));
         TRY(side.for_each_picked(input.rows, side.keys.get(), evaluated_, [&](std::size_t at, std::size_t i) {
+            if (at % prefetched_events == 0 && !side.keys) prefetch_keys(input, at);
             return add_event(input, at, key_of(input, side.picked.rows[at], i), on_joined);
         }));
         return write_pairs(on_joined);
@@ -102,7 +105,7 @@ class TimelineJoin final : public EventOperator {
         for (JoinSide& side : sides_) {
             const std::int64_t least_ms = side.other->marks.least();
             while (side.order->items() > 0 && side.waits_until_ms(side.first_ms) < least_ms)
-                TRY(forget_first(side, on_joined));
+                TRY(forget_first(side, least_ms, on_joined));
         }
         std::string had = excess();
         while (!excess().empty()) {
@@ -111,7 +114,7 @@ class TimelineJoin final : public EventOperator {
             JoinSide& side = sides_[is_left ? left_side : right_side];
             std::int64_t& late_before_ms = side.other->picked.closed_before_ms;
             late_before_ms = std::max(late_before_ms, saturating_add(saturating_add(side.first_ms, side.to_ms), 1));
-            TRY(forget_first(side, on_joined));
+            TRY(forget_first(side, INT64_MIN, on_joined));
         }
         TRY(write_all(on_joined));
         return had;
@@ -161,6 +164,18 @@ class TimelineJoin final : public EventOperator {
             }
         }
         return writer_.key().substr(detail::window_bytes);
+    }
+
+    // Of the picked rows from `from` on. The keys must be columns.
+    void prefetch_keys(const JoinInput& input, std::size_t from) {
+        const std::span<const std::uint32_t> rows = sides_[input.side].picked.rows;
+        for (std::size_t at = from; at < std::min(from + prefetched_events, rows.size()); ++at) {
+            const std::string_view key = key_of(input, rows[at], 0);
+            for (JoinSide& side : sides_)
+                side.events->expect(key);
+        }
+        for (JoinSide& side : sides_)
+            side.events->prefetch();
     }
 
     // The side's picked row `at`.
@@ -258,22 +273,35 @@ class TimelineJoin final : public EventOperator {
         return {};
     }
 
-    Status forget_first(JoinSide& side, const OnJoined& on_joined) {
-        const std::optional<Timeline::Item> first = TRY(side.order->at_or_after({}, first_moment));
-        if (!first || first->value.empty()) return malformed_join();
-        const Moment moment = first->moment;
-        const std::string_view key = first->value.substr(1);
-        if (plan_.is_left_join && &side == &sides_[left_side] && first->value[0] == '\0') {
-            const std::optional<Timeline::Item> event = TRY(side.events->at_or_after(key, moment));
-            if (!event || event->moment != moment) return malformed_join();
-            TRY(batch_.add(partition_of(moment), moment.time_ms, event->value, std::nullopt));
-            ++counts_.unmatched;
+    // The first event, and some of those after it that wait for less than `least_ms`.
+    Status forget_first(JoinSide& side, std::int64_t least_ms, const OnJoined& on_joined) {
+        due_.clear();
+        listed_.clear();
+        TRY(side.order->for_each({}, first_moment, [&](const Timeline::Item& item) -> Result<bool> {
+            if (!due_.empty() && side.waits_until_ms(item.moment.time_ms) >= least_ms) return false;
+            if (item.value.empty()) return malformed_join();
+            due_.push_back({item.moment, listed_.append(item.value).size()});
+            side.events->expect(item.value.substr(1));
+            return due_.size() < prefetched_events && listed_.size() < limits::mib;
+        }));
+        if (due_.empty()) return malformed_join();
+        side.events->prefetch();
+        std::size_t begin = 0;
+        for (const auto& [moment, end] : due_) {
+            const std::string_view key = std::string_view(listed_).substr(begin + 1, end - begin - 1);
+            if (plan_.is_left_join && &side == &sides_[left_side] && listed_[begin] == '\0') {
+                const std::optional<Timeline::Item> event = TRY(side.events->at_or_after(key, moment));
+                if (!event || event->moment != moment) return malformed_join();
+                TRY(batch_.add(partition_of(moment), moment.time_ms, event->value, std::nullopt));
+                ++counts_.unmatched;
+            }
+            TRY(side.events->erase(key, moment));
+            if (batch_.is_full()) TRY(write_all(on_joined));
+            TRY(timelines_.step());
+            begin = end;
         }
-        TRY(side.events->erase(key, moment));
-        TRY(side.order->erase({}, moment));
-        TRY(find_first(side));
-        if (batch_.is_full()) TRY(write_all(on_joined));
-        return timelines_.step();
+        TRY(side.order->erase_first({}, due_.size()));
+        return find_first(side);
     }
 
     static Status find_first(JoinSide& side) {
@@ -321,8 +349,8 @@ class TimelineJoin final : public EventOperator {
 
     // Of one call; members so that their memory is kept.
     detail::JoinedBatch batch_;
-    std::vector<Candidate> candidates_;  // of a LEFT JOIN: one for each row of the batch
-    std::vector<Partner> partners_;
+    std::vector<Candidate> candidates_;    // of a LEFT JOIN: one for each row of the batch
+    std::vector<Partner> partners_, due_;  // those of `due_` end in listed_
     std::vector<std::uint32_t> rows_;
     std::string candidate_keys_, partner_bytes_, envelope_, event_, listed_;
     store::Evaluated evaluated_, passes_;

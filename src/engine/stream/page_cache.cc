@@ -11,7 +11,7 @@ namespace weir::stream::detail {
 
 namespace {
 
-constexpr std::size_t cached_page_bytes = 160;         // the map's node and bucket, and the allocator's headers
+constexpr std::size_t cached_page_bytes = 160;         // the page and its slots, and the allocator's headers
 constexpr std::uint64_t spilled_bytes_max = 8u << 20;  // at once
 constexpr unsigned pages_a_turn = 128;
 
@@ -31,10 +31,38 @@ PageCache::~PageCache() {
     options_.shared_cache->bytes -= allowed_bytes_;
 }
 
+std::size_t PageCache::slot_of(std::string_view name, std::uint64_t hash) const {
+    std::size_t at = home_of(hash);
+    while (slots_[at].page && (slots_[at].hash != hash || slots_[at].page->name != name))
+        at = home_of(at + 1);
+    return at;
+}
+
+void PageCache::expect(std::string_view name) {
+    __builtin_prefetch(&slots_[home_of(expected_.emplace_back(hash_key(name)))]);
+}
+
+// Each round needs what the one before has fetched: the slots, the pages, their bytes.
+void PageCache::prefetch() {
+    for (const bool has_pages : {false, true}) {
+        for (const std::uint64_t hash : expected_) {
+            std::size_t at = home_of(hash);
+            while (slots_[at].page && slots_[at].hash != hash)
+                at = home_of(at + 1);
+            const CachedPage* page = slots_[at].page.get();
+            if (page == nullptr) continue;
+            __builtin_prefetch(has_pages ? static_cast<const void*>(page->bytes.data()) : page);
+            __builtin_prefetch(has_pages ? static_cast<const void*>(page->bytes.data() + page->bytes.size())
+                                         : &page->is_touched);
+        }
+    }
+    expected_.clear();
+}
+
 Result<CachedPage*> PageCache::find(const std::string& name) {
-    if (const auto found = pages_.find(name); found != pages_.end()) {
-        found->second.is_touched = true;
-        return found->second.exists ? &found->second : nullptr;
+    if (CachedPage* found = slots_[slot_of(name, hash_key(name))].page.get()) {
+        found->is_touched = true;
+        return found->exists ? found : nullptr;
     }
     if (count_in_memory_ == count_) return nullptr;
     std::optional<std::string> stored = TRY(state_.get(options_.prefix + name));
@@ -51,8 +79,8 @@ Result<CachedPage*> PageCache::find(const std::string& name) {
 }
 
 Status PageCache::list(char letter, const std::function<void(std::string_view)>& on_name) {
-    for (const auto& [name, page] : pages_)
-        if (page.exists && name[0] == letter) on_name(std::string_view(name).substr(1));
+    for (const auto& [hash, page] : slots_)
+        if (page && page->exists && page->name[0] == letter) on_name(std::string_view(page->name).substr(1));
     if (count_in_memory_ == count_) return {};
     return state_.scan(options_.prefix + letter, [&](std::string_view key, std::string_view) {
         on_name(key.substr(options_.prefix.size() + 1));
@@ -61,9 +89,18 @@ Status PageCache::list(char letter, const std::function<void(std::string_view)>&
 }
 
 CachedPage& PageCache::create(const std::string& name) {
-    const auto place = pages_.try_emplace(name).first;
-    place->second.name = &place->first;
-    return place->second;
+    if (2 * used_slots_ >= slots_.size()) {
+        for (Slot& old : std::exchange(slots_, std::vector<Slot>(2 * slots_.size())))
+            if (old.page) std::swap(slots_[slot_of({}, old.hash)], old);  // no page has an empty name
+    }
+    const std::uint64_t hash = hash_key(name);
+    Slot& slot = slots_[slot_of(name, hash)];
+    if (!slot.page) {
+        slot = {hash, std::make_unique<CachedPage>()};
+        slot.page->name = name;
+        ++used_slots_;
+    }
+    return *slot.page;
 }
 
 void PageCache::on_changed(CachedPage& page) {
@@ -89,7 +126,7 @@ void PageCache::move_to(CachedPage& page, CachedPage::List list) {
             from.pages.pop_back();
         }
     }
-    page.weight = cached_page_bytes + page.name->size() + page.bytes.capacity();
+    page.weight = cached_page_bytes + page.name.size() + page.bytes.capacity();
     if (list != CachedPage::List::none) {
         to.bytes += page.weight;
         if (list != page.list) {
@@ -103,7 +140,12 @@ void PageCache::move_to(CachedPage& page, CachedPage::List list) {
 void PageCache::forget(CachedPage& page) {
     move_to(page, CachedPage::List::none);
     if (page.exists) --count_in_memory_;
-    pages_.erase(pages_.find(*page.name));
+    std::size_t gap = slot_of(page.name, hash_key(page.name));
+    slots_[gap] = {};
+    --used_slots_;
+    // A search must not end at the gap before it reaches a later page.
+    for (std::size_t at = home_of(gap + 1); slots_[at].page; at = home_of(at + 1))
+        if (home_of(at - slots_[at].hash) >= home_of(at - gap)) std::swap(slots_[std::exchange(gap, at)], slots_[at]);
 }
 
 void PageCache::evict() {
@@ -117,7 +159,7 @@ void PageCache::evict() {
 }
 
 StateChange PageCache::change_of(const CachedPage& page) const {
-    return {options_.prefix + *page.name, page.exists ? std::optional(page.bytes) : std::nullopt};
+    return {options_.prefix + page.name, page.exists ? std::optional(page.bytes) : std::nullopt};
 }
 
 Status PageCache::collect(StateChanges& changes) {

@@ -4,6 +4,7 @@
 #include "stream/detail/page.h"
 #include "stream/detail/page_cache.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace weir::stream {
@@ -45,6 +46,14 @@ Status Timeline::for_each_key(const std::function<void(std::string_view key)>& o
 }
 
 // ---- Seeking
+
+void Timeline::expect(std::string_view key) {
+    pages_->expect(name_.assign(1, root_letter).append(key));
+}
+
+void Timeline::prefetch() {
+    pages_->prefetch();
+}
 
 // To the leaf whose range holds the moment. False: the key has no items.
 Result<bool> Timeline::descend(std::string_view key, Moment moment) {
@@ -200,14 +209,17 @@ Result<bool> Timeline::erase(std::string_view key, Moment moment) {
     return true;
 }
 
-Status Timeline::erase_all(std::string_view key) {
+Status Timeline::erase_first(std::string_view key, std::uint64_t count) {
     if (item_name_) item_name_->clear();
-    while (TRY(descend(key, first_moment))) {
-        const Page leaf(path_.back().page->bytes);
-        items_ -= leaf.count();
-        for (std::uint32_t i = 0; i < leaf.count(); ++i)
+    while (count > 0 && TRY(descend(key, first_moment))) {
+        std::string& bytes = path_.back().page->bytes;
+        Page leaf(bytes);
+        const auto erased = static_cast<std::uint32_t>(std::min<std::uint64_t>(count, leaf.count()));
+        count -= erased;
+        items_ -= erased;
+        for (std::uint32_t i = 0; i < erased; ++i)
             bytes_ -= stored_item_bytes + key.size() + leaf.value(i).size();
-        path_.back().page->bytes.clear();
+        bytes = erased == leaf.count() ? std::string() : leaf.split(erased);
         remove_empty_pages();
     }
     return {};

@@ -68,7 +68,8 @@ class Timeline {
 
     // In order, from `from` on, while on_item answers true. on_item must not call this timeline.
     Status for_each(std::string_view key, Moment from, const OnItem& on_item);
-    Status erase_all(std::string_view key);
+    Status erase_first(std::string_view key, std::uint64_t count);  // or as many as there are
+    Status erase_all(std::string_view key) { return erase_first(key, UINT64_MAX); }
     // In no order. Some may come twice, or have no items any more. on_key must not read any state. Cost: all keys.
     Status for_each_key(const std::function<void(std::string_view key)>& on_key);
 
@@ -79,6 +80,10 @@ class Timeline {
     Result<bool> erase_name(std::string_view key, std::string_view name);
     Status for_each_name(std::string_view key, std::string_view from, const OnItem& on_item);
     Result<std::optional<std::string_view>> get_name(std::string_view key, std::string_view name);
+
+    // For speed alone: name some dozens of keys that are used next, then have the CPU fetch their pages side by side.
+    void expect(std::string_view key);
+    void prefetch();
 
     // In memory or not. They depend on the items alone, so limits may.
     std::uint64_t items() const { return items_; }

@@ -130,6 +130,24 @@ TEST_CASE("timeline: it equals a map, whatever is in memory, in drafts or stored
     }
 }
 
+TEST_CASE("timeline: erase_first() takes the earliest items, over several pages") {
+    TimelineRun run(UINT64_MAX);
+    for (std::int64_t time_ms = 0; time_ms < 1000; ++time_ms)
+        REQUIRE(run.timeline->put("k", {time_ms, 0}, "value"));
+    const std::uint64_t item_bytes = run.timeline->bytes() / 1000;
+    std::uint64_t erased = 0;
+    for (const std::uint64_t count : {0U, 1U, 31U, 400U, 567U}) {
+        run.timeline->expect("k");
+        run.timeline->expect("absent");
+        run.timeline->prefetch();
+        REQUIRE(run.timeline->erase_first("k", count));
+        erased += count;
+        CHECK(run.items_of("k").begin()->first.time_ms == static_cast<std::int64_t>(erased));
+        CHECK(run.items_of("k").size() == 1000 - erased);
+        CHECK(run.timeline->bytes() == (1000 - erased) * item_bytes);
+    }
+}
+
 TEST_CASE("timeline: one key with more items than memory holds stays within the cache") {
     constexpr std::uint64_t cache_bytes = 64'000;
     TimelineRun run(cache_bytes);

@@ -10,9 +10,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
 namespace weir::stream::detail {
@@ -21,7 +21,7 @@ struct CachedPage {
     enum class List : std::uint8_t { none, clean, dirty };
 
     std::string bytes;  // empty: there is no such page
-    const std::string* name = nullptr;
+    std::string name;
     std::size_t weight = 0;  // in memory, as its list counts it
     std::uint32_t list_index = 0;
     List list = List::none;     // none: only the checkpoint under way holds it in memory
@@ -49,6 +49,8 @@ class PageCache {
     CachedPage& create(const std::string& name);
     // A page without bytes is deleted, and must not be used again.
     void on_changed(CachedPage& page);
+    void expect(std::string_view name);  // see Timeline
+    void prefetch();
     void trim() {
         if (clean_.bytes > allowed_bytes_) evict();
     }
@@ -67,10 +69,13 @@ class PageCache {
         std::vector<CachedPage*> pages;
         std::uint64_t bytes = 0;
     };
-    struct NameHash {
-        std::size_t operator()(const std::string& name) const { return hash_key(name); }
+    struct Slot {
+        std::uint64_t hash = 0;
+        std::unique_ptr<CachedPage> page;  // null: the slot is free
     };
 
+    std::size_t home_of(std::uint64_t hash) const { return hash & (slots_.size() - 1); }
+    std::size_t slot_of(std::string_view name, std::uint64_t hash) const;  // or the free one where it belongs
     void move_to(CachedPage& page, CachedPage::List list);
     void forget(CachedPage& page);
     void evict();
@@ -78,7 +83,10 @@ class PageCache {
 
     Timeline::Options options_;
     StateReader& state_;
-    std::unordered_map<std::string, CachedPage, NameHash> pages_;
+    // Linear probing, at most half full. With the hash in the slot, only the page that is wanted is touched.
+    std::vector<Slot> slots_ = std::vector<Slot>(16);
+    std::size_t used_slots_ = 0;
+    std::vector<std::uint64_t> expected_;  // hashes
     PageList clean_, dirty_;
     std::vector<CachedPage*> in_flight_;
     std::uint64_t count_ = 0;
