@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "cluster/shard_calls.h"
 #include "intake/detail/decoder.h"
+#include "intake/detail/group.h"
 #include "intake/detail/passed_events.h"
 #include "os/heap.h"
 #include "os/inbox.h"
@@ -14,6 +15,7 @@
 #include <chrono>
 #include <deque>
 #include <iterator>
+#include <map>
 #include <optional>
 #include <unordered_map>
 #include <unordered_set>
@@ -112,7 +114,7 @@ class Intake::State {
     }
 
     Ticket submit(std::uint64_t owner, Plan plan, std::string body, Lease memory);
-    void cancel(Ticket ticket) { jobs_.erase(ticket.value); }
+    void cancel(Ticket ticket);
     int descriptor() const { return reports_->bell.descriptor(); }
     void collect(std::vector<Receipt>& out);
     bool before_sleep();
@@ -121,6 +123,9 @@ class Intake::State {
   private:
     enum class Turn : std::uint8_t { begun, waits_for_turn, waits_for_memory };
 
+    Job& add_job(Ticket ticket, std::shared_ptr<Work> work, Lease memory);
+    void begin(Submitted&& body);
+    void close_group();
     void take(Report&& report);
     void follow(Ticket ticket, Job& job, Step step);
     void decode_on(os::TaskPool& thread, Decoder& decoder, Ticket ticket, Job& job);
@@ -149,6 +154,8 @@ class Intake::State {
     std::vector<Report> reported_;
     std::unordered_map<std::uint64_t, Job> jobs_;
     std::uint64_t last_ticket_ = 0;
+    Group open_group_;
+    std::map<Ticket, Group> groups_;  // by the ticket of their job, which follows those of the members
     std::vector<Receipt> receipts_;
     bool is_collecting_ = false;
     std::deque<Ticket> line_;         // large bodies; also some that have ended
@@ -169,23 +176,70 @@ class Intake::State {
 
 Ticket Intake::State::submit(std::uint64_t owner, Plan plan, std::string body, Lease memory) {
     if (!plan.dry_run) received_.add(static_cast<double>(body.size()));
+    const bool may_join = Group::may_join(plan, body);
+    if (!may_join || !open_group_.is_for(plan)) close_group();  // so that nothing overtakes it
     const Ticket ticket(++last_ticket_);
+    Submitted submitted{ticket, owner, std::move(plan), std::move(body), std::move(memory)};
+    if (!may_join)
+        begin(std::move(submitted));
+    else if (open_group_.add(std::move(submitted)))
+        close_group();
+    return ticket;
+}
+
+void Intake::State::cancel(Ticket ticket) {
+    if (jobs_.erase(ticket.value) > 0) return;
+    const auto group = groups_.upper_bound(ticket);
+    (group == groups_.end() ? open_group_ : group->second).cancel(ticket);
+}
+
+Job& Intake::State::add_job(Ticket ticket, std::shared_ptr<Work> work, Lease memory) {
     Job& job = jobs_[ticket.value];
-    job.owner = owner;
-    job.work = std::make_shared<Work>();
-    job.work->is_table = plan.table.has_value();
-    job.work->plan = std::move(plan);
-    job.work->body = std::move(body);
+    job.work = std::move(work);
     job.body = std::move(memory);
     job.large = budget_.lease(Account::large);
     job.since_us = parts_.clock.monotonic_us();
+    return job;
+}
+
+void Intake::State::begin(Submitted&& body) {
+    Job& job = add_job(body.ticket, std::make_shared<Work>(), std::move(body.memory));
+    job.owner = body.owner;
+    job.work->is_table = body.plan.table.has_value();
+    job.work->plan = std::move(body.plan);
+    job.work->body = std::move(body.body);
     if (job.work->plan.partition) {
-        waiting_batches_.push_back(ticket);
+        waiting_batches_.push_back(body.ticket);
         advance_batches();
     } else {
-        follow(ticket, job, loop_decoder_.advance(*job.work));
+        follow(body.ticket, job, loop_decoder_.advance(*job.work));
     }
-    return ticket;
+}
+
+void Intake::State::close_group() {
+    if (open_group_.members().empty()) return;
+    Group group = std::exchange(open_group_, {});
+    if (group.members().size() > 1) {
+        const auto work = std::make_shared<Work>();
+        work->plan.stream = group.members()[0].plan.stream;
+        work->plan.shape = record::BodyShape::ndjson;
+        work->body = group.lines();
+        if (loop_decoder_.advance(*work) == Step::decoded && group.take_decoded(*work->request.value().events)) {
+            const Ticket ticket(++last_ticket_);
+            groups_.emplace(ticket, std::move(group));
+            return follow(ticket, add_job(ticket, work, budget_.lease(Account::bodies)), Step::decoded);
+        }
+    }
+    for (Submitted& member : group.members()) {
+        const Ticket ticket = member.ticket;
+        const std::size_t receipts = receipts_.size();
+        const bool is_cancelled = member.is_cancelled;
+        begin(std::move(member));
+        if (!is_cancelled) continue;
+        // A client that closes right after its request has its event stored, as without a group.
+        jobs_.erase(ticket.value);
+        receipts_.resize(receipts);
+    }
 }
 
 void Intake::State::advance_batches() {
@@ -325,11 +379,7 @@ void Intake::State::take_brought(Brought&& brought) {
     if (!budget_.hold_body(memory, work->body.capacity()))
         return brought.reply(Error{Errc::overloaded, "too many bytes of requests are in flight; nothing was stored"});
     const Ticket ticket(++last_ticket_);
-    Job& job = jobs_[ticket.value];
-    job.work = work;
-    job.body = std::move(memory);
-    job.large = budget_.lease(Account::large);
-    job.since_us = parts_.clock.monotonic_us();
+    Job& job = add_job(ticket, work, std::move(memory));
     job.reply = std::move(brought.reply);
     follow(ticket, job, loop_decoder_.advance(*work));
 }
@@ -381,6 +431,7 @@ void Intake::State::wake_shard() {
 }
 
 bool Intake::State::before_sleep() {
+    close_group();
     advance_batches();
     wake_shard();
     start_large();
@@ -496,6 +547,10 @@ void Intake::State::end(Ticket ticket, Job& job, replica::IngestOutcome outcome)
     if (job.reply) {
         job.reply(encode_receipt(receipt));
         receipts_.pop_back();
+    } else if (auto group = groups_.extract(ticket)) {
+        Receipt whole = std::move(receipt);
+        receipts_.pop_back();
+        group.mapped().split(std::move(whole), receipts_);
     }
     jobs_.erase(ticket.value);
     if (!is_collecting_) reports_->bell.ring();

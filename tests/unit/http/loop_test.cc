@@ -436,7 +436,7 @@ TEST_CASE("What waits behind requests that run has a budget too: reading stops t
     const std::string pad = "X: " + std::string(50'000, 'x') + "\r\n";
     for (std::size_t i = 0; i < 1200; ++i) {
         senders.push_back(door.client());
-        senders.back().send(post("clicks", "{}"));
+        senders.back().send(post("clicks", "{\n}"));  // with two lines it joins no group
         senders.back().send(request("GET", "/livez", pad));
     }
     while (door.catalog.shard.held() < senders.size())

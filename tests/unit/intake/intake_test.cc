@@ -101,6 +101,7 @@ TEST_CASE("A receipt's error says whether to send again") {
     node.catalog.shard.full = false;
     node.catalog.shard.hold = true;
     door.submit("clicks", "{}");
+    door.intake.before_sleep();
     node.clock.advance_s(30);
     door.intake.expire();
     CHECK(door.error() == Errc::timed_out);
