@@ -148,6 +148,11 @@ class Filter {
             load_argument(1);
             allow_if_equal(RLIMIT_CPU);
         });
+        // Abseil, which newer versions of RE2 use, gives its memory a name.
+        when(SYS_prctl, [&] {
+            load_argument(0);
+            allow_if_equal(PR_SET_VMA);
+        });
         for (const int call : {SYS_tgkill, SYS_kill}) {
             when(call, [&] {
                 load_argument(0);

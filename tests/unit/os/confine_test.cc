@@ -14,6 +14,7 @@
 #include <signal.h>
 #include <string>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -97,6 +98,7 @@ TEST_CASE("child: allowed", "[.][child-allowed]") {
         if (::pread(fd, &byte, 1, 0) == 1 && byte == 'x') tell("read ");
         ::close(fd);
         void* memory = ::mmap(nullptr, 1 << 20, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+        ::prctl(PR_SET_VMA, PR_SET_VMA_ANON_NAME, memory, 1 << 20, "named");  // some kernels refuse it
         if (memory != MAP_FAILED && ::munmap(memory, 1 << 20) == 0) tell("mapped ");
         timespec moment{0, 1000};
         ::nanosleep(&moment, nullptr);
@@ -105,6 +107,9 @@ TEST_CASE("child: allowed", "[.][child-allowed]") {
 }
 TEST_CASE("child: socket", "[.][child-socket]") {
     behind_filter([] { ::socket(AF_INET, SOCK_STREAM, 0); });
+}
+TEST_CASE("child: prctl", "[.][child-prctl]") {
+    behind_filter([] { ::prctl(PR_SET_PDEATHSIG, 0); });
 }
 TEST_CASE("child: write", "[.][child-write]") {
     behind_filter([] { opened(folder() + "/mine/new", O_WRONLY | O_CREAT); });
@@ -200,7 +205,7 @@ TEST_CASE("behind the filter a process reads, computes and talks") {
 
 TEST_CASE("behind the filter everything else ends the process") {
     const Folder folder;
-    for (const char* what : {"socket", "write", "append", "exec", "fork", "code", "memory", "kills"}) {
+    for (const char* what : {"socket", "write", "append", "exec", "fork", "code", "memory", "kills", "prctl"}) {
         INFO(what);
         os::Child child = child_of("[child-" + std::string(what) + "]");
         const std::string all = said(child);
