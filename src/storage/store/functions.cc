@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/utf8.h"
+#include "record/json_syntax.h"
 #include "record/time.h"
 #include "record/time_math.h"
 #include "store/database.h"
@@ -153,6 +154,12 @@ void ago(sqlite3_context* context, int, sqlite3_value** arguments) {
     if (ms) sqlite3_result_int64(context, std::max(clock_of(context).now_ms, INT64_MIN / 2) - *ms);
 }
 
+// json_valid() as before SQLite 3.42, which gives NULL for NULL where stored views have 0.
+void is_valid_json(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const auto* text = reinterpret_cast<const char*>(sqlite3_value_text(arguments[0]));
+    sqlite3_result_int(context, text != nullptr && record::is_json(text) ? 1 : 0);
+}
+
 }  // namespace
 
 std::optional<std::int64_t> bucket_start(std::int64_t ms, std::int64_t size_ms) {
@@ -199,6 +206,7 @@ Status register_functions(sqlite3* db, const QueryClock* clock, bool bad_time_is
     };
     for (const Function& f : functions)
         TRY(add(f));
+    if (sqlite3_libversion_number() >= 3'042'000) TRY(add({"json_valid", 1, is_valid_json}));
     const bool is_first = semantics == Semantics::first;
     for (const Function& f : is_first ? time_functions<record::parse_time_literal>(bad_time_is_null)
                                       : time_functions<record::parse_time>(bad_time_is_null))

@@ -107,9 +107,6 @@ std::string guard_fault(Guard guard, std::string_view text) {
 }
 
 Status register_guards(sqlite3* db, Use use) {
-    // SQLITE_RESULT_SUBTYPE: weir_real_json marks its result as JSON, which SQLite 3.45 and later want to know. Earlier
-    // headers lack the name, and earlier versions ignore the bit.
-    constexpr int gives_subtype = 0x001000000;
     constexpr int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS | gives_subtype;
     const auto add = [&](const char* name, auto* call) -> Status {
         void* is_view = use == Use::again ? db : nullptr;

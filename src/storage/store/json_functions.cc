@@ -136,7 +136,7 @@ Status register_json_functions(sqlite3* db) {
                                            {"json_extract", 2, read_json<Gives::extract>},
                                            {"weir_json_number", 1, json_number},
                                            {"weir_json_like", 2, json_like}};
-    constexpr int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS;
+    constexpr int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS | gives_subtype;
     for (const Function& f : json_functions) {
         const int code =
             sqlite3_create_function_v2(db, f.name, f.arguments, flags, nullptr, f.call, nullptr, nullptr, nullptr);

@@ -100,7 +100,7 @@ TEST_CASE("settings of the file") {
     CHECK(one(*db, "PRAGMA secure_delete") == "0");
     CHECK(one(*db, "PRAGMA wal_autocheckpoint") == "0");
     CHECK(one(*db, "SELECT bucket(61000, '1m')") == "60000");
-    CHECK(Database::engine_version() == "3.40.1");
+    CHECK(one(*db, "SELECT sqlite_version()") == "'" + Database::engine_version() + "'");
 }
 
 TEST_CASE("the log grows until a checkpoint and is used again after it") {

@@ -59,6 +59,14 @@ TEST_CASE("quote gives a literal, of a REAL with digits that no version changes"
     CHECK(result_of("quote(NULL) || quote(-5) || quote('it''s') || quote(x'0aff')") == "'NULL-5'it''s'X'0AFF''");
 }
 
+TEST_CASE("json_valid is the same with every version of SQLite") {
+    CHECK(result_of("json_valid(NULL)") == "0");
+    CHECK(result_of("json_valid('{a:1}')") == "0");
+    CHECK(result_of("json_valid('[1] x')") == "0");
+    CHECK(result_of("json_valid(' [1, {}] ')") == "1");
+    CHECK(result_of("json_valid(1.5)") == "1");
+}
+
 TEST_CASE("weir_number is what SQLite's sum() adds") {
     for (const char* value : {"7", "-1.5", "'7'", "' 7 '", "'1e3'", "'1a'", "'a'", "''", "x'31'", "NULL",
                               "9223372036854775807", "'9223372036854775808'"}) {

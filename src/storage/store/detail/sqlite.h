@@ -13,6 +13,10 @@
 
 namespace weir::store::detail {
 
+// SQLITE_RESULT_SUBTYPE, the flag of a function that marks results as JSON. Without it, SQLite 3.45 and later can make
+// the call fail. Earlier headers lack the name, and earlier versions ignore the bit.
+constexpr int gives_subtype = 0x001000000;
+
 struct CloseConnection {
     void operator()(sqlite3* db) const { sqlite3_close_v2(db); }
 };
