@@ -172,7 +172,8 @@ def new_columns(t):
 
 
 def stream_misses_nothing(t):
-    t.there("CREATE TABLE @ (id int PRIMARY KEY, v text); INSERT INTO @ VALUES (1), (2), (3, repeat('x', 34000000))")
+    t.there("CREATE TABLE @ (id int PRIMARY KEY, v text); INSERT INTO @ VALUES (1), (2);"
+            "INSERT INTO @ VALUES (3, repeat('x', 34000000))")
     t.here("CREATE STREAM @ " + CHANGES)
     t.here("CREATE SOURCE @ FROM pg('@') INTO @")
     t.is_in("stopped", "32 MiB")
@@ -340,6 +341,7 @@ def test_mirrors_equal_their_tables_after_a_leader_and_postgres_fail_under_pgben
         before = history.source("written")[0]
         wait_for(lambda: history.source("written")[0] > before + 20, "changes arrive", PATIENCE)
 
+    sums = "SELECT bid, count(*) AS n, sum(abalance) AS balance FROM pgbench_accounts GROUP BY bid"
     with LogicalPostgres() as postgres, Cluster(env=settings(None, pg=postgres.url)) as cluster:
         assert pgbench("-i", "-I", "dtp").wait() == 0
         postgres.rows("INSERT INTO pgbench_branches VALUES (1, 0); ALTER TABLE pgbench_history REPLICA IDENTITY FULL;"
@@ -354,6 +356,7 @@ def test_mirrors_equal_their_tables_after_a_leader_and_postgres_fail_under_pgben
         try:
             for one in accounts, tellers, history:
                 one.begin()
+            accounts.here(f"CREATE MATERIALIZED VIEW sums AS {sums}")
             goes_on()
             leader.kill()
             cluster.start()
@@ -369,6 +372,7 @@ def test_mirrors_equal_their_tables_after_a_leader_and_postgres_fail_under_pgben
         becomes(lambda: postgres.rows("SELECT 1 FROM pg_stat_activity WHERE application_name = 'pgbench'"), [],
                 "pgbench has ended")
         accounts.agrees("SELECT aid, bid, abalance FROM @ ORDER BY aid")
+        becomes(lambda: accounts.here("SELECT * FROM sums ORDER BY bid"), postgres.table(sums + " ORDER BY 1"), "sums")
         tellers.agrees("SELECT tid, tbalance FROM @ ORDER BY tid")
         becomes(lambda: history.here("SELECT count(*), sum(after ->> 'delta') FROM @"),
                 postgres.table("SELECT count(*), sum(delta) FROM pgbench_history"), "each change once")
