@@ -22,7 +22,6 @@ from three_nodes import Cluster
 RELEASED = os.path.join(harness.ROOT, "tests", "system", "released", "efb9b14")
 WITH_CLUSTERS = os.path.join(harness.ROOT, "tests", "system", "released", "533dc04")
 WITH_FLOWS = os.path.join(harness.ROOT, "tests", "system", "released", "ab9975a")
-RELEASED_SQLITE = "3.40.1"  # Debian 12's
 
 # Answers that a later change altered on purpose: statement -> (the rows now, why).
 CHANGED = {}
@@ -130,20 +129,8 @@ def test_released_clean_data_open_with_the_same_answers():
     opens(WITH_FLOWS, "clean", "0:98")
 
 
-def is_refused_for_its_sqlite(release):
-    with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
-        unpack(release, "killed", folder)
-        ran = subprocess.run([harness.WEIR, "serve", "--data", folder, "--http", "127.0.0.1:0"], capture_output=True, text=True, timeout=60)
-        assert ran.returncode != 0 and f"SQLite {RELEASED_SQLITE} that did not shut down cleanly" in ran.stderr, ran
-
-
 def test_released_killed_data_open_with_the_same_answers():
-    with Server() as server:
-        has_the_same_sqlite = server.sql("SELECT sqlite FROM sys.nodes") == [[RELEASED_SQLITE]]
-    if not has_the_same_sqlite:
-        for release in RELEASED, WITH_CLUSTERS, WITH_FLOWS:
-            is_refused_for_its_sqlite(release)
-        return
+    """Another SQLite refuses only entries after a checkpoint. These have no checkpoint, or nothing after it."""
     opens(RELEASED, "killed", "0:81")
     opens(WITH_CLUSTERS, "killed", "0:87", "answers.killed.json.gz")
     opens(WITH_FLOWS, "killed", "0:97", "answers.killed.json.gz")
