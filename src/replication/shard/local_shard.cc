@@ -57,6 +57,8 @@ constexpr std::size_t flush_here_bytes_max = 64 * limits::kib;
 // While rows wait for their time and that is soon, apply is woken for so much at once, and for fewer bytes not at all.
 constexpr std::size_t apply_bytes_min = 8 * limits::kib;
 constexpr std::int64_t apply_sleep_us_max = 20'000;
+constexpr std::int64_t settle_every_us = 2'000;  // while entries wait
+constexpr std::int64_t early_commit_share = 5;   // commits for a reader that waits take a fifth of the time at most
 // A disk that has megabytes to write is slow without being hung, and so is that of the next leader.
 constexpr std::int64_t flush_patience_us = 1'000'000, busy_flush_patience_us = 15'000'000;
 constexpr std::size_t busy_flush_bytes_min = 8 * limits::mib;
@@ -138,7 +140,15 @@ class Shard final : public LocalShard {
     LogIndex visible() const override { return LogIndex(visible_.value()); }
     bool wait_visible(LogIndex index, std::chrono::milliseconds timeout) override {
         expect_reads();
-        return visible_.wait_for(index.value, timeout);
+        if (visible() >= index) return true;
+        // An index that may never come must not hurry every commit from now on.
+        const std::uint64_t wanted = std::min(index.value, known_end().value + 1);
+        for (std::uint64_t before = awaited_; before < wanted;)
+            if (awaited_.compare_exchange_weak(before, wanted)) {
+                apply_inbox_.interrupt();
+                break;
+            }
+        return timeout.count() > 0 && visible_.wait_for(index.value, timeout);
     }
     void expect_reads() override {
         const std::int64_t now_us = clock_.monotonic_us();
@@ -192,6 +202,8 @@ class Shard final : public LocalShard {
     void flusher_thread();
     void apply_thread();
     Status run_apply();
+    bool is_awaited() const { return awaited_ > visible().value; }
+    Result<std::int64_t> settle_rows(bool is_drained);
     void checkpoint_thread();
     Status check_databases();
     void fail(const char* what, const Error& error);
@@ -212,6 +224,8 @@ class Shard final : public LocalShard {
     DiskReserve disk_reserve_;
     std::atomic<std::uint64_t> frees_at_{0};  // the last entry that frees disk space
     std::atomic<std::int64_t> reads_until_us_{0};
+    std::atomic<std::uint64_t> awaited_{0};  // the highest index that a reader has waited for
+    std::int64_t early_commit_us_ = 0;       // not before this. The apply thread's
     os::Snapshot<apply::Definitions> definitions_{nullptr};
     std::shared_ptr<const apply::Definitions> readers_as_of_;  // the admission thread's, as is the next
     std::map<ObjectId, replica::Readers> readers_;
@@ -768,7 +782,7 @@ Status Shard::run_apply() {
     bool is_last = false;  // the checkpoint that is wanted: from there on nothing changes by itself
     while (!finish_) {
         if (entries.empty() || applier_->must_wait()) {
-            const bool is_soon = applier_->rows_wait() && wait_us <= apply_sleep_us_max;
+            const bool is_soon = applier_->rows_wait() && wait_us <= apply_sleep_us_max && !is_awaited();
             apply_inbox_.wait_for(std::chrono::microseconds(wait_us), is_soon ? apply_bytes_min : 0);
         }
         messages.clear();
@@ -800,6 +814,7 @@ Status Shard::run_apply() {
         if (!entries.empty()) last_checkpoint_made_ = false;
         applier_->make_room(LogIndex(frees_at_));
         applier_->defer_rows(options_.defers_rows && clock_.monotonic_us() >= reads_until_us_);
+        std::int64_t settled_us = clock_.monotonic_us();
         while (!finish_ && !entries.empty() && !applier_->must_wait()) {
             const std::size_t bytes = bytes_of(entries.front());
             read_back_bytes_ = entries.front().buffer ? 0 : entries.front().place.length;
@@ -808,11 +823,14 @@ Status Shard::run_apply() {
             apply_inbox_.release(bytes);
             read_back_bytes_ = 0;
             os::let_others_run();
-            // Rows are due every few ms however many entries are waiting.
+            // Rows are due however many entries wait. But a commit after the first would make the others wait for the
+            // next one.
+            if (clock_.monotonic_us() - settled_us < settle_every_us) continue;
             TRY(applier_->settle(false));
+            settled_us = clock_.monotonic_us();
         }
         if (is_last && entries.empty()) applier_->want_checkpoint();  // the one that was may have come before the end
-        wait_us = TRY(applier_->settle(false));
+        wait_us = TRY(settle_rows(entries.empty() && apply_inbox_.bytes() == 0));
         // A query would get deferred rows at once, so their wait is no lag.
         if (const auto lag =
                 applier_->defers_rows() ? query_lag_.on_visible(applier_->applied(), clock_) : std::nullopt)
@@ -834,6 +852,16 @@ bool Shard::give_room() {
     if (disk_reserve_.give_part()) return true;
     const auto has_columns = disk_.exists(dir_ + "/columns");
     return has_columns && has_columns.value() && disk_.remove_tree(dir_ + "/columns");
+}
+
+// Commits rows before their time if a reader waits and there is nothing else to do. Returns how long apply may sleep.
+Result<std::int64_t> Shard::settle_rows(bool is_drained) {
+    if (!is_drained || !recovered_ || !applier_->rows_wait() || !is_awaited()) return applier_->settle(false);
+    const std::int64_t now_us = clock_.monotonic_us();
+    if (now_us < early_commit_us_) return std::min(TRY(applier_->settle(false)), early_commit_us_ - now_us);
+    const std::int64_t wait_us = TRY(applier_->settle(true));
+    early_commit_us_ = now_us + early_commit_share * (clock_.monotonic_us() - now_us);
+    return wait_us;
 }
 
 // In the midst of something that cannot begin anew. False: the shard stops.

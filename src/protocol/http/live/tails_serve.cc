@@ -197,6 +197,8 @@ std::int64_t Tails::step() {
     }
     unsent_gauge_.set(static_cast<double>(all_unsent_));
     watch_shards();
+    for (auto& [id, shard] : shards_)
+        if (!shard.streams.empty() || !shard.views.empty()) shard.port->hurry();
     return until_due(now_us);
 }
 

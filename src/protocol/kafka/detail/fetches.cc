@@ -103,6 +103,7 @@ std::optional<std::uint64_t> Fetches::before_sleep() {
     for (; next != open_.end() && next->first.first <= now_us; ++next)
         wake(next->first, next->second);
     begin_reads();
+    if (std::ranges::any_of(open_, [](const auto& open) { return open.second.is_waiting; })) broker_.home().hurry();
     if (next == open_.end()) return std::nullopt;
     return (next->first.first - now_us) / 1000 + 1;
 }
