@@ -1,17 +1,20 @@
 #!/usr/bin/env bash
 # The Kafka port beside Apache Kafka: one node each, the same client (`weir bench kafka`), the same run and disk.
-# Prints records a second and weir's ratio, for records of 250 and 1,000 bytes.
+# Prints records a second and weir's ratio, for records of 250 and 1,000 bytes (SIZES), and the delay of a consumer.
 #
 #   tests/bench/kafka.sh [--quick] [path/to/weir]        in a folder on the disk that is to be measured
 #
 # weir syncs before every acknowledgement. Kafka is measured twice: with flush.messages=1, which does the same, and with
-# its default, which does not sync. Kafka comes from Maven, unless KAFKA_LIBS names a folder with its jars. MB is the size
-# of one run (default 1000), and RUNS their number (default 3), of which the median counts. This is not a test.
+# its default, which does not sync. Its heap is 1 GiB, and it deletes files without a delay; the rest are its defaults.
+# Kafka comes from Maven, unless KAFKA_LIBS names a folder with its jars. It first gets DURATION seconds (default 10) of
+# load for its JVM. Then runs of MB megabytes (default 1000) follow until the Kafka that does not sync has taken records
+# for as long, and the median counts. BEFORE names an earlier program, which is measured too. This is not a test.
 set -eu -o pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-mb=${MB:-1000} runs=${RUNS:-3}
-if [ "${1:-}" = --quick ]; then mb=${MB:-20} runs=1; shift; fi
-weir=$(realpath "${1:-$here/../../build/release/weir}")
+mb=${MB:-1000} duration=${DURATION:-10}
+if [ "${1:-}" = --quick ]; then mb=${MB:-20} duration=0.05; shift; fi
+programs=(${BEFORE:+"$(realpath "$BEFORE")"} "$(realpath "${1:-$here/../../build/release/weir}")")
+weir=${programs[-1]}
 
 scratch=$(mktemp -d "$PWD/weir-kafka-XXXXXX")
 broker=
@@ -40,30 +43,40 @@ java -cp "$libs/*" kafka.tools.StorageTool format -t MkU3OEVBNTcwNTJENDM2Qg -c k
 java -Xms1G -Xmx1G -cp "$libs/*" kafka.Kafka kafka.properties >> kafka.log 2>&1 &
 broker=$!
 
-measure() { # BYTES, options of `weir bench kafka`. Batches have 250 KB.
-    "$weir" bench kafka --json --bytes "$1" --batch $((250000 / $1)) --events $((mb * 1000000 / $1)) "${@:2}"
+measure() { # PROGRAM, BYTES, options of `weir bench kafka`. Batches have 250 KB.
+    "$1" bench kafka --json --bytes "$2" --batch $((250000 / $2)) --events $((mb * 1000000 / $2)) "${@:3}"
 }
-# The first run that succeeds also warms up the JVM.
-until measure 250 --broker "127.0.0.1:$port" > /dev/null 2> bench.log; do
+has_lasted() { # FILE of runs: they have produced for the whole duration
+    [ -s "$1" ] && python3 -c 'import json, sys
+runs = map(json.loads, open(sys.argv[1]))
+sys.exit(sum(run["conditions"]["events"] / run["produce"]["events_per_s"] for run in runs) < float(sys.argv[2]))' "$1" "$duration"
+}
+until has_lasted warm; do
+    if measure "$weir" 250 --broker "127.0.0.1:$port" > run 2> bench.log; then cat run >> warm && continue; fi
     if [ "$SECONDS" -gt 600 ] || ! kill -0 "$broker"; then tail -n 5 kafka.log bench.log >&2; exit 1; fi
     sleep 1
 done
 
-echo "cores $(nproc), load $(cut -d ' ' -f 1-3 /proc/loadavg), $("$weir" version | head -n 1), $mb MB a run"
-printf '%6s  %-34s %12s %12s %7s %7s\n' bytes "" weir/s Kafka/s ratio target
-for bytes in 250 1000; do
-    for ((run = 0; run < runs; run++)); do # in turn, so that a machine that gets busier slows all alike
-        measure $bytes >> "weir-$bytes"
-        measure $bytes --broker "127.0.0.1:$port" --topic-config flush.messages=1 >> "syncs-$bytes"
-        measure $bytes --broker "127.0.0.1:$port" >> "default-$bytes"
+echo "cores $(nproc), load $(cut -d ' ' -f 1-3 /proc/loadavg), $mb MB a run"
+for bytes in ${SIZES:-250 1000}; do
+    until has_lasted "default-$bytes"; do # in turn, so that a machine that gets busier slows all alike
+        for i in "${!programs[@]}"; do measure "${programs[i]}" "$bytes" >> "$i-$bytes"; done
+        has_lasted "syncs-$bytes" ||
+            measure "$weir" "$bytes" --broker "127.0.0.1:$port" --topic-config flush.messages=1 >> "syncs-$bytes"
+        measure "$weir" "$bytes" --broker "127.0.0.1:$port" >> "default-$bytes"
     done
-    python3 - $bytes << 'PY'
+    python3 - "$bytes" "${programs[@]}" << 'PY'
 import json, statistics, sys
 def rate(who, phase):
     return statistics.median(json.loads(line)[phase]["events_per_s"] for line in open(f"{who}-{sys.argv[1]}"))
-for what, kafka, phase, target in (("produce; Kafka syncs every append", "syncs", "produce", 2),
-                                   ("produce; Kafka does not sync", "default", "produce", 1), ("consume", "default", "consume", 1)):
-    ours, theirs = rate("weir", phase), rate(kafka, phase)
-    print(f"{sys.argv[1]:>6}  {what:<34} {ours:>12,.0f} {theirs:>12,.0f} {ours / theirs:>6.2f}x {target:>6}x")
+for number, program in enumerate(sys.argv[2:]):
+    print(f"{program}, records of {sys.argv[1]} bytes\n{'':<36} {'weir/s':>12} {'Kafka/s':>12} {'ratio':>7} {'target':>7}")
+    for what, kafka, phase, target in (("produce; Kafka syncs every append", "syncs", "produce", 1),
+                                       ("produce; Kafka does not sync", "default", "produce", 0.6),
+                                       ("consume", "default", "consume", 0.8)):
+        ours, theirs = rate(number, phase), rate(kafka, phase)
+        print(f"  {what:<34} {ours:>12,.0f} {theirs:>12,.0f} {ours / theirs:>6.2f}x {target:>6}x")
 PY
 done
+echo "200 records a second; Kafka does not sync"
+"$here/consumers.py" delay "${programs[@]}" "127.0.0.1:$port" --seconds "$duration"

@@ -25,8 +25,9 @@ fi
 weir=$(realpath "${1:-$here/../../build/release/weir}")
 [ -x "$weir" ] || { echo "error: no weir at $weir; cmake --preset release && cmake --build --preset release" >&2; exit 2; }
 
-singles=60000 bulk=1000000 seconds=5
-[ $quick = 1 ] && singles=5000 bulk=50000 seconds=1
+# Each peer's run takes ten seconds or more on two cores. Kafka's broker and client get some load before theirs.
+singles=1200000 bulk=5000000 flowing=500000 seconds=10
+[ $quick = 1 ] && singles=5000 bulk=50000 flowing=20000 seconds=1
 
 scratch=$(mktemp -d "$PWD/weir-peers-XXXXXX")
 started=()
@@ -128,7 +129,7 @@ PY
     }
     if redis_run redis-single.json $singles 64 1; then row Redis "one event, 64 connections" single.json redis-single.json
     else skipped Redis "redis-benchmark: $(last_line redis.err)"; fi
-    if redis_run redis-bulk.json $((bulk / 4)) 8 1000; then row Redis "1,000 in flight x 8 connections" bulk.json redis-bulk.json
+    if redis_run redis-bulk.json $bulk 8 1000; then row Redis "1,000 in flight x 8 connections" bulk.json redis-bulk.json
     else skipped Redis "redis-benchmark: $(last_line redis.err)"; fi
     unset LD_LIBRARY_PATH
     end_started
@@ -210,15 +211,15 @@ P
     # Half as long again is spent on warming up, which takes three JVMs on the same cores longer than one.
     if kafka_run 120 kafka-single.json single 64 $((seconds * $1)); then row Kafka "one event, 64 connections" single.json kafka-single.json
     else skipped Kafka "single: $(last_line kafka.err)"; fi
-    if kafka_run 120 kafka-bulk.json bulk 8 $bulk; then row Kafka "256 KiB batches, 8 connections" bulk.json kafka-bulk.json
+    if kafka_run 240 kafka-bulk.json bulk 8 $bulk; then row Kafka "256 KiB batches, 8 connections" bulk.json kafka-bulk.json
     else skipped Kafka "bulk: $(last_line kafka.err)"; fi
     if [ "$1" = 1 ]; then
-        if kafka_run 90 kafka-view.json view 8 $((bulk / 4)) "$scratch/kafka-streams"; then
+        if kafka_run 180 kafka-view.json view 8 $flowing "$scratch/kafka-streams"; then
             row "Kafka Streams" "hourly view holds everything" bulk.json kafka-view.json view
         else skipped "Kafka Streams" "$(last_line kafka.err)"; fi
         local flow
         for flow in hop join; do
-            if within 240 "$here/flows.py" "$weir" --events $((bulk / 2)) --json $flow > $flow.json 2> kafka.err &&
+            if within 240 "$here/flows.py" "$weir" --events $flowing --json $flow > $flow.json 2> kafka.err &&
                 within 300 java -Xmx1G -cp 'kafka/classes:kafka/libs/*' Flows "$brokers" $flow "$scratch/kafka-$flow" > kafka-$flow.json 2> kafka.err; then
                 row "Kafka Streams" "$flow holds everything" $flow.json kafka-$flow.json
             else skipped "Kafka Streams" "$flow: $(last_line kafka.err)"; fi

@@ -199,7 +199,7 @@ public class Kafka {
             }
             case "bulk" -> {
                 topics("warm", "bulk");
-                send("warm", connections, count / 5);
+                send("warm", connections, count / 2);
                 System.out.printf("{\"events_per_s\": %.0f}%n", count / send("bulk", connections, count));
             }
             case "view" -> {

@@ -1,0 +1,126 @@
+#!/usr/bin/env python3
+"""Ingest with all of its work, and single events beside Redis. Servers run in the current folder.
+
+sustained  batches of 1,000, from the first request until column files and compression have caught up; also the peak,
+           which ends with the last answer, and the compactor's CPU time as a ratio to that of the other threads
+single     one event per request on 64 connections, and Redis Streams with appendfsync always: rate and CPU time
+"""
+import argparse
+import glob
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+import time
+from typing import Any
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
+import harness  # noqa: E402
+
+TAIL_EVENTS = 2_000  # of each partition, that get no column file
+EVENT = json.dumps({"event_id": "a" * 24, "text": "x" * 210})  # for Redis, as large as ours
+
+
+def cpu_seconds(pid: int, thread: str = "") -> float:
+    """Of the process, or of its threads with this name."""
+    if not thread:
+        return float(harness.cpu_ticks(pid) / os.sysconf("SC_CLK_TCK"))
+    ticks = 0
+    for path in glob.glob(f"/proc/{pid}/task/*/stat"):
+        with open(path) as file:
+            name, fields = file.read().rsplit(")", 1)
+        ticks += sum(map(int, fields.split()[11:13])) if name.endswith("(" + thread) else 0
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def start_load(client: str, server: harness.Server, events: int, *options: str) -> subprocess.Popen[bytes]:
+    return subprocess.Popen([client, "bench", "ingest", "--server", f"http://127.0.0.1:{server.port}", "--json",
+                             "--events", str(events), *options], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+
+
+def result_of(load: subprocess.Popen[bytes]) -> Any:
+    result = json.loads(load.communicate()[0])
+    assert result["ok"], result
+    return result
+
+
+def has_caught_up(folder: str, stream: str, ends: list[list[int]]) -> bool:
+    """Each partition has one uncompressed segment, and column files up to its tail."""
+    for partition, end in ends:
+        files = glob.glob(f"{folder}/d/shards/0/columns/{stream}/p{partition}/*.parquet")
+        covered = max((int(os.path.basename(path).split("-")[1]) for path in files), default=0)
+        uncompressed = glob.glob(f"{folder}/d/shards/0/streams/{stream}/p{partition}/*.log")
+        if covered <= end - TAIL_EVENTS or len(uncompressed) > 1:
+            return False
+    return True
+
+
+def sustained(client: str, events: int) -> str:
+    with tempfile.TemporaryDirectory(prefix="weir-ingest-", dir=".") as folder, \
+            harness.Server(os.path.abspath(folder)) as server:
+        load = start_load(client, server, events)
+        while not server.metric("weir_ingest_bytes_total") and load.poll() is None:  # it makes the events first
+            time.sleep(0.05)
+        began = time.monotonic()
+        peak = result_of(load)["events_per_s"]
+        name = server.sql("SELECT name FROM sys.streams")[0][0]
+        ends = server.sql(f"SELECT _partition, max(_offset) + 1 FROM {name} GROUP BY 1")
+        largest = max(glob.glob(f"{folder}/d/shards/0/streams/*/p0/*.log*"), key=os.path.getsize)
+        while not has_caught_up(folder, largest.split("/")[-3], ends):
+            assert time.monotonic() - began < 600, "the compactor does not catch up"
+            time.sleep(0.1)
+        rate = events / (time.monotonic() - began)
+        total, compactor = cpu_seconds(server.pid()), cpu_seconds(server.pid(), "weir-compact")
+    return (f"sustained {rate:,.0f} events/s, peak {peak:,.0f}; CPU {total / events * 1e6:.2f} us an event; "
+            f"column files and compression {compactor / (total - compactor):.2f} of the CPU of ingest")
+
+
+def single(client: str, events: int) -> tuple[float, float]:
+    """Events a second, and the server's CPU seconds for one. As for Redis, what is done later does not count."""
+    with tempfile.TemporaryDirectory(prefix="weir-ingest-", dir=".") as folder, \
+            harness.Server(os.path.abspath(folder)) as server:
+        load = start_load(client, server, events, "--batch", "1", "--connections", "64", "--duplicates", "0")
+        return result_of(load)["events_per_s"], cpu_seconds(server.pid()) / events
+
+
+def redis(events: int) -> tuple[float, float]:
+    port = str(harness.free_ports(1)[0])
+    with tempfile.TemporaryDirectory(prefix="weir-ingest-", dir=".") as folder, subprocess.Popen(
+            ["redis-server", "--port", port, "--bind", "127.0.0.1", "--dir", folder, "--appendonly", "yes",
+             "--appendfsync", "always", "--save", ""], stdout=subprocess.DEVNULL) as server:
+        try:
+            harness.wait_for(lambda: subprocess.run(["redis-cli", "-p", port, "ping"], capture_output=True).stdout
+                             == b"PONG\n", "Redis")
+            table = subprocess.run(["redis-benchmark", "-p", port, "-c", "64", "-n", str(events), "--csv", "XADD",
+                                    "events", "*", "event", EVENT], capture_output=True, text=True, check=True).stdout
+            return float(re.findall(r'"([0-9.]+)"', table.splitlines()[-1])[-7]), cpu_seconds(server.pid) / events
+        finally:
+            server.terminate()
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("what", choices=["sustained", "single"])
+    parser.add_argument("weir", nargs="+", help="the programs to measure; the last one also sends the events")
+    parser.add_argument("--events", type=int, help="default: 10,000,000 in batches, 1,200,000 single ones")
+    options = parser.parse_args()
+    client = os.path.abspath(options.weir[-1])
+    events = options.events or (10_000_000 if options.what == "sustained" else 1_200_000)
+    if options.what == "single":
+        redis_rate, redis_cpu = redis(events)
+        print(f"Redis (appendfsync always, which is not its default): {redis_rate:,.0f} events/s, "
+              f"CPU {redis_cpu * 1e6:.1f} us an event", flush=True)
+    for program in options.weir:
+        harness.WEIR = os.path.abspath(program)
+        if options.what == "sustained":
+            print(f"{program}: {sustained(client, events)}", flush=True)
+            continue
+        rate, cpu = single(client, events)
+        print(f"{program}: {rate:,.0f} events/s, CPU {cpu * 1e6:.1f} us an event; over Redis: rate "
+              f"{rate / redis_rate:.2f}, CPU {cpu / redis_cpu:.2f}", flush=True)
+
+
+if __name__ == "__main__":
+    main()
