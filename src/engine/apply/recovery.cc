@@ -98,6 +98,7 @@ Status Applier::recover() {
     TRY(consumer_groups_.recover(state_));
     TRY(staging_.recover(state_));
     TRY(open_database());
+    TRY(flows_->find_seeds());
     // Before any file is removed: what looks unlisted may be listed in the part that is missing.
     TRY(may_start(parts(engine)));
     if (const std::string now = store::Database::engine_version(); engine != now) {

@@ -427,7 +427,7 @@ class RowViewPlanner {
         if (kind == count || kind == count_distinct) return AggregateInputs{value, value};
         const std::string type = aggregate_type(kind, value.type, view_semantics);
         if ((kind == sum || kind == avg || kind >= approx_quantile) && value.type != "INTEGER" && value.type != "REAL")
-            value = raw_term(value.sql + " + 0");
+            value = raw_term("weir_number(" + value.sql + ")");
         const bool has_by = kind == arg_max || kind == arg_min;
         const TypedTerm by = has_by ? in_order(TRY(exact_term(scope, *call.args[1]))) : value;
         if (has_by || kind == min || kind == max)

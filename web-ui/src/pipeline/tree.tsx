@@ -130,16 +130,19 @@ function Branches({ g, edges, above }: { g: Graph; edges: Edge[]; above: Edge[] 
         const box = boxOf(g, e), { rate, lagS } = box;
         const why = trouble(g, e);
         // A view that joins a table is below its stream too, and is followed from there.
-        const isJoin = g.views.get(e.source ?? "")?.kind === "table" && !isLeaf(e);
+        const from = isLeaf(e) ? undefined : g.views.get(e.source ?? "")?.kind;
+        const isJoin = from === "table" && g.views.get(e.target)?.stream !== e.source;
+        // Rows pass here, and only events have a rate.
+        const passesRows = from === "table" || from === "view";
         const around = (isLeaf(e) || isJoin ? undefined : g.edges.get(e.target)) ?? [];
         const sources = around.filter((n) => n.kind === "source"), next = around.filter((n) => n.kind !== "source");
         return (
-          <li key={keyOf(e)} class={why ? "slow" : rate && !isJoin ? "flowing" : ""}>
+          <li key={keyOf(e)} class={why ? "slow" : rate && !passesRows ? "flowing" : ""}>
             {sources.length > 0 && <div class="flow-sources">{sources.map((s) => <Source key={s.target} g={g} e={s} />)}</div>}
             <div class="flow-step">
               <p class="flow-arrow num">
-                <b>{isJoin ? "joined by" : e.kind === "alert" ? "checked by" : f.withUnit(rate, e.kind === "sink" ? "rows/s" : "events/s")}</b>
-                <span>{lagS !== null && !isJoin && `lag ${f.seconds(lagS)}`}</span>
+                <b>{isJoin ? "joined by" : passesRows ? "read by" : e.kind === "alert" ? "checked by" : f.withUnit(rate, e.kind === "sink" ? "rows/s" : "events/s")}</b>
+                <span>{lagS !== null && !passesRows && `lag ${f.seconds(lagS)}`}</span>
               </p>
               <Card e={e} box={box} why={why} />
             </div>

@@ -79,7 +79,8 @@ class Applier::Flows {
     Status seed(View& view);  // after add(), and after its table was asked for
     Status tell_readers(View& source, std::string_view key, const std::vector<store::Value>* row);
     Status drain_readers(View& source);
-    void drop_seeds();  // after a checkpoint
+    Status find_seeds();  // at a start
+    void drop_seeds();    // after a checkpoint
 
   private:
     Status check_followed(const View& view, const FlowPlan& plan) const;
@@ -115,7 +116,7 @@ class Applier::Flows {
     std::set<ObjectId> due_;  // flows, in this entry
     record::ColumnBatch columns_;
     const View* seeded_ = nullptr;    // by seed(), right now
-    bool has_seeds_ = true;           // view.db may have seed tables
+    std::set<std::string> seeds_;     // tables of view.db
     std::int64_t next_build_us_ = 0;  // when flows that are being built may go on
 };
 

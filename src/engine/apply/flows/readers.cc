@@ -116,7 +116,7 @@ Status Applier::Flows::seed_from(View& view, View& source) {
         TRY(self_.database_->exec("CREATE TABLE IF NOT EXISTS " + name + " AS SELECT * FROM " +
                                   store::quote_name(view_table(source.id))));
     }
-    has_seeds_ = true;
+    seeds_.insert(name);
     const auto rows = TRY(self_.database_->prepare("SELECT * FROM " + name));
     std::vector<store::Value> row(source.plan.columns.size());
     while (!view.stopped() && TRY(rows->step())) {
@@ -142,24 +142,22 @@ Status Applier::Flows::seed(View& view) {
     return Error{Errc::io, "reading the rows for " + view.name + ": " + seeded.error().detail};
 }
 
+Status Applier::Flows::find_seeds() {
+    const auto names = TRY(self_.database_->prepare("SELECT name FROM sqlite_master WHERE name GLOB 'seed_*'"));
+    while (TRY(names->step()))
+        seeds_.emplace(names->column(0).text);
+    return {};
+}
+
 void Applier::Flows::drop_seeds() {
-    if (!std::exchange(has_seeds_, false)) return;
-    const auto list = [this]() -> Status {
-        const auto names = TRY(self_.database_->prepare("SELECT name FROM sqlite_master WHERE name GLOB 'seed_*'"));
-        while (TRY(names->step())) {
-            const std::string name(names->column(0).text);
-            const std::string_view rest = std::string_view(name).substr(seed_prefix.size());
-            if (number_from<std::uint64_t>(rest.substr(0, rest.find('_'))).value_or(0) > self_.checkpointed_.value) {
-                has_seeds_ = true;
-                continue;
-            }
-            self_.row_changes_.emplace_back(
-                [this, name] { return self_.database_->exec("DROP TABLE IF EXISTS " + store::quote_name(name)); });
-            self_.unsettled_ = true;
-        }
-        return {};
-    };
-    if (!list()) has_seeds_ = true;  // they only take room, so the next checkpoint may try again
+    std::erase_if(seeds_, [this](const std::string& name) {
+        const std::string_view rest = std::string_view(name).substr(seed_prefix.size());
+        if (number_from<std::uint64_t>(rest.substr(0, rest.find('_'))) > self_.checkpointed_.value) return false;
+        self_.row_changes_.emplace_back(
+            [this, name] { return self_.database_->exec("DROP TABLE IF EXISTS " + store::quote_name(name)); });
+        self_.unsettled_ = true;
+        return true;
+    });
 }
 
 Status Applier::Flows::step_rows(View& view, Entry& entry) {

@@ -99,7 +99,10 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
     const QueryOutline outline = outline_of(cursor, first);
     TokenSpan span{first, outline.end};
     if (grouping) {
-        grouping.value().query = {cursor.text(span), cursor.places(span)};
+        CreateView& view = grouping.value();
+        view.query = {cursor.text(span), cursor.places(span)};
+        for (const Token& later : cursor.tokens().subspan(span.last))  // HAVING may follow EMIT
+            if (later.is_word("HAVING")) view.query.sql += " HAVING " + view.having_sql;
         return grouping;
     }
     const bool is_plain = !outline.is_nested && !outline.has_top;

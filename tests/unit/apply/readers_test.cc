@@ -1,0 +1,124 @@
+// Flows that follow tables and views: what depends on the place in the log. tests/system/test_row_views.py has the
+// rest.
+#include "apply/flow_plan.h"
+#include "unit/apply/bench.h"
+
+#include <catch2/catch_test_macros.hpp>
+
+#include <map>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace weir::apply {
+namespace {
+
+struct ReaderBench : Bench {
+    explicit ReaderBench(std::function<void(ApplyOptions&)> tuning = {}) : Bench(std::move(tuning)) {
+        REQUIRE(add({log::RaiseFormat{Format::v4}}));
+        create("CREATE STREAM s (k INTEGER, n INTEGER) PARTITIONS 1");
+        create("CREATE TABLE t (k INTEGER PRIMARY KEY, n INTEGER)");
+    }
+
+    void create(const std::string& text) {
+        const sql::FindStream find = [this](std::string_view name) { return definitions->source(name); };
+        sql::Statement parsed = sql::parse(text).value();
+        if (auto* stream = std::get_if<sql::CreateStream>(&parsed)) {
+            if (stream->query) *stream = settle_flow(*stream, nullptr, find, Format::v4).value();
+            make(log::ObjectKind::stream, stream->name.c_str(), sql::canonical(*stream).c_str());
+        } else {
+            auto& view = std::get<sql::CreateView>(parsed);
+            view.is_row_view = view.is_row_view || find(view.stream)->is_table();
+            sql::settle(view, 4);
+            const record::StreamPtr root = definitions->root_stream(view.stream);
+            view.printed = plan_flow(*root, view, find).value().printed;
+            make(log::ObjectKind::view, view.name.c_str(), sql::canonical(view).c_str(), root->id);
+        }
+        REQUIRE(answers.back().has_value());
+    }
+    void view(const std::string& name, const std::string& select) {
+        create("CREATE MATERIALIZED VIEW " + name + " AS " + select);
+    }
+    void send(const std::string& to, const std::vector<std::pair<int, int>>& keyed) {
+        std::vector<std::pair<std::int64_t, std::string>> records;
+        records.reserve(keyed.size());
+        for (const auto& [k, n] : keyed)
+            records.emplace_back(t0, "{\"k\":" + std::to_string(k) + ",\"n\":" + std::to_string(n) + "}");
+        const std::int64_t base = std::exchange(ends[to], ends[to] + static_cast<std::int64_t>(keyed.size()));
+        REQUIRE(add({batch_of(definitions->stream(to)->id, 0, base, records)}).has_value());
+    }
+    std::string table(const std::string& name) {
+        settle();
+        return rows("SELECT c0, c1 FROM " + view_table(definitions->flow(name)->id) + " ORDER BY 1");
+    }
+    std::string seeds() const { return rows("SELECT count(*) FROM sqlite_master WHERE name GLOB 'seed_*'"); }
+
+    std::map<std::string, std::int64_t> ends;
+};
+
+}  // namespace
+
+TEST_CASE("readers: a replay gives a new reader the rows of its entry, though view.db has later ones") {
+    ReaderBench b([](ApplyOptions& options) { options.checkpoint_every_us = INT64_MAX / 2; });
+    b.view("totals", "SELECT k, sum(n) AS n FROM t GROUP BY k");
+    b.send("t", {{1, 10}});
+    b.create("CREATE TABLE seen AS SELECT s.n, v.n AS total FROM s JOIN totals v ON v.k = s.k PRIMARY KEY (n)");
+    b.view("all_seen", "SELECT count(*) AS events, sum(total) AS total FROM seen");
+    b.send("s", {{1, 1}});
+    b.send("t", {{1, 20}});
+    b.send("s", {{1, 2}});
+    const std::string before = b.digest();
+    b.jobs.clear();  // the checkpoint that was asked for never ends
+    b.reopen_and_replay();
+    CHECK(b.digest() == before);
+    b.send("s", {{1, 3}});
+    CHECK(b.table("seen") == "1|10 2|20 3|20");
+    CHECK(b.table("all_seen") == "3|50");
+    CHECK(b.seeds() == "3");
+    while (!b.jobs.empty())
+        b.run_job();
+    b.checkpoint();
+    b.settle();
+    CHECK(b.seeds() == "0");
+}
+
+TEST_CASE("readers: builds follow views meanwhile, and a join of a stream sees them as they were at each event") {
+    for (const bool restarts : {false, true}) {
+        ReaderBench b;
+        b.view("doubled", "SELECT k, 2 * n AS n FROM t");
+        b.send("s", {{1, 1}});
+        b.send("t", {{1, 10}});
+        b.applier->pause();  // builds stay where they are
+        b.create("CREATE TABLE seen AS SELECT s.n, d.n AS w FROM s JOIN doubled d ON d.k = s.k PRIMARY KEY (n)");
+        b.view(
+            "mixed",
+            "SELECT g.k, g.n + d.n AS n FROM (SELECT k, sum(n) AS n FROM s GROUP BY k) g JOIN doubled d ON d.k = g.k");
+        b.send("t", {{1, 20}, {2, 5}});
+        b.send("s", {{1, 2}, {2, 3}});
+        while (!b.jobs.empty())
+            b.run_job();
+        if (restarts) b.checkpoint();
+        b.send("t", {{1, 30}});
+        b.reopen_and_replay();
+        while (b.definitions->flow("seen")->state != "live" || b.definitions->flow("mixed")->state != "live")
+            b.make_live();
+        b.send("s", {{1, 4}});
+        CHECK(b.table("seen") == "1|20 2|40 3|10 4|60");
+        CHECK(b.table("mixed") == "1|67 2|13");
+    }
+}
+
+TEST_CASE("readers: a view that keeps too much stops, and so do those that read it") {
+    ReaderBench b([](ApplyOptions& options) { options.groups_max = 4; });
+    b.view("sums", "SELECT * FROM (SELECT k, sum(n) AS n FROM s GROUP BY k)");
+    b.view("best", "SELECT k, n FROM sums ORDER BY n DESC LIMIT 1");
+    b.send("s", {{1, 1}, {2, 2}});
+    CHECK(b.table("best") == "2|2");
+    b.send("s", {{3, 0}, {4, 0}, {5, 0}, {6, 0}, {7, 0}, {8, 0}, {9, 0}});
+    b.settle();
+    CHECK(b.definitions->flow("sums")->state.starts_with("stopped: it keeps more than 16 rows and values"));
+    CHECK(b.definitions->flow("best")->state == "stopped: sums, which it reads, has stopped");
+}
+
+}  // namespace weir::apply
