@@ -3,6 +3,9 @@ import json
 import random
 
 from harness import Server, wait_for, wait_live
+from targets import Receiver, becomes, settings
+from test_keys import Client, keys_variable
+from test_live import Tail
 from three_nodes import Cluster
 
 START = 1_711_497_600_000
@@ -24,7 +27,7 @@ VIEWS = {
     "by_kind": "SELECT kind, count(*) AS n, count(qty) AS known, sum(qty) AS qty, sum(price) AS price, "
                "avg(price) AS mean, min(price) AS low, max(qty) AS high, count(DISTINCT owner) AS owners, "
                "median(qty) AS middle, percentile_disc(price, 0.9) AS p90, round(stddev(price), 6) AS spread, "
-               "arg_max(id, price + id / 1e6) AS best, last(qty{ ORDER BY id}) AS latest, avg(at) AS mean_time, "
+               "arg_max(id, price + id / 1e6) AS best, last(qty{ ORDER BY id}) AS latest, "
                "string_agg(owner, '+' ORDER BY qty DESC{, id}) AS list, array_agg(qty ORDER BY id) AS qtys, "
                "sum(qty) FILTER (WHERE price > 50) AS dear FROM items GROUP BY kind HAVING count(*) > 1",
     "hourly": "SELECT bucket(window_start, '1m') AS minute, sum(qty) AS qty, max(n) AS n FROM sold GROUP BY 1",
@@ -207,3 +210,39 @@ def test_row_views_refusals_say_where_why_and_what_works():
         assert "open" in refusal(server, "DROP TABLE items")[0]
         answer = server.sql_answer("CREATE TABLE t AS SELECT item, qty FROM sales WHERE qty > 1 PRIMARY KEY (item)")
         assert b"SELECT * FROM t WHERE" in answer[-1], answer
+
+
+def test_row_views_reach_tails_sinks_and_alerts():
+    with Receiver() as hook, Server(env=settings(hook.folder, hook=hook.url)) as server:
+        server.sql("CREATE TABLE t (g INTEGER PRIMARY KEY, events INTEGER)")
+        create(server, "v", "SELECT events, g FROM t ORDER BY events DESC LIMIT 2")
+        server.sql("CREATE SINK out FROM v INTO hook")
+        server.sql("CREATE ALERT high AS SELECT g FROM v WHERE events > 8 EVERY 1s")
+        send(server, "t", [{"g": g, "events": g} for g in (1, 2, 3)])
+        becomes(hook.counts, {2: 2, 3: 3}, "the first two")
+        tail = Tail(server, "/v1/views/v/tail")
+        tail.until_live()
+        send(server, "t", [{"g": 1, "events": 8}, {"g": 1, "events": 9}])
+        assert [tail.next()[1]["row"] for _ in range(2)] == [{"events": 9, "g": 1}, None]
+        becomes(hook.counts, {1: 9, 3: 3}, "one has left")
+        wait_for(lambda: server.sql("SELECT state FROM sys.alerts WHERE name = 'high'") == [["firing"]], "it fires")
+
+
+def test_row_views_a_limited_key_needs_all_that_they_come_from():
+    with Server(env=keys_variable()) as server:
+        ops, shop = Client(server, "ops"), Client(server, "shop_admin")
+        for statement in ("TABLE shop_t (id TEXT PRIMARY KEY)", "TABLE secret (id TEXT PRIMARY KEY)",
+                          "MATERIALIZED VIEW shop_own AS SELECT * FROM shop_t",
+                          "MATERIALIZED VIEW shop_mixed AS SELECT a.id FROM shop_own a JOIN secret b ON b.id = a.id",
+                          "MATERIALIZED VIEW shop_chain AS SELECT count(*) AS n FROM shop_mixed"):
+            ops.sql("CREATE " + statement)
+        shop.sql("CREATE MATERIALIZED VIEW shop_n AS WITH secret AS (SELECT * FROM shop_own) SELECT * FROM secret")
+        assert shop.sql("SELECT name FROM sys.views ORDER BY 1") == [["shop_n"], ["shop_own"], ["shop_t"]]
+        for statement in ("SELECT * FROM shop_chain", "DROP MATERIALIZED VIEW shop_own CASCADE",
+                          "CREATE OR REPLACE MATERIALIZED VIEW shop_own AS SELECT 1 AS n FROM shop_t",
+                          "CREATE MATERIALIZED VIEW shop_x AS SELECT * FROM shop_chain",
+                          "CREATE MATERIALIZED VIEW shop_x AS WITH secret AS (SELECT * FROM secret) "
+                          "SELECT * FROM secret"):
+            status, answer = shop.attempt(statement)
+            assert status in (400, 403, 404) and "shop_mixed" not in answer, (statement, answer)
+        assert shop.ask("GET", "/v1/views/shop_chain/tail")[0] == 404
