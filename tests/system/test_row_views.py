@@ -200,6 +200,8 @@ def test_row_views_refusals_say_where_why_and_what_works():
                 ("SELECT max(n) AS n FROM (SELECT count(*) AS n FROM TUMBLE(sales, 1m) GROUP BY window_start KEEP 1h)",
                  "KEEP", "create that view first"),
                 ("SELECT kind, qty FROM items GROUP BY kind", "qty", "neither an aggregate"),
+                ("SELECT sum(qty) + n AS x FROM sales", "n AS", "nor in GROUP BY"),
+                ("SELECT percentile_cont(qty) AS x FROM sales", "qty)", "percentile_cont(x, 0.99)"),
                 ("SELECT id FROM items WHERE at > now()", "now", "queries"),
                 ("SELECT id, nothing_here FROM items", "nothing_here", "no such column"),
                 ("SELECT * FROM items i JOIN owners o ON o.id = i.owner", "SELECT", "two columns")]:

@@ -497,11 +497,11 @@ TEST_CASE("CREATE MATERIALIZED VIEW: windows and columns that cannot work") {
     from("s EMIT FINAL", "FINAL", "needs a window");
     from("s SEMANTICS 2", "SEMANTICS", "needs SEMANTICS 3");
     from("s FROM NOW FROM RETAINED", "FROM RETAINED", "cannot be combined");
-    invalid(start + "a FROM s", "SELECT", "an aggregate or GROUP BY");
+    CHECK(view(start + "a FROM s").is_row_view);  // only the catalog knows whether s is a table
     invalid(start + "sum(a) FILTER (b) FROM s", "b)", "expected WHERE");
-    invalid(start + "sum(a) + b FROM s", "b FROM", "nor in GROUP BY");
-    invalid(start + "x + y * 2 FROM s GROUP BY x + y", "x + y * 2", "nor in GROUP BY");
-    invalid(start + "2 - x - y FROM s GROUP BY x - y", "x - y FROM", "nor in GROUP BY");
+    invalid(start + "sum(a) + b FROM TUMBLE(s, 1h) GROUP BY window_start", "b FROM", "nor in GROUP BY");
+    invalid(start + "x + y * 2 FROM TUMBLE(s, 1h) GROUP BY window_start, x + y", "x + y * 2", "nor in GROUP BY");
+    invalid(start + "2 - x - y FROM TUMBLE(s, 1h) GROUP BY window_start, x - y", "x - y FROM", "nor in GROUP BY");
     CHECK(view(start + "(x + y) * 2, x + y > count(*) FROM s GROUP BY x + y").items[1].computed[0].key == 0);
 }
 
@@ -522,8 +522,8 @@ TEST_CASE("CREATE MATERIALIZED VIEW: sessions, spreads and quantiles") {
     made = view(start + "stddev(a) AS d, var_pop(a) AS p FROM TUMBLE(s, 1h) GROUP BY window_start");
     CHECK(canonical(made).starts_with(start + "stddev_samp(a) AS d, var_pop(a) AS p FROM"));
     CHECK_FALSE(third_feature(made).empty());
-    invalid(start + "percentile_cont(a) FROM s", "a)", "percentile_cont(x, 0.99)");
-    invalid(start + "percentile_cont(0.9) WITHIN GROUP (ORDER BY a DESC) FROM s", "WITHIN", "without DESC");
+    invalid(start + "percentile_cont(a) FROM TUMBLE(s, 1h)", "a)", "percentile_cont(x, 0.99)");
+    invalid(start + "percentile_cont(0.9) WITHIN GROUP (ORDER BY a DESC) FROM TUMBLE(s, 1h)", "WITHIN", "without DESC");
 }
 
 TEST_CASE("CREATE MATERIALIZED VIEW: weeks start on Monday from SEMANTICS 3 on") {
@@ -551,7 +551,7 @@ TEST_CASE("CREATE MATERIALIZED VIEW: what is not built is named") {
     unbuilt(view_of("window_start", "JOIN t USING (a) GROUP BY 1"), "USING", "USING");
     unbuilt(view_of("window_start", "GROUP BY 1 EMIT CHANGES EVERY 1s THEN FINAL"), "THEN", "THEN FINAL");
     unbuilt(view_of("window_start", "GROUP BY 1 LATE TO x"), "LATE", "LATE TO");
-    unbuilt(view_of("window_start", "GROUP BY 1 ORDER BY 1"), "ORDER", "ORDER BY");
+    unbuilt(view_of("window_start", "GROUP BY 1 ORDER BY 1"), "ORDER", "add LIMIT");
     unbuilt("CREATE INDEX i ON t (a)", "INDEX", "CREATE INDEX");
 }
 

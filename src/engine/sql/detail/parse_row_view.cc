@@ -27,7 +27,7 @@ struct QueryOutline {
     std::size_t inner_clause = 0;  // of a view, in a subquery; 0: none
     bool is_nested = false;        // it has a subquery
     bool has_top = false;          // LIMIT, QUALIFY or OVER
-    bool has_window = false;
+    bool has_window = false;       // or another function, in FROM
 };
 
 QueryOutline outline_of(const Cursor& cursor, std::size_t first) {
@@ -43,9 +43,8 @@ QueryOutline outline_of(const Cursor& cursor, std::size_t first) {
         outline.is_nested = outline.is_nested || (token.is("(") && (next.is_word("SELECT") || next.is_word("WITH")));
         outline.has_top =
             outline.has_top || token.is_word("LIMIT") || token.is_word("QUALIFY") || token.is_word("row_number");
-        outline.has_window =
-            outline.has_window ||
-            (next.is("(") && (token.is_word("TUMBLE") || token.is_word("HOP") || token.is_word("SESSION")));
+        outline.has_window = outline.has_window || (depth == 0 && token.is_word("FROM") && next.is_name() &&
+                                                    cursor.token(outline.end + 2).is("("));
     }
     return outline;
 }
