@@ -113,7 +113,7 @@ def test_a_wrong_expression_is_shown_where_it_stands_in_the_statement():
                 ("ALTER STREAM a ADD COLUMN b INTEGER CHECK (n > 1 OR  nope)", "nope", "no such column: nope")):
             status, _, body = server.sql_answer(statement)
             told = json.loads(body)
-            assert status == (404 if "is a view" in why else 400), told
+            assert status == 400, told
             assert told["position"] == statement.index(at) and why in told["detail"], (statement, told)
             shown = server.cli("sql", statement)
             lines = shown.stderr.decode().splitlines()

@@ -605,7 +605,7 @@ class RowViewPlanner {
         if (!select.distinct_on.empty())
             return refuse(at, "for DISTINCT ON (k), write QUALIFY row_number() OVER (PARTITION BY k ORDER BY x) = 1");
         if (select.groups_by_all || select.has_rollup)
-            return refuse(select.where_end,
+            return refuse(select.groups_by_all ? select.where_end + 2 : select.group_end - 1,
                           "GROUP BY ALL and ROLLUP are only for queries: in a materialized view, list "
                           "the terms or their numbers");
         if (query.offset != nullptr) return refuse(query.offset->token, "use OFFSET when you query the view");
