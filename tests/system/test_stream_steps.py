@@ -139,7 +139,8 @@ def test_stream_steps_union_keeps_whole_events_and_each_input_has_its_watermarks
         assert server.sql("SELECT n FROM final") == []
         send(server, "us", [{"k": "x", "ts": START + 70_000}])
         assert server.sql("SELECT n FROM final") == [[3]]
-        assert server.sql("SELECT count(*), sum(_raw ->> 'undeclared') FROM world WHERE k = 'x'") == [[6, 1]]
+        assert server.sql("SELECT count(*) FROM world WHERE k = 'x'") == [[6]]
+        assert b"undeclared" in server.request("GET", "/v1/streams/world/events?from=earliest")[2]
         assert "over stream eu and stream us" in str(server.sql("EXPLAIN VIEW world"))
         assert "world" in refusal(server, "DROP STREAM us")[1]
         server.sql("ALTER STREAM us ADD COLUMN more INTEGER")
@@ -253,7 +254,7 @@ def test_stream_steps_that_cannot_work_are_refused_with_the_place_and_what_works
                 ("id FROM a UNION SELECT id FROM b", "UNION", "write UNION ALL"),
                 ("id FROM a UNION ALL SELECT id, v FROM b", "id, v", "first SELECT has 1 columns"),
                 ("v FROM a UNION ALL SELECT v FROM b", "v FROM b", "CAST one"),
-                ("id FROM a UNION ALL SELECT nothing FROM b", "nothing", "no such column"),
+                ("id FROM a UNION ALL SELECT missing FROM b", "missing", "no such column"),
                 ("id FROM a UNION ALL SELECT id FROM absent", "absent", "no stream named"),
                 ("v FROM a UNION ALL SELECT v FROM timeless", "timeless", "256 partitions"),
                 ("id FROM a UNION ALL SELECT id FROM b, json_each(v)", "json_each", "another derived stream"),
