@@ -30,12 +30,24 @@ class Flow(NamedTuple):
     target: float
     statement: str
     rows_an_order: float = 1  # that the result counts
+    parts: tuple[str, ...] = ()  # flows that it reads
+    wanted: str = ""  # a query that gives the result's rows, if it does not count the orders
+    waiting: int = 0  # orders at the end that it cannot have written yet
 
 
 def view(source: str, by: str = "window_start, kind") -> str:
     return f"CREATE MATERIALIZED VIEW result AS SELECT {by}, count(*) AS n, sum(cents) AS c FROM {source} GROUP BY {by}"
 
 
+def changing(select: str, *parts: str, wanted: str = "") -> Flow:
+    return Flow(0.4, "CREATE MATERIALIZED VIEW result AS " + select, parts=parts, wanted=wanted or select)
+
+
+def over(call: str) -> Flow:
+    return Flow(0.4, f"CREATE STREAM result AS SELECT id, {call} AS x FROM orders LATENESS 10s", waiting=11_100)
+
+
+LATEST = "CREATE TABLE latest AS SELECT sku, kind, cents FROM orders PRIMARY KEY (sku)"
 FLOWS = {
     "tumbling": Flow(1, view("TUMBLE(orders, 1m)")),
     "no-window": Flow(0.9, view("orders", "kind")),
@@ -48,6 +60,21 @@ FLOWS = {
     # Payments are up to ten seconds out of order, and requests overtake each other.
     "join": Flow(0.3, "CREATE STREAM result AS SELECT o.id, p.cents FROM orders o JOIN payments p "
                       "ON p.id = o.id AND p.ts BETWEEN o.ts AND o.ts + 10s LATENESS 20s"),
+    # What keeping the last order of each product costs by itself. The three that read it include that.
+    "table": Flow(0, LATEST.replace("latest", "result"),
+                  wanted="SELECT sku, last(kind), last(cents) FROM orders GROUP BY 1"),
+    "table-filter": changing("SELECT sku, cents FROM latest WHERE kind = 0", LATEST),
+    "table-sum": changing("SELECT kind, count(*) AS n, sum(cents) AS c FROM latest GROUP BY kind", LATEST),
+    "table-join": changing("SELECT l.sku, l.cents, p.shelf FROM latest l JOIN products p ON p.sku = l.sku", LATEST),
+    "view-of-view": changing("SELECT kind, sum(n) AS n, max(c) AS c FROM minutes GROUP BY kind",
+                             view("TUMBLE(orders, 1m)").replace("result", "minutes")),
+    "top-n": changing("SELECT kind, cents FROM (SELECT kind, cents, row_number() OVER (PARTITION BY kind "
+                      "ORDER BY cents DESC) AS place FROM orders) WHERE place <= 10"),
+    "union": Flow(0.4, "CREATE STREAM result AS SELECT id, cents, ts FROM orders UNION ALL "
+                       "SELECT id, cents, ts FROM payments", 2),
+    "lag": over("cents - lag(cents) OVER (PARTITION BY visitor ORDER BY ts)"),
+    "moving-sum": over("sum(cents) OVER (PARTITION BY visitor ORDER BY ts RANGE 5s PRECEDING)"),
+    "asof": Flow(0.4, view("TUMBLE(orders, 1m) o ASOF JOIN tiers t ON t.low <= o.id", "window_start, t.shelf")),
 }
 
 
@@ -61,6 +88,7 @@ def make_events(count: int) -> dict[str, list[str]]:
                    for n in range(count)],
         "payments": [f'{{"id":{n},"cents":{chance.randrange(9999)},"ts":{START_MS + n + chance.randrange(10_000)},'
                      f'{note}}}' for n in range(count)],
+        "tiers": [f'{{"low":{n * 10},"shelf":{n % 10}}}' for n in range(PRODUCTS)],
         "products": [f'{{"sku":"s{n}","shelf":{n % 10}}}' for n in range(PRODUCTS)]}
 
 
@@ -90,18 +118,24 @@ def send(server: harness.Server, events: dict[str, list[str]], streams: list[str
 
 def measure(name: str, events: dict[str, list[str]]) -> dict[str, float]:
     flow = FLOWS[name]
-    streams = ["orders", "payments"] if name == "join" else ["orders"]
+    streams = ["orders", "payments"] if "payments" in flow.statement else ["orders"]
     with tempfile.TemporaryDirectory(prefix="weir-flows-", dir=".") as folder, \
             harness.Server(os.path.abspath(folder)) as server:
         for statement in STREAMS:
             server.sql(statement)
-        if name == "lookup":
-            server.sql("CREATE TABLE products (sku TEXT PRIMARY KEY, shelf INTEGER)")
-            send(server, events, ["products"])
-        server.sql(flow.statement)
+        for table, key in (("products", "sku TEXT"), ("tiers", "low INTEGER")):
+            if table in flow.statement:
+                server.sql(f"CREATE TABLE {table} ({key} PRIMARY KEY, shelf INTEGER)")
+                send(server, events, [table])
+        for statement in (*flow.parts, flow.statement):
+            server.sql(statement)
         seconds, ticks = send(server, events, streams)
-        found = server.sql(f"SELECT {'sum(n)' if 'VIEW' in flow.statement else 'count(*)'} FROM result")
-        assert found == [[round(flow.rows_an_order * len(events["orders"]))]], (name, found)
+        if flow.wanted:
+            for one, other in (("SELECT * FROM result", flow.wanted), (flow.wanted, "SELECT * FROM result")):
+                assert server.sql(f"SELECT count(*) FROM ({one} EXCEPT {other})") == [[0]], name
+        else:
+            found = server.sql(f"SELECT {'sum(n)' if 'VIEW' in flow.statement else 'count(*)'} FROM result")[0][0]
+            assert 0 <= round(flow.rows_an_order * len(events["orders"])) - found <= flow.waiting, (name, found)
     count = len(events["orders"]) * len(streams)
     return {"events_per_s": count / seconds, "events_per_cpu_s": count * os.sysconf("SC_CLK_TCK") / max(ticks, 1)}
 
@@ -124,13 +158,14 @@ def main() -> int:
         return 0
 
     def median(name: str) -> float:
-        return statistics.median(measure(name, events)["events_per_cpu_s"] for _ in range(options.runs))
+        runs = max(options.runs, 3) if name == "tumbling" else options.runs  # every ratio depends on it
+        return statistics.median(measure(name, events)["events_per_cpu_s"] for _ in range(runs))
 
     def row(name: str, rate: float, ratio: float, target: float) -> bool:
-        print(f"{name:10}{rate:22,.0f}{ratio:8.2f}{target:8.2f}{'  MISSED' if ratio < target else ''}", flush=True)
+        print(f"{name:14}{rate:22,.0f}{ratio:8.2f}{target:8.2f}{'  MISSED' if ratio < target else ''}", flush=True)
         return ratio >= target
 
-    print(f"{'flow':10}{'events per CPU second':>22}{'ratio':>8}{'target':>8}")
+    print(f"{'flow':14}{'events per CPU second':>22}{'ratio':>8}{'target':>8}")
     base, met = median("tumbling"), []
     for name, flow in FLOWS.items():
         rate = base if name == "tumbling" else median(name)

@@ -74,6 +74,8 @@ def test_demo_has_something_to_show_and_leaves_nothing():
         assert sorted(row[0] for row in demo.sql("SELECT sql FROM sys.queries")) == sorted(tries)  # the page has them too
         assert demo.sql("SELECT DISTINCT region FROM regions_1m ORDER BY 1") == [["Americas"], ["Asia"], ["Europe"]]
         assert demo.sql("SELECT max(n) > 1 FROM visits") == [[1]]
+        assert demo.sql("SELECT count(*), sum(requests = (SELECT sum(n) FROM paths_10m p WHERE p.path IS t.path)) "
+                        "FROM top_paths t") == [[10, 10]]
         table = re.search(r"Iceberg table in (\S+)", demo.log()).group(1)
         wait_for(lambda: os.path.exists(table + "/metadata/version-hint.text"), "the Iceberg table", 60)
         # It goes on, and orders are of requests that there are.

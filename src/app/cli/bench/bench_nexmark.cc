@@ -114,6 +114,12 @@ class NexmarkBench {
     }
 
     Status create_flow(House& house, const NexmarkQuery& query) {
+        if (query.parts) {
+            for (const char* statement : *query.parts)
+                TRY(bench_query(house.client, statement, ""));
+            TRY(bench_query(house.client, std::string("CREATE MATERIALIZED VIEW result AS ") + query.sql, ""));
+            return {};
+        }
         const bool joins_table = query.reads == NexmarkQuery::Reads::bids_and_table;
         if (joins_table) {
             TRY(bench_query(house.client, "CREATE TABLE side_input (id INTEGER PRIMARY KEY, label TEXT)", ""));

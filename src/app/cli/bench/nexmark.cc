@@ -24,6 +24,7 @@ constexpr std::int64_t first_category = 10, categories = 5;
 constexpr std::int64_t auction_ms_max = 333;  // twice as long as it takes to make those in flight
 constexpr std::uint64_t small_channels = 10'000;
 constexpr std::array<const char*, 4> large_channels{"Google", "Facebook", "Baidu", "Apple"};
+constexpr std::array<const char*, 6> person_states{"AZ", "CA", "ID", "OR", "WA", "WY"};
 
 // splitmix64 as a sequence.
 class Draws {
@@ -115,8 +116,9 @@ void add_person(std::uint64_t number, const LoadOptions& options, NexmarkLoad& m
     std::string line = "{\"id\":" + std::to_string(person.id) + ",\"name\":\"" + person.name;
     line += "\",\"email_address\":\"" + word_of(draws, 7) + "@mail.example";
     line += "\",\"credit_card\":\"" + word_of(draws, 19);
-    line += "\",\"city\":\"" + word_of(draws, 8);
-    line += "\",\"state\":\"" + word_of(draws, 2);
+    person.city = word_of(draws, 8);
+    person.state = person_states[static_cast<std::size_t>(draws.below(person_states.size()))];
+    line += "\",\"city\":\"" + person.city + "\",\"state\":\"" + person.state;
     line += "\",\"date_time\":\"" + record::format_rfc3339(person.time_ms);
     line += "\",\"extra\":\"" + word_of(draws, 100 + draws.below(50)) + "\"}\n";
     append_line(made.person_load, line, options.batch);
@@ -139,7 +141,8 @@ void add_auction(std::uint64_t number, const LoadOptions& options, NexmarkLoad& 
     line += "\",\"initial_bid\":" + std::to_string(initial_bid);
     line += ",\"reserve\":" + std::to_string(initial_bid + price_of(draws));
     line += ",\"date_time\":\"" + record::format_rfc3339(auction.time_ms);
-    line += "\",\"expires\":\"" + record::format_rfc3339(auction.time_ms + 1 + draws.below(auction_ms_max));
+    auction.expires_ms = auction.time_ms + 1 + draws.below(auction_ms_max);
+    line += "\",\"expires\":\"" + record::format_rfc3339(auction.expires_ms);
     line += "\",\"seller\":" + std::to_string(auction.seller) + ",\"category\":" + std::to_string(auction.category);
     line += ",\"extra\":\"" + word_of(draws, 310 + draws.below(160)) + "\"}\n";
     append_line(made.auction_load, line, options.batch);

@@ -26,6 +26,7 @@ struct NexmarkPerson {
     std::int64_t id = 0;
     std::string name;
     std::int64_t time_ms = 0;
+    std::string city = {}, state = {};
 };
 
 struct NexmarkAuction {
@@ -33,7 +34,7 @@ struct NexmarkAuction {
     std::string item_name;
     std::int64_t seller = 0;
     std::int64_t category = 0;
-    std::int64_t time_ms = 0;
+    std::int64_t time_ms = 0, expires_ms = 0;
 };
 
 enum class NexmarkKind : std::uint8_t { person, auction, bid };

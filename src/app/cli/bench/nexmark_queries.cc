@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <limits>
 #include <map>
+#include <numeric>
 #include <set>
 #include <string_view>
 #include <unordered_map>
@@ -161,6 +162,65 @@ NexmarkRows bids_with_auctions(const NexmarkLoad& made) {
         BidSum& sum = sums[Row().add(bid.auction).add(found->second->item_name).add(found->second->seller).text()];
         sum = {sum.bids + 1, sum.price + bid.price};
     }
+    return rows_of_sums(sums);
+}
+
+NexmarkRows local_offers(const NexmarkLoad& made) {
+    NexmarkRows rows;
+    for (const NexmarkAuction& auction : made.auctions) {
+        const auto seller = std::ranges::lower_bound(made.persons, auction.seller, {}, &NexmarkPerson::id);
+        if (auction.category != 10 || seller == made.persons.end()) continue;
+        if (seller->state == "OR" || seller->state == "ID" || seller->state == "CA")
+            rows.push_back(Row().add(seller->name).add(seller->city).add(seller->state).add(auction.id).text());
+    }
+    std::ranges::sort(rows);
+    return rows;
+}
+
+// Of each auction that had bids while it was open: the first with the highest price.
+std::map<const NexmarkAuction*, const NexmarkBid*> winners_of(const NexmarkLoad& made) {
+    std::map<const NexmarkAuction*, const NexmarkBid*> winners;
+    for (const NexmarkBid& bid : made.bids) {
+        const auto auction = std::ranges::lower_bound(made.auctions, bid.auction, {}, &NexmarkAuction::id);
+        if (auction == made.auctions.end() || bid.time_ms < auction->time_ms || bid.time_ms > auction->expires_ms)
+            continue;
+        const NexmarkBid*& best = winners[&*auction];
+        if (best == nullptr || bid.price > best->price) best = &bid;
+    }
+    return winners;
+}
+
+NexmarkRows prices_of_categories(const NexmarkLoad& made) {
+    std::map<std::int64_t, BidSum> sums;
+    for (const auto& [auction, bid] : winners_of(made)) {
+        BidSum& sum = sums[auction->category];
+        sum = {sum.bids + 1, sum.price + bid->price};
+    }
+    NexmarkRows rows;
+    for (const auto& [category, sum] : sums)
+        rows.push_back(
+            Row().add(category).add(real_text(static_cast<double>(sum.price) / static_cast<double>(sum.bids))).text());
+    return rows;
+}
+
+NexmarkRows winning_bids(const NexmarkLoad& made) {
+    NexmarkRows rows;
+    for (const auto& [auction, bid] : winners_of(made))
+        rows.push_back(Row().add(auction->id).add(auction->item_name).add(bid->price).time(bid->time_ms).text());
+    std::ranges::sort(rows);
+    return rows;
+}
+
+NexmarkRows ten_highest_bids(const NexmarkLoad& made) {
+    std::map<std::int64_t, std::multiset<std::int64_t>> prices;
+    for (const NexmarkBid& bid : made.bids) {
+        std::multiset<std::int64_t>& highest = prices[bid.auction];
+        highest.insert(bid.price);
+        if (highest.size() > 10) highest.erase(highest.begin());
+    }
+    std::map<std::string, BidSum> sums;
+    for (const auto& [auction, highest] : prices)
+        sums[Row().add(auction).text()] = {std::ssize(highest), std::reduce(highest.begin(), highest.end())};
     return rows_of_sums(sums);
 }
 
@@ -334,12 +394,26 @@ NexmarkRows folders_of_urls(const NexmarkLoad& made) {
 
 const std::vector<NexmarkQuery>& nexmark_views() {
     using Reads = NexmarkQuery::Reads;
+    using Parts = std::vector<const char*>;
     static const std::vector<NexmarkQuery> views{
-        {"q5", "the auctions with the most bids in 10 s, every 2 s", "the view counts, and a query picks the top ones",
-         "SELECT window_start, auction, count(*) AS bids FROM HOP(bid, 10s, 2s) GROUP BY window_start, auction",
-         hot_items, Reads::bids,
-         "SELECT window_start, auction, bids FROM (SELECT *, max(bids) OVER (PARTITION BY window_start) AS most "
-         "FROM result) WHERE bids = most"},
+        {"q3", "who sells in one category, in three states", "",
+         "SELECT p.name, p.city, p.state, a.id FROM offers a JOIN sellers p ON p.id = a.seller", local_offers,
+         Reads::persons_and_auctions, "SELECT * FROM result",
+         Parts{"CREATE TABLE offers AS SELECT id, seller FROM auction WHERE category = 10 PRIMARY KEY (id)",
+               "CREATE TABLE sellers AS SELECT id, name, city, state FROM person WHERE state IN ('OR', 'ID', 'CA') "
+               "PRIMARY KEY (id)"}},
+        {"q4", "the average winning price of each category", "an auction is open for at most a minute, which all are",
+         "SELECT category, avg(won) AS average FROM (SELECT id, category, max(price) AS won FROM valid "
+         "GROUP BY id, category) GROUP BY category",
+         prices_of_categories, Reads::bids_and_auctions, "SELECT * FROM result",
+         Parts{"CREATE STREAM valid AS SELECT a.id, a.category, b.price FROM bid b JOIN auction a ON a.id = b.auction "
+               "AND b.date_time BETWEEN a.date_time AND a.date_time + 1m AND b.date_time <= a.expires LATENESS 1h"}},
+        {"q5", "the auctions with the most bids in 10 s, every 2 s", "",
+         "SELECT c.window_start, c.auction, c.bids FROM counts c JOIN (SELECT window_start, max(bids) AS most "
+         "FROM counts GROUP BY window_start) m ON m.window_start = c.window_start WHERE c.bids >= m.most",
+         hot_items, Reads::bids, "SELECT * FROM result",
+         Parts{"CREATE MATERIALIZED VIEW counts AS SELECT window_start, auction, count(*) AS bids "
+               "FROM HOP(bid, 10s, 2s) GROUP BY window_start, auction LATENESS 1h"}},
         {"q7", "the highest price in 10 s", "the price alone, without the bids that reach it",
          "SELECT window_start, max(price) AS price FROM TUMBLE(bid, 10s) GROUP BY window_start", highest_bids},
         {"q8", "persons who opened an auction in their first 10 s window",
@@ -348,6 +422,13 @@ const std::vector<NexmarkQuery>& nexmark_views() {
          "AND a.date_time BETWEEN p.date_time - 10s AND p.date_time + 10s "
          "AND bucket(a.date_time, '10s') = bucket(p.date_time, '10s')",
          new_sellers, Reads::persons_and_auctions, "SELECT DISTINCT id, name, bucket(date_time, '10s') FROM result"},
+        {"q9", "the winning bid of each auction", "an auction is open for at most a minute, which all are",
+         "SELECT * FROM (SELECT *, row_number() OVER (PARTITION BY id ORDER BY price DESC, bid_time) AS place "
+         "FROM valid) WHERE place <= 1",
+         winning_bids, Reads::bids_and_auctions, "SELECT id, item_name, price, bid_time FROM result",
+         Parts{"CREATE STREAM valid AS SELECT a.*, b.bidder, b.price, b.date_time AS bid_time, b.extra AS bid_extra "
+               "FROM bid b JOIN auction a ON a.id = b.auction AND b.date_time BETWEEN a.date_time AND a.date_time + 1m "
+               "AND b.date_time <= a.expires LATENESS 1h"}},
         {"q11", "bids in each session of a bidder", "",
          "SELECT bidder, count(*) AS bids, window_start, window_end FROM SESSION(bid, 10s) GROUP BY bidder, "
          "window_start",
@@ -394,6 +475,10 @@ const std::vector<NexmarkQuery>& nexmark_views() {
          "SELECT window_start, bidder, auction, last(price) AS price, last(channel) AS channel, "
          "max(date_time) AS last_time FROM TUMBLE(bid, 1d) GROUP BY window_start, bidder, auction",
          last_bids},
+        {"q19", "the ten highest bids of each auction", "",
+         "SELECT * FROM (SELECT *, row_number() OVER (PARTITION BY auction ORDER BY price DESC) AS place FROM bid) "
+         "WHERE place <= 10",
+         ten_highest_bids, Reads::bids, "SELECT auction, count(*), sum(price) FROM result GROUP BY 1", Parts{}},
         {"q20", "bids with their auctions, of one category", "the two are at most a minute apart, which all are",
          "SELECT b.auction, b.bidder, b.price, b.channel, b.url, b.date_time, b.extra, a.item_name, a.description, "
          "a.initial_bid, a.reserve, a.date_time AS opened, a.expires, a.seller, a.category, a.extra AS auction_extra "

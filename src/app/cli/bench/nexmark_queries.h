@@ -9,6 +9,7 @@
 #include "cli/client/rows.h"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,8 @@ struct NexmarkQuery {
     enum class Reads : std::uint8_t { bids, bids_and_table, bids_and_auctions, persons_and_auctions };
     Reads reads = Reads::bids;
     const char* answer = "SELECT * FROM result";  // reads the flow, which has this name
+    // Set: the flow is a view of rows that change, and these statements create what it reads.
+    std::optional<std::vector<const char*>> parts = {};
 };
 
 const std::vector<NexmarkQuery>& nexmark_views();

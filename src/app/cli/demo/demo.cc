@@ -44,8 +44,8 @@ struct Question {
 constexpr std::array<Question, 6> questions{{
     {"requests_by_minute", "requests per minute, and the highest latency",
      "SELECT window_start, sum(n) AS n, max(max_ms) AS worst FROM requests_1m GROUP BY 1 ORDER BY 1 DESC LIMIT 5"},
-    {"busiest_paths", "the most requested paths",
-     "SELECT path, sum(n) AS n FROM paths_10m GROUP BY path ORDER BY n DESC LIMIT 10"},
+    {"busiest_paths", "the ten most requested paths, which a view keeps current",
+     "SELECT * FROM top_paths ORDER BY requests DESC"},
     {"revenue_by_country", "revenue per country",
      "SELECT country, sum(cents) / 100 AS total FROM revenue_1m GROUP BY country ORDER BY 2 DESC"},
     {"dead_letters_by_reason", "why requests became dead letters",
@@ -218,7 +218,8 @@ void Demo::print_banner(const std::string& url, std::size_t leader) const {
                  "\n  PostgreSQL psql postgresql://demo@" + nodes_[nodes_.size() - 1].postgres_address() + "/weir" +
                  "\n  Streams    requests, orders\n" +
                  "  Table      countries\n"
-                 "  Views      requests_1m, paths_10m, revenue_1m, regions_1m (joins countries), visits (sessions)\n"
+                 "  Views      requests_1m, paths_10m, revenue_1m, regions_1m (joins countries), visits (sessions),\n"
+                 "             top_paths (the top ten of paths_10m)\n"
                  "  Alert      checkout_fails\n"
                  "  Sink       history: orders as an Iceberg table in " +
                  lake_.folder() + "/orders\n\n  Try, in another terminal:");

@@ -225,6 +225,8 @@ std::vector<std::string> demo_statements() {
         R"(CREATE MATERIALIZED VIEW IF NOT EXISTS paths_10m AS
   SELECT window_start, path, count(*) AS n, count(DISTINCT visitor) AS visitors
   FROM TUMBLE(requests, 10m) GROUP BY window_start, path LATENESS 1h)",
+        R"(CREATE MATERIALIZED VIEW IF NOT EXISTS top_paths AS
+  SELECT path, sum(n) AS requests FROM paths_10m GROUP BY path ORDER BY requests DESC LIMIT 10)",
         R"(CREATE MATERIALIZED VIEW IF NOT EXISTS revenue_1m AS
   SELECT window_start, country, count(*) AS orders, sum(total_cents) AS cents
   FROM TUMBLE(orders, 1m) GROUP BY window_start, country LATENESS 1h)",
