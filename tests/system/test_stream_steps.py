@@ -140,7 +140,7 @@ def test_stream_steps_union_keeps_whole_events_and_each_input_has_its_watermarks
         send(server, "us", [{"k": "x", "ts": START + 70_000}])
         assert server.sql("SELECT n FROM final") == [[3]]
         assert server.sql("SELECT count(*) FROM world WHERE k = 'x'") == [[6]]
-        assert b"undeclared" in server.request("GET", "/v1/streams/world/events?from=earliest")[2]
+        assert server.sql("SELECT sum(_value ->> 'undeclared') FROM world") == [[1]]
         assert "over stream eu and stream us" in str(server.sql("EXPLAIN VIEW world"))
         assert "world" in refusal(server, "DROP STREAM us")[1]
         server.sql("ALTER STREAM us ADD COLUMN more INTEGER")
