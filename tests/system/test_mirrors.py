@@ -294,7 +294,10 @@ def test_mirrors_watch_the_wal_and_notice_a_restore():
         t.there("ALTER ROLE plain REPLICATION")
         assert "works" in tested("plain") and "sources cannot" not in tested("plain")
 
-        t.begin()
+        t.here("CREATE SOURCE @ FROM plain('@') INTO @")
+        t.is_in("retrying", "permission denied")
+        t.there("GRANT CREATE ON DATABASE postgres TO plain; ALTER TABLE @ OWNER TO plain")
+        t.is_in("running")
         t.there("CREATE TABLE other AS SELECT 1")
         end, = t.there("SELECT pg_current_wal_lsn()")
         becomes(lambda: t.there(f"SELECT confirmed_flush_lsn >= '{end}' FROM pg_replication_slots"), ["t"],
@@ -323,7 +326,7 @@ def test_mirrors_watch_the_wal_and_notice_a_restore():
 
         def replace():
             shutil.rmtree(data)
-            postgres.run("initdb", "--no-sync", "--auth=trust", "--username=postgres")
+            postgres.run("initdb", "--no-sync", "--auth=trust", "--username=plain")
         while_stopped(replace)
         t.is_in("stopped", "another PostgreSQL")
         postgres.crash()
