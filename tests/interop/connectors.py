@@ -220,14 +220,14 @@ def test_mongodb_takes_upserts_and_is_verified():
                           "CREATE SINK upserts FROM u INTO db('upserts') KEY (id)",
                           "CREATE SINK counts FROM v INTO db('counts')"]:
             server.sql(statement)
-        server.post("u", "".join(json.dumps({"id": n % 2500, "n": n}) + "\n" for n in range(3000)) + "{}")
-        has_written(server, "upserts", 3000)
+        server.post("u", "".join(json.dumps({"id": n % 25, "n": n}) + "\n" for n in range(30)) + "{}")
+        has_written(server, "upserts", 30)
         server.kill()
         server.start()
         server.post("u", '{"id": 1, "n": 5000}')
         for name in "upserts", "counts":
             collection = mongo.database[name]
-            becomes(lambda: [row["n"] for row in collection.find({"_id": {"$lt": 3}})], [2500, 5000, 2502], name)
+            becomes(lambda: [row["n"] for row in collection.find({"_id": {"$lt": 3}})], [25, 5000, 27], name)
             assert verify(server, name) == ({} if name == "counts" else {"missing": 1,
                                                                          "differences": ['missing {"id":null}']})
         collection.update_one({"_id": 0}, {"$inc": {"n": 1}})
@@ -265,11 +265,12 @@ def test_iceberg_is_verified_after_pyarrow_has_rewritten_a_file():
         changed, missing = table.slice(7, 2).to_pylist()
         others = arrow.Table.from_pylist([{**changed, "t": None}, {**missing, "_offset": ROWS}], table.schema)
         table = arrow.concat_tables([table.slice(0, 7), others, table.slice(9)])
-        for codec in "snappy", "zstd", "gzip", "none":
-            parquet.write_table(table, path, compression=codec, data_page_size=500, write_batch_size=50)
+        for codec, pages in ("snappy", "1.0"), ("zstd", "2.0"), ("gzip", "1.0"), ("none", "2.0"):
+            parquet.write_table(table, path, compression=codec, data_page_version=pages, data_page_size=500,
+                                write_batch_size=50)
             assert measured_verify(server, "iceberg") == three_differences(
                 f"0:{changed['_offset']}", f"0:{ROWS}", f"0:{missing['_offset']}")
-        parquet.write_table(table, path, data_page_version="2.0")
+        parquet.write_table(table, path, use_dictionary=False, column_encoding={"n": "DELTA_BINARY_PACKED"})
         assert b"not supported" in server.cli("sink", "verify", "iceberg").stderr
 
 

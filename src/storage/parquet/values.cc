@@ -95,41 +95,71 @@ class ColumnValues {
         return plain ? std::move(plain) : unreadable_column(column_);
     }
 
-    Status read_page() {
+    struct Header {
+        std::int64_t kind = -1, size = -1, count = 0, encoding = 0;
+        std::int64_t level_bytes = 0;  // of version 2, which does not compress them
+        bool is_compressed = true;
+    };
+
+    Result<Header> read_header() {
         const std::string head = TRY(read(page_header_bytes_max));
         WireReader in(head);
-        detail::ThriftReader header(in);
-        std::int64_t kind = -1, size = -1, count = 0, encoding = 0;
-        const auto inner = [&](int id) {
-            if (id == 1 || id == 2) (id == 1 ? count : encoding) = header.number();
+        detail::ThriftReader reader(in);
+        Header page;
+        const auto first = [&](int id) {
+            if (id == 1 || id == 2) (id == 1 ? page.count : page.encoding) = reader.number();
             return id == 1 || id == 2;
         };
-        header.fields([&](int id) {
-            if (id == 1 || id == 3) (id == 1 ? kind : size) = header.number();
-            if (id == 5 || id == 7) header.fields(inner);
-            return id == 1 || id == 3 || id == 5 || id == 7;
+        const auto second = [&](int id) {
+            if (id == 1 || id == 4 || id == 5)
+                (id == 1 ? page.count : id == 4 ? page.encoding : page.level_bytes) = reader.number();
+            if (id == 7)
+                page.is_compressed = (head[head.size() - in.left() - 1] & 15) == 1;  // a flag is in its field's head
+            return id == 1 || id == 4 || id == 5;
+        };
+        reader.fields([&](int id) {
+            if (id == 1 || id == 3) (id == 1 ? page.kind : page.size) = reader.number();
+            if (id == 5 || id == 7) reader.fields(first);
+            if (id == 8) reader.fields(second);
+            return id == 1 || id == 3 || id == 5 || id == 7 || id == 8;
         });
-        has_codes_ = kind == 0 && (encoding == 2 || encoding == 8);
-        const bool is_dictionary = kind == 2,
-                   is_known_type = column_.type <= Physical::int64 || column_.type >= Physical::real;
-        if (!in.ok() || static_cast<std::uint64_t>(size) > any_page_bytes_max || !is_known_type ||
-            !(is_dictionary || has_codes_ || (kind == 0 && encoding == 0)))
-            return unreadable_column(column_);
         offset_ += head.size() - in.left();
+        const bool is_known_type = column_.type <= Physical::int64 || column_.type >= Physical::real;
+        if (!in.ok() || page.level_bytes < 0 || page.level_bytes > page.size ||
+            static_cast<std::uint64_t>(page.size) > any_page_bytes_max || !is_known_type)
+            return unreadable_column(column_);
+        return page;
+    }
+
+    Status read_page() {
+        const Header page = TRY(read_header());
+        const bool is_dictionary = page.kind == 2,
+                   has_boolean_runs = page.encoding == 3 && column_.type == Physical::boolean;
+        has_codes_ = page.encoding == 2 || page.encoding == 8 || has_boolean_runs;
+        if (!is_dictionary && !((page.kind == 0 || page.kind == 3) && (has_codes_ || page.encoding == 0)))
+            return unreadable_column(column_);
         std::string& body = is_dictionary ? dictionary_page_ : page_;
-        body = size == 0 ? "" : TRY(inflated(TRY(read(static_cast<std::size_t>(size)))));
-        offset_ += static_cast<std::uint64_t>(size);
+        body = page.size == 0 ? "" : TRY(read(static_cast<std::size_t>(page.size)));
+        offset_ += static_cast<std::uint64_t>(page.size);
+        level_bytes_ = body.substr(0, static_cast<std::size_t>(page.level_bytes));
+        body.erase(0, level_bytes_.size());
+        if (page.is_compressed && !body.empty()) body = TRY(inflated(std::move(body)));
         plain_ = WireReader(body);
         booleans_ = 0;
         if (is_dictionary) {
-            if (static_cast<std::uint64_t>(count) > body.size()) return unreadable_column(column_);
-            dictionary_.resize(static_cast<std::size_t>(count));
+            if (static_cast<std::uint64_t>(page.count) > body.size()) return unreadable_column(column_);
+            dictionary_.resize(static_cast<std::size_t>(page.count));
             std::ranges::generate(dictionary_, [this] { return take_plain(); });
-        } else {
-            left_ = count;
-            if (!column_.is_required) levels_ = Runs(plain_.bytes(), 1);
-            const unsigned width = has_codes_ && !plain_.at_end() ? plain_.u8() : 0;
-            if (has_codes_) codes_ = Runs(plain_.take(plain_.left()), width);
+            return plain_.ok() ? Status() : unreadable_column(column_);
+        }
+        left_ = page.count;
+        if (!column_.is_required) levels_ = Runs(page.kind == 3 ? std::string_view(level_bytes_) : plain_.bytes(), 1);
+        if (has_boolean_runs) {
+            dictionary_ = {std::string_view("\0", 1), std::string_view("\1", 1)};
+            codes_ = Runs(plain_.bytes(), 1);
+        } else if (has_codes_) {
+            const unsigned width = plain_.at_end() ? 0 : plain_.u8();
+            codes_ = Runs(plain_.take(plain_.left()), width);
         }
         return plain_.ok() ? Status() : unreadable_column(column_);
     }
@@ -138,7 +168,7 @@ class ColumnValues {
     const Footer::Column& column_;
     const std::int64_t codec_;
     std::uint64_t offset_;  // of the next page
-    std::string dictionary_page_, page_;
+    std::string dictionary_page_, page_, level_bytes_;
     std::vector<std::string_view> dictionary_;
     // Of page_.
     std::int64_t left_ = 0;

@@ -51,7 +51,7 @@ class SinkRun {
 
     Error run() {
         Error failure = copy();
-        if (is_single() && position_.passed > progress_.position.passed) TRY(save_position());
+        if (is_single()) TRY(job_.save_progress());  // or the next run would repeat up to a second of events
         if (const std::int64_t pause_ms = target_ ? target_->retry_after_ms() : 0; pause_ms > 0)
             TRY(job_.pause(failure.detail + "; it has asked for a pause with Retry-After", pause_ms));
         return failure;
