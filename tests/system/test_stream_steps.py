@@ -4,6 +4,9 @@ import json
 import random
 
 from harness import Server, problem, wait_for
+from targets import Receiver, settings
+from test_keys import Client, keys_variable
+from test_live import Tail
 from three_nodes import Cluster
 
 START, DELAY, LATENESS = 1_711_497_600_000, 1000, 20_000
@@ -235,6 +238,38 @@ def test_stream_steps_a_table_of_address_ranges_gives_each_event_its_country():
         assert dict(server.sql("SELECT * FROM placed")) == visits
         assert dict(server.sql("SELECT * FROM counted")) == {None: 4, "US": 2, "DE": 1, "FR": 1}
         assert "inet(x)" in refusal(server, "CREATE STREAM x AS SELECT ip FROM visits ASOF JOIN geo ON low <= ip")[1]
+
+
+def test_stream_steps_reach_tails_sinks_alerts_and_the_drawing():
+    with Receiver() as hook, Server(env=settings(hook.folder, hook=hook.url)) as server:
+        for name in "st":
+            server.sql(f"CREATE STREAM {name} (v INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1")
+        create(server, "u", "SELECT v, ts FROM s UNION ALL SELECT -v, ts FROM t")
+        create(server, "steps", "SELECT v - lag(v, 1, 0) OVER (ORDER BY ts) AS step FROM u LATENESS 0")
+        server.sql("CREATE SINK out FROM steps INTO hook")
+        server.sql("CREATE ALERT falls AS SELECT step FROM steps WHERE step < 0 EVERY 1s")
+        tail = Tail(server, "/v1/streams/steps/tail?from=beginning")
+        send(server, "t", [{"v": 30, "ts": START + 1}, {"ts": START + 9}])
+        send(server, "s", [{"v": 47, "ts": START}, {"ts": START + 9}])
+        values = (data["value"] for _, data in iter(tail.next, None) if "value" in data)
+        assert [next(values), next(values)] == [{"step": 47}, {"step": -77}]
+        wait_for(lambda: any(b'"step":-77' in body for _, body in list(hook.messages)), "the sink has it")
+        wait_for(lambda: server.sql("SELECT state FROM sys.alerts WHERE name = 'falls'") == [["firing"]], "it fires")
+        assert server.sql("SELECT source, target FROM sys.lineage WHERE source NOT NULL ORDER BY 1") == \
+            [["s", "u"], ["t", "u"], ["u", "steps"]]
+
+
+def test_stream_steps_a_limited_key_needs_every_stream_of_a_union():
+    with Server(env=keys_variable()) as server:
+        ops, shop = Client(server, "ops"), Client(server, "shop_admin")
+        select = "AS SELECT v FROM shop_s UNION ALL SELECT v FROM "
+        for statement in ("shop_s (v TEXT)", "secret (v TEXT)", f"shop_mixed {select} secret"):
+            ops.sql("CREATE STREAM " + statement)
+        shop.sql(f"CREATE STREAM shop_own {select} shop_s")
+        assert shop.sql("SELECT name FROM sys.views") == [["shop_own"]]
+        for statement in ("SELECT * FROM shop_mixed", f"CREATE STREAM shop_x {select} secret"):
+            assert shop.attempt(statement)[0] == 404, statement
+        assert shop.ask("GET", "/v1/streams/shop_mixed/events")[0] == 404
 
 
 def refusal(server, statement):
