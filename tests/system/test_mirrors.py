@@ -165,6 +165,8 @@ def new_columns(t):
                                    "column twice is left out, because it is generated"]
     t.there("ALTER TABLE @ ADD COLUMN tier text DEFAULT 'gold', ADD COLUMN more int DEFAULT 7")
     t.agrees("SELECT id, tier FROM @ ORDER BY id")
+    t.there("ALTER TABLE @ ALTER COLUMN tier TYPE text USING upper(tier)")
+    t.agrees("SELECT id, tier FROM @ ORDER BY id")
     assert "column more is left out" in t.source("warning")[0]
     t.here("DROP TABLE @")
     t.here("RESUME SOURCE @ FROM BEGINNING")

@@ -36,7 +36,7 @@ SELECT l.oid::regclass FROM leaves l WHERE relreplident <> 'f' AND NOT EXISTS (
 constexpr const char* select_source_columns = R"sql(
 SELECT attname, atttypid, atttypmod, attnum, attgenerated <> '', EXISTS (
   SELECT FROM pg_index WHERE indrelid = attrelid AND indimmediate AND attnum = ANY ((indkey::int2[])[:indnkeyatts - 1])
-    AND CASE $2 WHEN 'i' THEN indisreplident ELSE indisprimary END)
+    AND CASE $2 WHEN 'i' THEN indisreplident ELSE indisprimary END), xmin
 FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum)sql";
 
 // The type below domains; of an array, "_" and that of its elements. An array of boxes has no commas, and stays text.
@@ -93,7 +93,7 @@ Result<PostgresTable> PostgresReader::describe(const std::string& target) {
     if ((found[1] != "r" && !table.is_partitioned) || found[3] != "p")
         return Error{Errc::unsupported, "PostgreSQL cannot replicate " + table.name + ": it is no logged table"};
     const auto cells = TRY(sql_->run(select_source_columns, {found[0], found[2]}));
-    for (std::size_t at = 0; at + 6 <= cells.size(); at += 6) {
+    for (std::size_t at = 0; at + 7 <= cells.size(); at += 7) {
         const auto type_id = leading_number<std::uint32_t>(cells[at + 1]);
         const bool is_generated = cells[at + 4] == "t", is_key = cells[at + 5] == "t";
         if (is_generated && is_key)
@@ -103,7 +103,8 @@ Result<PostgresTable> PostgresReader::describe(const std::string& target) {
             table.generated.push_back(cells[at]);
         else
             table.columns.push_back({cells[at], type_id, leading_number<std::int32_t>(cells[at + 2]),
-                                     TRY(type_name(type_id)), is_key, leading_number<std::int32_t>(cells[at + 3])});
+                                     TRY(type_name(type_id)), is_key, leading_number<std::int32_t>(cells[at + 3]),
+                                     leading_number<std::uint32_t>(cells[at + 6])});
     }
     auto unsafe = TRY(sql_->run(std::string(with_leaves) + select_unsafe_leaves, {found[0], found[2]}));
     if (found[2] != "f" && std::ranges::none_of(table.columns, &PostgresColumn::is_key)) unsafe = {table.name};

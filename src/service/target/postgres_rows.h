@@ -20,7 +20,8 @@ struct PostgresColumn {
     // Messages do not have these:
     std::string type_name = {};  // for PostgresType::named()
     bool is_key = false;
-    std::int32_t number = 0;  // a column that is dropped and added again gets another
+    std::int32_t number = 0;       // a column that is dropped and added again gets another
+    std::uint32_t altered_by = 0;  // the transaction that last changed its definition
 };
 
 // The type that holds the column's values here, such as "DECIMAL(12, 2)". A key that it would round is TEXT.

@@ -126,11 +126,13 @@ class PostgresSource {
         return text;
     }
 
-    // Changes whenever rows may have changed without a message. Never 0.
+    // Changes whenever rows may have changed without a message. Never 0. Any ALTER COLUMN counts for a mirror,
+    // because USING can keep the type. For a stream, a needless copy would be needless events.
     std::uint32_t table_version() const {
         std::string text = layout_of(table_.columns) + (mirror_ ? table_.partitions : "");
         for (const PostgresColumn& column : table_.columns)
-            if (is_read(column)) text += std::to_string(column.number) + ' ';
+            if (is_read(column))
+                text += std::to_string(mirror_ ? column.altered_by : 0) + ' ' + std::to_string(column.number) + ' ';
         return crc32c(0, text) | 1;
     }
 
