@@ -179,6 +179,23 @@ def test_redis_trims_streams_and_expires_hashes():
         assert verify(server, "last") == {}
 
 
+def test_verify_expects_only_what_the_sink_began_with_and_the_view_keeps():
+    with Redis() as redis, Folder() as files, Server(env=settings(None, cache=redis.url, out=files.url)) as server:
+        server.sql(STREAM + " PARTITIONS 1")
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS events FROM TUMBLE(s, 1h) "
+                   "GROUP BY window_start EMIT FINAL KEEP 3h")
+        server.sql("CREATE SINK hashes FROM v INTO cache('h')")
+        server.sql("CREATE SINK lake FROM v INTO out('v') FORMAT ICEBERG EVERY 10ms")
+        server.post("s", events(range(12)))
+        becomes(lambda: server.sql("SELECT min(written) FROM sys.sinks")[0][0] > 0, True, "final windows")
+        server.sql("CREATE SINK late FROM s INTO out('s') FORMAT ICEBERG EVERY 10ms FROM NOW")
+        server.post("s", events(range(12, 18)))
+        has_written(server, "late", 6)
+        for sink in "hashes", "lake", "late":
+            assert "differences" not in verify(server, sink), sink
+        assert server.sql("SELECT min(rows) > 0 FROM sys.sink_verifications")[0][0]
+
+
 class Gate(Receiver):
     """Wants a token. Every third request fails."""
     token, count = 'a"token-of-the-gate', 0

@@ -74,6 +74,8 @@ class Connectors::Supervisor {
             if (now == definitions_.end() || now->revision != runner->definition().revision ||
                 connection_of(*now) != runner->connection())
                 runner->ask_to_stop();
+            else
+                runner->notice_request(find_object(*objects_, state_kind, state_name(id, request_part)).revision);
         }
         for (const Definition& definition : definitions_) {
             if ((definition.is_paused && definition.slot.empty()) || runners_.contains(definition.id)) continue;

@@ -19,6 +19,7 @@
 #include <optional>
 #include <string>
 #include <thread>
+#include <utility>
 
 namespace weir::connect {
 
@@ -36,6 +37,9 @@ class Runner {
     // These are for the supervisor's thread. The connector must not get another runner before this one has ended: a
     // source's last batch may still be on its way into the log.
     void ask_to_stop();
+    void notice_request(std::int64_t number) {  // of the last VERIFY. An idle run would look only every few seconds
+        if (std::exchange(noticed_request_, number) != number) bell_->ring();
+    }
     bool has_ended() const { return has_ended_; }
     const Definition& definition() const { return definition_; }
     const std::optional<connection::Connection>& connection() const { return connection_; }
@@ -64,6 +68,7 @@ class Runner {
     const feed::SubscriberId subscriber_;
     const std::shared_ptr<os::Bell> bell_ = std::make_shared<os::Bell>();
     std::atomic<bool> is_stopping_{false}, has_ended_{false};
+    std::int64_t noticed_request_ = 0;  // Owner: the supervisor's thread.
     // Owner: the runner's thread.
     LogIndex run_;
     std::map<std::string, Revised> state_;  // by part, as this run has read or written them
