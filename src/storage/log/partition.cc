@@ -378,6 +378,7 @@ class SegmentReader final : public PartitionReader {
     Result<bool> next_range();
     Status open_segment();
     Status plan_ranges(std::uint64_t log_bytes);
+    std::optional<IndexEntry> bisect_index(std::uint64_t log_bytes);
     Status fill(std::size_t wanted);
 
     bool wants_index() const {
@@ -475,7 +476,41 @@ Result<std::vector<IndexEntry>> read_index(os::Disk& disk, const std::string& di
     return entries;
 }
 
+// The last entry that begins at or before the first offset, without reading the others: a consumer opens a reader for
+// each fetch. nullopt: there is none, or it cannot be trusted.
+std::optional<IndexEntry> SegmentReader::bisect_index(std::uint64_t log_bytes) {
+    const auto read = [](os::File& file, std::uint64_t position, auto& out) {
+        const auto got = file.read_at(position, std::span(reinterpret_cast<char*>(&out), sizeof out));
+        return got && got.value() == sizeof out;
+    };
+    const auto index = disk_.open(dir_ + "/" + index_name(segments_[at_segment_]), os::OpenMode::read);
+    if (!index) return std::nullopt;
+    const auto bytes = index.value()->size();
+    std::optional<IndexEntry> found;
+    for (std::uint64_t low = 0, high = bytes ? bytes.value() / sizeof(IndexEntry) : 0; low < high;) {
+        const std::uint64_t middle = low + (high - low) / 2;
+        IndexEntry entry;
+        if (!read(*index.value(), middle * sizeof entry, entry) || entry.crc != entry.computed_crc())
+            return std::nullopt;
+        if (entry.base_offset > range_.from_offset || entry.position >= log_bytes) {
+            high = middle;
+        } else {
+            found = entry;
+            low = middle + 1;
+        }
+    }
+    be64 base_offset;
+    return found && read(*file_, found->position, base_offset) && base_offset == found->base_offset ? found
+                                                                                                    : std::nullopt;
+}
+
 Status SegmentReader::plan_ranges(std::uint64_t log_bytes) {
+    const bool reads_on = range_.min_time_ms == INT64_MIN && range_.max_time_ms == INT64_MAX &&
+                          range_.to_offset == bound_.end_offset && range_.from_offset > segments_[at_segment_];
+    if (const auto first = reads_on ? bisect_index(log_bytes) : std::nullopt) {
+        ranges_.push_back({first->position, log_bytes, first->base_offset});
+        return {};
+    }
     std::vector<IndexEntry> entries;
     if (wants_index()) entries = TRY(read_index(disk_, dir_, segments_[at_segment_], log_bytes));
     auto add = [&](std::uint64_t begin, std::uint64_t end, std::int64_t base_offset) {

@@ -104,14 +104,19 @@ Writer Call::response() const {
     return out;
 }
 
-void Call::answer(Writer&& out, Response::Then then) {
+void Call::answer(Writer&& out, Response::Then then, std::vector<std::string> before) {
     out.tags();
-    if (!out.ok()) return hang_up(std::string("the response to ") + header.api->name + " would be too large");
-    std::string bytes = out.take();
-    const be32 size(static_cast<std::int32_t>(bytes.size() - sizeof(be32)));
-    std::ranges::copy(bytes_of(size), bytes.begin());
+    Response response{std::move(before), then};
+    response.pieces.push_back(out.take());
+    std::size_t bytes = 0;
+    for (const std::string& piece : response.pieces)
+        bytes += piece.size();
+    if (!out.ok() || bytes > response_bytes_max)
+        return hang_up(std::string("the response to ") + header.api->name + " would be too large");
+    const be32 size(static_cast<std::int32_t>(bytes - sizeof(be32)));
+    std::ranges::copy(bytes_of(size), response.pieces.front().begin());
     CHECK(deliver_ != nullptr);
-    std::exchange(deliver_, nullptr)({std::move(bytes), then});
+    std::exchange(deliver_, nullptr)(std::move(response));
 }
 
 void Call::answer_nothing() {

@@ -18,6 +18,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace weir::kafka {
 
@@ -63,7 +64,7 @@ struct FoundTopic {
 
 struct Response {
     enum class Then : std::uint8_t { go_on, close };
-    std::string bytes;  // with their size in front; empty: nothing is sent
+    std::vector<std::string> pieces;  // of its bytes, which begin with their size; none: nothing is sent
     Then then = Then::go_on;
     std::string why = {};  // of a close, for the log
 };
@@ -106,7 +107,8 @@ class Call {
 
     Writer response() const;  // with its header
     // Exactly one of these three ends the call. Any thread.
-    void answer(Writer&& out, Response::Then then = Response::Then::go_on);  // adds the last tags
+    // Adds the last tags. `before`: what was taken from `out` earlier, with large values between that were not copied.
+    void answer(Writer&& out, Response::Then then = Response::Then::go_on, std::vector<std::string> before = {});
     void answer_nothing();
     void hang_up(std::string why);  // after the responses to earlier requests
 

@@ -215,8 +215,10 @@ void Connections::advance(Peer& peer) {
         if (done.call->throttle_ms > 0)
             peer.muted_until_us = parts_.clock.monotonic_us() + std::int64_t{done.call->throttle_ms} * 1000;
         Response& response = done.response.value();
-        sent_bytes_.add(static_cast<double>(response.bytes.size()));
-        if (!response.bytes.empty()) connection.write_owned(std::move(response.bytes));
+        for (std::string& piece : response.pieces) {
+            sent_bytes_.add(static_cast<double>(piece.size()));
+            if (!piece.empty()) connection.write_owned(std::move(piece));
+        }
         if (response.then == Response::Then::go_on) continue;
         if (!response.why.empty()) note(Cause::protocol, connection, response.why);
         connection.finish();

@@ -13,6 +13,7 @@ namespace weir::kafka {
 namespace {
 
 constexpr std::int16_t first_fetch_with_zstd = 10;
+constexpr std::size_t copied_records_bytes_max = 64 * limits::kib;  // more get a write of their own
 
 // Earlier versions stored a whole HTTP request as one batch, which can be more than a client takes.
 Result<std::string> slice_of(const record::BatchView& batch, std::int64_t from_offset, std::size_t bytes) {
@@ -53,7 +54,13 @@ Status read_batches(os::Disk& disk, const query::StoredPartition& stored, const 
             if (into.records.empty()) into.code = Code::unsupported_compression_type;
             break;
         }
-        if (into.records.size() > range.block_bytes) into.records.reserve(limit.bytes);
+        if (into.records.empty()) {
+            // Room for as many such batches as are left and fit, so that nothing is copied again. The usual limit
+            // itself, 1 MiB, would be mapped anew for each fetch.
+            const auto left = static_cast<std::size_t>(stored.bound.end_offset - batch.header.base_offset);
+            const auto count = static_cast<std::size_t>(std::max(std::int32_t{batch.header.count}, 1));
+            into.records.reserve(std::min(left / count, limit.bytes / bytes->size()) * bytes->size());
+        }
         into.records += *bytes;
     }
     return {};
@@ -107,19 +114,13 @@ void Fetch::drop_records() {
 
 void Fetch::answer() {
     Writer out = call->response();
-    std::size_t bytes = 64;
-    for (const Topic<Partition>& topic : topics) {
-        bytes += 16 + topic.name.size();
-        for (const Partition& partition : topic.partitions)
-            bytes += 48 + partition.records.size();
-    }
-    out.reserve(bytes);
+    std::vector<std::string> pieces;
     out.i32(call->throttle_ms);
     if (out.since(7)) {
         out.code(Code::none);
         out.i32(0);  // session
     }
-    out.topics(topics, [&out](const Partition& partition) {
+    const auto write_partition = [&](Partition& partition) {
         out.i32(partition.number);
         out.code(partition.code);
         out.i64(partition.end_offset);  // the high watermark
@@ -127,9 +128,16 @@ void Fetch::answer() {
         if (out.since(5)) out.i64(partition.start_offset);
         out.count(0);                    // aborted transactions
         if (out.since(11)) out.i32(-1);  // preferred replica
-        out.bytes(partition.records);
+        if (partition.records.size() < copied_records_bytes_max) return out.bytes(partition.records);
+        out.count(partition.records.size());
+        pieces.push_back(out.take());
+        pieces.push_back(std::move(partition.records));
+    };
+    out.structs(topics, [&](Topic<Partition>& topic) {
+        out.string(topic.name);
+        out.structs(topic.partitions, write_partition);
     });
-    call->answer(std::move(out));
+    call->answer(std::move(out), Response::Then::go_on, std::move(pieces));
 }
 
 Action read_fetch(Reader& in) {
