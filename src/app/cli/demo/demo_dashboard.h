@@ -23,8 +23,8 @@ inline constexpr const char* demo_dashboard =
     R"json(FROM revenue_1m WHERE window_start >= ago('10m') GROUP BY 1"},
   {"title": "Failed requests per minute, by status", "width": 2, "display": {"chart": "columns", "by": "status"},
    "sql": "SELECT window_start, status, n FROM requests_1m WHERE status >= 400 AND window_start >= ago('10m')"},
-  {"title": "Top ten paths", "display": {"chart": "bars"},
-   "sql": "SELECT path, requests FROM top_paths ORDER BY 2 DESC"},
+  {"title": "Busiest paths", "display": {"chart": "bars"},
+   "sql": "SELECT path, requests FROM top_paths ORDER BY 2 DESC LIMIT 6"},
   {"title": "Events stored", "display": {"chart": "number", "refresh": "1s"},
    "sql": "SELECT sum(stored) AS events FROM sys.counters"}
 ]})json";
