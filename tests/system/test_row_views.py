@@ -33,6 +33,7 @@ VIEWS = {
     "hourly": "SELECT bucket(window_start, '1m') AS minute, sum(qty) AS qty, max(n) AS n FROM sold GROUP BY 1",
     "lengths": "SELECT n, count(*) AS sessions FROM visits GROUP BY n",
     "cheapest": "SELECT id, price FROM items ORDER BY price NULLS LAST, kind DESC{, id} LIMIT 4",
+    "edited": "SELECT after.tier, max(after.score) AS score FROM (SELECT * FROM edits) GROUP BY 1",
     "scores": "SELECT id, score FROM owners ORDER BY score DESC{, id} LIMIT 3",
     "ranked": "SELECT * FROM (SELECT kind, id, row_number() OVER (PARTITION BY kind ORDER BY qty DESC{, id}) AS place "
               "FROM items) WHERE place <= 3",

@@ -7,6 +7,18 @@
 #include <algorithm>
 
 namespace weir::sql {
+namespace {
+
+// The column, or the member of it that the parts of `name` from `first` on lead to.
+std::string member_of(const RowColumn& column, const syntax::Expr& name, std::size_t first) {
+    if (first == name.path.size()) return quoted_name(column.id);
+    std::string path = "$";
+    for (std::size_t i = first; i < name.path.size(); ++i)
+        path += name.path[i].quote != 0 ? ".\"" + name.path[i].text + '"' : "." + name.path[i].text;
+    return "(" + quoted_name(column.id) + " ->> " + quote_string(path) + ")";
+}
+
+}  // namespace
 
 record::Schema RowRelation::schema() const {
     record::Schema made;
@@ -118,9 +130,12 @@ Status RowScope::visit(const syntax::Expr& expr, bool sees_aliases, std::vector<
 Status RowScope::visit_name(const syntax::Expr& name, bool sees_aliases, std::vector<Edit>& edits) {
     const Token& token = cursor_.token(name.span.first);
     const auto [column, parts] = TRY(find(name));
+    if (column != nullptr && parts < name.path.size() &&
+        column_of_type({}, column->type).type != record::ColumnType::json)
+        return cursor_.error(token, "no such column: " + cursor_.text(name.span));
     if (column != nullptr && !ungrouped) {
         use(*column);
-        edits.push_back(instead_of({name.span.first, name.span.first + 2 * parts - 1}, quoted_name(column->id)));
+        edits.push_back(instead_of(name.span, member_of(*column, name, parts)));
         return {};
     }
     if (const syntax::Item* item = sees_aliases ? aliased(name) : nullptr) {
@@ -141,11 +156,8 @@ Status RowScope::visit_name(const syntax::Expr& name, bool sees_aliases, std::ve
         return cursor_.error(token, "'" + cursor_.text(name.span) + "' is neither an aggregate nor in GROUP BY");
     const RowColumn& payload = *std::ranges::find_if(columns, is_payload);
     use(payload);
-    std::string path = "$";
-    for (std::size_t i = name.path.size() > 1 && same_word(name.path[0].text, payload.table) ? 1 : 0;
-         i < name.path.size(); ++i)
-        path += name.path[i].quote != 0 ? ".\"" + name.path[i].text + '"' : "." + name.path[i].text;
-    edits.push_back(instead_of(name.span, "(" + quoted_name(payload.id) + " ->> " + quote_string(path) + ")"));
+    const bool is_qualified = name.path.size() > 1 && same_word(name.path[0].text, payload.table);
+    edits.push_back(instead_of(name.span, member_of(payload, name, is_qualified ? 1 : 0)));
     return {};
 }
 
