@@ -99,7 +99,7 @@ class ChangedGroup {
         return {};
     }
 
-    Result<RowChange> store() {
+    Result<RowChange> finish() {
         RowChange change{key_, std::string(TRY(state_.get_name(own_key(), "r")).value_or("")), {}};
         if (rows_ == 0 && !step_.keys.empty()) {
             TRY(state_.erase_all(own_key()));
@@ -286,7 +286,7 @@ Status change_groups(const sql::RowStep& step, const std::string& prefix, Timeli
         }
     }
     for (auto& [key, group] : groups)
-        TRY(on_change(TRY(group.store())));
+        TRY(on_change(TRY(group.finish())));
     return {};
 }
 
