@@ -290,7 +290,7 @@ def test_a_statement_that_cannot_work_is_refused_with_its_position() -> None:
                 (join + "JOIN products p ON p.sku = ^sku", "ambiguous"),
                 (join + "JOIN products p ON p.sku = o.sku ^COLLATE NOCASE", "compared exactly"),
                 (join + "JOIN products p ON p.sku = ^o.nope", "no such column: o.nope"),
-                (join + "ASOF JOIN ^products p ON p.sku = o.sku", "ends in a TIMESTAMP"),
+                (join + "ASOF JOIN products p ON ^p.sku = o.sku", "add p.sku <= a value"),
                 (join + "^RIGHT JOIN products p ON p.sku = o.sku", "not supported"),
                 ("CREATE MATERIALIZED VIEW x AS SELECT count(*) AS n FROM orders, ^json_each(items)",
                  "derived stream")]:
