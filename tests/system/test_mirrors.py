@@ -173,6 +173,19 @@ def new_columns(t):
     t.agrees("SELECT id, tier, more FROM @ ORDER BY id")
 
 
+def migrations(t):
+    t.there("""CREATE TYPE @_state AS ENUM ('new'); CREATE DOMAIN @_states AS @_state[];
+        CREATE TABLE "My.""@" (id int PRIMARY KEY, code int NOT NULL CONSTRAINT @_code UNIQUE, s @_states);
+        INSERT INTO "My.""@" VALUES (1, 1, '{new}'), (2, 2, NULL); CREATE VIEW @ AS TABLE "My.""@" """)
+    t.here("""CREATE SOURCE @ FROM pg('public."My.""@"') INTO @""")
+    t.agrees("SELECT id, code FROM @ ORDER BY id")
+    t.there("ALTER TYPE @_state RENAME VALUE 'new' TO 'open'")
+    becomes(lambda: t.here("SELECT s ->> 0 FROM @ WHERE id = 1"), [["open"]], "the renamed value")
+    t.there("""ALTER TABLE "My.""@" REPLICA IDENTITY USING INDEX @_code; UPDATE @ SET id = 3 WHERE id = 1;
+        DELETE FROM @ WHERE id = 2; ALTER TABLE "My.""@" REPLICA IDENTITY DEFAULT""")
+    t.agrees("SELECT id, code FROM @ ORDER BY id")
+
+
 def stream_misses_nothing(t):
     t.there("CREATE TABLE @ (id int PRIMARY KEY, v text); INSERT INTO @ VALUES (1), (2);"
             "INSERT INTO @ VALUES (3, repeat('x', 34000000))")
@@ -268,7 +281,7 @@ def lost_slots(t):
 def test_mirrors_keep_every_row_and_value():
     with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
         side_by_side(postgres, server, lost_slots, stream_misses_nothing, rejected_rows, new_columns, values_of_types,
-                     keys_and_truncate, stream_of_changes, unchanged_values, no_key, partitions)
+                     keys_and_truncate, stream_of_changes, unchanged_values, no_key, partitions, migrations)
 
 
 def test_mirrors_watch_the_wal_and_notice_a_restore():

@@ -33,11 +33,16 @@ SELECT l.oid::regclass FROM leaves l WHERE relreplident <> 'f' AND NOT EXISTS (
     CASE relreplident WHEN 'd' THEN indisprimary AND $2 <> 'i' WHEN 'i' THEN indisreplident AND $2 = 'i' END) LIMIT 1)sql";
 
 // Columns after INCLUDE are no part of a key. Rows may swap a deferrable key, so that one identifies nothing.
+// The labels of an enum count as a part of the column's definition, because renaming one changes values.
 constexpr const char* select_source_columns = R"sql(
 SELECT attname, atttypid, atttypmod, attnum, attgenerated <> '', EXISTS (
   SELECT FROM pg_index WHERE indrelid = attrelid AND indimmediate AND attnum = ANY ((indkey::int2[])[:indnkeyatts - 1])
-    AND CASE $2 WHEN 'i' THEN indisreplident ELSE indisprimary END), xmin
-FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum)sql";
+    AND CASE $2 WHEN 'i' THEN indisreplident ELSE indisprimary END), (
+  WITH RECURSIVE types(id) AS (
+    SELECT atttypid UNION SELECT CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END FROM types JOIN pg_type ON oid = id)
+  SELECT (a.xmin::text::bigint + coalesce(sum(e.xmin::text::bigint), 0)) % 4294967296
+  FROM types JOIN pg_enum e ON enumtypid = id)
+FROM pg_attribute a WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum)sql";
 
 // The type below domains; of an array, "_" and that of its elements. An array of boxes has no commas, and stays text.
 constexpr const char* select_base_type = R"sql(
@@ -56,6 +61,23 @@ SELECT to_jsonb(s) ->> 'wal_status' IS DISTINCT FROM 'lost' AND to_jsonb(s) ->> 
    WHERE name IN ('max_wal_size', 'max_slot_wal_keep_size') AND setting <> '-1'),
   (SELECT min(prrelid::bigint) FROM pg_publication p JOIN pg_publication_rel ON prpubid = p.oid WHERE pubname = $1)
 FROM pg_replication_slots s WHERE slot_name = $1)sql";
+
+// For SQL. Each part of `target` keeps its letter case, with or without double quotes.
+std::string source_table_name(std::string_view target) {
+    std::string schema, part;
+    bool is_quoted = false;
+    for (std::size_t at = 0; at < target.size(); at++) {
+        if (is_quoted && target.substr(at, 2) == "\"\"")
+            part += target[++at];
+        else if (target[at] == '"')
+            is_quoted = !is_quoted;
+        else if (target[at] == '.' && !is_quoted && schema.empty())
+            schema = in_sql_quotes(std::exchange(part, {}), '"') + '.';
+        else
+            part += target[at];
+    }
+    return schema + in_sql_quotes(part, '"');
+}
 
 }  // namespace
 
@@ -81,10 +103,8 @@ Result<std::unique_ptr<PostgresClient>> PostgresReader::connect(bool replicates)
 }
 
 Result<PostgresTable> PostgresReader::describe(const std::string& target) {
-    const std::size_t dot = target.find('.');
     PostgresTable table;
-    if (dot != std::string::npos) table.name = in_sql_quotes(target.substr(0, dot), '"') + '.';
-    table.name += in_sql_quotes(target.substr(dot + 1), '"');
+    table.name = source_table_name(target);
     const auto found = TRY(sql_->run(
         "SELECT oid, relkind, relreplident, relpersistence FROM pg_class WHERE oid = to_regclass($1)", {table.name}));
     if (found.empty()) return Error{Errc::not_found, "PostgreSQL has no table " + table.name};

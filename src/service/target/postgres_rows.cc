@@ -121,8 +121,8 @@ bool read_wal_output(WalReader& in, WalMessage& message) {
         message.tables.push_back(in.next<beu32>());
         in.name(), in.name(), in.u8();  // schema, name, replica identity
         for (int count = in.next<be16>(); count > 0 && in.ok(); count--) {
-            in.u8();  // flags
-            message.columns.push_back({in.name(), in.next<beu32>(), in.next<be32>()});
+            const bool is_key = (in.u8() & 1) != 0;
+            message.columns.push_back({in.name(), in.next<beu32>(), in.next<be32>(), "", is_key});
         }
     } else if (type == 'T') {
         message.kind = Is::truncate;

@@ -17,7 +17,7 @@ struct PostgresColumn {
     std::string name;
     std::uint32_t type_id = 0;
     std::int32_t modifier = -1;  // of the type, such as the digits of a numeric
-    // Messages do not have these:
+    // Of these, messages have only is_key, which is then true for each column of the REPLICA IDENTITY:
     std::string type_name = {};  // for PostgresType::named()
     bool is_key = false;
     std::int32_t number = 0;       // a column that is dropped and added again gets another

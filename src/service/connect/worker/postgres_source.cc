@@ -126,6 +126,15 @@ class PostgresSource {
         return text;
     }
 
+    // False if the table had other columns or another REPLICA IDENTITY when it logged the changes that follow.
+    bool fits_mirror(const std::vector<PostgresColumn>& logged) const {
+        for (const PostgresColumn& column : table_.columns) {
+            const auto found = std::ranges::find(logged, column.name, &PostgresColumn::name);
+            if (column.is_key && !table_.is_partitioned && (found == logged.end() || !found->is_key)) return false;
+        }
+        return layout_of(logged) == layout_of(table_.columns);
+    }
+
     // Changes whenever rows may have changed without a message. Never 0. Any ALTER COLUMN counts for a mirror,
     // because USING can keep the type. For a stream, a needless copy would be needless events.
     std::uint32_t table_version() const {
@@ -216,8 +225,7 @@ class PostgresSource {
             at_.lsn = std::max(at_.lsn, message.lsn);
         if (std::ranges::count(message.tables, table_.id) == 0) return {};
         if (message.kind == Kind::relation) {
-            if (!mirror_ || layout_of(message.columns) == layout_of(table_.columns))
-                return use_columns(message.columns);
+            if (!mirror_ || fits_mirror(message.columns)) return use_columns(message.columns);
             at_.copied = 0;
             TRY(flush());
             return Error{Errc::recovering, "the table was altered"};
