@@ -6,6 +6,7 @@ import shutil
 import subprocess
 
 from harness import Server, wait_for
+from sharded import Sharded
 from targets import becomes, settings
 from test_export import Postgres
 from three_nodes import PATIENCE, Cluster
@@ -282,6 +283,20 @@ def test_mirrors_keep_every_row_and_value():
     with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
         side_by_side(postgres, server, lost_slots, stream_misses_nothing, rejected_rows, new_columns, values_of_types,
                      keys_and_truncate, stream_of_changes, unchanged_values, no_key, partitions, migrations)
+
+
+def test_mirrors_are_placed_as_tables_are_whichever_node_is_asked():
+    with LogicalPostgres() as postgres, Sharded(env=settings(None, pg=postgres.url)) as cluster:
+        cluster.start()
+        home, other = cluster.nodes
+        placed, unplaced = Case(postgres, home, "placed"), Case(postgres, other, "unplaced")
+        placed.here("CREATE TABLE @ (id INTEGER PRIMARY KEY, v INTEGER) SHARD 1")
+        for t in placed, unplaced:
+            t.there("CREATE TABLE @ (id int PRIMARY KEY, v int); INSERT INTO @ VALUES (1, 2)")
+            t.begin()
+            t.agrees()
+        becomes(lambda: home.sql("SELECT name, shard FROM sys.streams ORDER BY 1"), [["placed", 1], ["unplaced", 0]],
+                "the shards")
 
 
 def test_mirrors_watch_the_wal_and_notice_a_restore():

@@ -132,7 +132,8 @@ class ChangePlacer {
     }
     Result<ShardId> operator()(const sql::ChangeConnector& change) const {
         if (const auto shard = owner_of("connector", change.name)) return *shard;
-        return change.verb == sql::ChangeConnector::Verb::create ? for_name(change.relation) : for_absent();
+        if (change.verb != sql::ChangeConnector::Verb::create) return for_absent();
+        return change.is_source ? for_new(change.relation, {}) : for_name(change.relation);  // it may create its table
     }
     Result<ShardId> operator()(const sql::ChangeAlert& change) const {
         using Verb = sql::ChangeAlert::Verb;
