@@ -8,6 +8,7 @@ import http.server
 import json
 import os
 import shutil
+import subprocess
 import tempfile
 import threading
 import time
@@ -159,6 +160,16 @@ def test_upserts_keep_the_last_event_of_each_key():
         becomes(lambda: postgres.rows("SELECT shop, id, n FROM t ORDER BY 1, 2"), ["a|1|3", "a|2|13", "b|2|6"], "t")
         becomes(lambda: postgres.rows("SELECT * FROM mine ORDER BY 1"), ["1|3|kept", "2|6|kept"], "mine")
         becomes(lambda: len(server.sql(letters)), 2, "a later event ends the dead letter of its key")
+
+        send(("a", 2, 13))
+        becomes(lambda: len(server.sql(letters)), 3, "another dead letter")
+        with subprocess.Popen(postgres.database.psql(), stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
+            holder.stdin.write(b"BEGIN; LOCK mine; SELECT 1;\n")
+            holder.stdin.flush()
+            holder.stdout.readline()
+            send(("a", 2, 7))
+            becomes(lambda: len(server.sql(letters)), 2, "it ends before that event is written, so no crash leaves it")
+        becomes(lambda: postgres.rows("SELECT n FROM mine WHERE id = 2"), ["7"], "mine")
 
 
 def test_redis_trims_streams_and_expires_hashes():

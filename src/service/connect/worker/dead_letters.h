@@ -1,7 +1,8 @@
 // The dead letters of a sink, as its run knows them. There is at most one for each event, or for each key.
 //
 // A letter is in the log before the position passes its row, and leaves only after the target has the row. So a crash
-// can leave a row in both places for a moment, but never in neither. Owner: the process's main thread.
+// can leave a row in both places for a moment, but never in neither. With KEY, it also leaves when the next row to be
+// written replaces it. Owner: the process's main thread.
 #pragma once
 
 #include "connect/detail/dead_letter.h"

@@ -306,6 +306,7 @@ class SinkRun {
             }
             const auto [first, end] = ranges.back();
             const target::Batch batch = batch_of(first, end);
+            TRY(drop_outdated_letters(batch.rows));
             Status written = target_->write(batch);
             if (written) {
                 letters_.settle(batch.rows);
@@ -331,6 +332,14 @@ class SinkRun {
             waited_ms = 0;
         }
         return {};
+    }
+
+    // With KEY, a letter goes before a later event of its key is written. If it went afterwards, a crash could leave
+    // it, and a resend would write old over new.
+    Status drop_outdated_letters(std::span<const target::Row> rows) {
+        if (job_.definition.said.key.empty() || !resent_.empty()) return {};
+        letters_.settle(rows);
+        return letters_.drop_settled();
     }
 
     bool is_told_to_skip() const { return job_.definition.skip_revision > progress_.skip_revision; }
