@@ -39,6 +39,7 @@ VIEWS = {
               "FROM items) WHERE place <= 3",
     "best_sold": "SELECT window_start, item FROM sold "
                  "QUALIFY row_number() OVER (PARTITION BY window_start ORDER BY qty DESC{, item}) = 1",
+    "reranked": "SELECT id, row_number() OVER (ORDER BY place DESC, id) AS place FROM ranked QUALIFY place <= 2",
     "largest": "SELECT n, qty FROM sales ORDER BY qty DESC{, ts, _partition, _offset} LIMIT 5",
     "latest": "SELECT item, n, note FROM (SELECT item, n, note, row_number() OVER (PARTITION BY item ORDER BY n DESC) "
               "AS r FROM sales) s WHERE s.r < 3",
@@ -178,6 +179,8 @@ def test_row_views_a_stream_joins_a_view_as_it_is_and_readers_follow_keep():
         assert server.sql("SELECT * FROM kept") == [[1]]
         plan = "\n".join(row[0] for row in server.sql("EXPLAIN VIEW kept"))
         assert "follows the rows of view counts" in plan and "rows that go are subtracted" in plan, plan
+        server.sql("CREATE OR REPLACE MATERIALIZED VIEW kept AS SELECT k, max(hits) AS most FROM counts GROUP BY k")
+        assert any("groups step 2 by k;" in row[0] for row in server.sql("EXPLAIN VIEW kept"))
         server.sql("DROP MATERIALIZED VIEW counts CASCADE")
         assert server.sql("SELECT name FROM sys.views") == []
 
@@ -191,6 +194,9 @@ def test_row_views_refusals_say_where_why_and_what_works():
                 ("SELECT id FROM items ORDER BY qty", "ORDER BY", "add LIMIT"),
                 ("SELECT id FROM items ORDER BY qty LIMIT 10001", "10001", "1 to 10000"),
                 ("SELECT id, row_number() OVER (ORDER BY qty) AS r FROM items", "row_number", "rank <= 10"),
+                ("SELECT id FROM items WINDOW w AS (ORDER BY qty) QUALIFY row_number() OVER w = 1",
+                 "row_number", "no WINDOW clause"),
+                ("SELECT id FROM items WHERE qty > 1 kind = 'a'", "kind", "syntax error"),
                 ("SELECT id, rank() OVER (ORDER BY qty) AS r FROM items", "rank()", "row_number()"),
                 ("SELECT o.id FROM owners o JOIN items i ON i.owner = o.id", "JOIN", "add i.id = a value"),
                 ("SELECT i.id FROM items i JOIN sales s ON s.item = i.id", "JOIN", "CREATE STREAM"),

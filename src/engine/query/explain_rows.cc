@@ -6,14 +6,21 @@
 namespace weir::query {
 namespace {
 
-std::string step_text(const sql::RowStep& step) {
+// Of a step's input. One that was only copied has its name further back.
+std::string name_of_input(const sql::RowPlan& plan, const sql::RowStep& step, std::size_t column) {
+    const std::string& id = step.schema.columns[column].name;
+    if (id[0] != '#') return id.substr(0, id.rfind('#'));
+    const sql::RowStep& before = plan.steps[step.inputs.at(0)];
+    const int copied = before.kind == sql::RowStep::Kind::map ? before.terms[column].column : -1;
+    return copied < 0 ? "an expression" : name_of_input(plan, before, static_cast<std::size_t>(copied));
+}
+
+std::string step_text(const sql::RowPlan& plan, const sql::RowStep& step) {
     using Kind = sql::RowStep::Kind;
     const auto from = [&step](std::size_t input) { return "step " + std::to_string(step.inputs.at(input) + 1); };
     std::string keys;
-    for (const std::size_t c : step.keys) {
-        const std::string& id = step.schema.columns[c].name;
-        keys += (keys.empty() ? "" : ", ") + (id[0] == '#' ? "an expression" : id.substr(0, id.rfind('#')));
-    }
+    for (const std::size_t c : step.keys)
+        keys += (keys.empty() ? "" : ", ") + name_of_input(plan, step, c);
     switch (step.kind) {
         case Kind::source:
             if (step.source->is_table())
@@ -45,7 +52,7 @@ Status CatalogReader::explain_rows(ObjectId id, const sql::CreateView& view, std
     const sql::RowPlan plan =
         TRY(sql::plan_rows(view, sources, [](const record::Schema&, const std::string&) { return Status(); }));
     for (std::size_t s = 0; s < plan.steps.size(); ++s)
-        lines.push_back("step " + std::to_string(s + 1) + ": " + step_text(plan.steps[s]));
+        lines.push_back("step " + std::to_string(s + 1) + ": " + step_text(plan, plan.steps[s]));
     std::string key;
     for (const sql::ViewKey& part : view.keys)
         key += (key.empty() ? "" : ", ") + part.name;

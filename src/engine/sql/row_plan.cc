@@ -353,11 +353,12 @@ class RowViewPlanner {
             if (join.keys.size() > part) continue;
             const auto shown = std::ranges::find(right.rows.columns, static_cast<int>(part), &RowColumn::part);
             const std::string& name = right.rows.columns[0].table;
-            return refuse(at, "ON must give the whole key of " + name + ": " +
-                                  (shown == right.rows.columns.end()
-                                       ? "it must select " + right.rows.key[part] + " for that"
-                                       : "add " + name + "." + shown->name + " = a value, joined by AND") +
-                                  ". If one row has many partners, put those first");
+            return refuse(
+                at, "ON must give the whole key of " + name + ": " +
+                        (shown == right.rows.columns.end()
+                             ? "it must select " + right.rows.key[part] + " for that"
+                             : "add " + name + "." + shown->name + " = a value, joined by AND") +
+                        ". If one row has many partners, put those first, or group them in a subquery and join that");
         }
         RowRelation& rows = scope.rows;
         add_map(rows, {}, std::move(probes));
@@ -501,7 +502,9 @@ class RowViewPlanner {
         for (const Exprs& conditions : {syntax::conjuncts(select.qualify), outer.conditions})
             for (const Expr* test : conditions)
                 count = std::min(count, upper_bound_of(*test, is_rank).value_or(INT64_MAX));
-        if (count == INT64_MAX || !call.over->base.empty()) {
+        if (!call.over->base.empty())
+            return refuse(call.token, "a view has no WINDOW clause: write OVER (PARTITION BY k ORDER BY x)");
+        if (count == INT64_MAX) {
             return refuse(call.token,
                           "a view needs a bound for row_number(): SELECT * FROM (SELECT ..., row_number() OVER "
                           "(PARTITION BY k ORDER BY x DESC) AS rank FROM ...) WHERE rank <= 10, or QUALIFY rank <= 10");

@@ -113,7 +113,8 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
     tokens.push_back({TokenKind::end, cursor.token(span.last).position, cursor.token(span.last).text.substr(0, 0)});
     syntax::Tree tree(tokens);
     const auto query = parse_query(tree, syntax::Grammar::weir, span.first);
-    if (!query) return is_plain ? grouping.error() : query.error();
+    const bool is_ungrouped = grouping.error().detail.ends_with("an aggregate or GROUP BY");  // fine over a table
+    if (!query) return is_plain && !is_ungrouped ? grouping.error() : query.error();
     list_sources(tree, *query.value(), {}, named);
     if (named.stream.empty()) return grouping;
     named.is_row_view = true;

@@ -103,9 +103,18 @@ Result<Placed> RowScope::write(const syntax::Expr& expr, bool sees_aliases) {
 
 Status RowScope::visit(const syntax::Expr& expr, bool sees_aliases, std::vector<Edit>& edits) {
     const Token& token = cursor_.token(expr.token);
+    const auto held = [this](const syntax::Expr& one) {
+        return std::ranges::find(computed, key_of(one), &std::pair<std::string, std::string>::first);
+    };
+    const auto is_rank = [&](const syntax::Expr& part) { return part.over != nullptr && held(part) != computed.end(); };
+    const TokenSpan qualify = select_.qualify == nullptr ? TokenSpan() : select_.qualify->span;
+    const syntax::Item* item = expr.token >= qualify.first && expr.token < qualify.last ? aliased(expr) : nullptr;
+    if (item != nullptr && contains(*item->value, is_rank)) {  // as in a query, its name hides a column there
+        edits.push_back(instead_of(expr.span, "(" + TRY(write(*item->value, false)).sql + ")"));
+        return {};
+    }
     if (!computed.empty() && expr.kind != syntax::Kind::parentheses) {
-        const auto found = std::ranges::find(computed, key_of(expr), &std::pair<std::string, std::string>::first);
-        if (found != computed.end()) {
+        if (const auto found = held(expr); found != computed.end()) {
             edits.push_back(instead_of(expr.span, quoted_name(found->second)));
             return {};
         }
