@@ -241,6 +241,8 @@ class WalFiles final : public Wal {
         TRY(sync_file(*file_));
         synced_ = end_;
         is_dirty_ = false;
+        // The kernel caches the zeros in pieces of up to a megabyte, and a small write would dirty a whole piece.
+        if (std::exchange(has_zeroed_, false)) file_->drop_cache(round_up(end_), zero_ahead_bytes);
         note_synced();
         return {};
     }
@@ -685,6 +687,7 @@ class WalFiles final : public Wal {
         end_ = end;
         crc_ = crc;
         zeroed_ = std::max(zeroed_, filled);
+        has_zeroed_ = has_zeroed_ || is_ahead;
         return {};
     }
 
@@ -708,6 +711,7 @@ class WalFiles final : public Wal {
     std::uint64_t synced_ = 0;         // durable up to here
     std::uint64_t marked_synced_ = 0;  // what the last mark said
     std::uint64_t zeroed_ = 0;         // blocks below are written ones
+    bool has_zeroed_ = false;          // ahead, since the last sync
     bool is_dirty_ = false;            // a write that failed left something
     bool has_new_name_ = false;        // a file was made since the folder was synced
     bool must_mark_ = false;           // a write failed: what follows needs a new chain
