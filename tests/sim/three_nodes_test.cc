@@ -135,17 +135,20 @@ TEST_CASE("three nodes: flipped bits, cut files and folders that are put back lo
     }
 }
 
-TEST_CASE("three nodes: logs that are deleted or cut on all running nodes heal") {
+// A follower may have to read entries back from its log, and then it needs a copy.
+TEST_CASE("three nodes: a log that is deleted or cut under the leader heals") {
     obs::set_log_level(obs::Level::error);
     ThreeNodes three(1, limits::mib);
     three.allow_damage();
     three.found(false);
-    three.run_until("there are three voters", [&] { return three.has_three_voters(); });
-    three.run(2'000);
-    for (std::size_t number = 0; number < cluster::voters_min; number++) {
-        Machine& machine = three.machine(number);
-        REQUIRE(machine.spoil_open_log(number == 1));
-        three.run_until("the log has healed", [&] { return machine.node()->flusher->counters().healed_files > 0; });
+    REQUIRE(three.run_until("there are three voters", [&] { return three.has_three_voters(); }));
+    for (const bool cuts : {false, true}) {
+        three.run(2'000);
+        Machine& leader = three.machine(three.leader().value());
+        const std::uint32_t before = leader.node()->flusher->counters().healed_files;
+        REQUIRE(leader.spoil_open_log(cuts));
+        three.run_until("the log has healed", [&] { return leader.node()->flusher->counters().healed_files > before; });
+        REQUIRE(three.violation() == "");
     }
     for (std::size_t number = 0; number < cluster::voters_min; number++)
         three.machine(number).cut_power_after(0);

@@ -104,7 +104,7 @@ def test_missing_database_and_log_heal_in_a_cluster():
         totals = cluster.same_rows(TOTALS)
         os.remove(follower.dir + "/shards/0/view.db")
         wait_for(lambda: leader.cli("node", "scrub").returncode == 0, "a scrub", PATIENCE)
-        follower.wait_for_output("copy_installed")
+        wait_for(lambda: "copy_installed" in follower.output().partition("needs_copy")[2], "a copy", PATIENCE)
         cluster.wait_until_whole()
         assert cluster.same_rows(TOTALS) == totals
 

@@ -275,7 +275,7 @@ int serve(const server::LoadedSettings& loaded, const server::ReadSettings& read
         return code_of(Exit::usage);
     }
     const std::string as_damage =
-        ", as a damaged file can make it, such as a state/data.mdb that was cut" + try_doctor(loaded.settings) + '\n';
+        ", as a damaged file can make it, such as a cut data.mdb or view.db-shm" + try_doctor(loaded.settings) + '\n';
     os::say_at_crash("error: reading memory that is not there ended this process" + as_damage,
                      "error: a check that failed ended this process" + as_damage);
     return Process(loaded, read_again, signals.value(), clock, started_us).run();

@@ -70,8 +70,10 @@ Status write_copy(sqlite3* source, const std::string& path, const std::string& v
     if (backup == nullptr) return error_of(target.get(), sqlite3_errcode(target.get()), "copy to " + path);
     const int code = sqlite3_backup_step(backup, -1);
     sqlite3_backup_finish(backup);
-    if (code == SQLITE_CORRUPT)
-        return Error{Errc::corrupt, std::string(sqlite3_db_filename(source, "main")) + ": a page fails its checksum"};
+    if (code == SQLITE_CORRUPT || code == SQLITE_IOERR_SHORT_READ) {
+        const char* const what = code == SQLITE_CORRUPT ? ": a page fails its checksum" : "-wal was deleted or cut";
+        return Error{Errc::corrupt, std::string(sqlite3_db_filename(source, "main")) + what};
+    }
     return code == SQLITE_DONE ? Status() : Status(error_of(target.get(), code, "copy to " + path));
 }
 

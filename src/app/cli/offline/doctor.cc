@@ -481,7 +481,10 @@ Result<std::string> Doctor::check_view(ObjectId id, const apply::ViewRecord& vie
 }
 
 std::vector<DoctorCheck> Doctor::examine() {
-    note("identity", restore, [this] { return check_identity(); });
+    const Result<bool> has_copy = disk_.exists(data_dir_ + "/wal/identity");
+    const char* const from_copy =
+        "restore it by starting the server, which takes it from wal/identity if that is intact";
+    note("identity", has_copy && has_copy.value() ? from_copy : restore, [this] { return check_identity(); });
     shard_ = server::shard_of_directory(disk_, data_dir_);
     parts_.dir = shard_dir_ = data_dir_ + '/' + shard_folder();
     note("write-ahead log", restore, [this] { return check_wal(); });
