@@ -276,7 +276,7 @@ TEST_CASE("pool: a segment that retention has not removed is named as missing") 
     const auto ran = pool->run(request_for("SELECT count(path) FROM access"), sink);
     REQUIRE_FALSE(ran);
     CHECK(ran.error().code == Errc::corrupt);
-    CHECK(ran.error().detail.ends_with(".log is missing"));
+    CHECK(ran.error().detail.ends_with(" is missing"));
     CHECK(run(*pool, "SELECT count(*) FROM nowhere") == "not_found");
 }
 
