@@ -79,6 +79,7 @@ function Headline({ d, isStale }: { d: Looked; isStale: boolean }) {
   const wrong = trouble(d);
   if (isStale) return <Says tone="warn" head="This node is not responding.">{one ? "" : "The others may be working: open the page at one of their addresses."}</Says>;
   if (wrong) return <Says {...wrong}>{d.outlook}</Says>;
+  if (one && d.nodes[0]?.damage) return <Says tone="err" head="This node has damaged files.">{d.nodes[0].damage}.</Says>;
   return (
     <Says tone={d.notReady ? "err" : "ok"} head={d.notReady ? `Not ready: ${d.notReady}.` : one ? "One node, ready." : `All ${d.nodes.length} nodes are up.`}>
       {one ? "Every acknowledged event is synced to this node's disk. There is no copy on another machine." : d.outlook}
@@ -115,7 +116,7 @@ function Member({ n, isOwn, sharded, started }: { n: ClusterNode; isOwn: boolean
         {n.role === "away" ? <><dt>Last contact</dt><dd class="num">{n.last_contact_ms >= 0 ? `${about(n.last_contact_ms)} ago` : "none yet"}</dd></> : <><dt>Uptime</dt><dd class="num">{since ? about(serverNow() - since) : "–"}</dd></>}
         <dt>Address</dt><dd>{n.address || "unknown"}</dd>
         <dt>Version</dt><dd>{n.version ? `weir ${n.version}` : "unknown"}</dd>
-        {n.role !== "away" && <><dt>Last scrub</dt><dd class="num">{n.scrubbing ? "running" : n.scrubbed_at ? `${about(Math.max(0, serverNow() - Date.parse(n.scrubbed_at)))} ago` : "none yet"}</dd></>}
+        {n.role !== "away" && <LastScrub n={n} />}
         {n.problem && <><dt>Problem</dt><dd>{n.problem}</dd></>}
         {n.damage && <><dt>Damage</dt><dd>{n.damage}</dd></>}
         {n.warning && <><dt>Warning</dt><dd>{n.warning}</dd></>}
@@ -147,6 +148,10 @@ function Elections({ d }: { d: Looked }) {
   );
 }
 
+function LastScrub({ n }: { n: ClusterNode }) {
+  return <><dt>Last scrub</dt><dd class="num">{n.scrubbing ? "running" : n.scrubbed_at ? `${about(Math.max(0, serverNow() - Date.parse(n.scrubbed_at)))} ago` : "none yet"}</dd></>;
+}
+
 // The node that serves this page: only it reports its resources.
 function OwnNode({ n, isAlone, details, past }: { n: ClusterNode; isAlone: boolean; details: Details | undefined; past: History | undefined }) {
   const started = f.millis(details?.started.get(n.name));
@@ -167,6 +172,7 @@ function OwnNode({ n, isAlone, details, past }: { n: ClusterNode; isAlone: boole
           <dt>Version</dt><dd>weir {n.version}</dd>
           <dt>Started</dt><dd><Time at={started} /></dd>
           <dt>Data</dt><dd><code>{setting("node.data_dir")}</code></dd>
+          {isAlone && <LastScrub n={n} />}
         </dl>
         <div class="meters">
           <Meter name="WAL size" value={f.bytes(log)} of={log !== null && due && isAlone ? log / due : undefined} note={isAlone ? `not yet reclaimable; a checkpoint starts above ${setting("storage.wal_bytes")}` : "includes the log that is kept for nodes that fall behind"} bad={isAlone && log !== null && due !== undefined && log > due} />
