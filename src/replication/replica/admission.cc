@@ -40,12 +40,12 @@ std::size_t entry_bytes_of(const IngestRequest& request) {
     const auto& events = *request.events;
     if (request.batch) {
         return request.body.size() + request.batch->reader.bytes().size() + events.raw.size() * record_bytes_beside +
-               2 * batch_bytes_beside + dead_letter_bytes_of(request.stream->schema, events, request.content_type);
+               2 * batch_bytes_beside + dead_letter_bytes_of(request, events);
     }
     const auto partitions = static_cast<std::size_t>(request.stream->schema.partitions) + 1;
     std::size_t bytes = events.raw.size() * record_bytes_beside +
                         std::min(partitions, events.raw.size() + 1) * batch_bytes_beside +
-                        dead_letter_bytes_of(request.stream->schema, events, request.content_type);
+                        dead_letter_bytes_of(request, events);
     const std::size_t texts = request.body.size() + events.columns.bytes.size();
     if (texts < limits::entry_bytes_target) return bytes + texts;
     for (std::size_t row = 0; row < events.raw.size(); row++)
@@ -525,8 +525,8 @@ void Admission::admit(IngestRequest&& request) {
         pending_->bytes_max += entry_bytes;
         pending_writes_ += writes;
     }
-    const bool has_dead_letters = waiter.outcome.rejected > 0 && waiter.outcome.fault == BatchFault::none &&
-                                  state->stream->schema.on_error != record::OnError::reject;
+    const bool has_dead_letters =
+        waiter.outcome.rejected > 0 && waiter.outcome.fault == BatchFault::none && !refuses_bad_events(request);
     const bool stored = waiter.outcome.accepted > 0 || has_dead_letters;
     if ((state->duplicate > 0 || state->refused > 0 || state->bad_times > 0) && counts_since_us_ < 0)
         counts_since_us_ = raw_clock_.monotonic_us();

@@ -34,20 +34,9 @@ bool closes_batches(record::ReaderVersion reader) {
     return reader > record::ReaderVersion::second;
 }
 
-// A Kafka producer is not told of dead letters, and nobody chose them for a stream that nobody declared. A source has
-// nobody to refuse a record to.
-bool refuses_bad_events(const IngestRequest& request) {
-    const record::Schema& schema = request.stream->schema;
-    return schema.on_error == record::OnError::reject || (schema.lenient && request.batch && !request.source);
-}
-
-bool is_released(const ClientBatch& batch) {
-    return batch.transaction && batch.transaction->is_released();
-}
-
-// A producer learns only whether its whole batch was stored. A source and a commit count the records that were not.
+// A producer learns only whether its whole batch was stored. A source counts the records that were not.
 bool is_all_or_nothing(const IngestRequest& request) {
-    return request.batch && !request.source && !is_released(*request.batch) && refuses_bad_events(request);
+    return request.batch && !request.source && refuses_bad_events(request);
 }
 
 // Kafka's LogAppendTime.
@@ -278,7 +267,7 @@ void Admission::keep_rejected(StreamState& state, const IngestRequest& request, 
         return;
     }
     open_pending();
-    const std::size_t dead_bytes = dead_letter_bytes_of(schema, events, request.content_type);
+    const std::size_t dead_bytes = dead_letter_bytes_of(request, events);
     if (dead_bytes >= reserve_bytes_min) state.dead.builder.reserve(events.rejected.size(), dead_bytes);
     for (const auto& rejection : events.rejected) {
         const std::string_view column =
@@ -309,7 +298,7 @@ void Admission::keep_rejected(StreamState& state, const IngestRequest& request, 
 void Admission::admit_batch(StreamState& state, IngestRequest& request, IngestOutcome& outcome, LogIndex& wait_on) {
     const ClientBatch& batch = *request.batch;
     if (batch.transaction && !is_in_transaction(request, outcome)) return;
-    if (is_released(batch)) {  // its sequence was checked when it was staged
+    if (is_released(request)) {  // its sequence was checked when it was staged
         outcome.status = store_batch(state, request, outcome, wait_on);
         if (!outcome.status) return;
         add_step(batch.transaction->step);

@@ -17,13 +17,25 @@ constexpr std::size_t dead_letter_bytes = 96;  // of its record and headers, bes
 constexpr std::size_t record_bytes_beside = 44;
 constexpr std::size_t batch_bytes_beside = 160;
 
+inline bool is_released(const IngestRequest& request) {
+    return request.batch && request.batch->transaction && request.batch->transaction->is_released();
+}
+
+// A Kafka producer is not told of dead letters, and nobody chose them for a stream that nobody declared. A source has
+// nobody to refuse a record to. A committed record was acknowledged, so it is kept even if the stream has changed.
+inline bool refuses_bad_events(const IngestRequest& request) {
+    const record::Schema& schema = request.stream->schema;
+    if (is_released(request)) return false;
+    return schema.on_error == record::OnError::reject || (schema.lenient && request.batch && !request.source);
+}
+
 // What the rejected of a request take as dead letters, at most.
-inline std::size_t dead_letter_bytes_of(const record::Schema& schema, const record::DecodedEvents& events,
-                                        std::string_view content_type) {
-    if (schema.on_error == record::OnError::reject) return 0;
+inline std::size_t dead_letter_bytes_of(const IngestRequest& request, const record::DecodedEvents& events) {
+    if (refuses_bad_events(request)) return 0;
+    const record::Schema& schema = request.stream->schema;
     std::size_t bytes = 0;
     for (const auto& rejection : events.rejected) {
-        bytes += rejection.raw.size + rejection.message.size() + content_type.size() + dead_letter_bytes;
+        bytes += rejection.raw.size + rejection.message.size() + request.content_type.size() + dead_letter_bytes;
         if (rejection.column >= 0) bytes += schema.columns[static_cast<std::size_t>(rejection.column)].name.size();
     }
     return bytes;
