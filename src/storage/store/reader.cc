@@ -63,7 +63,12 @@ bool is_denied_function(std::string_view name) {
                                        "total_changes", "last_insert_rowid"}) {
         if (name == one) return true;
     }
-    return false;
+    // What SQLite has gained since 3.40, so that a query works with every build or with none.
+    for (const std::string_view one :
+         {"json_error_position", "json_pretty", "octet_length", "string_agg", "timediff", "unhex"}) {
+        if (name == one) return true;
+    }
+    return name.starts_with("jsonb");
 }
 
 // Tables that SQLite itself offers. json_each and json_tree only look at their argument.

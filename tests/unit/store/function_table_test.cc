@@ -23,6 +23,7 @@ TEST_CASE("every function that a query may call has a row, and every row has a f
     for (const auto& [name, arguments] : present) {
         INFO(name << " of " << arguments);
         names.insert(name);
+        if (name == "json_valid" && arguments == 2) continue;  // from SQLite 3.45 on; a name is allowed as a whole
         const auto count = static_cast<std::size_t>(arguments < 0 ? 1 : arguments);
         if (const types::Function* row = types::find_function(name, count)) {
             CHECK((arguments < 0 || row->parameters.accepts(count)));

@@ -167,8 +167,10 @@ TEST_CASE("errors carry a position and a kind") {
     CHECK(f.error("SELECT * FROM absent").detail == "no such table: absent");
     CHECK(f.error("SELECT absent(1)").detail == "no such function: absent");
     CHECK(f.error("SELECT * FROM _applied").detail == "no such table: _applied");
-    for (const char* sql : {"SELECT * FROM pragma_table_info('access_1h')", "SELECT count(*) FROM dbstat"})
-        CHECK(f.error(sql).detail == "the engine's own tables and table functions are not readable here");
+    for (const char* sql : {"SELECT * FROM pragma_table_info('access_1h')", "SELECT count(*) FROM dbstat"}) {
+        const std::string detail = f.error(sql).detail;  // SQLite 3.46 does not find them at all
+        CHECK((detail.starts_with("the engine's own tables and table") || detail.starts_with("no such table")));
+    }
     CHECK(f.error("UPDATE v0_17 SET c1 = 1").detail.starts_with("only SELECT"));
     CHECK(f.error("").code == Errc::invalid_argument);
     CHECK(f.error(" -- nothing").code == Errc::invalid_argument);

@@ -4,6 +4,7 @@
 #include "unit/store/batch_builder.h"
 
 #include <catch2/catch_test_macros.hpp>
+#include <sqlite3.h>
 
 namespace weir::store {
 namespace {
@@ -57,6 +58,7 @@ TEST_CASE("length and substr give what SQLite's own give, but for what stands be
 }
 
 TEST_CASE("instr, replace and trim give what SQLite's own give") {
+    if (sqlite3_libversion_number() / 1000 != 3040) SKIP("ours follow SQLite 3.40, not " << sqlite3_libversion());
     Engine ours(true), theirs(false);
     Prng prng(3);
     const std::string_view letters[] = {"a", "a", "b", "ab", "é", "€", "𝄞", " ", "\x01", std::string_view("\0", 1)};
