@@ -49,7 +49,7 @@ Error name_taken(log::ObjectKind kind, const std::string& by, std::string_view w
 }
 
 record::StreamPtr Definitions::root_stream(std::string_view name) const {
-    const record::StreamPtr found = source(name);
+    record::StreamPtr found = source(name);
     if (found == nullptr || !found->view) return found;
     const ObjectId root = flow(found->name)->stream;
     for (const auto& one : streams)

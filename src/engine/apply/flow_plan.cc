@@ -365,10 +365,10 @@ bool have_one_layout(const record::Schema& a, const record::Schema& b) {
     const auto layout = [](const record::Schema& source) {
         sql::CreateStream bare;
         take_whole_schema(bare.schema, source);
-        bare.schema = {.columns = bare.schema.columns,
-                       .event_time = source.event_time,
-                       .on_error = source.on_error,
-                       .lenient = source.lenient};
+        bare.schema.columns = std::exchange(bare.schema, {}).columns;
+        bare.schema.event_time = source.event_time;
+        bare.schema.on_error = source.on_error;
+        bare.schema.lenient = source.lenient;
         return sql::canonical(bare);
     };
     return layout(a) == layout(b);
