@@ -141,7 +141,7 @@ def test_sink_refusals_values_fit_the_table_and_policies_apply():
         becomes(lambda: postgres.rows("SELECT n, tags[2], status FROM plain ORDER BY 1"), rows, "values")
         waits(server, "own", "row-level security", "offset 3")
         assert postgres.rows("SELECT n, tags[2], status FROM own ORDER BY 1") == rows[:2]
-        assert letters(server, "plain") == letters(server, "own") == [5.5]
+        becomes(lambda: [letters(server, "plain"), letters(server, "own")], [[5.5], [5.5]], "the dead letters")
         assert "no column for userId" in state_of(server, "own", "warning")[0]
         assert "63 bytes" in server.sql_answer(f"CREATE SINK long FROM s INTO pg('{'x' * 64}')")[2].decode()
 
@@ -218,7 +218,7 @@ def test_sink_refusals_of_a_webhook_and_who_sees_them():
         waits(server, "k", "500")
         server.sql("RESUME SINK k SKIP")
         becomes(hook.numbers, [0, 3], "the other rows")
-        assert letters(server, "k") == [1, 2]
+        becomes(lambda: letters(server, "k"), [1, 2], "the dead letters")
         firing = "SELECT object FROM sys.alerts WHERE name = 'sys.sink_dead_letters' AND state = 'firing'"
         becomes(lambda: server.sql(firing), [["k"]], "the alert")
 
@@ -265,4 +265,4 @@ def test_sink_refusals_make_it_wait_in_format_3():
             server.env["WEIR_STORAGE_HOLD_FORMAT"] = "false"
             server.start()
             becomes(hook.numbers, [12, 14], "in format 4")
-            assert letters(server, "k") == [13]
+            becomes(lambda: letters(server, "k"), [13], "the dead letter")

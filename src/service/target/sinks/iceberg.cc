@@ -370,7 +370,7 @@ class IcebergTarget final : public Target {
             if (round_sequence_ == table_.next_sequence()) merged_at_ = {version_, today};
             return {};
         }
-        const Status written = rewrite(change);
+        Status written = rewrite(change);
         const bool is_open = written && TRY(is_current());
         if (is_open && TRY(add_snapshot(change, position_))) {
             has_merged = true;
