@@ -11,7 +11,9 @@ export function PostgresSessions({ all }: { all: Session[] }) {
     <section class="panel">
       <div class="panel-head">
         <h2>PostgreSQL sessions</h2>
-        <span class="dim">on this node; their statements are in the <Link to="/query-log">query log</Link></span>
+        <span class="dim">on this node</span>
+        <span class="spring" />
+        <Link to="/query-log">Their queries</Link>
       </div>
       <Wide name="PostgreSQL sessions">
         <table class="table connectors">
