@@ -112,9 +112,10 @@ def test_monitoring_each_query_of_the_dashboard_has_data_in_prometheus() -> None
                 for variable in dashboard["templating"]["list"][1:]:
                     series, label = re.findall(r"label_values\((.*), (\w+)\)", variable["query"])[0]
                     assert ask(f"label/{label}/values", **{"match[]": series.replace("$job", "weir")}) != []
-                # The rules' own test makes its series up. These are the server's; only HTTPS has a certificate.
+                # The rules' own test makes its series up. These are the server's. Only HTTPS has a certificate,
+                # and only a mirror has a slot (test_mirrors.py).
                 for name in set(re.findall(r"weir_\w+", Path(RULES).read_text())):
-                    wait_for(lambda: name.startswith("weir_tls_") or has_numbers(name), name, 60)
+                    wait_for(lambda: name.startswith(("weir_tls_", "weir_source_slot_")) or has_numbers(name), name, 60)
 
 
 class JsonServer(Server):
