@@ -824,8 +824,8 @@ Status Shard::run_apply() {
             read_back_bytes_ = 0;
             os::let_others_run();
             // Rows are due however many entries wait. But a commit after the first would make the others wait for the
-            // next one.
-            if (clock_.monotonic_us() - settled_us < settle_every_us) continue;
+            // next one. A replay has no readers yet.
+            if (recovered_ && clock_.monotonic_us() - settled_us < settle_every_us) continue;
             TRY(applier_->settle(false));
             settled_us = clock_.monotonic_us();
         }
