@@ -490,8 +490,7 @@ constexpr std::array records{
                   apply_path<&Settings::root_key_file>, [](const Settings& s) { return s.root_key_file; }, true},
     SettingRecord{"", "connections", SettingType::connections, "", "", "",
                   "other systems that sinks, sources and alerts can name",
-                  "a table [connections.NAME] for each, with url and optionally secret_file, ca_file, reader_key_id "
-                  "and reader_secret_file",
+                  "a table [connections.NAME] for each, with url and optional keys such as secret_file",
                   apply_connections, show_connections, true},
     SettingRecord{"alerts", "to", SettingType::text, "", "", "", "the connection that built-in alerts are sent to",
                   "the name of a webhook connection", apply_alerts_to, [](const Settings& s) { return s.alerts.to; },

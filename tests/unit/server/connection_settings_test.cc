@@ -65,7 +65,7 @@ TEST_CASE("a wrong connection is reported with its line, and without its URL") {
     };
     const std::string good = "[connections.a]\nurl = 'file:///a'\n[connections.b]\n";
     says(with_connections(good + "url = 'redis://u:hunter2@h'"), "w.toml:3:", "b: url contains a password");
-    says(with_connections(good + "password = 'hunter2'"), "w.toml:3:", "unknown key password");
+    says(with_connections(good + "url = 'redis://h'\npassword = 'hunter2'"), "w.toml:3:", "unknown key password");
     says(with_connections(good), "w.toml:3:", "url is missing");
     says(with_connections(good + "url = 'redis://h'\nsecret_file = '/no/such'"), "w.toml:1:", "cannot be read");
     says(with_connections("[connections]\na = 'redis://u:hunter2@h'"), "w.toml:2:", "must be a table");

@@ -45,7 +45,7 @@ TEST_CASE("mistakes in statements about sinks and sources") {
         CHECK(parsed.error().detail.find(why) != std::string::npos);
     };
     refuses("RESUME SOURCE d SKIP", "end of the statement");
-    refuses("ALTER SINK h RENAME TO i", "RESEND, DISCARD or VERIFY");
+    refuses("ALTER SINK h RENAME TO i", "RESEND, DISCARD, VERIFY");
     refuses("PAUSE h", "SINK or SOURCE");
     refuses("CREATE SINK h FROM orders INTO pg(orders)", "single quotes");
     refuses("CREATE SINK h FROM orders pg('a')", "INTO");

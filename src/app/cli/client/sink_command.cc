@@ -152,7 +152,7 @@ Exit run_sink_verify(const Asking& ask, const std::string& name) {
 }  // namespace
 
 void declare_sink(Command& weir) {
-    Command& sink = weir.add("sink", "verify a sink's target, or resend the rows that it has refused");
+    Command& sink = weir.add("sink", "verify a sink's target, or resend its refused rows");
     sink.help = {"verify NAME | resend NAME | discard NAME",
                  "  weir sink verify orders_pg\n"
                  "  weir sql 'SELECT sink, data, error FROM sys.sink_dead_letters'\n"
