@@ -8,7 +8,7 @@ import { cluster, loadCluster, trouble } from "./cluster.ts";
 import { clock, seconds, zoneName } from "./format.ts";
 import { useKeys } from "./keys.ts";
 import { socketBlocked } from "./live.ts";
-import { isWall, match, type Page, type PageProps, pages } from "./pages.ts";
+import { groups, isWall, match, type Page, type PageProps, pages } from "./pages.ts";
 import { theme, zone } from "./prefs.ts";
 import { base, go, Link, path } from "./router.tsx";
 import { said } from "./say.ts";
@@ -20,7 +20,6 @@ import { Status } from "./ui/values.tsx";
 const label = signal("");
 const readsOnly = signal(false);
 
-const inRail = pages.filter((p) => p.rail);
 const toggleZone = () => (zone.value = zone.value === "utc" ? "local" : "utc");
 const nextTheme = () => (theme.value = theme.value === "auto" ? "light" : theme.value === "light" ? "dark" : "auto");
 
@@ -30,10 +29,10 @@ export function App() {
     { keys: "Ctrl+k", about: "go to anything", run: () => (paletteOpen.value = true) },
     { keys: "u", about: "UTC or local time", run: toggleZone },
     { keys: "Escape", about: "close", run: () => undefined },
-    ...inRail.filter((p) => p.key).map((p) => ({ keys: `g ${p.key}`, about: p.title, run: () => go(p.path) })),
+    ...pages.filter((p) => p.key).map((p) => ({ keys: `g ${p.key}`, about: p.title, run: () => go(p.path) })),
   ]);
   const found = match(path.value);
-  const lit = found?.page.of ?? found?.page.id;
+  const lit = found?.page.of ?? found?.page.tabOf ?? found?.page.id;
   useEffect(() => {
     const name = found && (found.rest[0] ? `${found.rest[0]}, ${found.page.title}` : found.page.title);
     document.title = [name, label.value, "Weirhouse"].filter(Boolean).join(" · ");
@@ -47,24 +46,15 @@ export function App() {
           <svg width="22" height="22" viewBox="0 0 32 32" aria-hidden="true"><rect width="32" height="32" rx="7" /><path d="M6 9h9a5 5 0 0 1 5 5v9M6 16h4a4 4 0 0 1 4 4v3M26 9v14" /></svg>
           <span>Weirhouse</span>
         </Link>
-        <ul>
-          {inRail.map((p) => (
-            <li key={p.id}>
-              <Link to={p.path} class="rail-link" aria-current={p.id === lit ? "page" : undefined} title={p.title}>
-                <Icon name={p.rail!} />
-                <span>{p.title}</span>
-              </Link>
-            </li>
-          ))}
-          <li class="more">
-            <button type="button" class="rail-link" onClick={() => (paletteOpen.value = true)}><Icon name="more" /><span>More</span></button>
-          </li>
-        </ul>
+        <Entries group={undefined} lit={lit} />
+        {groups.map((group) => <Entries key={group} group={group} lit={lit} />)}
+        <button type="button" class="rail-link more" onClick={() => (paletteOpen.value = true)}><Icon name="more" /><span>More</span></button>
       </nav>
       <div class="column">
         <TopBar about={found?.page} />
-        <NodeBanner saysItself={lit === "cluster" || lit === "overview"} />
+        <NodeBanner saysItself={found?.page.id === "cluster" || lit === "overview"} />
         <main id="main" class="main" tabIndex={-1}>
+          {found && node.value.state !== "locked" && <Tabs page={found.page} />}
           {node.value.state === "locked" && found?.page.id !== "manual" ? <KeyBox /> : found ? <Outlet key={found.page.id} id={found.page.id} rest={found.rest} /> : <Nowhere first />}
         </main>
       </div>
@@ -72,6 +62,32 @@ export function App() {
       {helpOpen.value && <Help />}
       <div class="toast" role="status" data-shown={said.value.isShown}>{said.value.text}</div>
     </>
+  );
+}
+
+function Entries({ group, lit }: { group: Page["group"]; lit: string | undefined }) {
+  return (
+    <ul aria-label={group} data-group={group}>
+      {pages.filter((p) => p.rail && p.group === group).map((p) => (
+        <li key={p.id}>
+          <Link to={p.path} class="rail-link" aria-current={p.id === lit ? "page" : undefined} title={p.entry ?? p.title}>
+            <Icon name={p.rail!} />
+            <span>{p.entry ?? p.title}</span>
+          </Link>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+// The views that share an entry of the rail with this one.
+function Tabs({ page }: { page: Page }) {
+  const all = pages.filter((p) => (p.tabOf ?? p.id) === (page.tabOf ?? page.id));
+  if (all.length < 2) return null;
+  return (
+    <nav class="tabs siblings" aria-label="Related screens">
+      {all.map((p) => <Link key={p.id} to={p.path} aria-current={p === page ? "page" : undefined}>{p.title}</Link>)}
+    </nav>
   );
 }
 
@@ -126,12 +142,10 @@ function TopBar({ about }: { about: Page | undefined }) {
       <button type="button" class="button quiet" onClick={nextTheme} aria-label={`Theme: ${theme.value}; switch`} title={`Theme: ${theme.value}`}>
         <Icon name="theme" /> <span class="wide">{theme.value}</span>
       </button>
-      {about?.manual && (
-        <Link to={`/manual/${about.manual}`} class="button quiet square" aria-label={`${about.title} in the manual`} title={`${about.title} in the manual`}>
-          <Icon name="book" />
-        </Link>
-      )}
-      <button type="button" class="button quiet square" onClick={() => (helpOpen.value = true)} aria-label="Keys" title="Keys (?)">
+      <Link to={`/manual/${about?.manual ?? ""}`} class="button quiet" aria-label={about?.manual ? `${about.title} in the manual` : "Manual"}>
+        <Icon name="book" /> <span class="wide">manual</span>
+      </Link>
+      <button type="button" class="button quiet square" onClick={() => (helpOpen.value = true)} aria-label="Shortcuts" title="Shortcuts (?)">
         <Icon name="help" />
       </button>
     </header>

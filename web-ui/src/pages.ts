@@ -12,35 +12,40 @@ export interface Page {
   title: string;
   path: string; // "/streams"; "/s/" takes what follows as `rest`
   rail?: IconName; // in the rail, with this icon
+  group?: (typeof groups)[number]; // of the rail; the overview stands above them
+  entry?: string; // its name in the rail, where that stands for several tabs
+  tabOf?: string; // a tab beside this entry of the rail
   of?: string; // the rail entry that is lit for it
-  key?: string; // `g` then this key
+  key?: string; // `g` then this key; a view that has one is also in the palette
   about: string; // one line for the palette
   manual?: string; // where the manual explains it, below /manual/
 }
 
-// A phone's rail has room for the first five that have an icon.
+export const groups = ["Data", "Pipeline", "Operations"] as const;
+
+// The rail has at most 12 entries. A phone's has room for the overview and the first group.
 export const pages: Page[] = [
   { id: "overview", title: "Overview", path: "/", rail: "overview", key: "o", about: "rates, latency, and what needs attention", manual: "monitoring" },
-  { id: "streams", title: "Streams", path: "/streams", rail: "streams", key: "s", about: "every stream, its rate and size", manual: "streams" },
+  { id: "streams", title: "Streams", path: "/streams", rail: "streams", group: "Data", key: "s", about: "every stream, its rate and size", manual: "streams" },
   { id: "stream", title: "Stream", path: "/s/", of: "streams", about: "one stream: live events, schema, settings", manual: "exploring" },
-  { id: "views", title: "Views", path: "/views", rail: "views", key: "v", about: "windows that are counted and summed", manual: "windows" },
-  { id: "view", title: "View", path: "/v/", of: "views", about: "one view: rows, open windows, late rows", manual: "windows#when-a-window-is-complete" },
-  { id: "dead-letters", title: "Dead letters", path: "/dead-letters", rail: "dead", key: "d", about: "rejected events, by reason", manual: "exploring#fix-dead-letters" },
+  { id: "schemas", title: "Schemas", path: "/schemas", tabOf: "streams", key: "r", about: "the registry's subjects, and what changed between versions", manual: "schemas" },
   { id: "find", title: "Find", path: "/find", about: "a value in all events, dead letters and late rows", manual: "exploring#find-a-value" },
-  { id: "sql", title: "SQL", path: "/sql", rail: "sql", key: "q", about: "ask anything", manual: "sql" },
-  { id: "dashboards", title: "Dashboards", path: "/dashboards/", rail: "dashboard", key: "a", about: "charts side by side, for the team and the wall", manual: "dashboards" },
-  { id: "pipeline", title: "Pipeline", path: "/pipeline", rail: "pipeline", key: "p", about: "what feeds what, with rates and lag", manual: "monitoring" },
-  { id: "schemas", title: "Schemas", path: "/schemas", rail: "schema", key: "r", about: "the registry's subjects, and what changed between versions", manual: "schemas" },
-  { id: "consumers", title: "Consumers", path: "/consumers/", rail: "consumers", key: "u", about: "Kafka consumer groups and their lag", manual: "kafka#consumer-groups" },
-  { id: "connectors", title: "Connectors", path: "/connectors", rail: "send", key: "n", about: "sinks and sources, with their lag and errors", manual: "connectors" },
-  { id: "queries", title: "Saved queries", path: "/queries", rail: "saved", key: "b", about: "queries that were kept", manual: "sql#saved-queries" },
-  { id: "query-log", title: "Query log", path: "/query-log", rail: "clock", key: "l", about: "running and recent queries; cancel a slow one", manual: "sql#slow-queries" },
-  { id: "activity", title: "Activity", path: "/activity", rail: "lock", key: "i", about: "usage by key, and the audit trail", manual: "audit" },
-  { id: "boards", title: "Metrics", path: "/boards", rail: "metrics", key: "m", about: "the server's own metrics", manual: "monitoring" },
-  { id: "alerts", title: "Alerts", path: "/alerts", rail: "bell", key: "t", about: "what fires now, and who is notified", manual: "alerts" },
-  { id: "cluster", title: "Cluster", path: "/cluster", rail: "cluster", key: "c", about: "nodes and shards", manual: "cluster" },
-  { id: "settings", title: "Settings", path: "/settings", rail: "settings", key: "e", about: "every setting and where it came from", manual: "configuration" },
-  { id: "manual", title: "Manual", path: "/manual/", rail: "book", key: "h", about: "how everything works, of this version" },
+  { id: "sql", title: "SQL", path: "/sql", rail: "sql", group: "Data", key: "q", about: "ask anything", manual: "sql" },
+  { id: "queries", title: "Saved queries", path: "/queries", tabOf: "sql", key: "b", about: "queries that were kept", manual: "sql#saved-queries" },
+  { id: "query-log", title: "Query log", path: "/query-log", tabOf: "sql", key: "l", about: "running and recent queries; cancel a slow one", manual: "sql#slow-queries" },
+  { id: "dashboards", title: "Dashboards", path: "/dashboards/", rail: "dashboard", group: "Data", key: "a", about: "charts side by side, for the team and the wall", manual: "dashboards" },
+  { id: "pipeline", title: "Pipeline", path: "/pipeline", rail: "pipeline", group: "Pipeline", key: "p", about: "what feeds what, with rates and lag", manual: "monitoring" },
+  { id: "views", title: "Views", path: "/views", rail: "views", group: "Pipeline", key: "v", about: "windows that are counted and summed", manual: "windows" },
+  { id: "view", title: "View", path: "/v/", of: "views", about: "one view: rows, open windows, late rows", manual: "windows#when-a-window-is-complete" },
+  { id: "connectors", title: "Connectors", path: "/connectors", rail: "send", group: "Pipeline", key: "n", about: "sinks and sources, with their lag and errors", manual: "connectors" },
+  { id: "consumers", title: "Consumers", path: "/consumers/", tabOf: "connectors", key: "u", about: "Kafka consumer groups and their lag", manual: "kafka#consumer-groups" },
+  { id: "dead-letters", title: "Dead letters", path: "/dead-letters", rail: "dead", group: "Pipeline", key: "d", about: "rejected events, by reason", manual: "exploring#fix-dead-letters" },
+  { id: "alerts", title: "Alerts", path: "/alerts", rail: "bell", group: "Operations", key: "t", about: "what fires now, and who is notified", manual: "alerts" },
+  { id: "cluster", title: "Cluster", path: "/cluster", rail: "cluster", group: "Operations", entry: "Server", key: "c", about: "nodes and shards", manual: "cluster" },
+  { id: "boards", title: "Metrics", path: "/boards", tabOf: "cluster", key: "m", about: "the server's own metrics", manual: "monitoring" },
+  { id: "settings", title: "Settings", path: "/settings", tabOf: "cluster", key: "e", about: "every setting and where it came from", manual: "configuration" },
+  { id: "activity", title: "Activity", path: "/activity", rail: "lock", group: "Operations", entry: "Access", key: "i", about: "usage by key, and the audit trail", manual: "audit" },
+  { id: "manual", title: "Manual", path: "/manual/", key: "h", about: "how everything works, of this version" },
 ];
 
 export function match(path: string): { page: Page; rest: string[] } | undefined {

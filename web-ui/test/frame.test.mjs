@@ -127,6 +127,18 @@ test("Ctrl+K goes anywhere by name, with the keyboard alone", async () => {
   await page.context().close();
 });
 
+test("the menu has three groups and at most 12 entries; views that share an entry are its tabs", async () => {
+  const page = await tab(`${node.url}/boards`);
+  const rail = page.getByRole("navigation", { name: "Views", exact: true });
+  await rail.locator("[aria-current]", { hasText: "Server" }).waitFor();
+  assert.deepEqual(await rail.locator("ul[aria-label]").evaluateAll((all) => all.map((list) => list.ariaLabel)), ["Data", "Pipeline", "Operations"]);
+  assert.ok((await rail.getByRole("listitem").count()) <= 12);
+  await page.getByRole("navigation", { name: "Related screens" }).getByRole("link", { name: "Settings" }).click();
+  await page.getByRole("heading", { name: "Settings" }).waitFor();
+  await looks(page, "menu");
+  await page.context().close();
+});
+
 test("the keyboard reaches everything, with a ring that is seen", async () => {
   const page = await tab(`${node.url}/`);
   await page.locator(".meter").first().waitFor();

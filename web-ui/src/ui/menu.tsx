@@ -43,7 +43,7 @@ export function Palette() {
   }, []);
   const shown = useRef(
     computed(() => {
-      const all = [...pages.filter((p) => p.rail).map((p) => ({ label: p.title, about: p.about, to: p.path })), upload, ...names.value];
+      const all = [...pages.filter((p) => p.key).map((p) => ({ label: p.title, about: p.about, to: p.path })), upload, ...names.value];
       const words = text.value.toLowerCase().split(/\s+/).filter(Boolean);
       const named = all.filter((e) => words.every((w) => `${e.label} ${e.about}`.toLowerCase().includes(w)));
       const explained = search(sections.value, words).map((s) => ({ label: s.title, about: `manual: ${s.page}`, to: s.to }));

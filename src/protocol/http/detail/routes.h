@@ -260,6 +260,8 @@ inline constexpr auto routes = std::to_array<Route>({
     open_route(RouteId::shell, "shell", "/streams"),
     open_route(RouteId::shell, "shell", "/s/*"),
     open_route(RouteId::shell, "shell", "/find"),
+    open_route(RouteId::shell, "shell", "/traces"),
+    open_route(RouteId::shell, "shell", "/traces/*"),
     open_route(RouteId::shell, "shell", "/views"),
     open_route(RouteId::shell, "shell", "/v/*"),
     open_route(RouteId::shell, "shell", "/dead-letters"),
