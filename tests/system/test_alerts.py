@@ -288,12 +288,10 @@ def test_alerts_built_in_about_events_and_views() -> None:
         chat.fires("sys.field_type", "s.n", "from number to string", lambda: send(server, n="12"))
         chat.resolves("sys.field_type", "s.n")
 
-        pauses = (3 * 4 ** attempt for attempt in range(4))
-
         def send_and_pause() -> None:
-            """On a busy machine the events may not be regular at first. A silence must then outlast the last."""
+            """On a busy machine the events may not be regular enough the first time."""
             becomes_true(lambda: send(server, "beats", n=1), 0.8)
-            becomes_true(lambda: bool(chat.told("sys.stream_silent", "beats")), next(pauses))
+            becomes_true(lambda: bool(chat.told("sys.stream_silent", "beats")), 3)
         chat.fires("sys.stream_silent", "beats", "Check its senders", send_and_pause)
         chat.resolves("sys.stream_silent", "beats", lambda: send(server, "beats", n=1))
 

@@ -16,6 +16,8 @@ using Row = std::vector<store::Value>;
 constexpr std::size_t unapplied_max = 1000;
 // A new type counts for this many checks, and then it is the normal one.
 constexpr std::int64_t new_type_checks = 360;
+// Counts that nobody reads wait some seconds for the checkpoint. Below this limit, that would look like a silence.
+constexpr std::int64_t short_silence_ms = 30'000;
 
 Result<Counts> read_counts(store::Reader& reader, std::int64_t now_ms) {
     Counts counts;
@@ -173,6 +175,7 @@ void read_node_health(const Parts& parts, Health& health) {
 }
 
 Status read_shard_health(const Parts& parts, bool leads, Health& health) {
+    if (health.reloadable.settings.silent_after_ms < short_silence_ms) parts.own_shard.hurry();
     const auto reader =
         TRY(store::Reader::open(parts.own_shard.data_dir() + "/view.db", [] { return std::int64_t{0}; }));
     TRY(reader->begin_snapshot());
