@@ -50,3 +50,27 @@ def test_dashboards_respect_keys_and_a_link_opens_only_its_own():
         assert ask(server, "GET", "/v1/streams", key=link)[0] == 401
         assert ask(server, "DELETE", shop, key="w")[0] == 200 and ask(server, "PUT", shop, BOARD, "w")[0] == 200
         assert ask(server, "GET", f"{shop}/shared?link={link}")[0] == 404
+
+
+def test_dashboards_keep_a_range_and_variables_and_a_link_gets_only_their_defaults():
+    sql = "SELECT epoch_ms(:to) - epoch_ms(:from), :country, :shop IS NULL, ':country' -- :shop"
+    variables = [{"name": "country", "default": "C'ôte"}, {"name": "shop", "sql": "SELECT 'a'"}]
+    board = {"title": "Shop", "range": "2d", "variables": variables, "tiles": [{"title": "All", "sql": sql}]}
+    with Server() as server:
+        shop = "/v1/dashboards/shop"
+        assert ask(server, "PUT", shop, board)[0] == 200
+        for wrong, words in (({"range": "soon"}, "range must be"),
+                             ({"variables": [{"name": "from"}]}, "variable 1: the name from is taken"),
+                             ({"variables": variables * 2}, "variable 3: the name country is taken"),
+                             ({"variables": [{"name": "a b"}]}, "small letters"),
+                             ({"variables": [{"name": 1}]}, "name must be a string"),
+                             ({"variables": [{"name": "a", "sql": "DROP STREAM s"}]}, "may only read"),
+                             ({"variables": variables * 5}, "at most 8")):
+            status, answer = ask(server, "PUT", shop, {**board, **wrong})
+            assert status == 400 and words in answer["detail"], answer
+        server.kill()
+        server.start()
+        assert json.loads(server.cli("dashboard", "export", "shop").stdout) == board
+        tile = f"{shop}/shared?tile=0&link=" + ask(server, "POST", shop + "/link")[1]["link"]
+        assert ask(server, "GET", tile)[1]["rows"] == [[2 * 86_400_000, "C'ôte", 1, ":country"]]
+        assert ask(server, "GET", tile + "&country=DE")[0] == 400

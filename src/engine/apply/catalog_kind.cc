@@ -51,6 +51,13 @@ Status check_object(const CatalogKind& kind, std::string_view name, const Object
     return {};
 }
 
+std::size_t stored_members(const CatalogKind& kind, const ObjectBody& body) {
+    std::size_t count = body.size();
+    while (count > 0 && body[count - 1].empty() && kind.members[count - 1].since > Format::v3)
+        --count;
+    return count;
+}
+
 std::string select_objects(const CatalogKind& kind) {
     std::string now = "SELECT name", before = " UNION ALL SELECT name";
     for (std::size_t i = 0; i < kind.members.size(); i++) {

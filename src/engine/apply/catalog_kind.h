@@ -55,6 +55,9 @@ const CatalogKind* find_catalog_kind(std::string_view name);  // null: there is 
 // Whether an object may be stored. `body` has one text for each member.
 // Errors: invalid_argument, too_large; recovering if it needs a newer format than `in_force`.
 Status check_object(const CatalogKind& kind, std::string_view name, const ObjectBody& body, Format in_force);
+// How many members of `body` go into the log and the checkpoint. Absent ones at the end that came after format 3 are
+// left out, because older programs refuse an object with more members than they know.
+std::size_t stored_members(const CatalogKind& kind, const ObjectBody& body);
 Error no_object(const CatalogKind& kind, std::string_view name);  // not_found
 
 // Reads view.db in either format. Columns: name, the kind's members, created_at, updated_at.

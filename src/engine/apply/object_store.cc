@@ -27,14 +27,14 @@ std::size_t object_bytes(std::string_view name, const ObjectBody& body) {
     return bytes;
 }
 
-std::string encode_object(const CatalogObject& object, bool in_format2) {
+std::string encode_object(const CatalogKind& kind, const CatalogObject& object, bool in_format2) {
     std::string bytes;
     WireWriter out(bytes);
     for (std::size_t i = 0; in_format2 && i < log::saved_query_members; i++)
         out.bytes(object.body[i]);
     out.i64(object.created_at_ms);
     out.i64(object.updated_at_ms);
-    for (std::size_t i = 0; !in_format2 && i < object.body.size(); i++)
+    for (std::size_t i = 0; !in_format2 && i < stored_members(kind, object.body); i++)
         out.bytes(object.body[i]);
     return bytes;
 }
@@ -195,7 +195,7 @@ Status ObjectStore::collect(stream::StateChanges& changes) {
         stream::StateChange change{in_format2 ? format2_prefix + name.second
                                               : object_prefix + name.first + '\0' + name.second};
         if (const auto at = objects_.find(name); at != objects_.end())
-            change.value = encode_object(*at->second, in_format2);
+            change.value = encode_object(*TRY(known_kind(name.first, 0)), *at->second, in_format2);
         TRY(changes.add(std::move(change)));
     }
     return {};

@@ -751,6 +751,7 @@ Result<Changed> Local::change(const log::Section& section) {
 Result<Changed> Local::put_object(const apply::CatalogKind& kind, std::string_view name, apply::ObjectBody body) {
     TRY(may_change());
     TRY(apply::check_object(kind, name, body, snapshot()->format));
+    body.resize(apply::stored_members(kind, body));
     log::ObjectPut put{kind.name, std::string(name), std::move(body)};
     for (;;) {  // again after each DROP that comes between
         if (kind.is_claimed) {

@@ -4,7 +4,7 @@ import { useResource } from "../api.ts";
 import { go } from "../router.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Shown } from "../ui/states.tsx";
-import { Field, FormDialog } from "./form.tsx";
+import { Field, FormDialog } from "../ui/form.tsx";
 import { change, create, dashboardPath, listDashboards, type Tile } from "./model.ts";
 
 // The dashboard that was open last in this tab: new tiles go there by default.

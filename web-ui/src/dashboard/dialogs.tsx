@@ -6,7 +6,7 @@ import { go, link } from "../router.tsx";
 import { charts, type Display, displayPath, refreshes } from "../sql/display.ts";
 import { Copy } from "../ui/copy.tsx";
 import { Dialog } from "../ui/dialog.tsx";
-import { Field, FormDialog, Select } from "./form.tsx";
+import { Field, FormDialog, Select } from "../ui/form.tsx";
 import { change, changeTile, type Dashboard, dashboardApi, dashboardPath, type Tile } from "./model.ts";
 
 const upTo = (n: number) => Array.from({ length: n }, (_, i) => String(i + 1));

@@ -4,7 +4,7 @@ import { useEffect } from "preact/hooks";
 import { answerTo, get, node, text, useResource } from "../api.ts";
 import { recent } from "../dashboard/add.tsx";
 import { SettingsDialog, ShareDialog, TileDialog } from "../dashboard/dialogs.tsx";
-import { Field, FormDialog } from "../dashboard/form.tsx";
+import { Field, FormDialog } from "../ui/form.tsx";
 import { columnsOf, create, type Dashboard, dashboardApi, dashboardPath, listDashboards, sharedApi, type Tile } from "../dashboard/model.ts";
 import { TileBox } from "../dashboard/tile.tsx";
 import * as f from "../format.ts";

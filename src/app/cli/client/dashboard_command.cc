@@ -32,7 +32,7 @@ Result<Exit> run_dashboard_export(const Asking& ask, const std::string& name) {
         return Exit::failed;
     }
     Json file = Json::object();
-    for (const char* key : {"title", "columns", "tiles"})
+    for (const char* key : {"title", "columns", "range", "variables", "tiles"})
         if (!member(parsed.value(), key).is_null()) file[key] = member(parsed.value(), key);
     // A terminal gets ASCII only: text that somebody else saved must not move the cursor.
     ask.console.write(file.dump(2, ' ', ask.console.out_is_terminal, Json::error_handler_t::replace) + '\n');

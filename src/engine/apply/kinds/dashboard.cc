@@ -11,6 +11,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -18,10 +19,11 @@
 namespace weir::apply {
 namespace {
 
-constexpr std::size_t tiles_max = 24;
+constexpr std::size_t tiles_max = 24, variables_max = 8;
 constexpr std::size_t label_bytes_max = 1024;
 constexpr std::int64_t grid_columns_max = 6, tile_rows_max = 4;
 constexpr std::int64_t refresh_ms_min = 1'000, refresh_ms_max = 86'400'000;
+constexpr std::int64_t range_ms_min = 1'000, range_ms_max = 3650 * refresh_ms_max;
 constexpr auto chart_names = std::to_array<std::string_view>({"line", "columns", "bars", "number", "table"});
 
 Status demand_that(bool holds, std::string otherwise) {
@@ -90,7 +92,39 @@ Status check_tile(const Json& tile) {
     return {};
 }
 
+Status check_variable(const Json& variable, std::set<std::string>& names) {
+    TRY(demand_that(variable.is_object() && variable.contains("name"), "a variable needs a name"));
+    for (const auto& item : variable.items()) {
+        const std::string& name = item.key();
+        if (name != "name" && name != "default" && name != "sql")
+            return unknown_member_of(name, "a variable has name, default and sql");
+        TRY(check_label(name, item.value()));
+        const auto& text = item.value().get_ref<const std::string&>();
+        if (const Status reads = name == "sql" ? sql::check_reads(text) : Status{}; !reads)
+            return Error{Errc::invalid_argument, "its sql may only read: " + reads.error().detail};
+    }
+    const std::string name = variable.value("name", "");
+    TRY(demand_that(name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == std::string::npos,
+                    "its name can only have small letters, digits and _"));
+    return demand_that(names.insert(name).second, "the name " + name + " is taken; choose another one");
+}
+
+Status check_variables(const Json& variables) {
+    TRY(demand_that(variables.is_array() && variables.size() <= variables_max,
+                    "variables must be an array of at most " + std::to_string(variables_max) + " objects"));
+    std::set<std::string> names{"from", "to"};  // of the time range
+    for (std::size_t i = 0; i < variables.size(); ++i) {
+        if (const Status valid = check_variable(variables[i], names); !valid)
+            return Error{valid.error().code, "variable " + std::to_string(i + 1) + ": " + valid.error().detail};
+    }
+    return {};
+}
+
 Status check_dashboard(const ObjectBody& body) {
+    const std::int64_t range_ms = record::parse_duration_ms(body[3]).value_or(0);
+    TRY(demand_that(body[3].empty() || (range_ms >= range_ms_min && range_ms <= range_ms_max),
+                    "range must be a duration from 1s to 3650d"));
+    if (!body[4].empty()) TRY(check_variables(Json::parse(body[4], nullptr, false)));
     if (!body[1].empty()) TRY(check_cells("columns", Json::parse(body[1], nullptr, false), grid_columns_max));
     const Json tiles = Json::parse(body[2], nullptr, false);
     TRY(demand_that(tiles.is_array(), "tiles must be an array"));
@@ -117,7 +151,9 @@ CatalogKind dashboard_kind() {
             .nouns = "dashboards",
             .members = {{.name = "title", .bytes_max = limits::kib, .is_required = true},
                         {.name = "columns", .bytes_max = 8, .is_json = true},
-                        {.name = "tiles", .bytes_max = 128 * limits::kib, .is_required = true, .is_json = true}},
+                        {.name = "tiles", .bytes_max = 128 * limits::kib, .is_required = true, .is_json = true},
+                        {.name = "range", .bytes_max = 16, .since = Format::v4},
+                        {.name = "variables", .bytes_max = 32 * limits::kib, .is_json = true, .since = Format::v4}},
             .count_max = 200,
             .bytes_max = 8 * limits::mib,
             .check = check_dashboard};

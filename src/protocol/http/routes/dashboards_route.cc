@@ -36,6 +36,10 @@ struct StoredDashboard {
     const apply::CatalogObject* link = nullptr;    // null: it is not shared
 
     Json tiles() const { return Json::parse(object->body[2], nullptr, false); }
+    const std::string& range() const { return object->body[3]; }
+    Json variables() const {
+        return object->body[4].empty() ? Json::array() : Json::parse(object->body[4], nullptr, false);
+    }
 };
 
 Result<StoredDashboard> find_dashboard(std::shared_ptr<const catalog::CatalogSnapshot> snapshot,
@@ -87,6 +91,8 @@ Answer whole_dashboard(const RouteContext& context, const std::string& name, con
     out["created_at"] = record::format_rfc3339(stored.object->created_at_ms);
     out["updated_at"] = record::format_rfc3339(stored.object->updated_at_ms);
     if (!stored.object->body[1].empty()) out["columns"] = Json::parse(stored.object->body[1], nullptr, false);
+    if (!stored.range().empty()) out["range"] = stored.range();
+    if (const Json variables = stored.variables(); !variables.empty()) out["variables"] = variables;
     Json views = Json::array();
     const Json tiles = stored.tiles();
     for (const Json& tile : tiles)
@@ -108,6 +114,32 @@ Result<catalog::Changed> drop_dashboard(const RouteContext& context, const Call&
     const auto unshared = context.parts.catalog.drop_object(kind_of_links(), call.parameter);
     if (!unshared && unshared.error().code != Errc::not_found) return unshared.error();
     return context.parts.catalog.drop_object(kind_of_dashboards(), call.parameter);
+}
+
+// The body for /v1/sql that runs a tile. A link has the stored range and defaults: other values could show other rows.
+Json tile_request(const StoredDashboard& stored, const std::string& text, std::int64_t now_ms) {
+    constexpr std::int64_t usual_range_ms = 3'600'000;
+    Json values = Json::object();
+    values[":from"] =
+        record::format_rfc3339(now_ms - record::parse_duration_ms(stored.range()).value_or(usual_range_ms));
+    values[":to"] = record::format_rfc3339(now_ms);
+    for (const Json& variable : stored.variables())
+        values[":" + variable.value("name", "")] = variable.value("default", Json());
+    std::string query = std::string(query::QueryLog::page_mark) + ' ';
+    Json params = Json::array();
+    std::size_t copied = 0;
+    for (sql::Token token = sql::next_token(text, 0); token.kind != sql::TokenKind::end;
+         token = sql::next_token(text, token.end())) {
+        const auto value = values.find(std::string(token.text));
+        if (value == values.end()) continue;
+        params.push_back(*value);
+        query += text.substr(copied, token.end() - token.text.size() - copied) + '?' + std::to_string(params.size());
+        copied = token.end();
+    }
+    Json request = Json::object();
+    request["query"] = query + text.substr(copied);
+    request["params"] = std::move(params);
+    return request;
 }
 
 // 256 random bits, as 64 hex digits.
@@ -163,9 +195,9 @@ Answer handle_shared_dashboard(const RouteContext& context, const Call& call, co
         return answer_of(bad_parameter("tile must be a number below " + std::to_string(tiles.size())));
     Call asked = call;
     asked.caller = {.peer = call.caller.peer, .name = "link:" + call.parameter, .only_reads = true};
-    asked.content_type = "text/plain";
-    asked.body =
-        std::string(query::QueryLog::page_mark) + ' ' + tiles[static_cast<std::size_t>(*tile)].value("sql", "");
+    asked.content_type = "application/json";
+    asked.body = json_text(tile_request(stored.value(), tiles[static_cast<std::size_t>(*tile)].value("sql", ""),
+                                        context.parts.clock.wall_ms()));
     return handle_sql(context, asked, {}, reply);
 }
 

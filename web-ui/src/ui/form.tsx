@@ -1,7 +1,7 @@
 // A dialog with fields and one main action. If the action fails, the dialog stays and says why.
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { Dialog } from "../ui/dialog.tsx";
+import { Dialog } from "./dialog.tsx";
 
 type Action = () => Promise<unknown>;
 
