@@ -76,6 +76,8 @@ def test_demo_has_something_to_show_and_leaves_nothing():
         assert demo.sql("SELECT max(n) > 1 FROM visits") == [[1]]
         assert demo.sql("SELECT count(*), sum(requests = (SELECT sum(n) FROM paths_10m p WHERE p.path IS t.path)) "
                         "FROM top_paths t") == [[10, 10]]
+        assert demo.sql("SELECT (SELECT count(*) FROM sys.groups), (SELECT count(*) FROM sys.schemas)") == [[1, 1]]
+        assert demo.sql("SELECT count(DISTINCT key) FROM otel_traces WHERE trace_id IN (SELECT payload ->> 'trace_id' FROM otel_logs)") == [[3]]
         table = re.search(r"Iceberg table in (\S+)", demo.log()).group(1)
         wait_for(lambda: os.path.exists(table + "/metadata/version-hint.text"), "the Iceberg table", 60)
         # It goes on, and orders are of requests that there are.

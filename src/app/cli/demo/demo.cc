@@ -29,6 +29,9 @@ constexpr std::int64_t tick_ms = 100;
 constexpr std::int64_t retry_ms = 200;
 constexpr std::int64_t next_node_after_ms = 5'000;  // of silence: a node may be suspended instead of killed
 constexpr std::int64_t show_every_us = 1'000'000;
+// The demo's consumer group catches up once a minute, as a batch job would.
+constexpr const char* catch_up_path = "/v1/groups/billing/reset?stream=orders&to=end";
+constexpr std::int64_t catch_up_every_us = 60'000'000;
 // The demo begins with a past, so that views have final windows at first sight. It runs at the live rate, or charts
 // would show a jump. At a high rate it is shorter, so that the demo starts quickly.
 constexpr std::int64_t history_s_max = 900;
@@ -145,6 +148,7 @@ class Demo {
     Status send(const std::string& stream, const std::string& body);
     Status send(const DemoLines& lines);
     Status save_questions();
+    Status add_group_and_schema();
     Status save_dashboard();
     std::string first_screen(const std::string& url) const;
     Status send_history();
@@ -216,11 +220,12 @@ void Demo::print_banner(const std::string& url, std::size_t leader) const {
     console_.say("  Page       " + first_screen(url) + "\n  Dashboard  " + url + "/dashboards/" + demo_dashboard_name +
                  "\n  HTTP       " + url + "/v1/streams/requests/events\n  Kafka      " + brokers +
                  "\n  PostgreSQL psql postgresql://demo@" + nodes_[nodes_.size() - 1].postgres_address() + "/weir" +
-                 "\n  Streams    requests, orders\n" +
+                 "\n  Streams    requests, orders, otel_traces, otel_logs\n" +
                  "  Table      countries\n"
                  "  Views      requests_1m, paths_10m, revenue_1m, regions_1m (joins countries), visits (sessions),\n"
                  "             top_paths (the top ten of paths_10m)\n"
                  "  Alert      checkout_fails\n"
+                 "  Group      billing, which catches up with orders once a minute\n"
                  "  Sink       history: orders as an Iceberg table in " +
                  lake_.folder() + "/orders\n\n  Try, in another terminal:");
     for (const Question& question : questions)
@@ -301,6 +306,8 @@ Status Demo::send(const std::string& stream, const std::string& body) {
 
 Status Demo::send(const DemoLines& lines) {
     TRY(send("requests", lines.requests));
+    TRY(send("otel_traces", lines.spans));
+    TRY(send("otel_logs", lines.logs));
     return send("orders", lines.orders);
 }
 
@@ -313,6 +320,19 @@ Status Demo::save_questions() {
         const Client::Outcome outcome = client_.put(path, "application/json", to_text(body));
         if (!outcome.ok()) return Error{Errc::io, outcome.problem.detail};
     }
+    return {};
+}
+
+// What a Kafka client of the orders would have left: its offsets, and the schema that it reads.
+Status Demo::add_group_and_schema() {
+    Json schema = Json::object();
+    schema["schemaType"] = "JSON";
+    schema["schema"] = R"({"type":"object","required":["order_id","total_cents"],"properties":{)"
+                       R"("order_id":{"type":"string"},"items":{"type":"integer"},"total_cents":{"type":"integer"}}})";
+    Client::Outcome outcome =
+        client_.post("/registry/subjects/orders-value/versions", "application/json", to_text(schema));
+    if (outcome.ok()) outcome = client_.post(catch_up_path, "application/json", "");
+    if (!outcome.ok()) return Error{Errc::io, outcome.problem.detail};
     return {};
 }
 
@@ -347,7 +367,12 @@ Status Demo::send_history() {
 Status Demo::send_live() {
     const std::int64_t begin_us = clock_.monotonic_us();
     DemoPace pace(options_.events_per_s);
+    std::int64_t catch_up_us = begin_us;
     while (!stopped(tick_ms)) {
+        if (clock_.monotonic_us() >= catch_up_us) {
+            (void)client_.post(catch_up_path, "application/json", "");  // refused while a real consumer is in the group
+            catch_up_us = clock_.monotonic_us() + catch_up_every_us;
+        }
         DemoLines lines;
         for (std::int64_t left = pace.due(clock_.monotonic_us() - begin_us); left > 0; --left)
             traffic_.append(clock_.wall_ms(), lines);
@@ -383,6 +408,7 @@ Exit Demo::run() {
     if (traffic_.next() == 0) {
         sent = save_questions();
         if (sent) sent = send_history();
+        if (sent && !stopped(0)) sent = add_group_and_schema();
         // All of it within one second: beside that peak the page's charts would show the live traffic as a flat line.
         if (sent && !stopped(0)) sent = nodes_.restart();
     }

@@ -17,6 +17,7 @@ constexpr std::uint64_t disorder_ms = 2'000;  // what is not late is at most so 
 // Every so many lines the checkout has a bad time, so many lines long.
 constexpr std::uint64_t incident_every = 20'000;
 constexpr std::uint64_t incident_lines = 2'500;
+constexpr std::uint64_t traced_every = 10;  // of the checkouts
 
 struct Route {
     std::uint64_t permille;
@@ -117,6 +118,43 @@ std::string order_line(Prng& chance, const Visit& visit) {
            "\"items\":" + std::to_string(items) + ",\"total_cents\":" + std::to_string(cents) + "}\n";
 }
 
+// A checkout on its way through three services. What is slow or fails is the payment.
+void append_trace(Prng& chance, const Visit& visit, std::int64_t start_ms, bool incident, DemoLines& lines) {
+    struct Span {
+        std::string_view service, name, kind;
+        std::size_t parent;  // its place, from 1; 0: none
+        std::int64_t after_ms, duration_ms;
+        bool failed;
+    };
+    const auto stock_ms = static_cast<std::int64_t>(10 + chance.below(30));
+    const auto pay_ms = static_cast<std::int64_t>((50 + chance.below(100)) * (incident ? 6 : 1));
+    const bool failed = visit.status >= 500;
+    const std::array<Span, 5> spans{{{"shop", "POST /checkout", "server", 0, 0, stock_ms + pay_ms + 14, failed},
+                                     {"stock", "POST /reserve", "server", 1, 3, stock_ms, false},
+                                     {"stock", "UPDATE items", "client", 2, 5, stock_ms - 4, false},
+                                     {"payment", "POST /charge", "server", 1, stock_ms + 5, pay_ms + 6, failed},
+                                     {"payment", "call the bank", "client", 4, stock_ms + 8, pay_ms, failed}}};
+    const std::string half = visit.id.substr(0, 16), trace = half + std::string(half.rbegin(), half.rend());
+    const auto span_id = [&](std::size_t place) { return half.substr(1) + std::to_string(place); };
+    const auto head = [&](std::size_t place, std::int64_t after_ms, std::string_view type) {
+        return "{" + quoted("timestamp", record::format_rfc3339(start_ms + after_ms)) + quoted("event_type", type) +
+               quoted("key", spans.at(place - 1).service) + quoted("trace_id", trace) +
+               quoted("span_id", span_id(place)) + quoted("event_id", trace + "-" + span_id(place));
+    };
+    std::size_t place = 0;
+    for (const Span& span : spans) {
+        lines.spans += head(++place, span.after_ms, span.name) + quoted("kind", span.kind) +
+                       (span.parent == 0 ? "" : quoted("parent_span_id", span_id(span.parent))) +
+                       (span.failed ? quoted("status", "error") : "") +
+                       "\"duration_ms\":" + std::to_string(span.duration_ms) + "}\n";
+    }
+    lines.logs += head(1, 1, "INFO") + R"("body":"checkout of )" + visit.visitor + "\"}\n";
+    lines.logs += head(5, stock_ms + 8 + pay_ms, failed ? "ERROR" : "INFO");
+    lines.logs += failed ? R"x("body":"TimeoutError: no answer\n  at call (bank.js:41)\n  at charge (pay.js:17)"})x"
+                         : R"("body":"the bank has answered"})";
+    lines.logs += '\n';
+}
+
 void replace(std::string& line, std::string_view what, std::string_view by) {
     const std::size_t at = line.find(what);
     if (at != std::string::npos) line.replace(at, what.size(), by);
@@ -189,6 +227,8 @@ void DemoTraffic::append(std::int64_t now_ms, DemoLines& lines) {
         lines.orders += order_line(chance, visit);
         lines.order_count += 1;
     }
+    if (visit.route->path == "/checkout" && number % traced_every == 0)
+        append_trace(chance, visit, now_ms - age_ms, incident, lines);
 }
 
 std::string demo_countries() {

@@ -18,10 +18,12 @@ constexpr std::uint64_t demo_duplicates_permille = 20;
 constexpr std::uint64_t demo_bad_permille = 5;
 constexpr std::uint64_t demo_late_permille = 5;
 
-// Lines of NDJSON for the two streams.
+// Lines of NDJSON for the streams.
 struct DemoLines {
     std::string requests;
     std::string orders;
+    std::string spans;  // of some checkouts, as the OTLP routes store them
+    std::string logs;   // of those spans
     std::int64_t request_count = 0;
     std::int64_t order_count = 0;
 };
@@ -44,8 +46,8 @@ class DemoTraffic {
 
 // The streams requests and orders, the table countries, views and an alert. Each statement can be repeated.
 std::vector<std::string> demo_statements();
-// The streams and tables that those make.
-constexpr std::array<std::string_view, 3> demo_streams{"requests", "orders", "countries"};
+// The streams and tables that those and the traffic make.
+constexpr std::array<std::string_view, 5> demo_streams{"requests", "orders", "countries", "otel_traces", "otel_logs"};
 // The rows of the table, as NDJSON.
 std::string demo_countries();
 
