@@ -2,7 +2,8 @@
 """Asks Weirhouse and DuckDB the same questions about the same events: equal answers, CPU time, and bytes per event.
 
 The events replay the visits of examples/events.ndjson.gz over one day. All go into a declared stream, and the first
-fifth also into an undeclared one. DuckDB has every member as a typed column, and one thread.
+fifth also into an undeclared one. Every tenth event has an order in a second stream. DuckDB has every member as a typed
+column, and one thread. There are two sets of questions, each with its targets: a dashboard's and an analyst's.
 """
 import argparse
 import datetime
@@ -21,7 +22,9 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 harness: Any = importlib.import_module("harness")
 
 Rows = list[Any]
-MEAN_MAX, WORST_MAX, BYTES_MAX = 1.0, 4.0, 140
+Questions = dict[str, tuple[str, str]]  # name: (ours, DuckDB's if that differs)
+TARGETS = {"dashboard": (1.0, 4.0), "analyst": (2.0, 10.0)}  # times DuckDB's CPU time: the geometric mean, the worst
+BYTES_MAX = 140
 FLOOR_S = 0.010  # added to both sides of a ratio, so that a few milliseconds decide nothing
 START_MS, DAY_MS = 1_772_323_200_000, 86_400_000
 STREAM = """CREATE STREAM access (event_id TEXT, event_type TEXT, user_id TEXT, ts TIMESTAMP FROM '$.timestamp',
@@ -32,6 +35,13 @@ TABLE = """CREATE TABLE access AS SELECT event_id, event_type, user_id, timestam
   FROM read_json(?, format = 'newline_delimited', columns = {event_id: 'TEXT', event_type: 'TEXT', user_id: 'TEXT',
   timestamp: 'TIMESTAMP', properties:
   'STRUCT(method TEXT, path TEXT, status INT, bytes BIGINT, duration_ms INT, referrer TEXT, agent TEXT)'})"""
+ORDERS = """CREATE STREAM orders (order_id INTEGER, event_id TEXT, user_id TEXT, ts TIMESTAMP, country TEXT, price REAL,
+  quantity INTEGER, tags JSON, EVENT TIME ts DELAY 1m) PARTITIONS 4 BY user_id RETAIN 30d"""
+ORDERS_TABLE = """CREATE TABLE orders AS FROM read_json(?, format = 'newline_delimited', columns = {order_id: 'BIGINT',
+  event_id: 'TEXT', user_id: 'TEXT', ts: 'TIMESTAMP', country: 'TEXT', price: 'DOUBLE', quantity: 'INT',
+  tags: 'TEXT[]'})"""
+COUNTRIES = ("US", "US", "US", "DE", "DE", "FR", "GB", "IN", "BR", "JP")
+TAGS = ("gift", "sale", "express", "new", "bulk", "return", "mobile", "coupon")
 MEMBERS = ("method", "path", "status", "bytes", "referrer", "agent")
 CODES = {200: "ok", 206: "ok", 301: "redirect", 304: "cached", 403: "refused", 404: "refused", 500: "failed"}
 
@@ -49,17 +59,22 @@ def visits() -> list[list[dict[str, Any]]]:
     return [requests[i:i + 30] for requests in by_user.values() for i in range(0, len(requests), 30)]
 
 
-def write_events(path: str, count: int) -> str:
-    """2,000 visitors at a time; a fifth of their requests go to a long tail of paths. Returns one visitor's address."""
-    chance, all_visits = random.Random(1), visits()
+def order_of(number: int, event: dict[str, Any], chance: random.Random) -> dict[str, Any]:
+    return {"order_id": number, "event_id": event["event_id"], "user_id": event["user_id"], "ts": event["timestamp"],
+            "country": chance.choice(COUNTRIES), "price": round(chance.lognormvariate(3, 1), 2),
+            "quantity": chance.randint(1, 5), "tags": chance.sample(TAGS, chance.randrange(4))}
+
+
+def write_events(path: str, orders_path: str, count: int) -> None:
+    """2,000 visitors at a time; a fifth of their requests go to a long tail of paths."""
+    chance, order_chance, all_visits = random.Random(1), random.Random(2), visits()
 
     def visitor() -> tuple[str, list[dict[str, Any]]]:
         n = int(count // 10 * chance.random() ** 2) * 2654435761 % (1 << 24)
         return f"10.{n >> 16}.{n >> 8 & 255}.{n & 255}", chance.choice(all_visits)[::-1]
 
     active = [visitor() for _ in range(2000)]
-    someone = ""
-    with open(path, "w") as out:
+    with open(path, "w") as out, open(orders_path, "w") as orders:
         for i in range(count):
             slot = chance.randrange(len(active))
             user, rest = active[slot]
@@ -73,12 +88,11 @@ def write_events(path: str, count: int) -> str:
             event = {"event_id": f"{chance.getrandbits(104):026x}", "event_type": "http_access", "timestamp": stamp,
                      "user_id": user, "properties": request}
             out.write(json.dumps(event, separators=(",", ":")) + "\n")
-            someone = someone or user
-    return someone
+            if i % 10 == 9:
+                orders.write(json.dumps(order_of(i // 10, event, order_chance), separators=(",", ":")) + "\n")
 
 
-def questions(user: str) -> dict[str, tuple[str, str]]:
-    """name: (ours, DuckDB's if that differs)"""
+def dashboard_questions(user: str) -> Questions:
     top = "SELECT {}, count(*) FROM {} GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10"
     minutes = "SELECT date_trunc('minute', ts), count(*) FROM access {} GROUP BY 1 ORDER BY 1"
     p95 = "SELECT path, count(*), {}_cont(duration_ms, 0.95) FROM access GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10"
@@ -104,6 +118,75 @@ def questions(user: str) -> dict[str, tuple[str, str]]:
     }
 
 
+def aggregate_questions() -> Questions:
+    busiest = "SELECT path, count(*), {} FROM access GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10"
+    per_user = "SELECT count(*), sum(x) FROM (SELECT {} AS x FROM access GROUP BY user_id)"
+    return {
+        "aggregate: stddev": (busiest.format("stddev(duration_ms)"), ""),
+        "aggregate: variance": ("SELECT country, var_pop(price), avg(price) FROM orders GROUP BY 1", ""),
+        "aggregate: corr": ("SELECT method, corr(bytes, duration_ms) FROM access WHERE status = 200 AND method = 'GET' "
+                            "GROUP BY 1", ""),
+        "aggregate: arg_max": (per_user.format("arg_max(duration_ms, event_id)"), ""),
+        "aggregate: arg_min": ("SELECT status, arg_min(path, event_id) FROM access GROUP BY 1", ""),
+        "aggregate: FILTER": ("SELECT date_trunc('hour', ts), count(*) FILTER (WHERE status >= 400), "
+                              "avg(duration_ms) FILTER (WHERE bytes > 10000 AND status = 200) FROM access "
+                              "GROUP BY 1", ""),
+        "aggregate: bool_or": (per_user.format("CAST(bool_or(status = 404) AS INTEGER)"), ""),
+        "aggregate: mode": ("SELECT date_part('hour', ts), mode(status) FROM access GROUP BY 1", ""),
+        "aggregate: sum DISTINCT": ("SELECT method, sum(DISTINCT duration_ms) FROM access GROUP BY 1", ""),
+    }
+
+
+def expression_questions() -> Questions:
+    return {
+        "expression: product": ("SELECT status, sum(bytes * duration_ms) FROM access GROUP BY 1", ""),
+        "expression: ratio": ("SELECT method, avg(bytes * 1.0 / (duration_ms + 1)) FROM access GROUP BY 1", ""),
+        "expression: ten sums": ("SELECT " + ", ".join(f"sum(bytes + {i})" for i in range(10)) + " FROM access", ""),
+        "expression: length": ("SELECT status, avg(length(path)), max(length(event_id)) FROM access GROUP BY 1", ""),
+        "expression: key": ("SELECT (bytes + duration_ms) % 100, count(*) FROM access GROUP BY 1", ""),
+        "expression: filter": ("SELECT count(*) FROM access WHERE bytes > duration_ms * 500 OR status = 404", ""),
+        "expression: CASE": ("SELECT CASE WHEN duration_ms > 200 THEN 'slow' WHEN bytes > 30000 THEN 'large' "
+                             "ELSE 'usual' END, sum(CASE WHEN method = 'GET' THEN bytes ELSE 0 END) FROM access "
+                             "GROUP BY 1", ""),
+        "expression: revenue": ("SELECT country, sum(price * quantity) FROM orders GROUP BY 1", ""),
+    }
+
+
+def join_questions() -> Questions:
+    return {
+        "join: two streams": ("SELECT o.country, count(*), avg(a.duration_ms) FROM access a "
+                              "JOIN orders o ON o.event_id = a.event_id GROUP BY 1", ""),
+        "join: USING": ("SELECT meaning, count(*) FROM access JOIN codes USING (status) GROUP BY 1", ""),
+        "join: LEFT": ("SELECT a.method, count(*), count(o.order_id) FROM access a "
+                       "LEFT JOIN orders o ON o.event_id = a.event_id WHERE a.status = 200 GROUP BY 1", ""),
+        "join: funnel": ("SELECT count(DISTINCT a.user_id) FROM access a JOIN access b ON b.user_id = a.user_id "
+                         "AND b.ts > a.ts WHERE a.path = '/' AND b.status = 404", ""),
+        "join: funnel of steps": ("WITH seen AS (SELECT user_id, min(ts) AS since FROM access GROUP BY 1) "
+                                  "SELECT country, count(DISTINCT o.user_id) FROM seen JOIN orders o "
+                                  "ON o.user_id = seen.user_id AND o.ts > since GROUP BY 1", ""),
+        "join: IN": ("SELECT status, count(*) FROM access WHERE user_id IN "
+                     "(SELECT user_id FROM orders WHERE price > 200) GROUP BY 1", ""),
+        "join: cohorts": ("WITH cohorts AS (SELECT user_id, min(date_part('hour', ts)) AS cohort FROM access "
+                          "GROUP BY 1) SELECT cohort, date_part('hour', ts), count(DISTINCT a.user_id) FROM access a "
+                          "JOIN cohorts c ON c.user_id = a.user_id GROUP BY 1, 2", ""),
+    }
+
+
+def window_questions() -> Questions:
+    ranked = ("SELECT count(*), sum(duration_ms) FROM (SELECT duration_ms, row_number() OVER "
+              "(PARTITION BY {} ORDER BY {} DESC, event_id) AS n FROM access) WHERE n <= {}")
+    tags = "SELECT {}, count(*), sum(quantity) FROM orders, {} GROUP BY 1"
+    return {
+        "window: latest of a user": (ranked.format("user_id", "ts", 1), ""),
+        "window: top 3 of a group": (ranked.format("status", "duration_ms", 3), ""),
+        "window: named": ("SELECT date_trunc('minute', ts), sum(count(*)) OVER w, max(count(*)) OVER w FROM access "
+                          "GROUP BY 1 WINDOW w AS (ORDER BY date_trunc('minute', ts) ROWS 9 PRECEDING)", ""),
+        "window: lag": ("SELECT count(*) FROM (SELECT price - lag(price) OVER (PARTITION BY user_id ORDER BY order_id) "
+                        "AS rise FROM orders) WHERE rise > 10", ""),
+        "json_each: tags": (tags.format("t.value", "json_each(tags) t"), tags.format("tag", "unnest(tags) t(tag)")),
+    }
+
+
 def cpu_of(pid: int) -> float:
     """Seconds, of a process and its children."""
     try:
@@ -114,10 +197,10 @@ def cpu_of(pid: int) -> float:
         return 0
 
 
-def best_of_five(run: Callable[[], Rows], cpu: Callable[[], float]) -> tuple[Rows, float, float]:
+def best_of(runs: int, run: Callable[[], Rows], cpu: Callable[[], float]) -> tuple[Rows, float, float]:
     """The rows, CPU seconds and elapsed seconds."""
     times = []
-    for _ in range(5):
+    for _ in range(runs):
         cpu_before, before = cpu(), time.perf_counter()
         rows = run()
         times.append((cpu() - cpu_before, time.perf_counter() - before))
@@ -128,7 +211,9 @@ def comparable(rows: Rows) -> Rows:
     def plain(value: Any) -> Any:
         if isinstance(value, datetime.datetime):
             return value.isoformat(timespec="milliseconds") + "Z"
-        return value if value is None or isinstance(value, str) else round(float(value), 4)
+        if value is None or isinstance(value, str):
+            return value
+        return int(value) if value == int(value) else float(f"{value:.9g}")
     return sorted(([plain(value) for value in row] for row in rows), key=repr)
 
 
@@ -156,45 +241,84 @@ def bytes_per_event(folder: str, events: int, raw_bytes: int) -> float:
     return (sum(sizes.values()) - plain - compressed + log) / events
 
 
-def compare(server: Any, duck: Any, name: str, ours: str, theirs: str) -> float:
-    """Our CPU time over DuckDB's; infinite if the answers differ."""
-    want, their_cpu, _ = best_of_five(lambda: duck.execute(theirs or ours).fetchall(), time.process_time)
-    got, cpu, elapsed = best_of_five(lambda: server.sql(ours, timeout_ms=60_000), lambda: cpu_of(server.pid()))
+def compare(server: Any, duck: Any, runs: int, name: str, texts: tuple[str, str]) -> float:
+    """Our CPU time over DuckDB's; infinite if we fail, or if the answers differ."""
+    ours, theirs = texts
+    want, their_cpu, _ = best_of(runs, lambda: duck.execute(theirs or ours).fetchall(), time.process_time)
+    try:
+        got, cpu, elapsed = best_of(runs, lambda: server.sql(ours, timeout_ms=60_000), lambda: cpu_of(server.pid()))
+    except (AssertionError, TimeoutError) as error:
+        print(f"{name:26}failed: {str(error)[:200]}", flush=True)
+        return math.inf
     is_right = bool(want) and comparable(got) == comparable(want)
     ratio = (cpu + FLOOR_S) / (their_cpu + FLOOR_S)
-    print(f"{name:24}{cpu * 1000:9.0f}{elapsed * 1000:12.0f}{their_cpu * 1000:9.0f}{ratio:7.1f}",
+    print(f"{name:26}{cpu * 1000:9.0f}{elapsed * 1000:12.0f}{their_cpu * 1000:9.0f}{ratio:7.1f}",
           "" if is_right else "another answer", flush=True)
     return ratio if is_right else math.inf
+
+
+def load(server: Any, duck: Any, folder: str, count: int) -> None:
+    events, orders = os.path.join(folder, "events"), os.path.join(folder, "orders")
+    write_events(events, orders, count)
+    duck.execute(TABLE, [events])
+    duck.execute(ORDERS_TABLE, [orders])
+    duck.execute(f"CREATE TABLE raw AS FROM access LIMIT {count // 5}")
+    duck.execute("CREATE TABLE codes (status INT, meaning TEXT)")
+    duck.executemany("INSERT INTO codes VALUES (?, ?)", list(CODES.items()))
+    duck.execute("CHECKPOINT")
+    server.sql(STREAM)
+    server.sql(ORDERS)
+    server.sql("CREATE STREAM codes (status INTEGER, meaning TEXT) PARTITIONS 1")
+    server.post("codes", "\n".join(json.dumps({"status": code, "meaning": text}) for code, text in CODES.items()))
+    send(server, "access", events, count)
+    send(server, "orders", orders, count // 10)
+    send(server, "raw", events, count // 5)
+    os.unlink(events)
+    os.unlink(orders)
+    wait_until_idle(server)
+
+
+def ask(server: Any, duck: Any, only: list[str], runs: int) -> bool:
+    """Whether the targets are met."""
+    user = duck.execute("SELECT user_id FROM access LIMIT 1").fetchone()[0]
+    sets = {"dashboard": dashboard_questions(user),
+            "analyst": aggregate_questions() | expression_questions() | join_questions() | window_questions()}
+    are_met = []
+    print(f"{'':26}{'CPU ms':>9}{'elapsed ms':>12}{'DuckDB':>9}{'ratio':>7}")
+    for title, questions in sets.items():
+        ratios = [compare(server, duck, runs, name, texts) for name, texts in questions.items()
+                  if not only or title in only or any(part in name for part in only)]
+        if not ratios:
+            continue
+        mean, (mean_max, worst_max) = math.exp(sum(map(math.log, ratios)) / len(ratios)), TARGETS[title]
+        print(f"{title}, {len(ratios)} questions: {mean:.2f} times DuckDB's CPU time (target {mean_max}), "
+              f"{max(ratios):.1f} at worst (target {worst_max})")
+        are_met.append(mean <= mean_max and max(ratios) <= worst_max)
+    return bool(are_met) and all(are_met)
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("weir")
     parser.add_argument("--events", type=int, default=5_000_000)
+    parser.add_argument("--only", nargs="+", default=[], metavar="NAME", help="a set, or a part of a question's name")
+    parser.add_argument("--runs", type=int, default=5, help="the best of so many counts")
+    parser.add_argument("--keep", metavar="FOLDER", help="keep the data there, for later runs")
     arguments = parser.parse_args()
-    harness.WEIR, count = os.path.abspath(arguments.weir), arguments.events
-    with tempfile.TemporaryDirectory(prefix="weir-queries-") as folder, harness.Server(folder) as server:
-        events = os.path.join(folder, "events")
-        user = write_events(events, count)
-        duck = importlib.import_module("duckdb").connect(os.path.join(folder, "duck.db"))
-        duck.execute(TABLE, [events])
-        duck.execute(f"CREATE TABLE raw AS FROM access LIMIT {count // 5}")
-        duck.execute("CREATE TABLE codes (status INT, meaning TEXT)")
-        duck.executemany("INSERT INTO codes VALUES (?, ?)", list(CODES.items()))
-        duck.execute("CHECKPOINT; SET threads = 1; SET enable_progress_bar = false")
-        server.sql(STREAM)
-        server.sql("CREATE STREAM codes (status INTEGER, meaning TEXT) PARTITIONS 1")
-        server.post("codes", "\n".join(json.dumps({"status": code, "meaning": text}) for code, text in CODES.items()))
-        send(server, "access", events, count)
-        send(server, "raw", events, count // 5)
-        wait_until_idle(server)
-        print(f"{'':24}{'CPU ms':>9}{'elapsed ms':>12}{'DuckDB':>9}{'ratio':>7}")
-        ratios = [compare(server, duck, name, *texts) for name, texts in questions(user).items()]
-        each = bytes_per_event(folder, *server.sql("SELECT sum(events), sum(bytes) FROM sys.streams")[0])
-    mean = math.exp(sum(map(math.log, ratios)) / len(ratios))
-    print(f"{mean:.2f} times DuckDB's CPU time (target {MEAN_MAX}), {max(ratios):.1f} at worst (target {WORST_MAX}), "
-          f"{each:.0f} bytes per event (target {BYTES_MAX})")
-    return int(mean > MEAN_MAX or max(ratios) > WORST_MAX or each > BYTES_MAX)
+    harness.WEIR = os.path.abspath(arguments.weir)
+    with tempfile.TemporaryDirectory(prefix="weir-queries-") as temporary:
+        folder = arguments.keep or temporary
+        os.makedirs(folder, exist_ok=True)
+        is_loaded = os.path.exists(os.path.join(folder, "duck.db"))
+        with harness.Server(folder) as server:
+            duck = importlib.import_module("duckdb").connect(os.path.join(folder, "duck.db"))
+            duck.execute("SET threads = 1; SET enable_progress_bar = false")
+            if not is_loaded:
+                load(server, duck, folder, arguments.events)
+            are_met = ask(server, duck, arguments.only, arguments.runs)
+            each = bytes_per_event(folder, *server.sql("SELECT sum(events), sum(bytes) FROM sys.streams")[0])
+    print(f"{each:.0f} bytes per event (target {BYTES_MAX})")
+    return int(not are_met or each > BYTES_MAX)
 
 
 if __name__ == "__main__":
