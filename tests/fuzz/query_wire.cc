@@ -36,6 +36,7 @@ void check(const Frame& frame, std::size_t columns) {
         case FrameType::columns:
             if (const auto read = read_columns(frame.body)) require(body_of(columns_frame(read.value())) == frame.body);
             return;
+        case FrameType::spill:
         case FrameType::scan:  // one number
             return;
         case FrameType::done:

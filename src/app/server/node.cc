@@ -10,6 +10,7 @@
 #include "os/heap.h"
 #include "os/process.h"
 #include "os/usage.h"
+#include "query/spill_budget.h"
 #include "server/cluster_metrics.h"
 #include "server/compaction.h"
 #include "server/identity.h"
@@ -55,6 +56,25 @@ void register_machine(obs::Metrics& metrics, os::Disk& disk, const std::string& 
         const auto free_bytes = disk.free_bytes(data_dir);
         return free_bytes ? static_cast<double>(free_bytes.value()) : std::nan("");
     });
+}
+
+// Null: queries do not spill.
+std::shared_ptr<query::SpillBudget> make_spill_budget(obs::Metrics& metrics, const Settings& settings) {
+    auto budget = std::make_shared<query::SpillBudget>();
+    budget->dir = settings.data_dir;
+    budget->bytes_max = settings.query_spill_bytes;
+    const auto one = [&](const char* name, const char* help, bool is_counter, auto member) {
+        metrics.on_scrape(name, help, is_counter, [budget, member] {
+            return std::vector<obs::Metrics::Sample>{{{}, static_cast<double>(((*budget).*member).load())}};
+        });
+    };
+    one("weir_query_spill_bytes", "Disk space that running queries use for sorts and joins.", false,
+        &query::SpillBudget::bytes);
+    one("weir_query_spilled_bytes_total", "Disk space that queries were given for sorts and joins.", true,
+        &query::SpillBudget::bytes_total);
+    one("weir_query_spill_refused_total", "Times that a query was refused more disk space.", true,
+        &query::SpillBudget::refusals);
+    return budget->bytes_max > 0 ? budget : nullptr;
 }
 
 alert::Reloadable alert_settings(const Settings& settings) {
@@ -214,6 +234,8 @@ void Node::make_pools(const Opening& opening) {
     pool.shard_dir = shard::shard_dir(opening.settings.data_dir, opening.identity.shard);
     pool.fingerprint_key = {opening.identity.hash_seed};
     pool.workers_max = http::ServerOptions().pool_threads;  // who may run is decided at the door
+    pool.worker_memory_bytes = opening.settings.query_memory_bytes;
+    pool.spill = make_spill_budget(*metrics_, opening.settings);
     pool.server_tables = {config_table([this] { return settings_.now()->effective; }),
                           nodes_table([this] { return shard_states(); }),
                           shards_table([this] { return shard_states(); }),
@@ -233,6 +255,7 @@ void Node::make_pools(const Opening& opening) {
     own_queries_ = query::Pool::make(pool);
     alert_queries_ = query::Pool::make(pool);
     pool.server_tables.clear();
+    pool.spill = nullptr;
     pool.worker_memory_bytes = tail_worker_bytes;
     tail_queries_ = query::Pool::make(pool);
 }

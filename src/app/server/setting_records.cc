@@ -322,6 +322,15 @@ Status apply_dedup_memory(const SettingInput& input, Settings& settings) {
     return apply_size(input, limits::dedup_memory_min, settings.dedup_memory_bytes);
 }
 
+Status apply_query_memory(const SettingInput& input, Settings& settings) {
+    return apply_size(input, memory_min, settings.query_memory_bytes);
+}
+
+Status apply_query_spill(const SettingInput& input, Settings& settings) {
+    settings.query_spill_bytes = 0;
+    return input.text == "off" ? Status() : apply_size(input, 16 * limits::mib, settings.query_spill_bytes);
+}
+
 Status apply_wal_bytes(const SettingInput& input, Settings& settings) {
     return apply_size(input, wal_bytes_min, settings.wal_bytes);
 }
@@ -513,6 +522,13 @@ constexpr std::array records{
                   "part of the memory budget for finding duplicates",
                   "memory/4, or a size such as 128MiB, at least 4MiB", apply_dedup_memory,
                   [](const Settings& s) { return size_text(s.dedup_memory_bytes); }},
+    SettingRecord{"limits", "query_memory", SettingType::size, "", "", "512MiB", "memory of each query's process",
+                  "a size such as 512MiB, at least 64MiB", apply_query_memory,
+                  [](const Settings& s) { return size_text(s.query_memory_bytes); }},
+    SettingRecord{"limits", "query_spill", SettingType::size, "", "", "16GiB",
+                  "disk space for the sorts and joins of all running queries",
+                  "off, or a size such as 16GiB, at least 16MiB", apply_query_spill,
+                  [](const Settings& s) { return s.query_spill_bytes == 0 ? "off" : size_text(s.query_spill_bytes); }},
     SettingRecord{"storage", "wal_bytes", SettingType::size, "", "", "1GiB",
                   "start a checkpoint when the write-ahead log reaches this size",
                   "a size such as 1GiB, at least 256MiB", apply_wal_bytes,

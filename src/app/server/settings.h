@@ -62,6 +62,7 @@ struct Settings {
     } alerts;
     std::uint64_t memory_bytes = 0;
     std::uint64_t dedup_memory_bytes = 0;  // a quarter of memory_bytes unless told
+    std::uint64_t query_memory_bytes = 0, query_spill_bytes = 0;
     std::uint64_t wal_bytes = 0;
     std::uint64_t wal_keep_bytes = 0;
     std::uint64_t apply_lag_bytes = 0;

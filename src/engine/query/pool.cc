@@ -6,6 +6,7 @@
 #include "os/clock.h"
 #include "os/process.h"
 #include "query/server_tables.h"
+#include "query/spill_budget.h"
 #include "query/wire.h"
 
 #include <algorithm>
@@ -28,9 +29,10 @@ constexpr std::int64_t timeout_ms_max = 86'400'000;  // a day: an admin's "witho
 constexpr int reap_ms = 1'000;                       // a killed process is gone in far less
 
 struct Worker {
+    std::unique_ptr<SpillGrant> spill;  // may be null. Before the child, which is gone when its space returns
     os::Child child;
     FrameBuffer frames{answer_bytes_max};
-    explicit Worker(os::Child c) : child(std::move(c)) {}
+    Worker(std::unique_ptr<SpillGrant> s, os::Child c) : spill(std::move(s)), child(std::move(c)) {}
 };
 
 constexpr std::int64_t line_every_us = 60'000'000;
@@ -72,7 +74,7 @@ class WorkerPool final : public Pool {
         bounded.timeout_ms = std::max<std::int64_t>((deadline_us - now_us()) / 1000, 1);
         Exchange exchange = converse(*worker, bounded, deadline_us + options_.grace_ms * 1000, sink);
         worker->frames.clear();
-        release(worker, exchange.reusable);
+        release(worker, exchange.reusable && (!worker->spill || worker->spill->clear(worker->child)));
         if (!exchange.result && ends_worker(exchange.result.error().code)) tell_operator(exchange.result.error());
         if (!exchange.result && options_.on_damage) {
             const Error& error = exchange.result.error();
@@ -226,11 +228,18 @@ class WorkerPool final : public Pool {
         options.arguments = {"weir",  "sql-worker",      "--fd", std::to_string(options.socket_number),
                              "--dir", options_.shard_dir};
         options.nice = worker_nice;
+        std::unique_ptr<SpillGrant> spill;
+        // On a full disk there may be no file, and queries that fit into memory must still run.
+        if (auto file =
+                options_.spill ? os::UnnamedFile::create(options_.spill->dir) : Result<os::UnnamedFile>(Error{})) {
+            spill = std::make_unique<SpillGrant>(options_.spill, std::move(file).value());
+            options.file = spill->fd();
+        }
         auto child = os::Child::spawn(options);
         if (!child)
             return Error{Errc::io, "cannot start a process for the query: " + child.error().detail,
                          child.error().os_errno};
-        auto worker = std::make_unique<Worker>(std::move(child).value());
+        auto worker = std::make_unique<Worker>(std::move(spill), std::move(child).value());
         const std::string hello = hello_frame({options_.worker_memory_bytes, options_.fingerprint_key.seed});
         if (!send_all(*worker, hello, now_us() + std::int64_t{reap_ms} * 1000))
             return Error{Errc::io, "the query's process did not start"};
@@ -351,6 +360,9 @@ class WorkerPool final : public Pool {
                     if (frame.body.size() != sizeof(std::uint64_t)) return failed(worker, unexpected());
                     if (options_.on_scan) options_.on_scan(ObjectId::from_packed(WireReader(frame.body).u64()));
                     break;
+                case FrameType::spill:
+                    if (!grow_spill_file(worker, kill_us, sink)) return failed(worker, unexpected());
+                    break;
                 case FrameType::done: {
                     auto done = read_done(frame.body);
                     if (!done || columns.empty()) return failed(worker, done ? unexpected() : std::move(done).error());
@@ -370,6 +382,16 @@ class WorkerPool final : public Pool {
                     return failed(worker, unexpected());
             }
         }
+    }
+
+    // False: the worker has none.
+    bool grow_spill_file(Worker& worker, std::int64_t kill_us, ResultSink& sink) {
+        if (!worker.spill) return false;
+        const Result<std::uint64_t> size = worker.spill->grow(worker.child);
+        if (size) sink.spilled(size.value());
+        // If it is gone, the next read says why.
+        (void)send_all(worker, size ? spill_frame(size.value()) : error_frame(size.error()), kill_us);
+        return true;
     }
 
     static Error unexpected() { return {Errc::corrupt, "the query's process sent an unexpected message"}; }

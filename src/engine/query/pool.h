@@ -22,6 +22,8 @@
 
 namespace weir::query {
 
+struct SpillBudget;
+
 struct QueryRequest {
     std::string sql;  // one SELECT; names and times as users write them
     std::vector<OwnedValue> parameters;
@@ -68,6 +70,7 @@ class ResultSink {
     virtual bool part(const RowPart& /*part*/) { return false; }
     // Asked now and then while a query waits or computes: false stops it, as if row() had said so.
     virtual bool wanted() { return true; }
+    virtual void spilled(std::uint64_t /*bytes*/) {}  // the query's spill file has grown to this size
 };
 
 struct PoolOptions {
@@ -77,7 +80,8 @@ struct PoolOptions {
     std::uint32_t workers_max = 2;
     std::uint32_t waiting_max = 64;  // above: overloaded
     std::uint64_t worker_memory_bytes = 512ull << 20;
-    std::int64_t grace_ms = 300;  // between the worker's own deadline, which it sees itself, and SIGKILL
+    std::shared_ptr<SpillBudget> spill;  // null: sorts and joins must fit into a worker's memory
+    std::int64_t grace_ms = 300;         // between the worker's own deadline, which it sees itself, and SIGKILL
     std::vector<ServerTable> server_tables;
     std::function<void()> on_damaged_column_file;  // on the thread of the query that met one; may be empty
     std::function<void(ObjectId stream)> on_scan;  // the same when it begins to scan a stream
@@ -88,9 +92,9 @@ class Pool {
   public:
     static std::unique_ptr<Pool> make(PoolOptions options);
     virtual ~Pool() = default;  // kills the workers
-    // Errors: invalid_argument (position), not_found, forbidden, deadline, too_large (the worker's memory), overloaded,
-    // building, cancelled (the sink stopped it; its worker is killed), shutting_down, io and corrupt (the worker
-    // crashed or talked nonsense; the next query gets another one).
+    // Errors: invalid_argument (position), not_found, forbidden, deadline, too_large (memory or spill space),
+    // overloaded, building, cancelled (the sink stopped it; its worker is killed), shutting_down, io and corrupt (the
+    // worker crashed or talked nonsense; the next query gets another one).
     virtual Result<QuerySummary> run(const QueryRequest& request, ResultSink& sink) = 0;
     virtual void stop() = 0;  // refuses new queries, kills what runs
     // While on: what runs goes on, new queries wait (waiting_max and their own deadlines bound that). For the moment
@@ -110,7 +114,8 @@ class Pool {
     QueryLog log_;
 };
 
-// The child's whole life: speaks the pool's protocol on file descriptor `fd` until it closes. Returns the exit code.
+// The child's whole life: speaks the pool's protocol on file descriptor `fd` until it closes. Its spill file, if it
+// has one, is `fd` + 1. Returns the exit code.
 int worker_main(int fd, const std::string& shard_dir);
 
 }  // namespace weir::query

@@ -41,6 +41,11 @@ QueryLog::Running::~Running() {
     CHECK(has_ended_);
 }
 
+void QueryLog::Running::note_spilled(std::uint64_t bytes) {
+    const std::lock_guard lock(log_.mutex_);
+    active_->record.spilled_bytes = static_cast<std::int64_t>(bytes);
+}
+
 Status QueryLog::Running::end(Status outcome) {
     CHECK(!has_ended_);
     has_ended_ = true;
@@ -73,7 +78,7 @@ Status QueryLog::Running::end(Status outcome) {
 TableRows QueryLog::table(const Asker& asker, Clock& clock) const {
     TableRows table{std::string(table_name),
                     typed_columns("id INTEGER, state TEXT, key TEXT, client TEXT, started_at TIMESTAMP, elapsed_ms "
-                                  "INTEGER, rows INTEGER, sql TEXT, error TEXT"),
+                                  "INTEGER, rows INTEGER, sql TEXT, error TEXT, spilled_bytes INTEGER"),
                     {}};
     const auto add = [&](const Record& record, std::int64_t until_us, std::int64_t rows) {
         if (!may_see(asker, record.asker)) return;
@@ -81,7 +86,8 @@ TableRows QueryLog::table(const Asker& asker, Clock& clock) const {
         const std::int64_t elapsed_ms = std::max<std::int64_t>(until_us - record.started_us, 0) / 1000;
         table.rows.push_back({number(record.id), text_or_null(record.state), text_or_null(record.asker.key),
                               text_or_null(record.asker.client), number(record.started_at_ms), number(elapsed_ms),
-                              number(rows), text_or_null(record.sql), text_or_null(record.error)});
+                              number(rows), text_or_null(record.sql), text_or_null(record.error),
+                              number(record.spilled_bytes)});
     };
     const std::int64_t now_us = clock.monotonic_us();
     const std::lock_guard lock(mutex_);

@@ -37,6 +37,7 @@ class QueryLog {
         std::int64_t rows = 0;
         const char* state = "running";
         std::string error = {};
+        std::int64_t spilled_bytes = 0;
     };
     struct Active {
         Record record;
@@ -64,6 +65,7 @@ class QueryLog {
         Running& operator=(const Running&) = delete;
 
         void count_row() { active_->rows.fetch_add(1, std::memory_order_relaxed); }
+        void note_spilled(std::uint64_t bytes);
         bool is_cancelled() const { return active_->is_cancelled.load(); }
         // Records the outcome, and logs a line if the query timed out. Returns `outcome`, except that the error of a
         // query stopped by CANCEL QUERY says who cancelled it. Call it once.

@@ -93,7 +93,7 @@ Result<std::optional<Frame>> FrameBuffer::next() {
     if (waiting.size() < head + size) return std::optional<Frame>();
     taken_ += head + size;
     const auto type = static_cast<std::uint8_t>(waiting[head]);
-    if (type < 1 || type > static_cast<std::uint8_t>(FrameType::scan)) return broken("frame type");
+    if (type < 1 || type > static_cast<std::uint8_t>(FrameType::spill)) return broken("frame type");
     return std::optional<Frame>(Frame{static_cast<FrameType>(type), waiting.substr(head + 1, size - 1)});
 }
 
@@ -212,6 +212,10 @@ Result<Done> read_done(std::string_view body) {
         done.warnings.emplace_back(in.bytes().substr(0, bytes_max));
     if (!in.is_whole()) return broken("end of a result");
     return done;
+}
+
+std::string spill_frame(std::uint64_t bytes) {
+    return frame_of(FrameType::spill, [&](MessageWriter& out) { out(bytes); });
 }
 
 std::string error_frame(const Error& error) {

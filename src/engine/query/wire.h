@@ -6,7 +6,9 @@
 //                             count u32 of the scope's patterns (0: all streams), patterns,
 //                             parameter count u32, values, table count u32,
 //                             {name, column count u32, {name, type}, row count u32, values row by row}
-//   worker to parent   scan: stream id u64                         before a query that would use its column files
+//                      spill: the file's new size u64; or error          answers the worker's spill
+//   worker to parent   spill: 0 u64                                asks for a larger spill file, and waits
+//                      scan: stream id u64                         before a query that would use its column files
 //                      columns: count u32, {name, type}            once a query
 //                      rows: count u32, values row by row
 //                      part: column u32, flags u8, value           of a row that is too large for them (RowPart)
@@ -49,7 +51,8 @@ enum class FrameType : std::uint8_t {
     done = 5,
     error = 6,
     part = 7,
-    scan = 8
+    scan = 8,
+    spill = 9
 };
 
 struct Frame {
@@ -103,6 +106,7 @@ Result<std::vector<QueryColumn>> read_columns(std::string_view body);
 std::string done_frame(LogIndex applied, bool truncated, const std::vector<std::string>& warnings = {},
                        bool met_damaged_column_file = false);
 std::string scan_frame(ObjectId stream);
+std::string spill_frame(std::uint64_t bytes);  // 0: the question
 struct Done {
     LogIndex applied;
     bool truncated = false;

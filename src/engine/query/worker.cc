@@ -12,6 +12,7 @@
 #include "os/real_disk.h"
 #include "os/task_pool.h"
 #include "os/thread.h"
+#include "os/unnamed_file.h"
 #include "os/usage.h"
 #include "query/catalog_reader.h"
 #include "query/explain.h"
@@ -21,11 +22,13 @@
 #include "record/json_syntax.h"
 #include "sql/rewrite.h"
 #include "store/reader.h"
+#include "store/spill.h"
 
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <cstdio>
+#include <fcntl.h>
 #include <memory>
 #include <new>
 #include <optional>
@@ -125,6 +128,27 @@ class Channel {
     int fd_;
     FrameBuffer buffer_;
     std::string held_;
+};
+
+// The file that the parent handed over, and makes larger on request.
+class HandedFile final : public store::SpillDisk {
+  public:
+    explicit HandedFile(Channel& channel) : channel_(channel), file_(channel.fd() + 1) {}
+    int fd() const { return file_.fd(); }
+
+    Result<std::uint64_t> grow() override {
+        channel_.send(spill_frame(0));
+        const std::optional<Frame> answer = channel_.receive();
+        if (!answer) ::_exit(exit_ok);
+        if (answer->type != FrameType::spill) return decode_error(answer->body);
+        return WireReader(answer->body).u64();
+    }
+    Status write(std::uint64_t offset, std::string_view bytes) override { return file_.write(offset, bytes); }
+    Status read(std::uint64_t offset, std::span<char> bytes) override { return file_.read(offset, bytes); }
+
+  private:
+    Channel& channel_;
+    os::UnnamedFile file_;
 };
 
 // Gathers rows into frames, and cuts those that are too large for one.
@@ -233,7 +257,9 @@ class ChannelSink final : public store::RowSink {
 class QueryWorker {
   public:
     QueryWorker(int fd, std::string shard_dir)
-        : channel_(fd), shard_dir_(std::move(shard_dir)), disk_(os::make_real_disk()) {}
+        : channel_(fd), shard_dir_(std::move(shard_dir)), disk_(os::make_real_disk()) {
+        if (::fcntl(fd + 1, F_GETFD) >= 0) spill_file_ = std::make_unique<HandedFile>(channel_);
+    }
 
     int serve() {
         const auto first = channel_.receive();
@@ -249,6 +275,7 @@ class QueryWorker {
             auto request = read_query(frame->body);
             if (!request) return exit_protocol;
             auto done = ready ? run(request.value()) : Result<Done>(ready.error());
+            spill_.forget_disk();  // the parent empties it
             if (done) {
                 channel_.send(done_frame(done.value().applied, done.value().truncated, done.value().warnings,
                                          catalog_->met_damaged_column_file()));
@@ -264,7 +291,12 @@ class QueryWorker {
     // Everything that needs more of the kernel than a query may have: SQLite writes into the shared memory beside its
     // log, which the first snapshot opens.
     Status open(const Hello& hello) {
-        auto reader = store::Reader::open(shard_dir_ + "/view.db", [this] { return clock_.monotonic_us(); });
+        // A quarter of the memory is for joins, a quarter for groups, and an eighth for the start of the spill files.
+        spill_ = store::SpillSpace(spill_file_.get(), hello.memory_bytes / 8);
+        store::ReadMemory shares{&spill_};
+        if (hello.memory_bytes > 0) shares.join_bytes = hello.memory_bytes / 4;
+        auto reader = store::Reader::open(
+            shard_dir_ + "/view.db", [this] { return clock_.monotonic_us(); }, shares);
         if (!reader) return Error{Errc::io, reader.error().detail, reader.error().os_errno};
         reader_ = std::move(reader).value();
         TRY(reader_->begin_snapshot());
@@ -295,7 +327,7 @@ class QueryWorker {
         if (confines) {
             // On top of what is mapped already: libraries, stacks.
             if (memory_bytes > 0) TRY(os::limit_memory(address_space_bytes(statm) + memory_bytes));
-            locked = TRY(os::restrict_system_calls()) && locked;
+            locked = TRY(os::restrict_system_calls(spill_file_ ? spill_file_->fd() : -1)) && locked;
         }
         if (statm != nullptr) std::fclose(statm);
         if (!locked)
@@ -464,6 +496,8 @@ class QueryWorker {
     os::RealClock clock_;
     std::unique_ptr<os::Disk> disk_;
     std::optional<os::TaskPool> scan_threads_;
+    std::unique_ptr<HandedFile> spill_file_;  // may be null
+    store::SpillSpace spill_{nullptr, 0};
     std::unique_ptr<store::Reader> reader_;
     std::unique_ptr<CatalogReader> catalog_;  // refers to reader_
 };

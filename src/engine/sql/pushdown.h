@@ -83,34 +83,39 @@ struct PushedScan {
     struct Top {  // ORDER BY term ... LIMIT limit OFFSET offset
         std::size_t term = 0;
         bool is_descending = false, has_nulls_first = true;
-        std::string limit, offset;  // SQL
+        std::string limit, offset;                // SQL
+        std::vector<std::size_t> partition = {};  // terms. The limit is for each group of rows that agree in them
     };
     enum class Mode : std::uint8_t { rows, groups, parts };
 
     std::string stream;
     std::string name;  // of the table that the statement reads in its place
     Mode mode = Mode::rows;
-    bool is_joined = false;
+    bool is_joined = false;     // its rows may be asked for again and again
+    bool finds_by_key = false;  // it has no conditions and members, and leaves look-ups by the key to the stream
+    std::vector<std::size_t> join_keys;  // outputs that are hidden NUMERIC columns, for a join's hash table
     std::vector<Member> members;
     std::vector<Term> terms;
     std::vector<Condition> conditions;
-    std::vector<Output> outputs;  // the table's columns, except in the mode `rows`, where those are the inputs
+    std::vector<Output> outputs;  // the table's columns, in the mode `rows` behind the inputs
     std::optional<Top> top;
 };
 
 struct Pushdown {
     std::string sql;  // its parameters, and those in terms and constants, are numbered: ?1
     std::vector<PushedScan> scans;
-    bool keeps_order = true;  // its rows come in the order in which the original's do
+    bool keeps_order = true;       // its rows come in the order in which the original's do
+    bool misses_join_key = false;  // it joins a stream on an expression for which the stream has no column
 };
 
 struct PushdownCatalog {
     struct Stream {
         std::int64_t rows = 0;
-        std::vector<int> key;  // columns by which events are looked up without a scan
+        std::vector<int> key;   // columns by which events are looked up without a scan
+        bool is_small = false;  // on its own, not worth a scan
     };
     std::function<const TableShape*(std::string_view name)> find;
-    std::function<std::optional<Stream>(const std::string& name)> stream;  // nullopt: no stream, or not worth it
+    std::function<std::optional<Stream>(const std::string& name)> stream;  // nullopt: no stream
     std::function<bool(const std::string& name)> is_deterministic_scalar;
 };
 

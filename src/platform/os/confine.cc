@@ -120,7 +120,7 @@ constexpr int free_fcntls[] = {F_GETFD, F_SETFD, F_GETFL, F_GETLK, F_SETLK, F_SE
 class Filter {
   public:
     // `pid`: the only process that it may signal (abort() does).
-    explicit Filter(std::uint32_t pid) {
+    Filter(std::uint32_t pid, int writable) {
         load(offsetof(seccomp_data, arch));
         add(BPF_JMP | BPF_JEQ | BPF_K, this_arch, 1, 0);
         kill();
@@ -144,6 +144,10 @@ class Filter {
                 allow_if_equal(STDERR_FILENO);
             });
         }
+        when(SYS_pwrite64, [&] {
+            load_argument(0);
+            if (writable >= 0) allow_if_equal(static_cast<std::uint32_t>(writable));
+        });
         when(SYS_prlimit64, [&] {
             load_argument(1);
             allow_if_equal(RLIMIT_CPU);
@@ -229,10 +233,10 @@ Result<bool> restrict_files_to(const std::string& dir) {
     return true;
 }
 
-Result<bool> restrict_system_calls() {
+Result<bool> restrict_system_calls(int writable) {
     if (this_arch == 0) return false;
     TRY(give_up_privileges());
-    Filter filter(static_cast<std::uint32_t>(::getpid()));
+    Filter filter(static_cast<std::uint32_t>(::getpid()), writable);
     sock_fprog program = filter.program();
     // With TSYNC: threads that run already as well.
     const long set = ::syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC, &program);
@@ -256,7 +260,10 @@ Status allow_cpu_seconds(std::uint64_t seconds) {
 Status limit_files(std::uint64_t open_files) {
     // The call that writes fails, instead of a signal: what a process has to say as it dies may go to a file.
     ::signal(SIGXFSZ, SIG_IGN);
-    TRY(set_limit(RLIMIT_FSIZE, 0, "set the file size limit"));
+    rlimit size{};
+    if (::getrlimit(RLIMIT_FSIZE, &size) != 0) return kernel_error("read the file size limit", errno);
+    size.rlim_cur = 0;
+    if (::setrlimit(RLIMIT_FSIZE, &size) != 0) return kernel_error("set the file size limit", errno);
     TRY(set_limit(RLIMIT_CORE, 0, "set the core dump limit"));
     return set_limit(RLIMIT_NOFILE, open_files, "set the open file limit");
 }

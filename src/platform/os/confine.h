@@ -22,13 +22,15 @@ Result<bool> restrict_files_to(const std::string& dir);
 // From now on all threads of this process compute, read files, use memory that is not executable, and talk over the
 // sockets that are open. Anything else ends the process with SIGSYS: a new socket, file opened for writing, thread,
 // process or program. False: this kernel or processor has no filter, nothing changed. Errors: io.
-Result<bool> restrict_system_calls();
+// `writable`: an open file that it may still write with pwrite(); -1: none.
+Result<bool> restrict_system_calls(int writable = -1);
 
 // The process uses at most this much processor time more; SIGXCPU then. Each call begins anew. Allowed by
 // restrict_system_calls(). Errors: io.
 Status allow_cpu_seconds(std::uint64_t seconds);
 
-// No file grows (writing fails), no core is dumped, at most `open_files` are open. Errors: io.
+// No file grows (writing fails), no core is dumped, at most `open_files` are open. After restrict_system_calls(), only
+// the parent can allow a larger size (Child::limit_file_size). Errors: io.
 Status limit_files(std::uint64_t open_files);
 
 }  // namespace weir::os

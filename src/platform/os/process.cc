@@ -40,11 +40,12 @@ class SpawnSetup {
         ::posix_spawnattr_destroy(&attributes_);
     }
 
-    void descriptors(int socket, int number) {
+    void descriptors(int socket, int number, int file) {
         keep(::posix_spawn_file_actions_addopen(&actions_, 0, "/dev/null", O_RDONLY, 0));
         // When both are equal this clears close-on-exec, which is what we want.
         keep(::posix_spawn_file_actions_adddup2(&actions_, socket, number));
         if (number == 1) keep(::posix_spawn_file_actions_addopen(&actions_, 2, "/dev/null", O_WRONLY, 0));
+        if (file >= 0) keep(::posix_spawn_file_actions_adddup2(&actions_, file, ++number));
         keep(::posix_spawn_file_actions_addclosefrom_np(&actions_, std::max(number + 1, 3)));
     }
     void signals() {
@@ -96,10 +97,13 @@ Result<Child> Child::spawn(const SpawnOptions& options) {
     }
     pid_t pid = -1;
     SpawnSetup setup;
-    setup.descriptors(ends[1], options.socket_number);
+    // A copy, because the file itself may have the number that the socket gets first.
+    const int file = options.file < 0 ? -1 : ::fcntl(options.file, F_DUPFD_CLOEXEC, options.socket_number + 1);
+    setup.descriptors(ends[1], options.socket_number, file);
     setup.signals();
     int err = setup.run(options, pid);
     ::close(ends[1]);
+    if (file >= 0) ::close(file);
     if (err != 0) {
         ::close(ends[0]);
         return process_error("start " + options.program, err);
@@ -172,6 +176,14 @@ Result<std::optional<ExitStatus>> Child::wait(int timeout_ms) {
         if (n < 0 && errno != EINTR) return process_error("poll", errno);
     }
     return ended_;
+}
+
+Status Child::limit_file_size(std::uint64_t bytes) {
+    rlimit limit{};
+    if (::prlimit(pid_, RLIMIT_FSIZE, nullptr, &limit) != 0) return process_error("read the file size limit", errno);
+    limit.rlim_cur = bytes;
+    if (::prlimit(pid_, RLIMIT_FSIZE, &limit, nullptr) != 0) return process_error("set the file size limit", errno);
+    return {};
 }
 
 Status die_with_parent() {

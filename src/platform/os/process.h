@@ -19,6 +19,7 @@ struct SpawnOptions {
     std::vector<std::string> arguments;  // argv as a whole, [0] included
     int socket_number = 3;               // of the child's end: 3 or more; or 1, and its errors go to /dev/null
     int nice = 0;                        // added to the parent's by the kernel's rules; 0 leaves it
+    int file = -1;                       // the child gets it as socket_number + 1, which must be above 3; -1: none
 };
 
 struct ExitStatus {
@@ -27,8 +28,8 @@ struct ExitStatus {
 };
 
 // One child and our end of its socket (AF_UNIX stream, close-on-exec, blocking). The child inherits standard output and
-// error and that socket; its standard input is /dev/null; descriptors above the socket's number are closed, those below
-// by being close-on-exec. Its signal mask is empty and SIGPIPE, SIGTERM and SIGINT have their default actions.
+// error and that socket; its standard input is /dev/null; other descriptors above the socket's number are closed, those
+// below by being close-on-exec. Its signal mask is empty and SIGPIPE, SIGTERM and SIGINT have their default actions.
 //
 // Owner: the thread that spawned it. It must live as long as the child is wanted: die_with_parent() means that thread,
 // not only the process. kill() alone may be called from any thread while the object lives.
@@ -44,6 +45,8 @@ class Child {
     int socket() const { return socket_; }
     void close_socket();  // the child reads the end of its input
     void kill();          // SIGKILL; no effect once it has ended
+    // It can write files up to this size from now on (the soft RLIMIT_FSIZE). Errors: io.
+    Status limit_file_size(std::uint64_t bytes);
     // How it ended; nullopt when it still runs after `timeout_ms` (0 only looks, -1 waits without end). Reaps it; later
     // calls answer the same. Errors: io.
     Result<std::optional<ExitStatus>> wait(int timeout_ms);

@@ -3,15 +3,20 @@
 #include "base/check.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <cmath>
 #include <cstring>
-#include <span>
+#include <deque>
+#include <numeric>
+#include <utility>
 
 namespace weir::store::detail {
 namespace {
 
 constexpr std::uint32_t rows_between_looks = 4'096;
+constexpr std::size_t kept_read_bytes = 32 * limits::kib;  // of a spill file at a time
+constexpr std::size_t kept_head_bytes = 8;
 constexpr std::int64_t digits_alone_from = 1'000'000'000'000'000'000;  // 19 digits: text may have more of them
 
 template <class T>
@@ -26,6 +31,14 @@ T take_bytes(const char*& at) {
     std::memcpy(&value, at, sizeof value);
     at += sizeof value;
     return value;
+}
+
+std::uint32_t hash_of_kept(const char* row) {
+    return take_bytes<std::uint32_t>(row);
+}
+std::size_t size_of_kept(const char* row) {
+    row += sizeof(std::uint32_t);
+    return take_bytes<std::uint32_t>(row);
 }
 
 // What a text is when SQLite compares it with a number.
@@ -125,87 +138,183 @@ bool append_part(std::string& key, const Value& value) {
 
 }  // namespace
 
-std::uint64_t KeptRows::hash(const std::vector<Value>& values) const {
-    std::string key;
-    for (const Value& value : values) {
-        if (!append_part(key, value)) return 0;
-    }
-    return record::fingerprint(key_, key).lo;
+void KeptRows::Cursor::seek(std::uint64_t from, std::uint64_t to) {
+    ready_ = file_ == nullptr ? memory_.substr(from, to - from) : std::string_view();
+    from_ = file_ == nullptr ? to : from;
+    to_ = to;
 }
 
-// Two runs of the index: the rows of a hash, and those that may equal anything.
-class KeptRows::Found final : public Scan {
-  public:
-    Found(const KeptRows& rows, std::span<const Entry> alike, std::span<const Entry> odd)
-        : rows_(rows), alike_(alike), odd_(odd), values_(rows.used_.size()) {}
-
-    Result<bool> next() override {
-        std::span<const Entry>& from = alike_.empty() ? odd_ : alike_;
-        if (from.empty()) return false;
-        const char* at = rows_.bytes_.data() + from.front().second;
-        from = from.subspan(1);
-        row_id_ = take_bytes<std::int64_t>(at);
-        for (std::size_t c = 0; c < values_.size(); ++c) {
-            if (!rows_.used_[c]) continue;
-            Value& value = values_[c];
-            value = Value::null();
-            value.type = static_cast<ValueType>(*at++);
-            if (value.type == ValueType::integer) value.integer = take_bytes<std::int64_t>(at);
-            if (value.type == ValueType::real) value.real = take_bytes<double>(at);
-            if (value.type != ValueType::text && value.type != ValueType::blob) continue;
-            const auto size = take_bytes<std::size_t>(at);
-            value.text = std::string_view(at, size);
-            at += size;
-        }
-        return true;
+Result<std::string_view> KeptRows::Cursor::next() {
+    while (from_ < to_ && (ready_.size() < kept_head_bytes || ready_.size() < size_of_kept(ready_.data()))) {
+        const std::size_t wanted = ready_.size() < kept_head_bytes ? 0 : size_of_kept(ready_.data());
+        from_ -= ready_.size();
+        buffer_.resize(std::min<std::uint64_t>(to_ - from_, std::max(wanted, kept_read_bytes)));
+        TRY(file_->read(from_, buffer_));
+        from_ += buffer_.size();
+        ready_ = buffer_;
     }
-    Value column(int index) override { return values_[static_cast<std::size_t>(index)]; }
-    std::int64_t row_id() override { return row_id_; }
+    const std::string_view row = ready_.substr(0, ready_.empty() ? 0 : size_of_kept(ready_.data()));
+    ready_.remove_prefix(row.size());
+    return row;
+}
 
-  private:
-    const KeptRows& rows_;
-    std::span<const Entry> alike_, odd_;
-    std::vector<Value> values_;
-    std::int64_t row_id_ = 0;
-};
+KeptRows::KeptRows(std::vector<int> by, const std::vector<bool>& used, record::FingerprintKey key, SpillSpace& space)
+    : by_(std::move(by)), columns_(used.size()), key_(key), space_(space), file_(space) {
+    for (std::size_t c = 0; c < used.size(); ++c)
+        if (used[c]) used_.push_back(static_cast<int>(c));
+}
 
-Result<bool> KeptRows::fill(Scan& rows, std::size_t bytes_max, const std::function<Status()>& go_on) {
-    CHECK(index_.empty());
+std::uint32_t KeptRows::hash(const std::vector<Value>& values, std::string& scratch) const {
+    scratch.clear();
+    for (const Value& value : values) {
+        if (!append_part(scratch, value)) return 0;
+    }
+    return static_cast<std::uint32_t>(record::fingerprint(key_, scratch).lo) | 1U;
+}
+
+void KeptRows::append(Scan& row, std::uint32_t hash) {
+    const std::size_t start = bytes_.size();
+    put_bytes(bytes_, std::array<std::int64_t, 2>{0, row.row_id()});
+    for (const int column : used_) {
+        const Value value = row.column(column);
+        bytes_ += static_cast<char>(value.type);
+        if (value.type == ValueType::integer) put_bytes(bytes_, value.integer);
+        if (value.type == ValueType::real) put_bytes(bytes_, value.real);
+        if (value.type != ValueType::text && value.type != ValueType::blob) continue;
+        put_bytes(bytes_, static_cast<std::uint32_t>(value.text.size()));
+        bytes_ += value.text;
+    }
+    const std::array<std::uint32_t, 2> head{hash, static_cast<std::uint32_t>(bytes_.size() - start)};
+    std::memcpy(bytes_.data() + start, head.data(), kept_head_bytes);
+}
+
+// A counting sort of bytes_ by bucket.
+void KeptRows::arrange() {
+    starts_.assign(buckets_ + 3, 0);
+    const char* const end = bytes_.data() + bytes_.size();
+    for (const char* row = bytes_.data(); row < end; row += size_of_kept(row))
+        starts_[bucket_of(hash_of_kept(row)) + 2] += size_of_kept(row);
+    std::partial_sum(starts_.begin(), starts_.end(), starts_.begin());
+    std::string arranged(bytes_.size(), '\0');
+    for (const char* row = bytes_.data(); row < end; row += size_of_kept(row)) {
+        std::uint64_t& place = starts_[bucket_of(hash_of_kept(row)) + 1];
+        std::memcpy(arranged.data() + place, row, size_of_kept(row));
+        place += size_of_kept(row);
+    }
+    starts_.pop_back();
+    bytes_.swap(arranged);
+}
+
+Status KeptRows::fill(Scan& rows, std::size_t bytes_max, const std::function<Status()>& go_on) {
+    CHECK(starts_.empty());
+    // A run, its arranged copy and the buckets are in memory together.
+    const std::size_t run_bytes = bytes_max / 8 * 3;
+    const std::size_t buckets_max = std::max<std::size_t>(bytes_max / 8 / sizeof(std::uint64_t), 1);
+    SpillFile runs(space_);
+    std::vector<std::uint64_t> run_ends;
+    const auto end_run = [&]() -> Status {
+        buckets_ = buckets_max;
+        arrange();
+        TRY(runs.write(runs.size(), bytes_));
+        run_ends.push_back(runs.size());
+        bytes_.clear();
+        return {};
+    };
     std::vector<Value> key(by_.size());
-    for (std::uint32_t looked = 1; TRY(rows.next()); ++looked) {
-        if (looked % rows_between_looks == 0 && go_on) TRY(go_on());
+    std::string scratch;
+    std::size_t count = 0;
+    while (TRY(rows.next())) {
+        if (++count % rows_between_looks == 0 && go_on) TRY(go_on());
         for (std::size_t i = 0; i < by_.size(); ++i)
             key[i] = rows.column(by_[i]);
-        index_.emplace_back(hash(key), bytes_.size());
-        put_bytes(bytes_, rows.row_id());
-        for (std::size_t c = 0; c < used_.size(); ++c) {
-            if (!used_[c]) continue;
-            const Value value = rows.column(static_cast<int>(c));
-            bytes_ += static_cast<char>(value.type);
-            if (value.type == ValueType::integer) put_bytes(bytes_, value.integer);
-            if (value.type == ValueType::real) put_bytes(bytes_, value.real);
-            if (value.type != ValueType::text && value.type != ValueType::blob) continue;
-            put_bytes(bytes_, value.text.size());
-            bytes_ += value.text;
-        }
-        if (bytes() <= bytes_max) continue;
-        index_ = {};
-        bytes_ = {};
-        return false;
+        if (std::ranges::count(key, ValueType::null, &Value::type) > 0) continue;  // equals nothing
+        append(rows, hash(key, scratch));
+        if (bytes_.size() + run_bytes / 16 >= run_bytes) TRY(end_run());
+        if (bytes_.size() < run_bytes / 8 || bytes_.capacity() + run_bytes / 16 >= run_bytes) continue;
+        bytes_.reserve(run_bytes);  // doubling would go beyond it
     }
-    std::ranges::sort(index_);
-    return true;
+    if (run_ends.empty()) {
+        buckets_ = std::clamp<std::size_t>(count, 1, buckets_max);
+        arrange();
+        return {};
+    }
+    TRY(end_run());
+    std::string().swap(bytes_);
+    return merge(runs, run_ends, go_on);
 }
 
-std::unique_ptr<Scan> KeptRows::find(const std::vector<Value>& values) const {
-    const std::uint64_t wanted = hash(values);
-    if (wanted == 0) return nullptr;
-    const auto of = [this](std::uint64_t hash) {
-        const auto from = std::ranges::lower_bound(index_, hash, {}, &Entry::first);
-        const auto to = std::ranges::upper_bound(index_, hash, {}, &Entry::first);
-        return std::span<const Entry>(from, to);
+Status KeptRows::merge(const SpillFile& runs, const std::vector<std::uint64_t>& ends,
+                       const std::function<Status()>& go_on) {
+    struct Run {
+        Cursor cursor;
+        std::string_view row = {};
     };
-    return std::make_unique<Found>(*this, of(wanted), of(0));
+    std::deque<Run> all;
+    std::vector<std::size_t> next_buckets;  // by run
+    const auto advance = [&](std::size_t run) -> Status {
+        const std::string_view row = all[run].row = TRY(all[run].cursor.next());
+        next_buckets[run] = row.empty() ? SIZE_MAX : bucket_of(hash_of_kept(row.data()));
+        return {};
+    };
+    next_buckets.resize(ends.size());
+    for (std::size_t run = 0; run < ends.size(); ++run) {
+        all.push_back({Cursor(&runs, {})});
+        all.back().cursor.seek(run == 0 ? 0 : ends[run - 1], ends[run]);
+        TRY(advance(run));
+    }
+    std::string out;
+    for (std::size_t bucket = 0; bucket <= buckets_; ++bucket) {
+        starts_[bucket] = file_.size() + out.size();
+        for (std::size_t run = 0; run < ends.size(); ++run) {
+            while (next_buckets[run] == bucket) {
+                out += all[run].row;
+                TRY(advance(run));
+                if (out.size() < SpillSpace::extent_bytes) continue;
+                if (go_on) TRY(go_on());
+                TRY(file_.write(file_.size(), out));
+                out.clear();
+            }
+        }
+    }
+    starts_.back() = file_.size() + out.size();
+    return file_.write(file_.size(), out);
+}
+
+KeptRows::Found::Found(std::shared_ptr<const KeptRows> rows)
+    : rows_(std::move(rows)),
+      cursor_(rows_->file_.size() > 0 ? &rows_->file_ : nullptr, rows_->bytes_),
+      values_(rows_->columns_) {}
+
+void KeptRows::Found::find(const std::vector<Value>& values) {
+    hash_ = rows_->hash(values, key_);
+    const std::size_t bucket = rows_->bucket_of(hash_);
+    cursor_.seek(rows_->starts_[bucket], hash_ == 0 ? rows_->starts_.back() : rows_->starts_[bucket + 1]);
+}
+
+// The rows of the hash, and then those that may equal anything.
+Result<bool> KeptRows::Found::next() {
+    std::string_view row;
+    while (row.empty() || (hash_ != 0 && hash_of_kept(row.data()) != hash_)) {
+        row = TRY(cursor_.next());
+        if (!row.empty()) continue;
+        if (hash_ == 0 || rows_->starts_[1] == 0) return false;
+        hash_ = 0;
+        cursor_.seek(0, rows_->starts_[1]);
+    }
+    const char* at = row.data() + kept_head_bytes;
+    row_id_ = take_bytes<std::int64_t>(at);
+    for (const int column : rows_->used_) {
+        Value& value = values_[static_cast<std::size_t>(column)];
+        value = Value::null();
+        value.type = static_cast<ValueType>(*at++);
+        if (value.type == ValueType::integer) value.integer = take_bytes<std::int64_t>(at);
+        if (value.type == ValueType::real) value.real = take_bytes<double>(at);
+        if (value.type != ValueType::text && value.type != ValueType::blob) continue;
+        const auto size = take_bytes<std::uint32_t>(at);
+        value.text = std::string_view(at, size);
+        at += size;
+    }
+    return true;
 }
 
 }  // namespace weir::store::detail

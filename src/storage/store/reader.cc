@@ -7,6 +7,7 @@
 #include "store/detail/checked_vfs.h"
 #include "store/detail/function_table.h"
 #include "store/detail/source_module.h"
+#include "store/detail/spill_vfs.h"
 #include "store/detail/sqlite.h"
 #include "store/detail/sum_functions.h"
 #include "store/detail/text_functions.h"
@@ -18,6 +19,7 @@
 #include <climits>
 #include <cstring>
 #include <map>
+#include <optional>
 #include <set>
 
 namespace weir::store {
@@ -92,10 +94,14 @@ class SqliteReader final : public Reader {
     detail::CheckedVfs vfs_{""};  // first, because it must outlive the connection
 
   public:
-    explicit SqliteReader(std::function<std::int64_t()> now_us) : now_us_(std::move(now_us)) {}
+    SqliteReader(std::function<std::int64_t()> now_us, ReadMemory memory) : now_us_(std::move(now_us)) {
+        registry_.spill = memory.spill != nullptr ? memory.spill : &only_memory_;
+        registry_.kept_bytes_max = memory.join_bytes;
+        if (registry_.spill->has_disk()) spill_vfs_.emplace(vfs_.name(), *registry_.spill, registry_.error);
+    }
 
     Status set_up(const std::string& path) {
-        db_ = TRY(detail::open_connection(path, SQLITE_OPEN_READONLY, vfs_.name()));
+        db_ = TRY(detail::open_connection(path, SQLITE_OPEN_READONLY, spill_vfs_ ? spill_vfs_->name() : vfs_.name()));
         sqlite3* db = db_.get();
         sqlite3_busy_timeout(db, reader_busy_timeout_ms);
         sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
@@ -115,8 +121,12 @@ class SqliteReader final : public Reader {
         TRY(detail::register_aggregate_functions(db, &warnings_));
         TRY(detail::register_source_module(db, &registry_));
         registry_.go_on = [this] { return may_go_on(); };
-        TRY(detail::execute(db, "PRAGMA temp_store=MEMORY; PRAGMA mmap_size=0; PRAGMA cache_size=-4096"));
-        TRY(detail::execute(db, "SELECT count(*) FROM sqlite_schema"));  // what is not a database says so now
+        // The added names outlive a query and its spill files, so their database never leaves its cache.
+        TRY(detail::execute(db, spill_vfs_ ? "PRAGMA temp_store=FILE; PRAGMA temp.journal_mode=MEMORY; "
+                                             "PRAGMA temp.cache_size=1000000"
+                                           : "PRAGMA temp_store=MEMORY"));
+        TRY(detail::execute(db, "PRAGMA mmap_size=0; PRAGMA cache_size=-4096"));  // also the size of a sorted run
+        TRY(detail::execute(db, "SELECT count(*) FROM sqlite_schema"));           // what is not a database says so now
         // The first use makes these tables, which the authoriser would take for a CREATE.
         TRY(detail::execute(db, "SELECT 1 FROM json_each('[]'), json_tree('[]'), generate_series(1, 0)"));
         // Names of views are random ones, and the first takes its seed from a file, which later may not be opened.
@@ -212,7 +222,6 @@ class SqliteReader final : public Reader {
         const bool too_many = names_.size() > kept_views_max;
         drop_unused([&](const std::string&) { return too_many; });
         registry_.sources.clear();
-        registry_.kept_bytes = 0;
     }
 
     Result<bool> run(const std::string& sql, const std::vector<Value>& parameters, const ReadLimits& limits,
@@ -227,6 +236,7 @@ class SqliteReader final : public Reader {
         deadline_us_ = limits.deadline_us;
         steps_left_ = limits.steps_max > 0 ? limits.steps_max : INT_MAX;
         Result<bool> result = run_statement(sql, parameters, limits, sink);
+        registry_.kept.clear();
         deadline_us_ = 0;
         steps_left_ = INT_MAX;
         return result;
@@ -612,8 +622,10 @@ class SqliteReader final : public Reader {
 
     std::function<std::int64_t()> now_us_;
     detail::Warnings warnings_;
-    QueryClock clock_;  // these three before db_: functions and module point to them
+    QueryClock clock_;  // all these before db_: functions and module point to them
+    SpillSpace only_memory_{nullptr, 0};
     detail::SourceRegistry registry_;
+    std::optional<detail::SpillVfs> spill_vfs_;
     Connection db_;
     using Statements = std::map<std::string, Prepared>;
     Statements own_statements_, users_statements_;  // by their text; after db_, which they belong to
@@ -630,7 +642,12 @@ class SqliteReader final : public Reader {
 }  // namespace
 
 Result<std::unique_ptr<Reader>> Reader::open(const std::string& path, std::function<std::int64_t()> now_us) {
-    auto reader = std::make_unique<SqliteReader>(std::move(now_us));
+    return open(path, std::move(now_us), {});
+}
+
+Result<std::unique_ptr<Reader>> Reader::open(const std::string& path, std::function<std::int64_t()> now_us,
+                                             ReadMemory memory) {
+    auto reader = std::make_unique<SqliteReader>(std::move(now_us), memory);
     TRY(reader->set_up(path));
     return std::unique_ptr<Reader>(std::move(reader));
 }

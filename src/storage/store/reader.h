@@ -7,6 +7,7 @@
 #include "store/table_source.h"
 #include "store/value.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -14,6 +15,13 @@
 #include <vector>
 
 namespace weir::store {
+
+class SpillSpace;
+
+struct ReadMemory {
+    SpillSpace* spill = nullptr;         // outlives the reader. Null: nothing spills
+    std::size_t join_bytes = 128 << 20;  // of the hash tables of one statement
+};
 
 struct ReadLimits {
     std::int64_t deadline_us = 0;    // of the monotonic clock that `now_us` reads; 0: none
@@ -38,6 +46,8 @@ class RowSink {
 class Reader {
   public:
     // Opens view.db read-only. Errors: not_found, io, corrupt.
+    static Result<std::unique_ptr<Reader>> open(const std::string& path, std::function<std::int64_t()> now_us,
+                                                ReadMemory memory);
     static Result<std::unique_ptr<Reader>> open(const std::string& path, std::function<std::int64_t()> now_us);
     virtual ~Reader() = default;
 

@@ -11,8 +11,9 @@
 #include <charconv>
 #include <cmath>
 #include <cstring>
-#include <deque>
-#include <map>
+#include <list>
+#include <optional>
+#include <utility>
 
 namespace weir::store::detail {
 
@@ -21,26 +22,28 @@ namespace {
 // What a column's values are, for handing comparisons down.
 enum class Kind : unsigned char { whole, real, text, blob, other };
 
-// What a plan asked for again and again has read.
-struct Kept {
-    std::uint64_t asked = 0;
-    std::int64_t rows_read = 0;  // by look-ups in a sorted table
-    std::shared_ptr<const KeptRows> rows;
-    std::string constraints;        // that were handed down for them
-    bool is_unconstrained = false;  // for they were others the next time
-    bool is_too_large = false;
-};
-
 struct SourceTable : sqlite3_vtab {
     SourceRegistry* registry = nullptr;
     std::shared_ptr<TableSource> source;
     std::vector<Kind> kinds;
-    std::map<std::string, Kept, std::less<>> kept;  // by the plan
+};
+
+// A plan's text, read once: a join asks for each row of the other table.
+struct CursorPlan {
+    const char* text = nullptr;
+    std::vector<bool> used;
+    std::vector<std::pair<int, int>> arguments;  // column and comparison
+    std::vector<int> joined_by;
+    bool is_by_key = false;
+    Kept* kept = nullptr;  // of a join
 };
 
 struct SourceCursor : sqlite3_vtab_cursor {
-    std::shared_ptr<const KeptRows> kept;  // that `scan` may refer to
-    std::unique_ptr<Scan> scan;
+    CursorPlan plan;
+    std::vector<Value> joined_values;
+    std::unique_ptr<Scan> read;
+    std::optional<KeptRows::Found> found;
+    Scan* scan = nullptr;          // one of those two
     std::int64_t* pays = nullptr;  // counts the rows of `scan`
     bool at_end = true;
 };
@@ -129,8 +132,7 @@ constexpr std::size_t listed_values_max = 65'536;
 constexpr double look_up_cost = 200.0;
 // In a plan's text, in place of a Comparison: equals a value of another table.
 constexpr int joined = 100;
-constexpr int joined_by_key = 101;                 // the same, and the source finds such rows by itself
-constexpr std::size_t kept_bytes_max = 128 << 20;  // a quarter of a worker's memory
+constexpr int joined_by_key = 101;  // the same, and the source finds such rows by itself
 
 // Under NOCASE more texts are equal than a source knows.
 bool compares_bytes(sqlite3_index_info* plan, int i) {
@@ -203,7 +205,8 @@ int source_best_index(sqlite3_vtab* raw, sqlite3_index_info* plan) {
     if (joins) {
         plan->idxNum = found_by_values;
         // Above what finding one costs, so that the smaller table of two is the one in memory.
-        plan->estimatedCost = std::min(read_cost, 10.0 + rows * rows / 1e6);
+        plan->estimatedCost =
+            std::min({read_cost, 10.0 + rows * rows / 1e6, 10.0 + rows * std::pow(rows / 1e10, 0.25)});
         rows = std::max(1.0, rows / 100.0);
     }
     plan->estimatedRows = static_cast<sqlite3_int64>(std::min(rows, 9e18));
@@ -252,7 +255,7 @@ std::optional<Constraint> fit(Kind kind, int column, Comparison op, const Value&
 
 // The values of an IN as one constraint; their texts live in `texts`. Nothing: one of them does not fit, or they are
 // too many.
-std::optional<Constraint> fit_list(Kind kind, int column, sqlite3_value* list, std::deque<std::string>& texts) {
+std::optional<Constraint> fit_list(Kind kind, int column, sqlite3_value* list, std::list<std::string>& texts) {
     Constraint all{column, Comparison::one_of, {}};
     sqlite3_value* item = nullptr;
     for (int code = sqlite3_vtab_in_first(list, &item); code == SQLITE_OK; code = sqlite3_vtab_in_next(list, &item)) {
@@ -304,82 +307,91 @@ std::string text_of(const std::vector<Constraint>& constraints) {
     return out;
 }
 
-// Points the cursor to rows in memory that may have the values of a join, which are read when a plan has come `first`
-// times; where the table is sorted by one of them, when look-ups have read as many rows as there are. False: read the
-// source, for that is not so yet, there are too many, or the values may equal any.
-// Errors: what a scan can hit.
-Result<bool> find_kept(SourceTable& table, SourceCursor& cursor, const char* plan, const std::vector<bool>& used,
-                       const std::vector<Constraint>& constraints, const std::vector<int>& by,
-                       const std::vector<Value>& values, std::uint64_t first) {
-    auto known = table.kept.find(std::string_view(plan));
-    if (known == table.kept.end()) known = table.kept.emplace(plan, Kept{}).first;
-    Kept& kept = known->second;
-    if (std::ranges::find(by, table.source->sorted_by()) != by.end()) {
-        cursor.pays = &kept.rows_read;
-        if (kept.rows_read <= table.source->estimated_rows()) return false;
-    } else if (kept.asked++ < first) {
-        return false;
-    }
-    if (kept.is_too_large) return false;
-    const std::string asked = kept.is_unconstrained ? "" : text_of(constraints);
-    if (kept.rows && asked != kept.constraints) {
-        kept.is_unconstrained = true;
-        table.registry->kept_bytes -= kept.rows->bytes();
-        kept.rows.reset();
-    }
-    if (!kept.rows) {
-        std::vector<bool> columns = used;
-        for (const int column : by)
-            columns[static_cast<std::size_t>(column)] = true;
-        sqlite3_uint64 seed = 0;
-        sqlite3_randomness(sizeof seed, &seed);
-        auto rows = std::make_shared<KeptRows>(by, columns, record::FingerprintKey{seed});
-        const std::unique_ptr<Scan> scan =
-            TRY(table.source->open_scan(columns, kept.is_unconstrained ? std::vector<Constraint>() : constraints));
-        const std::size_t room = kept_bytes_max - std::min(table.registry->kept_bytes, kept_bytes_max);
-        kept.is_too_large = !TRY(rows->fill(*scan, room, table.registry->go_on));
-        if (kept.is_too_large) return false;
-        table.registry->kept_bytes += rows->bytes();
-        kept.constraints = kept.is_unconstrained ? "" : asked;
-        kept.rows = std::move(rows);
-    }
-    cursor.kept = kept.rows;
-    cursor.scan = kept.rows->find(values);
-    return cursor.scan != nullptr;
+Result<std::shared_ptr<const KeptRows>> keep_rows(SourceTable& table, const CursorPlan& plan,
+                                                  const std::vector<Constraint>& constraints) {
+    SourceRegistry& registry = *table.registry;
+    std::vector<bool> columns = plan.used;
+    for (const int column : plan.joined_by)
+        columns[static_cast<std::size_t>(column)] = true;
+    sqlite3_uint64 seed = 0;
+    sqlite3_randomness(sizeof seed, &seed);
+    auto rows = std::make_shared<KeptRows>(plan.joined_by, columns, record::FingerprintKey{seed}, *registry.spill);
+    std::size_t room = registry.kept_bytes_max;
+    for (const auto& [name, other] : registry.kept)
+        room -= other.rows ? std::min(room, other.rows->bytes()) : 0;
+    const std::unique_ptr<Scan> scan = TRY(table.source->open_scan(columns, constraints));
+    TRY(rows->fill(*scan, std::max(room, registry.kept_bytes_max / 16), registry.go_on));
+    return std::shared_ptr<const KeptRows>(std::move(rows));
 }
 
-int source_filter(sqlite3_vtab_cursor* raw, int, const char* plan, int count, sqlite3_value** arguments) {
-    auto& cursor = *static_cast<SourceCursor*>(raw);
-    SourceTable& table = table_of(raw);
-    cursor.scan.reset();
-    cursor.pays = nullptr;
-    cursor.at_end = true;
+// Points the cursor to the kept rows that may have the values of a join. They are read when a plan comes again; where
+// the source finds rows by itself, when that has cost as much as reading all. False: that is not so yet.
+// Errors: what a scan can hit.
+Result<bool> find_kept(SourceTable& table, SourceCursor& cursor, const std::vector<Constraint>& constraints) {
+    const CursorPlan& plan = cursor.plan;
+    Kept& kept = *plan.kept;
+    if (!kept.rows && std::ranges::find(plan.joined_by, table.source->sorted_by()) != plan.joined_by.end()) {
+        cursor.pays = &kept.rows_read;
+        if (kept.rows_read <= table.source->estimated_rows()) return false;
+    } else if (!kept.rows) {
+        // Finding one row by the key costs as much as some hundred of a scan.
+        const auto rows = static_cast<std::uint64_t>(std::max<std::int64_t>(0, table.source->estimated_rows()));
+        if (kept.asked++ < (plan.is_by_key ? std::max<std::uint64_t>(64, rows / 256) : 1)) return false;
+    }
+    if (kept.rows && !kept.is_unconstrained && text_of(constraints) != kept.constraints) {
+        kept.is_unconstrained = true;
+        kept.rows.reset();
+        cursor.found.reset();
+    }
+    if (!kept.rows) {
+        kept.rows = TRY(keep_rows(table, plan, kept.is_unconstrained ? std::vector<Constraint>() : constraints));
+        kept.constraints = text_of(constraints);
+    }
+    if (!cursor.found || cursor.found->rows() != kept.rows.get()) cursor.found.emplace(kept.rows);
+    KeptRows::Found& found = cursor.found.value();
+    found.find(cursor.joined_values);
+    cursor.scan = &found;
+    return true;
+}
 
-    const char* at = plan;
-    const char* end = plan + std::strlen(plan);
+CursorPlan read_plan(SourceTable& table, const char* text, int count) {
+    CursorPlan plan;
+    plan.text = text;
+    const char* end = text + std::strlen(text);
     std::uint64_t mask = 0;
-    at = std::from_chars(at, end, mask).ptr;
-    const std::size_t columns = table.kinds.size();
-    std::vector<bool> used(columns);
+    const char* at = std::from_chars(text, end, mask).ptr;
     // The mask has one bit for every column from the 64th on.
-    for (std::size_t c = 0; c < columns; ++c)
-        used[c] = (mask >> std::min<std::size_t>(c, 63) & 1) != 0;
-
-    std::vector<Constraint> constraints;
-    std::deque<std::string> texts;
-    std::vector<int> joined_by;
-    std::vector<Value> joined_values;
-    bool is_by_key = false;
+    for (std::size_t c = 0; c < table.kinds.size(); ++c)
+        plan.used.push_back((mask >> std::min<std::size_t>(c, 63) & 1) != 0);
     for (int i = 0; i < count; ++i) {
-        int column = 0;
-        int number = 0;
+        auto& [column, number] = plan.arguments.emplace_back();
         at = std::from_chars(at + 1, end, column).ptr;
         at = std::from_chars(at + 1, end, number).ptr;
+        if (number != joined && number != joined_by_key) continue;
+        plan.is_by_key = number == joined_by_key;
+        plan.joined_by.push_back(column);
+    }
+    if (!plan.joined_by.empty()) plan.kept = &table.registry->kept[{table.source.get(), text}];
+    return plan;
+}
+
+int source_filter(sqlite3_vtab_cursor* raw, int, const char* text, int count, sqlite3_value** arguments) {
+    auto& cursor = *static_cast<SourceCursor*>(raw);
+    SourceTable& table = table_of(raw);
+    cursor.scan = nullptr;
+    cursor.read.reset();
+    cursor.pays = nullptr;
+    cursor.at_end = true;
+    cursor.joined_values.clear();
+    if (cursor.plan.text != text) cursor.plan = read_plan(table, text, count);  // a text lives as long as the statement
+    const CursorPlan& plan = cursor.plan;
+
+    std::vector<Constraint> constraints;
+    std::list<std::string> texts;
+    for (std::size_t i = 0; i < plan.arguments.size(); ++i) {
+        const auto [column, number] = plan.arguments[i];
         if (number == joined || number == joined_by_key) {
-            is_by_key = number == joined_by_key;
-            joined_by.push_back(column);
-            joined_values.push_back(value_of(arguments[i]));
-            if (joined_values.back().type == ValueType::null) return SQLITE_OK;
+            if (cursor.joined_values.emplace_back(value_of(arguments[i])).type == ValueType::null) return SQLITE_OK;
             continue;
         }
         const auto op = static_cast<Comparison>(number);
@@ -395,24 +407,22 @@ int source_filter(sqlite3_vtab_cursor* raw, int, const char* plan, int count, sq
         }
         if (fitted) constraints.push_back(std::move(*fitted));
     }
-    if (!joined_by.empty()) {
-        // Finding one row by the key costs as much as some hundred of a scan: rather read all, once they were that
-        // many.
-        const auto rows = static_cast<std::uint64_t>(std::max<std::int64_t>(0, table.source->estimated_rows()));
-        const std::uint64_t first = is_by_key ? std::max<std::uint64_t>(64, rows / 256) : 1;
-        const auto found = find_kept(table, cursor, plan, used, constraints, joined_by, joined_values, first);
+    if (!plan.joined_by.empty()) {
+        const auto found = find_kept(table, cursor, constraints);
         if (!found) return fail(table, found.error());
         if (found.value()) return advance(table, cursor);
-        for (std::size_t i = 0; i < joined_by.size(); ++i) {
-            if (!is_by_key && !table.source->can_prune(joined_by[i], Comparison::eq)) continue;
-            auto fitted = fit(table.kinds[static_cast<std::size_t>(joined_by[i])], joined_by[i], Comparison::eq,
-                              joined_values[i]);
+        for (std::size_t i = 0; i < plan.joined_by.size(); ++i) {
+            const int column = plan.joined_by[i];
+            if (!plan.is_by_key && !table.source->can_prune(column, Comparison::eq)) continue;
+            auto fitted =
+                fit(table.kinds[static_cast<std::size_t>(column)], column, Comparison::eq, cursor.joined_values[i]);
             if (fitted) constraints.push_back(std::move(*fitted));
         }
     }
-    auto scan = table.source->open_scan(used, constraints);
+    auto scan = table.source->open_scan(plan.used, constraints);
     if (!scan) return fail(table, std::move(scan).error());
-    cursor.scan = std::move(scan).value();
+    cursor.read = std::move(scan).value();
+    cursor.scan = cursor.read.get();
     return advance(table, cursor);
 }
 

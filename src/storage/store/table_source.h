@@ -32,7 +32,7 @@ struct Constraint {
 };
 
 // The numbers that SQLite's plan shows ("VIRTUAL TABLE INDEX 1"): rows are found by TableSource::key(), or by columns
-// that another table's equal. Those are kept in memory from the second time on that the statement asks.
+// that another table's equal. Those are kept in a hash table from the second time on that the statement asks.
 constexpr int found_by_key = 1;
 constexpr int found_by_values = 2;
 

@@ -73,6 +73,8 @@ TEST_CASE("print, whole") {
           "alerts.silent_after = \"10m\"\n"
           "limits.memory = \"1GiB\"\n"
           "limits.dedup_memory = \"256MiB\"\n"
+          "limits.query_memory = \"512MiB\"\n"
+          "limits.query_spill = \"16GiB\"\n"
           "storage.wal_bytes = \"1GiB\"\n"
           "storage.apply_lag_bytes = \"1GiB\"\n"
           "storage.wal_keep = \"4GiB\"\n"

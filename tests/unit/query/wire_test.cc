@@ -93,7 +93,7 @@ TEST_CASE("frames: several at once, and what is none") {
     CHECK(read_done(buffer.next().value().value().body).value().applied == LogIndex(2));
 
     for (const std::string_view bad :
-         {std::string_view("\0\0\0\0", 4), std::string_view("\1\0\0\0\0", 5), std::string_view("\1\0\0\0\x09", 5),
+         {std::string_view("\0\0\0\0", 4), std::string_view("\1\0\0\0\0", 5), std::string_view("\1\0\0\0\x0a", 5),
           std::string_view("\xff\xff\xff\xff", 4), std::string_view("\1\0\x40\6", 4)}) {
         FrameBuffer fresh;
         feed(fresh, bad);

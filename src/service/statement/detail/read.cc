@@ -32,6 +32,7 @@ class ListedSink final : public query::ResultSink {
         return !listed_.is_cancelled() && sink_.part(part);
     }
     bool wanted() override { return sink_.wanted() && !listed_.is_cancelled(); }
+    void spilled(std::uint64_t bytes) override { listed_.note_spilled(bytes); }
 
   private:
     query::QueryLog::Running& listed_;

@@ -1,5 +1,11 @@
-// The rows of a source by the values of some of its columns, in memory: what a join looks up for each row of the other
-// table. SQLite makes such an index itself for tables of its own, and reads a virtual one from the beginning each time.
+// The hash table of a join: the rows of a source by the values of some of its columns. SQLite makes an index itself for
+// tables of its own, and reads a virtual one from the beginning each time.
+//
+//   row: hash u32 | size u32 (of all of it) | row id i64 | for each used column: type u8, then i64, double or size u32
+//        and bytes
+//
+// Rows lie one after the other, bucket by bucket, and within a bucket in the order in which they came. If they do not
+// fit into memory, they are arranged in runs, which are merged into a spill file. A look-up is then one read.
 //
 // What is found may hold rows that are not equal, never lacks one that is: SQLite compares each again, by rules of
 // types that make '07' equal to 7 in one place and not in the next.
@@ -7,6 +13,7 @@
 
 #include "base/result.h"
 #include "record/fingerprint.h"
+#include "store/spill.h"
 #include "store/table_source.h"
 
 #include <cstddef>
@@ -14,38 +21,72 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <utility>
+#include <string_view>
 #include <vector>
 
 namespace weir::store::detail {
 
 class KeptRows {
+    // Reads the rows in a range of bytes of `file`, or of `memory` if it is null.
+    class Cursor {
+      public:
+        Cursor(const SpillFile* file, std::string_view memory) : file_(file), memory_(memory) {}
+        void seek(std::uint64_t from, std::uint64_t to);
+        Result<std::string_view> next();  // empty at the end; valid until the next call
+
+      private:
+        const SpillFile* file_;
+        std::string_view memory_, ready_;
+        std::string buffer_;
+        std::uint64_t from_ = 0, to_ = 0;  // of what is not ready yet
+    };
+
   public:
-    // `by`: the columns that rows are found by; `used`: those that a row has. Both by the source's numbers.
-    KeptRows(std::vector<int> by, std::vector<bool> used, record::FingerprintKey key)
-        : by_(std::move(by)), used_(std::move(used)), key_(key) {}
+    // `by`: the columns that rows are found by; `used`: those that a row has. Both by the source's numbers. `space`
+    // outlives this object.
+    KeptRows(std::vector<int> by, const std::vector<bool>& used, record::FingerprintKey key, SpillSpace& space);
 
-    // Reads `rows` to their end, once. False: they take more than `bytes_max`, and none are kept. `go_on` is asked
-    // every few thousand rows. Errors: its own and the scan's.
-    Result<bool> fill(Scan& rows, std::size_t bytes_max, const std::function<Status()>& go_on);
-    std::size_t bytes() const { return bytes_.capacity() + index_.capacity() * sizeof(Entry); }
+    // Reads `rows` to their end, once, in about `bytes_max` of memory. `go_on` is asked every few thousand rows.
+    // Errors: its own, the scan's and the spill file's.
+    Status fill(Scan& rows, std::size_t bytes_max, const std::function<Status()>& go_on);
+    std::size_t bytes() const { return bytes_.capacity() + starts_.capacity() * sizeof(std::uint64_t); }  // in memory
 
-    // The rows whose columns `by` may equal `values`, in the order in which they came; null: any may. No value is NULL.
-    // The scan refers to this object.
-    std::unique_ptr<Scan> find(const std::vector<Value>& values) const;
+    class Found final : public Scan {
+      public:
+        explicit Found(std::shared_ptr<const KeptRows> rows);
+        const KeptRows* rows() const { return rows_.get(); }
+        // Moves before the rows whose columns `by` may equal `values`, of which none is NULL.
+        void find(const std::vector<Value>& values);
+        Result<bool> next() override;
+        Value column(int index) override { return values_[static_cast<std::size_t>(index)]; }
+        std::int64_t row_id() override { return row_id_; }
+
+      private:
+        std::shared_ptr<const KeptRows> rows_;
+        Cursor cursor_;
+        std::uint32_t hash_ = 0;  // 0: all rows of the cursor
+        std::string key_;
+        std::vector<Value> values_;
+        std::int64_t row_id_ = 0;
+    };
 
   private:
-    class Found;
-    using Entry = std::pair<std::uint64_t, std::size_t>;  // of a row's values, where it begins in bytes_
-
     // Equal for values that SQLite may call equal; 0: it may equal values of other kinds (a text such as '1e3').
-    std::uint64_t hash(const std::vector<Value>& values) const;
+    std::uint32_t hash(const std::vector<Value>& values, std::string& scratch) const;
+    // Bucket 0 has the hash 0.
+    std::size_t bucket_of(std::uint32_t hash) const { return hash == 0 ? 0 : 1 + (hash * buckets_ >> 32); }
+    void append(Scan& row, std::uint32_t hash);
+    void arrange();
+    Status merge(const SpillFile& runs, const std::vector<std::uint64_t>& ends, const std::function<Status()>& go_on);
 
-    std::vector<int> by_;
-    std::vector<bool> used_;
+    std::vector<int> by_, used_;
+    std::size_t columns_;
     record::FingerprintKey key_;
-    std::string bytes_;         // rows: row id, then a type and a value for each used column
-    std::vector<Entry> index_;  // sorted
+    SpillSpace& space_;
+    std::uint64_t buckets_ = 1;
+    std::vector<std::uint64_t> starts_;  // by bucket, and the end
+    std::string bytes_;
+    SpillFile file_;  // has the rows unless it is empty
 };
 
 }  // namespace weir::store::detail
