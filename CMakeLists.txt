@@ -223,7 +223,7 @@ foreach(dir IN ITEMS
     storage/record storage/syntax storage/types storage/schemas storage/parquet storage/log storage/dedup storage/store
     engine/sql engine/pgsql engine/stream engine/apply engine/query
     replication/consensus replication/replica replication/shard replication/cluster
-    service/dialect service/auth service/connection service/catalog service/feed service/intake service/statement service/target service/connect service/alert
+    service/dialect service/auth service/connection service/catalog service/feed service/intake service/statement service/login service/target service/connect service/alert
     protocol/page protocol/http protocol/tcp protocol/kafka protocol/postgres
     app/server app/cli)
   add_subdirectory(src/${dir})

@@ -153,8 +153,10 @@ std::string config_schema() {
     schema["additionalProperties"] = false;
     for (const server::SettingRecord& record : server::setting_records()) {
         Json* table = &schema;
-        if (record.section[0] != '\0') {
-            table = &schema["properties"][record.section];
+        for (std::string_view path = record.section; !path.empty();) {
+            const std::string section(path.substr(0, path.find('.')));
+            path.remove_prefix(std::min(section.size() + 1, path.size()));
+            table = &(*table)["properties"][section];
             (*table)["type"] = "object";
             (*table)["additionalProperties"] = false;
         }

@@ -1,36 +1,67 @@
 #include "cli/key_command.h"
 
 #include "auth/api_key.h"
+#include "base/encodings.h"
 #include "cli/command.h"
-#include "os/clock.h"
+#include "cli/detail/json.h"
+#include "cli/shell/sql_command.h"
 #include "os/digest.h"
-#include "server/root_key.h"
 #include "server/setting_values.h"
 
-#include <cstddef>
+#include <utility>
+#include <vector>
 
 namespace weir::cli {
 namespace {
 
-// 256 random bits, as 64 hex digits.
-std::string random_key() {
-    os::Digest bytes{};
-    for (std::size_t at = 0; at < bytes.size();) {
-        std::uint64_t chance = os::random_u64();
-        for (int i = 0; i < 8; ++i, chance >>= 8)
-            bytes[at++] = static_cast<std::uint8_t>(chance);
-    }
-    return os::hex_of(bytes);
+struct NewKey {
+    std::string name, role;
+    std::optional<std::string> streams;
+    std::vector<std::pair<std::string, std::string>> parameters;  // the other options of `add`
+};
+
+Result<Exit> run_key_add(const Asking& ask, const NewKey& key) {
+    TRY(auth::check_key_name(key.name));
+    std::string path = "/v1/keys/" + key.name + "?role=" + percent_encoded(key.role);
+    if (key.streams) path += "&streams=" + percent_encoded(*key.streams);
+    for (const auto& [name, value] : key.parameters)
+        path += '&' + name + '=' +
+                (name == "bytes_per_second" ? std::to_string(TRY(server::parse_size(value))) : percent_encoded(value));
+    const Client::Outcome answer = ask.client.post(path, "text/plain", "");
+    if (!answer.ok()) return report(ask.console, answer.problem);
+    const Json added = TRY(parse_json(answer.answer.body));
+    ask.console.write(ask.format == OutputFormat::table
+                          ? printable(string_of(member(added, "key"))) + '\n'
+                          : format_rows(TRY(parse_object(answer.answer.body)), ask.format));
+    ask.console.flush();
+    if (ask.format == OutputFormat::table)
+        ask.console.say("That is the key: keep it now, the server stores only its digest.");
+    return Exit::ok;
+}
+
+Exit run_key_list(const Asking& ask) {
+    SqlOptions options;
+    options.format = ask.format;
+    options.statement =
+        std::string("SELECT ") +
+        (ask.format == OutputFormat::table ? "name, role, streams, origin, state, expires_at, user_name" : "*") +
+        " FROM sys.keys ORDER BY name";
+    return run_sql(ask.console, ask.client, options);
+}
+
+Result<Exit> run_key_remove(const Asking& ask, const std::string& name) {
+    const Client::Outcome answer = ask.client.remove("/v1/keys/" + percent_encoded(name));
+    if (!answer.ok()) return report(ask.console, answer.problem);
+    const std::string warning = string_of(member(TRY(parse_json(answer.answer.body)), "warning"));
+    if (!warning.empty()) ask.console.say("removed, but " + printable(warning));
+    return Exit::ok;
 }
 
 }  // namespace
 
 Result<Exit> run_key_create(const Console& console, const std::string& name, const std::string& role,
                             OutputFormat format, const std::optional<std::string>& streams) {
-    if (!server::is_name(name) || name == server::root_key_name)
-        return Error{Errc::invalid_argument,
-                     "a key's name has 1 to 64 letters, digits, '-', '_' and '.', and is not \"" +
-                         std::string(server::root_key_name) + "\": " + printable(name)};
+    TRY(auth::check_key_name(name));
     if (!auth::parse_role(role))
         return Error{Errc::invalid_argument,
                      "--role takes sender, reader, writer or admin, not \"" + printable(role) + "\""};
@@ -40,7 +71,7 @@ Result<Exit> run_key_create(const Console& console, const std::string& name, con
         if (!limited) return Error{Errc::invalid_argument, "--streams: " + limited.error().detail};
         scope = std::move(limited).value();
     }
-    const std::string key = random_key();
+    const std::string key = os::random_secret();
     const std::string sha256 = os::hex_of(os::Sha256().of(key));
     if (format != OutputFormat::table) {
         const auto text = [](const std::string& value) { return Cell{Cell::Kind::text, value}; };
@@ -68,23 +99,38 @@ Result<Exit> run_key_create(const Console& console, const std::string& name, con
 }
 
 void declare_key(Command& weir) {
-    Command& key = weir.add("key", "create API keys");
-    key.help = {
-        "create NAME --role ROLE",
-        "  weir key create ops --role admin\n"
-        "  weir key create shop --role writer -o json | jq -r .[0].key\n",
-        "Prints the key, which is not stored anywhere, and a line for `keys` under [auth] in the configuration\n"
-        "file. Add the line, then run `weir config reload` or restart the server.\n"};
+    Command& key = weir.add("key", "add, list and remove API keys");
+    key.help = {"add NAME --role ROLE | ls | rm NAME | create NAME --role ROLE",
+                "  weir key create ops --role admin\n"
+                "  weir key add shop --role reader --streams 'shop_*' --expires 90d\n"
+                "  weir key rm shop\n",
+                "`create` makes the first admin key. It asks no server, and prints the key and a line for `keys`\n"
+                "under [auth] in the configuration file. That admin can then `add` keys, for all nodes at once.\n"};
+    auto& said = key.keep<NewKey>();
+    Command& add = key.add("add", "store a new key in the cluster, and print it", Effect::write);
+    key.add("ls", "list the keys").with_output().asks(run_key_list);
+    Command& remove = key.add("rm", "remove a stored key, and end its connections", Effect::destroy);
     Command& create = key.add("create", "create a key and print its line for the configuration file");
-    auto &name = key.keep<std::string>(), &role = key.keep<std::string>();
-    auto& streams = key.keep<std::optional<std::string>>();
-    create.required("NAME", &name, "who or what uses it; appears in logs");
-    create.option("--role", &role, "ROLE", "sender, reader, writer or admin").is_required = true;
-    const auto limit = [&](const std::string& said) { streams = said; };
-    create.option("--streams", limit, "LIST", "limit the key to these streams: 'shop_*,orders'");
+    for (Command* part : {&add, &remove, &create})
+        part->required("NAME", &said.name, "who or what uses it; appears in logs");
+    for (Command* part : {&add, &create}) {
+        part->option("--role", &said.role, "ROLE", "sender, reader, writer or admin").is_required = true;
+        const auto limit = [&said](const std::string& list) { said.streams = list; };
+        part->option("--streams", limit, "LIST", "limit the key to these streams: 'shop_*,orders'");
+    }
+    const auto pass = [&](const char* flag, const char* name, const char* argument, const char* text) {
+        const auto keep = [&said, name](const std::string& value) { said.parameters.emplace_back(name, value); };
+        add.option(flag, keep, argument, text);
+    };
+    pass("--groups", "groups", "LIST", "limit it to these consumer groups (default: as --streams)");
+    pass("--events-per-second", "events_per_second", "N", "limit what it may send to each node");
+    pass("--bytes-per-second", "bytes_per_second", "SIZE", "the same in bytes: 10MiB");
+    pass("--expires", "expires", "WHEN", "a duration such as 90d, or a date (default: never)");
+    add.with_output().asks([&said](const Asking& ask) { return run_key_add(ask, said); });
+    remove.asks([&said](const Asking& ask) { return run_key_remove(ask, said.name); });
     create.with_output("table (default); json, ndjson, csv: name, role, key and sha256");
-    create.action = [&](const Call& call) -> Result<Exit> {
-        return run_key_create(call.console, name, role, TRY(call.format()), streams);
+    create.action = [&said](const Call& call) -> Result<Exit> {
+        return run_key_create(call.console, said.name, said.role, TRY(call.format()), said.streams);
     };
 }
 

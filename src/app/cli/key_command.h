@@ -1,5 +1,5 @@
-// `weir key create`: makes an API key. No server is asked: it accepts a key once its configuration has the key's
-// digest.
+// `weir key add|ls|rm` manage the keys that a cluster stores. `weir key create` asks no server: its key is for the
+// settings.
 #pragma once
 
 #include "base/result.h"

@@ -198,6 +198,11 @@ Result<ConfigFile> parse_config(std::string_view text, const std::string& path) 
         }
         std::size_t first_line = line_of(key);
         for (const auto& [inner, value] : *section) {
+            if (key == "auth" && inner == "oidc" && value.is_table()) {
+                for (const auto& [name, setting] : *value.as_table())
+                    file.entries.push_back(entry_of("auth.oidc", name, setting));
+                continue;
+            }
             file.entries.push_back(entry_of(std::string(key.str()), inner, value));
             first_line = std::min(first_line, line_of(inner));
         }

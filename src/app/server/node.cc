@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "connect/connectors.h"
 #include "http/starting_server.h"
+#include "login/keyring.h"
 #include "obs/log.h"
 #include "os/address.h"
 #include "os/clock.h"
@@ -143,9 +144,14 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     node->make_services(opening);
     TRY(node->open_doors(opening));
     node->reloader_ = std::make_unique<Reloader>(node->settings_, *node->activity_, std::move(read_again),
-                                                 [n = node.get()](const Settings& now) { n->change_access(now); });
+                                                 [n = node.get()](const Settings&) { n->keyring_->reload(); });
     TRY(node->serve());
     return node;
+}
+
+bool Node::ready() const {
+    return keyring_->has_started() &&
+           (member_ ? catalog_->home().serves_writes().has_value() : catalog_->home().ready());
 }
 
 Status Node::open_directory(Opening& opening) {
@@ -240,6 +246,7 @@ void Node::make_pools(const Opening& opening) {
                           nodes_table([this] { return shard_states(); }),
                           shards_table([this] { return shard_states(); }),
                           metrics_table(*metrics_),
+                          keys_table([this] { return keyring_->now(); }),
                           history_table(*history_, clock(), last_hour),
                           history_table(*history_, clock(), last_day)};
     for (query::ServerTable& table : connect::connector_tables(connector_parts()))
@@ -317,6 +324,13 @@ void Node::make_services(const Opening& opening) {
     activity_->set_audits_reads(now->settings.audits_reads);
     activity_writer_ = std::make_unique<ActivityWriter>(*activity_, *catalog_, clock(), self_.name);
     if (!opening.settings.traces_to.empty()) tracer_ = std::make_unique<Tracer>(settings_, *metrics_, clock());
+    const auto trusted = [this] {
+        const auto loaded = settings_.now();
+        return login::Trusted{loaded->settings.door.keys, loaded->settings.door.oidc};
+    };
+    keyring_ =
+        std::make_unique<login::Keyring>(login::Parts{*catalog_, shards(), *activity_, *metrics_, clock(), self_.name,
+                                                      trusted, std::bind_front(&Node::change_access, this)});
     auth_ = std::make_unique<auth::Authenticator>(now->settings.door.keys, *metrics_, clock(), activity_.get());
     statements_ = std::make_unique<statement::Context>(statement::Context{
         *catalog_, *queries_, *own_queries_, clock(), *auth_, stopping_, [this] { return cluster_state().leader; },
@@ -354,6 +368,7 @@ Status Node::open_doors(Opening& opening) {
     http.version = WEIR_VERSION;
     http.cluster_state = doors.cluster_state;
     http.shards = shards();
+    http.keyring = keyring_.get();
     if (member_) http.cluster_command = [this](const auto& command) { return shards()->run(command); };
     http.scrub = [this](shard::ScrubAsk why) { shard_->scrub(why); };
     http.reload = [this] { return reloader_->reload(); };
@@ -372,11 +387,14 @@ Status Node::open_doors(Opening& opening) {
     return {};
 }
 
-void Node::change_access(const Settings& now) {
-    if (tcp_) tcp_->set_certificate(now.door.tls);
-    if (kafka_) kafka_->change(now.door.keys, now.door.tls);
-    if (postgres_) postgres_->change(now.door.keys, now.door.tls);
-    http_->change(allowing_host(now.door, shown_host_));
+void Node::change_access(const login::InForce& now) {
+    http::AccessRules rules = allowing_host(settings_.now()->settings.door, shown_host_);
+    rules.keys = now.keys;
+    rules.logins = now.logins;
+    if (tcp_) tcp_->set_certificate(rules.tls);
+    if (kafka_) kafka_->change(rules.keys, rules.tls);
+    if (postgres_) postgres_->change(rules.keys, rules.tls);
+    http_->change(std::move(rules));
 }
 
 Status Node::serve() {
@@ -394,6 +412,7 @@ Status Node::serve() {
     shard_calls_ = std::make_unique<cluster::CallThreads>(shards(), shard_call_threads);
     statement::serve_other_shards(*statements_, *shard_calls_);
     schema_copier_ = std::make_unique<statement::SchemaCopier>(*statements_, self_.name);
+    keyring_->start(*shard_calls_);
     http_->start();
     if (tcp_) tcp_->start();
     if (kafka_) kafka_->start();
@@ -405,6 +424,7 @@ Status Node::serve() {
 
 Node::~Node() {
     sampler_.reset();
+    if (keyring_) keyring_->stop();
     if (alerts_) alerts_->stop();
     if (connectors_) connectors_->stop();
     if (compactor_) compactor_->stop();

@@ -41,6 +41,11 @@ class MemoryBudget;
 struct Parts;
 }  // namespace weir::connect
 
+namespace weir::login {
+class Keyring;
+struct InForce;
+}  // namespace weir::login
+
 namespace weir::statement {
 class SchemaCopier;
 }
@@ -57,7 +62,7 @@ class Node {
     ~Node();  // drains, checkpoints, stops
 
     // A single node is ready even with a full disk. A node of a cluster is ready once it has joined and caught up.
-    bool ready() const { return member_ ? catalog_->home().serves_writes().has_value() : catalog_->home().ready(); }
+    bool ready() const;
     std::shared_ptr<const Interruption> interruption() const { return member_ ? member_->interruption() : nullptr; }
     LoadedSettings settings() const { return *settings_.now(); }
     std::string http_address() const { return http_->address(); }
@@ -79,7 +84,7 @@ class Node {
     Status open_doors(Opening& opening);
     Status serve();
 
-    void change_access(const Settings& now);  // keys and certificate, in every door
+    void change_access(const login::InForce& now);  // keys and certificate, in every door
     Clock& clock() { return member_ ? member_->agreed_clock() : clock_; }
     cluster::ShardSet* shards() const { return member_ ? &member_->shards() : nullptr; }
     cluster::ClusterState cluster_state() const;
@@ -111,6 +116,7 @@ class Node {
     intake::Ledger ledger_;           // memory that both doors hold
     std::shared_ptr<connect::MemoryBudget> sink_memory_;
     std::shared_ptr<connect::Connectors> connectors_;  // sinks and sources, while this node leads
+    std::unique_ptr<login::Keyring> keyring_;          // changes the doors' keys
     std::unique_ptr<auth::Authenticator> auth_;
     std::atomic<bool> stopping_{false};
     std::unique_ptr<statement::Context> statements_;  // for the doors, alerts and other shards
@@ -119,7 +125,7 @@ class Node {
     std::unique_ptr<postgres::Server> postgres_;      // the same
     std::unique_ptr<http::Server> http_;              // the door opens last
     std::shared_ptr<alert::Alerts> alerts_;
-    std::unique_ptr<Reloader> reloader_;  // changes the doors' rules
+    std::unique_ptr<Reloader> reloader_;
     std::unique_ptr<cluster::CallThreads> shard_calls_;
     std::unique_ptr<statement::SchemaCopier> schema_copier_;
     std::unique_ptr<Sampler> sampler_;  // reads metrics of all of them

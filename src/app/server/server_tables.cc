@@ -1,5 +1,6 @@
 #include "server/server_tables.h"
 
+#include "login/stored.h"
 #include "query/stored_tables.h"
 
 #include <nlohmann/json.hpp>
@@ -46,6 +47,33 @@ query::ServerTable config_table(std::function<std::vector<EffectiveSetting>()> e
                 }
                 return rows;
             }};
+}
+
+query::ServerTable keys_table(std::function<std::shared_ptr<const login::InForce>()> in_force) {
+    const auto rows_now = [in_force = std::move(in_force)] {
+        const auto unless_zero = [](auto number) {
+            return number_value(static_cast<std::int64_t>(number), number != 0);
+        };
+        const auto now = in_force();
+        Rows rows;
+        for (const login::Listed& one : now->listed) {
+            const auth::ApiKey& key = one.key;
+            rows.push_back({text_value(key.name), text_value(auth::role_name(key.role)),
+                            text_or_null(key.streams.text(",")), text_or_null(key.groups.text(",")),
+                            unless_zero(key.limit.events_per_second), unless_zero(key.limit.bytes_per_second),
+                            text_value(one.origin), text_value(one.state), text_or_null(one.user),
+                            unless_zero(one.created_at_ms), unless_zero(one.expires_at_ms), number_value(one.logins)});
+        }
+        return rows;
+    };
+    return {"sys.keys",
+            query::RowsFrom::this_node,
+            query::typed_columns(
+                "name TEXT, role TEXT, streams TEXT, groups TEXT, events_per_second INTEGER, bytes_per_second INTEGER, "
+                "origin TEXT, state TEXT, user_name TEXT, created_at TIMESTAMP, expires_at TIMESTAMP, logins INTEGER"),
+            rows_now,
+            {},
+            true};
 }
 
 query::ServerTable nodes_table(cluster::ReadShards shards) {

@@ -10,8 +10,13 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
+
+namespace weir::login {
+struct InForce;
+}
 
 namespace weir::server {
 
@@ -22,6 +27,9 @@ query::ServerTable config_table(std::function<std::vector<EffectiveSetting>()> e
 // sys.nodes(name, address, role, version, started_at, applied, problem): all of the cluster, or this one alone.
 query::ServerTable nodes_table(cluster::ReadShards shards);
 query::ServerTable shards_table(cluster::ReadShards shards);
+
+// sys.keys: the keys of this node's settings and of the catalog, and the users of single sign-on. It has no digests.
+query::ServerTable keys_table(std::function<std::shared_ptr<const login::InForce>()> in_force);
 
 // sys.metrics(name, labels, value): what /metrics shows when the query comes. `metrics` outlives the table.
 query::ServerTable metrics_table(const obs::Metrics& metrics);

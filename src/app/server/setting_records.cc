@@ -7,6 +7,7 @@
 #include "record/time.h"
 #include "server/connection_settings.h"
 #include "server/monitor_settings.h"
+#include "server/oidc_settings.h"
 #include "server/root_key.h"
 #include "server/settings.h"
 #include "server/tcp_settings.h"
@@ -297,6 +298,17 @@ std::string show_keys(const Settings& settings) {
     return list_text(keys);
 }
 
+template <std::string auth::Provider::*Text>
+constexpr SettingRecord oidc_record(const char* key, const char* default_text, const char* help, const char* allowed) {
+    const auto apply = [](const SettingInput& input, Settings& settings) {
+        settings.door.oidc.*Text = input.text;
+        return input.text.empty() || is_path(input.text) ? Status() : not_allowed();
+    };
+    return {"auth.oidc",  key,  SettingType::text, "",    "",
+            default_text, help, allowed,           apply, [](const Settings& s) { return s.door.oidc.*Text; },
+            true};
+}
+
 template <std::string Settings::*Path>
 Status apply_path(const SettingInput& input, Settings& settings) {
     if (!is_path(input.text)) return not_allowed();
@@ -497,6 +509,22 @@ constexpr std::array records{
     SettingRecord{"auth", "root_key_file", SettingType::text, "", "", "",
                   "file with the API key of one more admin, in plain text", "a file that only its owner can read",
                   apply_path<&Settings::root_key_file>, [](const Settings& s) { return s.root_key_file; }, true},
+    SettingRecord{"auth.oidc", "issuer", SettingType::text, "", "", "",
+                  "the OpenID Connect provider for single sign-on", "an https URL, or an http URL of this machine",
+                  apply_oidc_issuer, [](const Settings& s) { return s.door.oidc.issuer; }, true},
+    oidc_record<&auth::Provider::client_id>("client_id", "", "this server's name at the provider", "a client id"),
+    oidc_record<&auth::Provider::secret_file>("client_secret_file", "", "file with the client's secret",
+                                              "a file that only its owner can read"),
+    oidc_record<&auth::Provider::ca_file>(
+        "ca_file", "", "certificates to trust for the provider, instead of the system's", "a PEM file"),
+    SettingRecord{"auth.oidc", "scopes", SettingType::list, "", "", "profile, email",
+                  "scopes to ask for, besides openid", "names of scopes", apply_oidc_scopes,
+                  [](const Settings& s) { return list_text(s.door.oidc.scopes); }, true},
+    oidc_record<&auth::Provider::groups_claim>("groups_claim", "groups", "the claim that lists a user's groups",
+                                               "the name of a claim"),
+    SettingRecord{"auth.oidc", "groups", SettingType::list, "", "", "",
+                  "the rights of each group; a user's first match decides",
+                  "entries such as ops=admin or shop=reader:shop_*:returns", apply_oidc_groups, show_oidc_groups, true},
     SettingRecord{"", "connections", SettingType::connections, "", "", "",
                   "other systems that sinks, sources and alerts can name",
                   "a table [connections.NAME] for each, with url and optional keys such as secret_file",
@@ -615,8 +643,9 @@ std::string setting_name(const SettingRecord& record) {
 }
 
 std::string environment_name(const SettingRecord& record) {
-    return "WEIR_" + (record.section[0] == '\0' ? std::string() : upper_ascii(record.section) + "_") +
-           upper_ascii(record.key);
+    std::string name = "WEIR_" + upper_ascii(setting_name(record));
+    std::ranges::replace(name, '.', '_');
+    return name;
 }
 
 }  // namespace weir::server

@@ -9,6 +9,7 @@
 #include "server/connection_settings.h"
 #include "server/file_settings.h"
 #include "server/monitor_settings.h"
+#include "server/oidc_settings.h"
 #include "server/root_key.h"
 #include "server/text_file.h"
 #include "tls/context.h"
@@ -245,6 +246,7 @@ class Loader {
                 people_bytes(static_cast<double>(large_requests_bytes)) + "; allow the server's process at least " +
                 people_bytes(static_cast<double>(settings.memory_bytes + large_requests_bytes)));
         settle_keys();
+        if (const Status good = settle_oidc(settings); !good) add("auth.oidc: " + good.error().detail);
         settle_tls();
         settle_listener();
         settle_kafka();
@@ -274,6 +276,12 @@ class Loader {
         }
         if (settings.auth_mode == AuthMode::keys && settings.door.keys.empty())
             add(place_of("auth.mode") + " is keys, but no key is configured: set auth.keys or auth.root_key_file");
+        if (!settings.door.keys.empty() && !auth::has_unlimited_admin(settings.door.keys))
+            loaded_.warnings.push_back(
+                place_of("auth.keys") +
+                " has no admin key without `streams` and `groups`, so `weir key add`, stored keys and "
+                "single sign-on will not work; without an admin for all streams, neither will backups, "
+                "node commands and `weir config reload` (SIGHUP still reloads)");
     }
 
     void settle_tls() {

@@ -63,7 +63,7 @@ class WorkerPool final : public Pool {
         if (bytes > request_bytes_max) return Error{Errc::too_large, "statement and parameters have more than 16 MiB"};
         QueryRequest bounded = request;
         const std::size_t brought_bytes = size_of(request.tables);  // the caller limits these
-        for (TableRows& table : mentioned_tables(options_.server_tables, request.sql, request.scope))
+        for (TableRows& table : mentioned_tables(options_.server_tables, request.sql, request.scope, request.is_admin))
             bounded.tables.push_back(std::move(table));
         if (size_of(bounded.tables) - brought_bytes > request_bytes_max)
             return Error{Errc::too_large, "the rows of the system tables have more than 16 MiB"};

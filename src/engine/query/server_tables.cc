@@ -26,7 +26,7 @@ std::vector<std::string> names_in(std::string_view text) {
 }  // namespace
 
 std::vector<TableRows> mentioned_tables(const std::vector<ServerTable>& tables, std::string_view sql,
-                                        const sql::StreamScope& scope) {
+                                        const sql::StreamScope& scope, bool is_admin) {
     std::vector<TableRows> mentioned;
     if (tables.empty()) return mentioned;
     const std::vector<std::string> names = names_in(sql);
@@ -34,6 +34,7 @@ std::vector<TableRows> mentioned_tables(const std::vector<ServerTable>& tables, 
         const auto same = [&](const std::string& name) { return sql::same_word(name, table.name); };
         if (std::ranges::none_of(names, same)) continue;
         mentioned.push_back({table.name, table.columns, {}});
+        if (table.needs_admin && !is_admin) continue;
         if (!scope.is_limited())
             mentioned.back().rows = table.rows();
         else if (table.rows_within)

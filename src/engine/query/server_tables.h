@@ -13,7 +13,7 @@ namespace weir::query {
 // The tables that `sql` mentions, with their rows of now. Text that does not tokenize mentions none: the worker says
 // what is wrong with it. Thread-safe as far as the tables' own functions are.
 std::vector<TableRows> mentioned_tables(const std::vector<ServerTable>& tables, std::string_view sql,
-                                        const sql::StreamScope& scope = {});
+                                        const sql::StreamScope& scope = {}, bool is_admin = false);
 
 // Whether `sql` mentions this table, by the same rule.
 bool mentions_table(std::string_view sql, std::string_view table);

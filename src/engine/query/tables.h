@@ -49,6 +49,7 @@ struct ServerTable {
     std::function<OwnedRows()> rows;
     // The rows for a limited key, if it is to see some.
     std::function<OwnedRows(const sql::StreamScope&)> rows_within = {};
+    bool needs_admin = false;  // others get no rows
 };
 
 // The same on its way to a worker.

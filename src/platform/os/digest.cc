@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/encodings.h"
 #include "base/wire.h"
+#include "os/clock.h"
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
@@ -48,6 +49,13 @@ bool same_digest(const Digest& a, const Digest& b) {
 void wipe(std::string& secret) {
     OPENSSL_cleanse(secret.data(), secret.size());
     secret.clear();
+}
+
+std::string random_secret() {
+    Digest bytes{};
+    for (std::uint8_t& byte : bytes)
+        byte = static_cast<std::uint8_t>(random_u64());
+    return hex_of(bytes);
 }
 
 std::string hex_of(const Digest& digest) {

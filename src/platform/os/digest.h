@@ -37,6 +37,7 @@ bool same_digest(const Digest& a, const Digest& b);
 // Overwrites, also where the compiler sees that nobody reads the bytes again.
 void wipe(std::string& secret);
 
+std::string random_secret();               // 256 random bits, as 64 hex digits
 std::string hex_of(const Digest& digest);  // 64 lower-case digits
 // 64 hex digits in either case; nullopt: anything else.
 std::optional<Digest> parse_digest(std::string_view hex);

@@ -1,7 +1,7 @@
 // What may change while the server runs.
 #pragma once
 
-#include "auth/api_key.h"
+#include "auth/login.h"
 
 #include <memory>
 #include <string>
@@ -26,6 +26,8 @@ struct AccessRules {
     bool page_reads_only = false;                  // what this server's page sends changes nothing
     // The certificate for new connections; null: plain HTTP. It is null either always or never.
     std::shared_ptr<const tls::Context> tls;
+    auth::Provider oidc = {};
+    std::vector<auth::Login> logins = {};  // by token
 };
 
 // What it did to read the settings again, by their names in sys.config.

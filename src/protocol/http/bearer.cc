@@ -48,6 +48,8 @@ Problem unauthorised(const std::string& detail, const char* challenge_end) {
 std::optional<Problem> identify(auth::Authenticator& keys, const RequestHead& head, std::string_view route,
                                 auth::Caller& caller) {
     if (head.authorizations == 0) {
+        if (const Status loaded = keys.check_loaded(); !loaded && !head.cookie.empty())
+            return problem_of(loaded.error());
         keys.note(auth::Failure::missing, caller, route);
         return unauthorised(
             "this server wants an API key: send Authorization: Bearer KEY (weir: --api-key-file or WEIR_API_KEY)", "");
@@ -60,6 +62,7 @@ std::optional<Problem> identify(auth::Authenticator& keys, const RequestHead& he
                             ", error=\"invalid_request\"");
     }
     const Status known = keys.identify(*secret, route, caller);
+    if (!known && known.error().code == Errc::recovering) return problem_of(known.error());
     if (!known) return unauthorised(known.error().detail, ", error=\"invalid_token\"");
     return std::nullopt;
 }
@@ -78,14 +81,20 @@ Status check_scope(auth::Authenticator& keys, const auth::Caller& caller, const 
 }  // namespace
 
 std::optional<Problem> check_bearer(auth::Authenticator& keys, const RequestHead& head, Permission needs,
-                                    std::string_view route, auth::Caller& caller) {
+                                    std::string_view route, auth::Caller& caller, const auth::Login* login) {
     caller.name.clear();
+    caller.login.reset();
     caller.role = keys.has_keys() ? auth::Role::reader : auth::Role::admin;
-    caller.streams = {};
+    caller.streams = caller.groups = {};
     caller.only_reads = false;
     caller.meter = nullptr;
     if (!keys.has_keys() || needs == Permission::open) return std::nullopt;
-    if (auto problem = identify(keys, head, route, caller)) return problem;
+    if (login != nullptr) {
+        keys.admit(login->key, caller);
+        caller.login = login->token;
+    } else if (auto problem = identify(keys, head, route, caller)) {
+        return problem;
+    }
     if (needs == Permission::any_key) return std::nullopt;
     // Other keys may use every route that their role allows.
     const bool is_narrow = caller.role == auth::Role::sender || caller.streams.is_limited();

@@ -18,8 +18,9 @@ constexpr std::chrono::milliseconds deadline_look{100};  // while a client takes
 std::optional<std::int64_t> query_deadline_us(const Call& call) {
     if (call.route->id == RouteId::shared_dashboard) return call.arrived_us + limits::sql_timeout_ms_default * 1000;
     if (call.route->id == RouteId::resend) return call.arrived_us + limits::sql_timeout_ms_default * 1000;
-    // A bucket that hangs must not take the threads of lists and definitions.
-    if (call.route->id == RouteId::iceberg) return call.arrived_us + limits::sql_timeout_ms_default * 1000;
+    // A bucket or provider that hangs must not take the threads of lists and definitions.
+    if (call.route->id == RouteId::iceberg || call.route->id == RouteId::sso)
+        return call.arrived_us + limits::sql_timeout_ms_default * 1000;
     const bool is_sql = call.route->handler == handle_sql;
     if (!is_sql && call.route->id != RouteId::events) return std::nullopt;
     const auto parameters = parse_query(call.query);

@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "cluster/shard_calls.h"
 #include "http/detail/body_pace.h"
+#include "http/detail/cookies.h"
 #include "http/detail/ingest_answer.h"
 #include "http/detail/ingest_plan.h"
 #include "http/detail/loop.h"
@@ -225,8 +226,9 @@ void Loop::on_head(Connection& c) {
     Match match = match_route(head.method, path);
     c.foreign = ForeignRequest::of(match.route, head);
     const bool is_lost = match.route == nullptr && match.allow.empty() && is_page_address(head, path);
+    const RouteId id = match.route != nullptr ? match.route->id : RouteId::none;
     const bool is_page =
-        is_lost || (match.route != nullptr && (match.route->id == RouteId::home || match.route->id == RouteId::shell));
+        is_lost || id == RouteId::home || id == RouteId::shell || (id == RouteId::sso && head.method == "GET");
     if (auto problem = is_guest ? std::nullopt : browsers_.check(head, is_page))
         return refuse(c, *problem, reason_of(problem->status));
     if (is_lost) {
@@ -270,7 +272,7 @@ void Loop::on_head(Connection& c) {
         return refuse(c, p, reason_of(p.status));
     }
     if (!match.parameter.empty() && match.route->pattern.find("{node}") == std::string_view::npos &&
-        noun_of(*match.route) != "group") {
+        noun_of(*match.route) != "group" && noun_of(*match.route) != "key") {
         if (const Status good = sql::check_name(match.parameter); !good) {
             const bool read = match.route->place != Place::ingest && match.route->method != "PUT";
             Error error = good.error();
@@ -326,6 +328,12 @@ void Loop::on_head(Connection& c) {
         c.call->caller = c.caller;
         c.call->rules = rules_;
         c.call->who = c.who();
+        if (id == RouteId::login || id == RouteId::logout || id == RouteId::sso) {
+            c.call->is_own_page = is_own_page(head, *rules_);
+            c.call->cookies = head.cookie;
+            c.call->host = head.host;
+            c.call->origin = head.origin;
+        }
     }
     c.state = ConnectionState::body;
     if (head.expect.empty() || head.http10) return;
@@ -403,6 +411,9 @@ void Loop::probe(Connection& c) {
         reply = refused({Errc::shutting_down, "this node is shutting down"});
     } else if (const Status serves = parts_.catalog.home().serves_writes(); !serves) {
         reply = refused(serves.error());
+    } else if (const Status loaded = auth_.check_loaded();
+               !loaded && parts_.catalog.home().id() == cluster::first_shard) {
+        reply = refused(loaded.error());  // other shards stay ready without shard 0
     } else {
         reply.body = "ready\n";
     }

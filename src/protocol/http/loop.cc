@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "http/detail/bearer.h"
 #include "http/detail/body_pace.h"
+#include "http/detail/cookies.h"
 #include "http/live/ws_handshake.h"
 #include "tls/session.h"
 
@@ -72,7 +73,7 @@ Result<net::Bound> bind_or_share(const ServerOptions& options) {
 bool may_last(const Connection& c) {
     if (c.state == ConnectionState::body || c.state == ConnectionState::upgraded) return true;
     if (c.state != ConnectionState::busy && c.state != ConnectionState::sending) return false;
-    if (c.route == nullptr || c.route->id == RouteId::reload) return false;
+    if (c.route == nullptr || c.route->id == RouteId::reload || c.route->id == RouteId::remove_key) return false;
     return c.route->place == Place::pool || c.route->place == Place::live;
 }
 
@@ -435,10 +436,12 @@ bool Loop::authenticate(Connection& c) {
             head.authorizations = 1;
         }
     }
-    auto problem = check_bearer(auth_, head, needs, route, c.caller);
+    const bool has_cookie = !head.cookie.empty() && head.authorizations == 0 && is_own_page(head, *rules_);
+    const auto logins = logins_in(has_cookie ? head.cookie : "", *rules_);
+    auto problem = check_bearer(auth_, head, needs, route, c.caller, logins.empty() ? nullptr : logins.back());
     // What a browser sends that is not of an origin the operator named; behind a proxy that one may be this page's own.
     const bool is_page = is_browser(head) && (c.origin.empty() || same_text(head.sec_fetch_site, "same-origin"));
-    c.caller.only_reads = rules_->page_reads_only && is_page;
+    c.caller.only_reads = rules_->page_reads_only && (is_page || c.caller.login);
     const bool changes = needs == Permission::write || needs == Permission::admin;
     if (!problem && changes) {
         if (const Status allowed = auth_.check_changes(c.caller, route); !allowed)
@@ -502,7 +505,11 @@ void Loop::on(RulesChanged&& mail) {
         Connection& c = *connection;
         if (c.guest != nullptr || !may_last(c)) continue;
         const bool has_good_origin = c.origin.empty() || browsers_.allows_origin(c.origin);
-        if (has_good_origin && auth::is_still_valid(c.caller.name, before->keys, rules_->keys)) continue;
+        const bool is_open = c.route != nullptr && c.route->needs == Permission::open;
+        const bool has_rights = c.caller.login
+                                    ? auth::find_login(rules_->logins, *c.caller.login) != nullptr
+                                    : is_open || auth::is_still_valid(c.caller.name, before->keys, rules_->keys);
+        if (has_good_origin && has_rights) continue;
         if (c.state == ConnectionState::upgraded)
             close_socket(c, WsClose::policy, "the API key or origin is no longer allowed");
         else

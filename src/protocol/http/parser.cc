@@ -224,6 +224,9 @@ void RequestParser::State::read_head() {
             case bhttp::field::user_agent:
                 head.has_user_agent = true;
                 break;
+            case bhttp::field::cookie:
+                head.cookie = value;
+                break;
             case bhttp::field::origin:
                 head.origin = value;
                 break;
@@ -272,6 +275,7 @@ void RequestParser::State::read_head() {
 
 // Fields that Beast has no number for.
 void RequestParser::State::read_extension(std::string_view name, std::string_view value) {
+    if (same_text(name, "weir-page")) head.has_page_mark = true;
     const auto is = [name](std::string_view other) {
         return name.size() == other.size() && beast::iequals(beast::string_view(name.data(), name.size()),
                                                              beast::string_view(other.data(), other.size()));
@@ -407,9 +411,9 @@ std::string RequestParser::head_text(std::size_t body_size, bool keeps_coding) c
     text.append(" ").append(read.target).append(read.http10 ? " HTTP/1.0\r\n" : " HTTP/1.1\r\n");
     for (const auto& field : state_->beast->get()) {
         const bhttp::field name = field.name();
-        if (name == bhttp::field::authorization || name == bhttp::field::content_length ||
-            name == bhttp::field::transfer_encoding || name == bhttp::field::expect ||
-            (name == bhttp::field::content_encoding && !keeps_coding))
+        if (name == bhttp::field::authorization || name == bhttp::field::cookie ||
+            name == bhttp::field::content_length || name == bhttp::field::transfer_encoding ||
+            name == bhttp::field::expect || (name == bhttp::field::content_encoding && !keeps_coding))
             continue;
         text.append(view(field.name_string())).append(":").append(view(field.value())).append("\r\n");
     }

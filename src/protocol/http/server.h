@@ -37,6 +37,9 @@ namespace weir::feed {
 class Feed;
 }
 
+namespace weir::login {
+class Keyring;
+}
 namespace weir::statement {
 struct Context;
 }
@@ -69,7 +72,8 @@ struct ServerOptions {
         load_table = {};
     // Gets the sampled requests with events, on the loop; empty: none is sampled.
     std::function<void(IngestTrace&&)> on_trace = {};
-    std::uint32_t trace_one_in = 0;  // of the requests without a `traceparent`; 0: none
+    std::uint32_t trace_one_in = 0;     // of the requests without a `traceparent`; 0: none
+    login::Keyring* keyring = nullptr;  // null: there are only the keys of `rules`, and no logins
 };
 
 struct ServerParts {

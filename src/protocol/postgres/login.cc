@@ -60,7 +60,8 @@ Checked<auth::Caller> identify(auth::Authenticator& keys, const Login& login, st
                                "\": the user is an API key's name, and the password is the key"};
     auth::Caller caller;
     caller.peer = std::move(peer);
-    if (!keys.identify(password, what, caller)) return wrong;
+    if (const Status known = keys.identify(password, what, caller); !known)
+        return known.error().code == Errc::recovering ? Problem{"57P03", known.error().detail} : wrong;
     if (keys.has_keys() && caller.name != login.user) {
         keys.note(auth::Failure::wrong_key, caller, what);
         return wrong;

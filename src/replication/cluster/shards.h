@@ -34,6 +34,8 @@ enum class ShardCall : std::uint8_t {
     schemas,
     topics,
     transactions,
+    keys,          // to shard 0: login/keyring.cc
+    keys_changed,  // to every node
 };
 
 // Thread-safe.

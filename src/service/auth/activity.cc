@@ -10,14 +10,16 @@ Activity::~Activity() {
 }
 
 Meter& Activity::meter(const std::string& name) {
+    std::size_t count = 0;
     for (std::atomic<Named*>* link = &first_;; link = &link->load()->next) {
+        const bool is_shared = count++ == meters_max;
         if (link->load() == nullptr) {
             auto made = std::make_unique<Named>();
-            made->name = name;
+            made->name = is_shared ? "(others)" : name;
             Named* none = nullptr;
             if (link->compare_exchange_strong(none, made.get())) return made.release()->meter;
         }
-        if (link->load()->name == name) return link->load()->meter;
+        if (is_shared || link->load()->name == name) return link->load()->meter;
     }
 }
 

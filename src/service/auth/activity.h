@@ -11,6 +11,7 @@
 #include "obs/audit_buffer.h"
 
 #include <atomic>
+#include <cstddef>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -24,7 +25,9 @@ class Activity {
     explicit Activity(Clock& clock) : clock_(clock) {}
     ~Activity();
 
-    // Made at the first call. It lives as long as this object, so only names from the settings may be asked for.
+    // Made at the first call. It lives as long as this object, so only names of callers may be asked for. Beyond
+    // meters_max names, the others share one.
+    static constexpr std::size_t meters_max = 10'000;
     Meter& meter(const std::string& name);
     std::vector<UsageRow> totals() const;  // of all meters, since the node's start
 
@@ -38,6 +41,10 @@ class Activity {
     void note_read(const Caller& caller, std::string_view action, std::string_view object);  // if audits_reads()
     bool audits_reads() const { return audits_reads_.load(std::memory_order_relaxed); }
     void set_audits_reads(bool on) { audits_reads_ = on; }
+
+    // True while the stored keys are not loaded. Set it before the doors are given their keys.
+    bool awaits_keys() const { return awaits_keys_; }
+    void set_awaits_keys(bool on) { awaits_keys_ = on; }
 
     // For the writer. `store` waits briefly until the changes so far are in the log; set it before any door opens.
     void set_store(std::function<void()> store) { store_ = std::move(store); }
@@ -56,7 +63,7 @@ class Activity {
     Clock& clock_;
     std::atomic<Named*> first_{nullptr};
     obs::AuditBuffer audit_;
-    std::atomic<bool> audits_reads_{false};
+    std::atomic<bool> audits_reads_{false}, awaits_keys_{false};
     std::function<void()> store_;
 };
 

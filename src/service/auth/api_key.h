@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir::auth {
 
@@ -34,5 +35,10 @@ struct ApiKey {
     RateLimit limit = {};
     bool operator==(const ApiKey&) const = default;
 };
+
+// Of a key that `weir key` makes. Errors: invalid_argument.
+Status check_key_name(std::string_view name);
+// The settings need one before the catalog or a provider may let anybody in.
+bool has_unlimited_admin(const std::vector<ApiKey>& keys);
 
 }  // namespace weir::auth

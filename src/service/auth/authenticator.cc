@@ -34,6 +34,7 @@ Authenticator::~Authenticator() = default;
 
 void Authenticator::change(std::vector<ApiKey> keys) {
     keys_ = std::move(keys);
+    awaits_keys_ = activity_.awaits_keys();
     meters_.clear();
     for (const ApiKey& key : keys_)
         meters_.emplace_back(&activity_.meter(key.name))->set_limit(key.limit);
@@ -54,8 +55,23 @@ Status Authenticator::identify(std::string_view secret, std::string_view what, C
     caller.role = has_keys() ? Role::reader : Role::admin;
     caller.streams = caller.groups = {};
     if (!has_keys()) return {};
+    TRY(check_loaded());
     note(Failure::wrong_key, caller, what);
     return Error{Errc::unauthorised, "this server does not know the API key"};
+}
+
+void Authenticator::admit(const ApiKey& key, Caller& caller) {
+    caller.name = key.name;
+    caller.role = key.role;
+    caller.streams = key.streams;
+    caller.groups = key.groups;
+    caller.meter = &activity_.meter(key.name);
+}
+
+Status Authenticator::check_loaded() const {
+    if (!awaits_keys_) return {};
+    return Error{Errc::recovering,
+                 "this node is still loading the stored keys, from its log or from shard 0; try again"};
 }
 
 Status Authenticator::check_role(const Caller& caller, Role needed, std::string_view what) {
@@ -80,6 +96,12 @@ Status Authenticator::check_unlimited(const Caller& caller, std::string_view wha
     if (!caller.streams.is_limited()) return {};
     note(Failure::role, caller, what);
     return Error{Errc::forbidden, std::string(what) + " is not allowed" + limit_text(caller)};
+}
+
+Status Authenticator::check_manages_keys(const Caller& caller, std::string_view what) {
+    if (caller.manages_keys()) return {};
+    note(Failure::role, caller, what);
+    return Error{Errc::forbidden, std::string(what) + " needs an admin who is not limited to some streams or groups"};
 }
 
 Status Authenticator::check_stream(const Caller& caller, std::string_view stream, std::string_view what) {

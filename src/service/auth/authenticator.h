@@ -14,6 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -34,10 +35,12 @@ struct Caller {
     sql::StreamScope streams = {};
     bool only_reads = false;  // a read-only page: it changes nothing, whatever its key may do
     sql::StreamScope groups = {};
-    Meter* meter = nullptr;  // of its key; null: it has none
+    Meter* meter = nullptr;                // of its key; null: it has none
+    std::optional<os::Digest> login = {};  // Login::token, if it came with a cookie; other nodes are not told
 
     // The key whose share of streams and schemas this caller uses; "": an admin, who has no such limit.
     std::string owner() const { return role == Role::admin ? std::string() : name; }
+    bool manages_keys() const { return role == Role::admin && !streams.is_limited() && !groups.is_limited(); }
 };
 
 class Activity;
@@ -53,16 +56,19 @@ class Authenticator {
     Activity& activity() const { return activity_; }
     bool has_keys() const { return !keys_.empty(); }
     // Sets the name, role and scope of `caller`. Without keys everybody is an admin. Takes as long for a wrong secret
-    // as for a right one. Errors: unauthorised.
+    // as for a right one. Errors: unauthorised; recovering (it may be a stored key, and those are not loaded).
     Status identify(std::string_view secret, std::string_view what, Caller& caller);
+    void admit(const ApiKey& key, Caller& caller);  // the same, for a login that the protocol has found
+    Status check_loaded() const;                    // errors: recovering
     // For failures that only the protocol can see: no secret, or one in the wrong form.
     void note(Failure reason, const Caller& caller, std::string_view what);
 
-    // Errors of these four: forbidden.
+    // Errors of these five: forbidden.
     Status check_role(const Caller& caller, Role needed, std::string_view what);
     Status check_sends(const Caller& caller, std::string_view what);      // a sender, a writer or an admin
     Status check_changes(const Caller& caller, std::string_view what);    // not a read-only page
     Status check_unlimited(const Caller& caller, std::string_view what);  // not limited to some streams
+    Status check_manages_keys(const Caller& caller, std::string_view what);
     // Errors: not_found, whether or not the stream exists: a limited key must not learn that.
     Status check_stream(const Caller& caller, std::string_view stream, std::string_view what);
     Status check_group(const Caller& caller, std::string_view group, std::string_view what);  // errors: forbidden
@@ -72,6 +78,7 @@ class Authenticator {
 
     std::vector<ApiKey> keys_;
     std::vector<Meter*> meters_;  // of `keys_`
+    bool awaits_keys_ = false;
     Clock& clock_;
     const std::unique_ptr<Activity> own_activity_;
     Activity& activity_;

@@ -46,6 +46,8 @@ std::optional<Outcome> check_role(const Run& run, const sql::Statement& statemen
         if (auto refused = as_admin(table.name)) return refused;
         if (auto refused = refusal(keys.check_unlimited(run.caller, table.name), Cause::access)) return refused;
     }
+    if (query::mentions_table(run.request.text, "sys.keys"))
+        if (auto refused = refusal(keys.check_manages_keys(run.caller, "sys.keys"), Cause::access)) return refused;
     if (run.request.has_own_limits) return std::nullopt;
     if (run.request.rows_max > limits::sql_rows_default)
         return as_admin("max_rows above " + std::to_string(limits::sql_rows_default));

@@ -12,6 +12,8 @@ CatalogKind saved_query_kind();
 CatalogKind plain_view_kind();
 CatalogKind dashboard_kind();
 CatalogKind dashboard_link_kind();
+CatalogKind key_kind();
+CatalogKind login_kind();
 // Of the schema registry, in apply/registry.cc.
 CatalogKind schema_kind();
 CatalogKind subject_kind();

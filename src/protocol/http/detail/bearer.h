@@ -3,6 +3,7 @@
 #pragma once
 
 #include "auth/authenticator.h"
+#include "auth/login.h"
 #include "http/detail/parser.h"
 #include "http/detail/problem.h"
 #include "http/detail/routes.h"
@@ -13,9 +14,10 @@
 namespace weir::http {
 
 // Whether the request may go where `needs` is wanted; `caller` is set, except for its peer, unless the answer is a
-// problem (401, 403; 404 for a stream outside of the key's scope). `route` is for messages only. Owner: the loop.
+// problem (401, 403; 404 for a stream outside of the key's scope). `route` is for messages only. `login` stands in for
+// a key. Owner: the loop.
 std::optional<Problem> check_bearer(auth::Authenticator& keys, const RequestHead& head, Permission needs,
-                                    std::string_view route, auth::Caller& caller);
+                                    std::string_view route, auth::Caller& caller, const auth::Login* login = nullptr);
 
 // The 403 for a failed Authenticator::check_role(), with the challenge that names the role.
 Problem role_problem(const Error& error, auth::Role needed);

@@ -35,8 +35,10 @@ struct Call {
     std::string headers;                // further lines for the answer (CORS)
     bool keep_alive = true;
     bool http10 = false;
-    bool is_browser = false;  // who sends what was answered 408 again, by itself
-    bool was_passed = false;  // by the node that has the client
+    bool is_browser = false;            // who sends what was answered 408 again, by itself
+    bool was_passed = false;            // by the node that has the client
+    bool is_own_page = false;           // cookies.h
+    std::string cookies, host, origin;  // its headers, if its route is about logins
     auth::Caller caller;
     std::shared_ptr<const AccessRules> rules;
     std::string who;              // Connection::who()

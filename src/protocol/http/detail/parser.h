@@ -35,6 +35,7 @@ struct RequestHead {
     std::vector<std::pair<std::string_view, std::string_view>> cloud_fields;  // ce-NAME: NAME and the value
     std::string_view authorization;                                           // the last, where there are several
     std::string_view origin;
+    std::string_view cookie;
     std::string_view requested_fields;              // Access-Control-Request-Headers
     std::string upgrade, connection, ws_protocols;  // lists: of all fields of the name
     std::string_view ws_key, ws_version;            // Sec-WebSocket-...
@@ -46,6 +47,7 @@ struct RequestHead {
     std::string_view sec_fetch_mode;
     std::optional<std::uint64_t> content_length;
     bool has_user_agent = false;
+    bool has_page_mark = false;  // Weir-Page
     bool chunked = false;
     bool http10 = false;
     bool keep_alive = true;

@@ -59,6 +59,11 @@ enum class RouteId : std::uint8_t {
     backup,
     reload,
     test_connection,
+    add_key,
+    remove_key,
+    login,
+    logout,
+    sso,
     metrics,
     tail,
     view_tail,
@@ -118,6 +123,8 @@ Handler handle_cluster, handle_add_node, handle_remove_node, handle_replace_node
 Handler handle_add_shard, handle_remove_shard;
 Handler handle_groups, handle_group, handle_reset_group, handle_drop_group;
 Handler handle_reload, handle_test_connection;
+Handler handle_add_key, handle_remove_key;
+Handler handle_login_ways, handle_log_in, handle_log_out, handle_begin_sso, handle_finish_sso;
 Handler handle_registry, handle_iceberg;
 Handler handle_metrics, handle_history;
 
@@ -232,6 +239,15 @@ inline constexpr auto routes = std::to_array<Route>({
      handle_reload},
     {RouteId::test_connection, "test_connection", "POST", "/v1/connections/{name}/test", Permission::admin,
      Scope::refused, Place::pool, handle_test_connection},
+    {RouteId::add_key, "add_key", "POST", "/v1/keys/{key}", Permission::admin, Scope::refused, Place::pool,
+     handle_add_key},
+    {RouteId::remove_key, "remove_key", "DELETE", "/v1/keys/{key}", Permission::admin, Scope::refused, Place::pool,
+     handle_remove_key},
+    {RouteId::login, "login", "GET", "/login", Permission::open, Scope::filtered, Place::pool, handle_login_ways},
+    {RouteId::login, "login", "POST", "/login", Permission::read, Scope::filtered, Place::pool, handle_log_in},
+    {RouteId::logout, "logout", "DELETE", "/login", Permission::open, Scope::filtered, Place::pool, handle_log_out},
+    {RouteId::sso, "sso", "POST", "/sso", Permission::open, Scope::filtered, Place::pool, handle_begin_sso},
+    {RouteId::sso, "sso", "GET", "/sso", Permission::open, Scope::filtered, Place::pool, handle_finish_sso},
     foreign_route(RouteId::otlp, "otlp", "POST", "/v1/logs"),
     foreign_route(RouteId::otlp, "otlp", "POST", "/v1/traces"),
     foreign_route(RouteId::otlp, "otlp", "POST", "/v1/metrics"),
@@ -277,6 +293,7 @@ inline constexpr auto routes = std::to_array<Route>({
     open_route(RouteId::shell, "shell", "/alerts"),
     open_route(RouteId::shell, "shell", "/query-log"),
     open_route(RouteId::shell, "shell", "/activity"),
+    open_route(RouteId::shell, "shell", "/keys"),
     open_route(RouteId::shell, "shell", "/boards"),
     open_route(RouteId::shell, "shell", "/cluster"),
     open_route(RouteId::shell, "shell", "/settings"),

@@ -97,6 +97,27 @@ void append_node(std::string& out, const cluster::NodeState& node, bool names_st
     out += '}';
 }
 
+// For the page, which offers only what its user may do.
+void append_caller(std::string& out, const Call& call) {
+    const auth::Caller& caller = call.caller;
+    out += ",\"caller\":{";
+    append_member(out, "name", caller.name);
+    append_member(out, "role", auth::role_name(caller.role));
+    if (caller.streams.is_limited()) {
+        out += ",\"streams\":[";
+        for (const std::string& pattern : caller.streams.patterns()) {
+            append_comma(out);
+            append_json_string(out, pattern);
+        }
+        out += ']';
+    }
+    const auth::Login* login = caller.login ? auth::find_login(call.rules->logins, *caller.login) : nullptr;
+    if (login != nullptr && !login->user.empty()) append_member(out, "user", login->user);
+    append_flag(out, "manages_keys", caller.manages_keys());
+    append_flag(out, "logged_in", login != nullptr);
+    out += '}';
+}
+
 Answer run_cluster_command(const RouteContext& context, const cluster::Command& command) {
     if (!context.options.cluster_command)
         return refused({Errc::conflict, "this is a single node: the command is for a cluster"});
@@ -158,6 +179,7 @@ Answer handle_cluster(const RouteContext& context, const Call& call, const Param
     append_member(out, "label", call.rules->label);
     append_member(out, "colour", call.rules->colour);
     append_flag(out, "page_reads_only", call.rules->page_reads_only);
+    if (!call.caller.name.empty()) append_caller(out, call);
     out += "}\n";
     return answer;
 }

@@ -1,12 +1,12 @@
 // What /v1/dashboards has beyond other catalog objects (objects_route.cc): the views that tiles read, and the links
 // that open a dashboard without a key.
-#include "apply/catalog_kind.h"
+#include "http/routes/dashboards_route.h"
+
 #include "base/json_text.h"
 #include "cluster/shard_calls.h"
 #include "http/detail/call.h"
 #include "http/detail/json_object.h"
 #include "http/detail/read_wait.h"
-#include "os/clock.h"
 #include "os/digest.h"
 #include "query/query_log.h"
 #include "record/time.h"
@@ -19,6 +19,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace weir::http {
 namespace {
@@ -32,8 +33,9 @@ const apply::CatalogKind& kind_of_links() {
 
 struct StoredDashboard {
     std::shared_ptr<const catalog::CatalogSnapshot> snapshot;
-    const apply::CatalogObject* object = nullptr;  // both are the snapshot's
-    const apply::CatalogObject* link = nullptr;    // null: it is not shared
+    const apply::CatalogObject* object = nullptr;          // both are the snapshot's
+    const apply::CatalogObject* link = nullptr;            // null: it is not shared
+    std::optional<statement::VisibleTables> visible = {};  // to a limited key
 
     Json tiles() const { return Json::parse(object->body[2], nullptr, false); }
     const std::string& range() const { return object->body[3]; }
@@ -54,11 +56,15 @@ Result<StoredDashboard> find_dashboard(std::shared_ptr<const catalog::CatalogSna
 }
 
 Result<StoredDashboard> called_dashboard(const RouteContext& context, const Call& call) {
-    if (call.caller.streams.is_limited()) return apply::no_object(kind_of_dashboards(), call.parameter);
     TRY(check_ready(context));
     catalog::Catalog& names = context.parts.catalog;
     [[maybe_unused]] const bool seen = wait_visible(context, names.home(), call.committed, own_writes_wait_ms);
-    return find_dashboard(names.snapshot(), call.parameter);
+    if (!call.caller.streams.is_limited()) return find_dashboard(names.snapshot(), call.parameter);
+    auto visible = TRY(statement::VisibleTables::of(context.statements, call.caller));
+    StoredDashboard stored = TRY(find_dashboard(names.snapshot(), call.parameter));
+    if (!sees_dashboard(visible, *stored.object)) return apply::no_object(kind_of_dashboards(), call.parameter);
+    stored.visible = std::move(visible);
+    return stored;
 }
 
 // The views that a query names. The page runs it again when one of them changes.
@@ -95,8 +101,11 @@ Answer whole_dashboard(const RouteContext& context, const std::string& name, con
     if (const Json variables = stored.variables(); !variables.empty()) out["variables"] = variables;
     Json views = Json::array();
     const Json tiles = stored.tiles();
-    for (const Json& tile : tiles)
-        views.push_back(Json(views_named_in(tile.value("sql", ""), *stored.snapshot, context.options.shards)));
+    for (const Json& tile : tiles) {
+        std::set<std::string> named = views_named_in(tile.value("sql", ""), *stored.snapshot, context.options.shards);
+        std::erase_if(named, [&](const std::string& view) { return stored.visible && !stored.visible->has(view); });
+        views.push_back(Json(named));
+    }
     out["tiles"] = tiles;
     out["views"] = std::move(views);
     return dashboard_answer(out);
@@ -142,14 +151,16 @@ Json tile_request(const StoredDashboard& stored, const std::string& text, std::i
     return request;
 }
 
-// 256 random bits, as 64 hex digits.
-std::string new_link_secret() {
-    os::Digest bytes{};
-    std::ranges::generate(bytes, [] { return static_cast<std::uint8_t>(os::random_u64()); });
-    return os::hex_of(bytes);
-}
-
 }  // namespace
+
+bool sees_dashboard(const statement::VisibleTables& visible, const apply::CatalogObject& dashboard) {
+    const StoredDashboard stored{nullptr, &dashboard};
+    std::vector<std::string> queries;
+    for (const Json& list : {stored.tiles(), stored.variables()})
+        for (const Json& item : list)
+            if (item.contains("sql")) queries.push_back(item.value("sql", ""));
+    return visible.has_all_of(queries);
+}
 
 Answer handle_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     const auto stored = called_dashboard(context, call);
@@ -163,7 +174,7 @@ Answer handle_drop_dashboard(const RouteContext& context, const Call& call, cons
 Answer handle_share_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     if (const auto stored = called_dashboard(context, call); !stored) return refused(stored.error());
     if (const Status room = check_disk_space(context); !room) return refused(room.error());
-    const std::string secret = new_link_secret();
+    const std::string secret = os::random_secret();
     Json out = Json::object();
     out["link"] = secret;
     const apply::ObjectBody body{os::hex_of(os::Sha256().of(secret))};

@@ -5,6 +5,7 @@
 #include "http/detail/call.h"
 #include "http/detail/json_object.h"
 #include "http/detail/read_wait.h"
+#include "http/routes/dashboards_route.h"
 #include "record/time.h"
 
 #include <algorithm>
@@ -27,13 +28,21 @@ const CatalogKind& kind_of_call(const Call& call) {
     return *kind;
 }
 
-// Objects are shared and can name any stream, so a limited key sees none.
+// Objects are shared and can name any stream, so a limited key sees only some dashboards.
 Result<std::shared_ptr<const apply::ObjectMap>> visible_objects(const RouteContext& context, const Call& call) {
-    if (call.caller.streams.is_limited()) return std::make_shared<const apply::ObjectMap>();
+    const bool is_limited = call.caller.streams.is_limited();
+    if (is_limited && call.route->id != RouteId::dashboards) return std::make_shared<const apply::ObjectMap>();
     TRY(check_ready(context));
     catalog::Catalog& names = context.parts.catalog;
     [[maybe_unused]] const bool seen = wait_visible(context, names.home(), call.committed, own_writes_wait_ms);
-    return names.snapshot()->objects;
+    auto all = names.snapshot()->objects;
+    if (!is_limited) return all;
+    const auto visible = TRY(statement::VisibleTables::of(context.statements, call.caller));
+    auto own = std::make_shared<apply::ObjectMap>();
+    const CatalogKind& kind = kind_of_call(call);
+    for (const auto& [name, object] : apply::objects_of(*all, kind))
+        if (sees_dashboard(visible, *object)) own->put(*all->find({kind.name, std::string(name)}));
+    return std::shared_ptr<const apply::ObjectMap>(std::move(own));
 }
 
 void append_catalog_object(std::string& out, const CatalogKind& kind, std::string_view name,

@@ -23,7 +23,8 @@ Status log_in(auth::Authenticator& authenticator, Login& login, std::string_view
     // The same text in both cases, so that it tells nobody that a password is some other user's key.
     const Error wrong{Errc::unauthorised,
                       "wrong user or password: the user is an API key's name, the password the key"};
-    if (!authenticator.identify(token.substr(second + 1), what, client.caller)) return wrong;
+    if (const Status known = authenticator.identify(token.substr(second + 1), what, client.caller); !known)
+        return known.error().code == Errc::recovering ? known.error() : wrong;
     if (authenticator.has_keys() && (user != client.caller.name || (!acts_as.empty() && acts_as != user))) {
         authenticator.note(auth::Failure::wrong_key, client.caller, what);
         return wrong;
@@ -50,6 +51,8 @@ Action read_sasl_authenticate(Reader& in) {
         const bool is_due = call->login->next == Login::Step::request;
         const Status done = is_due ? log_in(call->broker.auth, *call->login, token)
                                    : Error{Errc::unauthorised, "SaslHandshake must come first"};
+        // Clients give up after a failed login, and come back after a closed connection.
+        if (!done && done.error().code == Errc::recovering) return call->hang_up(done.error().detail);
         Writer out = call->response();
         out.code(done ? Code::none : is_due ? Code::sasl_authentication_failed : Code::illegal_sasl_state);
         out.string_or_null(done ? "" : done.error().detail);

@@ -102,6 +102,13 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
     return all;
 }
 
+// By id, because the relation's name may be somebody else's by now.
+bool sees_relation(const catalog::CatalogSnapshot& visible, const Definition& sink) {
+    const record::StreamPtr stream = visible.stream(sink.said.relation);
+    const apply::ViewPtr view = visible.view(sink.said.relation);
+    return (stream && stream->id.packed() == sink.relation_id) || (view && view->id.packed() == sink.relation_id);
+}
+
 query::ServerTable status_table(const Parts& parts, bool of_sources) {
     query::TableColumns columns{
         {"name", "TEXT"}, {"relation", "TEXT"},   {"connection", "TEXT"}, {"target", "TEXT"}, {"state", "TEXT"},
@@ -112,9 +119,11 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
     if (of_sources)
         columns.insert(columns.end(),
                        {{"warning", "TEXT"}, {"slot", "TEXT"}, {"slot_bytes", "INTEGER"}, {"slot_limit", "INTEGER"}});
-    const auto rows_now = [parts, of_sources] {
+    const auto rows_within = [parts, of_sources](const sql::StreamScope& scope) {
+        const auto visible = catalog::within(parts.catalog.snapshot(), scope);
         query::OwnedRows rows;
         for (const ConnectorStatus& one : statuses(parts, of_sources, true)) {
+            if (scope.is_limited() && (of_sources || !sees_relation(*visible, one.definition))) continue;
             const sql::ChangeConnector& said = one.definition.said;
             const Progress& progress = one.progress;
             auto& row = rows.emplace_back();
@@ -137,7 +146,8 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
         }
         return rows;
     };
-    return {of_sources ? "sys.sources" : "sys.sinks", query::RowsFrom::every_shard, std::move(columns), rows_now};
+    return {of_sources ? "sys.sources" : "sys.sinks", query::RowsFrom::every_shard, std::move(columns),
+            [rows_within] { return rows_within({}); }, rows_within};
 }
 
 query::ServerTable refusals_table(const Parts& parts, bool of_sources) {
@@ -187,10 +197,7 @@ query::OwnedRows dead_letter_rows(const Parts& parts, const sql::StreamScope& sc
     const auto all = parts.catalog.snapshot(), visible = catalog::within(all, scope);
     query::OwnedRows rows;
     for (const Definition& sink : definitions_in(*all->objects)) {
-        const record::StreamPtr stream = visible->stream(sink.said.relation);
-        const apply::ViewPtr view = visible->view(sink.said.relation);
-        const bool is_visible =
-            (stream && stream->id.packed() == sink.relation_id) || (view && view->id.packed() == sink.relation_id);
+        const bool is_visible = sees_relation(*visible, sink);
         for (const StoredLetter& stored : dead_letters_of(*all->objects, sink)) {
             const Result<DeadLetter> decoded = decode_dead_letter(stored.text);
             const DeadLetter& letter = decoded ? decoded.value() : DeadLetter();

@@ -1,0 +1,299 @@
+//   to shard 0:   step u8 | fetch: the digest of what the asker has; put and drop: one object (stored.cc)
+//   its answer:   of a fetch that differs, the new digest and all objects; otherwise empty
+#include "login/keyring.h"
+
+#include "obs/log.h"
+#include "os/thread.h"
+
+#include <algorithm>
+#include <chrono>
+#include <future>
+#include <utility>
+
+namespace weir::login {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr auto first_look_every = 20ms, look_every = 250ms, fetch_every = 1000ms;
+constexpr auto catch_up_patience = 1500ms, fetch_patience = 2000ms, spread_patience = 5000ms, change_patience = 35000ms;
+constexpr std::size_t digest_digits = 64;
+constexpr std::size_t logins_of_caller_max = 50;  // so that one caller cannot use up all
+constexpr std::size_t swept_max = 8;              // expired logins that a new one deletes
+
+Format lowest_format(const Parts& parts) {
+    Format format = parts.catalog.snapshot()->format;
+    if (!cluster::is_sharded(parts.shards)) return format;
+    const auto states = parts.shards->states();
+    for (const cluster::ShardState& shard : *states)
+        format = std::min(format, shard.cluster.format);
+    return format;
+}
+
+}  // namespace
+
+Keyring::Keyring(Parts parts) : parts_(std::move(parts)) {
+    const Trusted trusted = parts_.settings();
+    needs_keys_ = !trusted.keys.empty();
+    has_started_ = !needs_keys_;
+    in_force_.set(std::make_shared<const InForce>(in_force(trusted, {}, 0)));
+    parts_.activity.set_awaits_keys(needs_keys_);
+    const auto gauge = [this](const char* name, const char* help, auto member) {
+        parts_.metrics.on_scrape(name, help, false, [this, member] {
+            return std::vector<obs::Metrics::Sample>{{{}, static_cast<double>((now().get()->*member).size())}};
+        });
+    };
+    gauge("weir_keys", "API keys that this node accepts.", &InForce::keys);
+    gauge("weir_logins", "Logins of the web UI that this node accepts.", &InForce::logins);
+}
+
+void Keyring::start(cluster::CallThreads& threads) {
+    if (is_in_first_shard())
+        threads.serve(cluster::ShardCall::keys, [this](std::string_view call) { return answer(call); });
+    if (parts_.shards != nullptr) {
+        parts_.shards->handle(cluster::ShardCall::keys_changed,
+                              [this](const std::string&, const std::string&, const cluster::Shards::Done& reply) {
+                                  wishes_.post({false, reply});
+                              });
+    }
+    thread_ = os::start_thread("weir-keys", [this] { run(); });
+}
+
+void Keyring::stop() {
+    if (!thread_.joinable()) return;
+    if (parts_.shards != nullptr) parts_.shards->handle(cluster::ShardCall::keys_changed, nullptr);
+    wishes_.close();
+    thread_.join();
+}
+
+void Keyring::run() {
+    for (bool is_last = false; !is_last;) {
+        is_last = wishes_.closed();
+        std::vector<Wish> wishes;
+        wishes_.drain(wishes);
+        // A revocation in the settings must not wait for another node.
+        if (std::ranges::any_of(wishes, &Wish::is_reload)) publish(true);
+        std::erase_if(wishes, [](const Wish& one) {
+            if (one.is_reload) one.done(std::string());
+            return one.is_reload;
+        });
+        const bool is_ready = parts_.catalog.home().ready();
+        const Status loaded =
+            is_last ? Error{Errc::shutting_down, "this node is shutting down"} : load(!wishes.empty() || !is_loaded_);
+        publish(false);
+        if (is_loaded_ || (is_ready && !is_in_first_shard())) has_started_ = true;
+        for (const Wish& one : wishes)
+            one.done(loaded ? Result<std::string>(std::string()) : loaded.error());
+        wishes_.wait_for(!has_started_                        ? first_look_every
+                         : is_in_first_shard() || !is_loaded_ ? look_every
+                                                              : fetch_every);
+    }
+}
+
+// After an error, what was loaded last stays in force.
+Status Keyring::load(bool catches_up) {
+    shard::Handle& home = parts_.catalog.home();
+    if (is_in_first_shard()) {
+        // While the log is replayed, the catalog may have keys that were removed long ago.
+        if (!home.ready()) return home.not_ready();
+        const Result<bool> is_current =
+            catches_up && needs_keys_ && !home.knows_read_index() ? home.catch_up(catch_up_patience) : true;
+        Stored stored = stored_in(*parts_.catalog.snapshot()->objects);
+        if (stored != *stored_.get()) stored_.set(std::make_shared<const Stored>(std::move(stored)));
+        is_loaded_ = true;
+        return is_current && is_current.value() ? Status() : Error{Errc::recovering, "this node is catching up"};
+    }
+    if (!needs_keys_) return {};
+    const auto states = parts_.shards->states();
+    const auto first = std::ranges::find(*states, cluster::first_shard, &cluster::ShardState::id);
+    if (first == states->end() || first->cluster.format >= Format::v4) {
+        const std::string changed =
+            TRY(parts_.shards->ask(cluster::first_shard, cluster::ShardCall::keys,
+                                   static_cast<char>(Step::fetch) + fetched_digest_, fetch_patience));
+        if (changed.size() >= digest_digits) {
+            stored_.set(std::make_shared<const Stored>(TRY(decode(std::string_view(changed).substr(digest_digits)))));
+            fetched_digest_ = changed.substr(0, digest_digits);
+        }
+    }
+    is_loaded_ = true;
+    return {};
+}
+
+void Keyring::publish(bool is_forced) {
+    const auto stored = stored_.get();
+    const std::int64_t now_ms = parts_.clock.wall_ms();
+    const bool awaited = parts_.activity.awaits_keys();
+    if (!is_forced && stored == published_ && now_ms < now()->until_ms && !(awaited && is_loaded_)) return;
+    const Trusted trusted = parts_.settings();
+    needs_keys_ = !trusted.keys.empty();
+    auto next = std::make_shared<const InForce>(in_force(trusted, *stored, now_ms));
+    const auto is_off = [](const Listed& row) { return row.state.starts_with("off"); };
+    const auto before = now();
+    if (std::ranges::count_if(next->listed, is_off) > std::ranges::count_if(before->listed, is_off)) {
+        const Listed& row = *std::ranges::find_if(next->listed, is_off);
+        obs::log(obs::Level::warning, "stored_key_off",
+                 {{"key", row.key.name}, {"state", row.state}, {"try", "weir key ls"}});
+    }
+    published_ = stored;
+    in_force_.set(next);
+    parts_.activity.set_awaits_keys(needs_keys_ && !is_loaded_);
+    parts_.on_change(*next);
+}
+
+Status Keyring::wish(bool is_reload) {
+    const auto told = std::make_shared<std::promise<Result<std::string>>>();
+    auto result = told->get_future();
+    if (!wishes_.post({is_reload, [told](Result<std::string> done) { told->set_value(std::move(done)); }}))
+        return Error{Errc::shutting_down, "this node is shutting down"};
+    if (result.wait_for(2 * spread_patience) != std::future_status::ready)
+        return Error{Errc::recovering, "this node is still loading the stored keys; try again"};
+    TRY(result.get());
+    return {};
+}
+
+void Keyring::reload() {
+    (void)wish(true);
+}
+
+Result<std::string> Keyring::answer(std::string_view call) {
+    shard::Handle& home = parts_.catalog.home();
+    if (call.empty()) return Error{Errc::corrupt, "another node has sent an empty call about keys"};
+    const auto step = static_cast<Step>(call[0]);
+    call.remove_prefix(1);
+    if (step != Step::fetch) {
+        const Stored objects = TRY(decode(call));
+        for (const auto& [name, object] : objects)
+            TRY(change(step, name.first, name.second, object->body));
+        return std::string();
+    }
+    // An old answer could bring a removed key back.
+    if (!home.ready() || !TRY(home.catch_up(catch_up_patience)))
+        return Error{Errc::not_leader, "shard 0 is catching up"};
+    const std::string bytes = encode(stored_in(*parts_.catalog.snapshot()->objects));
+    const std::string digest = os::hex_of(os::Sha256().of(bytes));
+    return digest == call ? std::string() : digest + bytes;
+}
+
+Status Keyring::change(Step step, std::string_view kind, const std::string& name, apply::ObjectBody body) {
+    const apply::CatalogKind& its = *apply::find_catalog_kind(kind);
+    if (step == Step::put) TRY(require_format(lowest_format(parts_), Format::v4, "a " + its.noun));
+    if (!is_in_first_shard()) {
+        body.resize(its.members.size());
+        const Stored one{{{its.name, name}, std::make_shared<const apply::CatalogObject>(apply::CatalogObject{body})}};
+        const auto done = parts_.shards->ask(cluster::first_shard, cluster::ShardCall::keys,
+                                             static_cast<char>(step) + encode(one), change_patience);
+        if (done) return {};
+        return done.error().code == Errc::not_leader ? cluster::failed_in(cluster::first_shard, done.error())
+                                                     : done.error();
+    }
+    if (step == Step::put && parts_.catalog.home().disk_full())
+        return Error{Errc::disk_full, "the disk is full; nothing was made: free space, then send it again"};
+    TRY(step == Step::put ? parts_.catalog.put_object(its, name, std::move(body))
+                          : parts_.catalog.drop_object(its, name));
+    return {};
+}
+
+std::vector<std::string> Keyring::spread() {
+    std::vector<std::string> behind;
+    std::vector<std::pair<std::string, std::future<bool>>> asked;
+    const auto states = parts_.shards != nullptr ? parts_.shards->states() : nullptr;
+    for (std::size_t i = 0; states && i < states->size(); ++i) {
+        for (const cluster::NodeState& node : (*states)[i].cluster.nodes) {
+            if (node.name == parts_.node) continue;
+            if (node.role == "away") {  // it looks by itself when it is back
+                behind.push_back(node.name);
+                continue;
+            }
+            const auto told = std::make_shared<std::promise<bool>>();
+            asked.emplace_back(node.name, told->get_future());
+            parts_.shards->call(node.name, cluster::ShardCall::keys_changed, {}, spread_patience,
+                                [told](const Result<std::string>& done) { told->set_value(done.has_value()); });
+        }
+    }
+    if (!wish(false)) behind.push_back(parts_.node);
+    for (auto& [node, knows] : asked)
+        if (!knows.get()) behind.push_back(node);
+    return behind;
+}
+
+Result<std::string> Keyring::add_key(const auth::Caller& by, auth::ApiKey key, std::int64_t expires_at_ms) {
+    const Trusted trusted = parts_.settings();
+    if (!auth::has_unlimited_admin(trusted.keys))
+        return Error{Errc::conflict,
+                     "the server stores keys only if its settings have an admin key without `streams` and `groups`; "
+                     "make one with `weir key create NAME --role admin`"};
+    const auto present = now();
+    for (const Listed& own : present->listed) {
+        if (own.key.name != by.name || own.origin == "oidc" || own.state != "active") continue;
+        if (own.expires_at_ms != 0 && (expires_at_ms == 0 || expires_at_ms > own.expires_at_ms))
+            return Error{Errc::forbidden, "this key (" + by.name + ") expires, so the new key must expire no later"};
+        if (own.key.limit != auth::RateLimit())
+            return Error{Errc::forbidden, "this key (" + by.name + ") has a rate limit, so it cannot add keys"};
+    }
+    const Error taken{Errc::already_exists, "key " + key.name + " already exists; remove it, or choose another name"};
+    if (std::ranges::count(trusted.keys, key.name, &auth::ApiKey::name) > 0) return taken;
+    std::string secret = os::random_secret();
+    key.sha256 = os::Sha256().of(secret);
+    if (const Status put = change(Step::put, key_kind, key.name, key_body(key, expires_at_ms)); !put)
+        return put.error().code == Errc::conflict ? taken : put.error();
+    spread();
+    return secret;
+}
+
+Result<std::vector<std::string>> Keyring::remove_key(const std::string& name) {
+    if (name.starts_with(oidc_prefix)) {
+        TRY(wish(false));
+        bool is_known = false;
+        const auto stored = stored_.get();
+        for (const auto& [id, object] : *stored) {
+            if (id.first != login_kind || StoredLogin::of(object->body).caller != name) continue;
+            const Status dropped = change(Step::drop, login_kind, id.second);
+            if (!dropped && dropped.error().code != Errc::not_found) return dropped.error();
+            is_known = true;
+        }
+        if (!is_known) return Error{Errc::not_found, name + " is not logged in"};
+    } else if (const Status dropped = change(Step::drop, key_kind, name); !dropped) {
+        if (dropped.error().code != Errc::not_found ||
+            std::ranges::count(parts_.settings().keys, name, &auth::ApiKey::name) == 0)
+            return dropped.error();
+        return Error{
+            Errc::conflict,
+            "key " + name + " is in the settings: remove it there on every node, then run `weir config reload`"};
+    }
+    return spread();
+}
+
+Result<std::string> Keyring::log_in(StoredLogin login) {
+    const std::int64_t now_ms = parts_.clock.wall_ms();
+    std::vector<std::string> old;
+    std::vector<std::pair<std::int64_t, std::string>> own;
+    const auto stored = stored_.get();
+    for (const auto& [id, object] : *stored) {
+        if (id.first != login_kind) continue;
+        const StoredLogin other = StoredLogin::of(object->body);
+        if (other.expires_at_ms <= now_ms && old.size() < swept_max)
+            old.push_back(id.second);
+        else if (other.caller == login.caller)
+            own.emplace_back(other.expires_at_ms, id.second);
+    }
+    std::ranges::sort(own);
+    for (std::size_t i = 0; i + logins_of_caller_max <= own.size(); ++i)
+        old.push_back(own[i].second);
+    for (const std::string& name : old)
+        if (const Status gone = change(Step::drop, login_kind, name); !gone && gone.error().code != Errc::not_found)
+            return gone.error();
+    std::string token = os::random_secret();
+    login.expires_at_ms = now_ms + login_ms;
+    TRY(change(Step::put, login_kind, os::hex_of(os::Sha256().of(token)), login.body()));
+    spread();
+    return token;
+}
+
+Status Keyring::log_out(const os::Digest& token) {
+    const Status dropped = change(Step::drop, login_kind, os::hex_of(token));
+    if (!dropped && dropped.error().code != Errc::not_found) return dropped.error();
+    spread();
+    return {};
+}
+
+}  // namespace weir::login

@@ -1,0 +1,238 @@
+#include "login/oidc.h"
+
+#include "base/encodings.h"
+#include "base/json.h"
+#include "base/text.h"
+#include "base/utf8.h"
+#include "connection/http_client.h"
+#include "os/address.h"
+#include "os/signature.h"
+
+#include <algorithm>
+#include <initializer_list>
+#include <utility>
+
+namespace weir::login {
+namespace {
+
+constexpr std::size_t document_bytes_max = 1 << 20;
+constexpr double clock_skew_s = 60;
+
+// The provider's documents are never copied or printed, because both recurse.
+const Json& member_of(const Json& object, const std::string& name) {
+    static const Json absent;
+    const auto at = object.find(name);
+    return at == object.end() ? absent : *at;
+}
+
+std::string text_of(const Json& object, const std::string& name) {
+    const Json& value = member_of(object, name);
+    return value.is_string() ? value.get<std::string>() : std::string();
+}
+
+// `list` may also be a single string.
+bool lists(const Json& list, const std::string& wanted) {
+    const auto is_it = [&](const Json& one) { return one.is_string() && one.get_ref<const std::string&>() == wanted; };
+    return list.is_array() ? std::any_of(list.begin(), list.end(), is_it) : is_it(list);
+}
+
+std::string quoted_text(std::string_view text) {
+    return '"' + printable(cut_utf8(text, 200)) + '"';
+}
+
+std::string form_of(std::initializer_list<std::pair<const char*, std::string_view>> fields) {
+    std::string form;
+    for (const auto& [name, value] : fields)
+        form += (form.empty() ? "" : "&") + std::string(name) + '=' + percent_encoded(value);
+    return form;
+}
+
+std::size_t path_begin(std::string_view url) {
+    return std::min(url.find_first_of("/?", url.find("://") + 3), url.size());
+}
+
+Error unsafe_url(std::string_view url) {
+    return {Errc::io, "the provider names the endpoint " + quoted_text(url) + ", which is not an https URL"};
+}
+
+Result<Json> fetch(const auth::Provider& provider, const std::string& url,
+                   connection::HttpRequest request = {"GET", ""}) {
+    if (!is_safe_url(url)) return unsafe_url(url);
+    const std::size_t path = path_begin(url);
+    request.target = (url[path] == '/' ? "" : "/") + url.substr(path);
+    request.headers["Accept"] = "application/json";
+    std::string body;
+    request.on_body = [&](std::string_view piece) -> Status {
+        if (body.size() + piece.size() > document_bytes_max) return Error{Errc::io, url + " answers more than 1 MiB"};
+        body += piece;
+        return {};
+    };
+    const auto response = TRY(connection::HttpClient(url.substr(0, path), provider.ca_file).send(std::move(request)));
+    if (!response.is_success()) {
+        const std::string error = text_of(json_or_null<Json>(response.body), "error");
+        if (error.empty()) return Error{Errc::io, url + " answers HTTP " + std::to_string(response.status)};
+        return Error{Errc::unauthorised,
+                     "the provider refuses with " + quoted_text(error) +
+                         (error == "invalid_client" ? "; check client_id and client_secret_file" : "")};
+    }
+    Json json = json_or_null<Json>(body);
+    if (!json.is_object()) return Error{Errc::io, url + " does not answer with a JSON object"};
+    return json;
+}
+
+Result<Json> discover(const auth::Provider& provider) {
+    const std::string& issuer = provider.issuer;
+    Json found = TRY(fetch(provider, issuer + (issuer.ends_with('/') ? "" : "/") + ".well-known/openid-configuration"));
+    if (text_of(found, "issuer") != issuer)
+        return Error{Errc::io, "the provider calls itself " + quoted_text(text_of(found, "issuer")) +
+                                   "; auth.oidc.issuer must be exactly that"};
+    return found;
+}
+
+Result<Json> fetch_tokens(const auth::Provider& provider, const Json& endpoints, const Attempt& attempt,
+                          std::string_view code) {
+    connection::HttpRequest request{"POST", "", {{"Content-Type", "application/x-www-form-urlencoded"}}};
+    request.body = form_of({{"grant_type", "authorization_code"},
+                            {"code", code},
+                            {"redirect_uri", attempt.redirect_uri},
+                            {"code_verifier", attempt.verifier()}});
+    const Json& methods = member_of(endpoints, "token_endpoint_auth_methods_supported");
+    if (provider.secret.empty())
+        request.body += '&' + form_of({{"client_id", provider.client_id}});
+    else if (methods.is_array() && !lists(methods, "client_secret_basic"))
+        request.body += '&' + form_of({{"client_id", provider.client_id}, {"client_secret", provider.secret}});
+    else
+        request.headers["Authorization"] =
+            "Basic " + to_base64(percent_encoded(provider.client_id) + ':' + percent_encoded(provider.secret));
+    return fetch(provider, text_of(endpoints, "token_endpoint"), std::move(request));
+}
+
+// RFC 7515 and 7518. The algorithm must fit the key, so `none` and HS256 never pass.
+bool has_signed(const Json& key, const Json& header, std::string_view message, std::string_view signature) {
+    const std::string algorithm = text_of(header, "alg"), type = text_of(key, "kty");
+    if (header.contains("kid") && text_of(key, "kid") != text_of(header, "kid")) return false;
+    if (key.contains("use") && text_of(key, "use") != "sig") return false;
+    if (key.contains("alg") && text_of(key, "alg") != algorithm) return false;
+    const auto number = [&key](const char* name) { return bytes_of_base64(text_of(key, name)).value_or(""); };
+    if (type == "RSA" && (algorithm == "RS256" || algorithm == "PS256"))
+        return os::is_signed_by_rsa(number("n"), number("e"), algorithm == "PS256", message, signature);
+    return type == "EC" && algorithm == "ES256" && text_of(key, "crv") == "P-256" &&
+           os::is_signed_by_p256(number("x"), number("y"), message, signature);
+}
+
+Error wrong_token(const std::string& why) {
+    return {Errc::unauthorised, "the provider's ID token " + why};
+}
+
+Result<Json> signed_claims(std::string_view token, const Json& key_set) {
+    if (std::ranges::count(token, '.') != 2) return wrong_token("is missing, or is not a signed JWT");
+    const std::size_t first = token.find('.'), second = token.rfind('.');
+    const auto part = [token](std::size_t from, std::size_t to) {
+        return bytes_of_base64(token.substr(from, to - from)).value_or("");
+    };
+    const Json header = json_or_null<Json>(part(0, first));
+    const std::string signature = part(second + 1, token.size());
+    const Json& keys = member_of(key_set, "keys");
+    const auto is_signer = [&](const Json& key) { return has_signed(key, header, token.substr(0, second), signature); };
+    if (header.contains("crit") || !keys.is_array() || std::none_of(keys.begin(), keys.end(), is_signer))
+        return wrong_token("has no valid signature by one of its keys (RS256, PS256 or ES256)");
+    return json_or_null<Json>(part(first + 1, second));
+}
+
+// OpenID Connect Core, 3.1.3.7.
+Status check_claims(const auth::Provider& provider, const Attempt& attempt, const Json& claims, std::int64_t now_ms) {
+    if (text_of(claims, "iss") != provider.issuer) return wrong_token("is from another issuer");
+    const Json& audience = member_of(claims, "aud");
+    const bool needs_party = claims.contains("azp") || audience.size() > 1;
+    if (!lists(audience, provider.client_id) || (needs_party && text_of(claims, "azp") != provider.client_id))
+        return wrong_token("is for another audience");
+    const Json &expires = member_of(claims, "exp"), &begins = member_of(claims, "nbf");
+    const double now_s = static_cast<double>(now_ms) / 1000;
+    if (!expires.is_number() || expires.get<double>() + clock_skew_s <= now_s)
+        return wrong_token("has expired; compare the clocks of the provider and this server");
+    if (begins.is_number() && begins.get<double>() - clock_skew_s > now_s)
+        return wrong_token("is not valid yet; compare the clocks of the provider and this server");
+    if (text_of(claims, "nonce") != attempt.nonce()) return wrong_token("has the nonce of another login");
+    const std::string subject = text_of(claims, "sub");
+    if (subject.empty() || subject.size() > 255 ||
+        !std::ranges::all_of(subject, [](char c) { return c >= ' ' && c <= '~'; }))
+        return wrong_token("has no subject of 1 to 255 ASCII characters");
+    return {};
+}
+
+std::string derived(const char* purpose, const std::string& secret) {
+    return os::hex_of(os::Sha256().of(purpose + secret));
+}
+
+}  // namespace
+
+std::string Attempt::state() const {
+    return derived("state ", secret);
+}
+std::string Attempt::nonce() const {
+    return derived("nonce ", secret);
+}
+std::string Attempt::verifier() const {
+    return derived("verifier ", secret);
+}
+
+bool is_safe_url(std::string_view url) {
+    if (!std::ranges::all_of(url, [](char c) { return c > ' ' && c <= '~' && c != '#' && c != '\\'; })) return false;
+    const bool is_https = url.starts_with("https://");
+    if (!is_https && !url.starts_with("http://")) return false;
+    const std::string authority(url.substr(0, path_begin(url)).substr(is_https ? 8 : 7));
+    auto address = os::parse_host_port(authority);
+    if (!address) address = os::parse_host_port(authority + ":443");
+    return address && os::is_host_text(address.value().host) && (is_https || os::is_loopback(address.value().host));
+}
+
+Result<std::string> authorization_url(const auth::Provider& provider, const Attempt& attempt) {
+    const std::string url = text_of(TRY(discover(provider)), "authorization_endpoint");
+    if (!is_safe_url(url)) return unsafe_url(url);
+    const os::Digest digest = os::Sha256().of(attempt.verifier());
+    std::string challenge = to_base64(std::string(digest.begin(), digest.end())), scope = "openid";
+    std::erase(challenge, '=');
+    std::ranges::replace(challenge, '+', '-');
+    std::ranges::replace(challenge, '/', '_');
+    for (const std::string& one : provider.scopes)
+        if (one != "openid") scope += ' ' + one;
+    return url + (url.find('?') == std::string::npos ? '?' : '&') +
+           form_of({{"response_type", "code"},
+                    {"client_id", provider.client_id},
+                    {"redirect_uri", attempt.redirect_uri},
+                    {"scope", scope},
+                    {"state", attempt.state()},
+                    {"nonce", attempt.nonce()},
+                    {"code_challenge", challenge},
+                    {"code_challenge_method", "S256"}});
+}
+
+Result<SignedIn> redeem(const auth::Provider& provider, const Attempt& attempt, std::string_view code,
+                        std::int64_t now_ms) {
+    const Json endpoints = TRY(discover(provider));
+    const Json tokens = TRY(fetch_tokens(provider, endpoints, attempt, code));
+    const Json key_set = TRY(fetch(provider, text_of(endpoints, "jwks_uri")));
+    Json claims = TRY(signed_claims(text_of(tokens, "id_token"), key_set));
+    TRY(check_claims(provider, attempt, claims, now_ms));
+    const std::string subject = text_of(claims, "sub");
+    // In the code flow, a provider may keep everything but the subject out of the token.
+    if (!claims.contains(provider.groups_claim) && endpoints.contains("userinfo_endpoint")) {
+        const std::string bearer = "Bearer " + printable(text_of(tokens, "access_token"));
+        claims =
+            TRY(fetch(provider, text_of(endpoints, "userinfo_endpoint"), {"GET", "", {{"Authorization", bearer}}}));
+        if (text_of(claims, "sub") != subject) return wrong_token("is about another user than its UserInfo");
+    }
+    std::string user = subject;
+    for (const char* name : {"name", "email", "preferred_username"})
+        if (const std::string text = text_of(claims, name); !text.empty()) user = cut_utf8(printable(text), 256);
+    for (const auth::ApiKey& group : provider.groups)
+        if (lists(member_of(claims, provider.groups_claim), group.name))
+            return SignedIn{{basis_of(provider, group), std::string(oidc_prefix) + subject, user}, group};
+    return Error{Errc::forbidden,
+                 user +
+                     " is in no group that may use this server; an admin can check auth.oidc.groups, and "
+                     "that the provider sends the claim " +
+                     quoted_text(provider.groups_claim)};
+}
+
+}  // namespace weir::login

@@ -1,0 +1,64 @@
+// Keys and logins as catalog objects (apply/kinds/key.cc), and which of them count. Pure functions.
+//
+// A login stores no rights, only a digest of where they come from: a key with its secret, or a provider's group, each
+// with its role and scope. It counts while a key or group with that digest exists, so its rights can never grow.
+#pragma once
+
+#include "apply/catalog_kind.h"
+#include "auth/login.h"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::login {
+
+inline constexpr std::string_view key_kind = "key", login_kind = "login";
+inline constexpr std::string_view oidc_prefix = "oidc:";  // of a caller's name; no key's name has a colon
+
+using Stored = std::vector<apply::NamedObject>;  // all keys, then all logins, each by name
+
+// What the settings say.
+struct Trusted {
+    std::vector<auth::ApiKey> keys;
+    auth::Provider provider;
+};
+
+// A row of sys.keys: a key, or a user of single sign-on who is logged in.
+struct Listed {
+    auth::ApiKey key;
+    std::string origin;  // settings, catalog or oidc
+    std::string state = "active";
+    std::string user = {};
+    std::int64_t created_at_ms = 0, expires_at_ms = 0;  // 0: none
+    std::int64_t logins = 0;
+};
+
+struct InForce {
+    std::vector<auth::ApiKey> keys;
+    std::vector<auth::Login> logins;  // by token
+    std::vector<Listed> listed;
+    std::int64_t until_ms = INT64_MAX;  // the next expiry
+};
+InForce in_force(const Trusted& trusted, const Stored& stored, std::int64_t now_ms);
+
+Stored stored_in(const apply::ObjectMap& objects);
+std::string encode(const Stored& stored);
+Result<Stored> decode(std::string_view bytes);  // errors: corrupt
+
+apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms);
+// Errors: invalid_argument. `text`: patterns with commas between them.
+Result<sql::StreamScope> scope_of(std::string_view text);
+
+struct StoredLogin {
+    std::string basis, caller, user;
+    std::int64_t expires_at_ms = 0;
+
+    static StoredLogin of(const apply::ObjectBody& body);
+    apply::ObjectBody body() const { return {basis, caller, user, std::to_string(expires_at_ms)}; }
+};
+std::string basis_of(const auth::ApiKey& key);
+std::string basis_of(const auth::Provider& provider, const auth::ApiKey& group);
+
+}  // namespace weir::login

@@ -1,0 +1,27 @@
+// Whether a key can read everything that a stored query names, in any shard.
+#pragma once
+
+#include "auth/authenticator.h"
+#include "base/result.h"
+#include "statement/context.h"
+
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::statement {
+
+class VisibleTables {
+  public:
+    // Blocks. The tables of a shard that does not answer are left out. Errors: those of SHOW TABLES.
+    static Result<VisibleTables> of(const Context& context, const auth::Caller& caller);
+    bool has(std::string_view name) const;
+    // False also if the queries name no table at all, or a `sys` table, or one of them cannot be understood.
+    bool has_all_of(const std::vector<std::string>& queries) const;
+
+  private:
+    std::set<std::string> names_;  // in lower case
+};
+
+}  // namespace weir::statement
