@@ -1,0 +1,17 @@
+"""Sorts that are larger than a query's memory spill to disk, within a budget."""
+from harness import Server
+
+SORT = ("SELECT count(*), sum(n = value) FROM (SELECT value, row_number() OVER (ORDER BY printf('%01000d', value)) "
+        "AS n FROM generate_series(1, {}))")
+
+
+def test_spill_answers_a_sort_beyond_memory_and_refuses_one_beyond_the_budget():
+    with Server(env={"WEIR_LIMITS_QUERY_MEMORY": "64MiB", "WEIR_LIMITS_QUERY_SPILL": "200MiB"}) as server:
+        assert server.sql(SORT.format(70_000), timeout_ms=60_000) == [[70_000, 70_000]]
+        (spilled,), = server.sql("SELECT max(spilled_bytes) FROM sys.query_log")
+        assert spilled > 50 << 20 and server.metric("weir_query_spilled_bytes_total") == spilled
+        status, _, answer = server.sql_answer(SORT.format(300_000), timeout_ms=60_000)
+        assert status == 413 and b"limits.query_spill allows 200MiB" in answer, answer
+        assert server.metric("weir_query_spill_refused_total") >= 1
+        assert server.sql(SORT.format(20_000), timeout_ms=60_000) == [[20_000, 20_000]]
+        assert server.sql("SELECT 1") == [[1]] and server.metric("weir_query_spill_bytes") == 0
