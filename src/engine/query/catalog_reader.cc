@@ -479,19 +479,27 @@ Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::Rewritt
                                                               const std::vector<Value>& parameters) {
     const auto stream = [this](const std::string& name) -> std::optional<sql::PushdownCatalog::Stream> {
         const auto rows = stream_rows_.find(name);
-        if (rows == stream_rows_.end() || rows->second->estimated_rows() < scan_options_.rows_min) return std::nullopt;
-        return {{rows->second->estimated_rows(), rows->second->key()}};
+        if (rows == stream_rows_.end()) return std::nullopt;
+        const std::int64_t count = rows->second->estimated_rows();
+        return {{count, rows->second->key(), count < scan_options_.rows_min}};
     };
-    if (std::ranges::none_of(query.tables, [&](const std::string& name) { return stream(name).has_value(); }))
-        return std::optional<sql::Pushdown>();
+    const auto is_large = [&](const std::string& name) {
+        const auto found = stream(name);
+        return found && !found->is_small;
+    };
+    if (std::ranges::none_of(query.tables, is_large)) return std::optional<sql::Pushdown>();
     auto pushed =
         sql::push_down(query.sql, {[this](std::string_view name) { return find(name); }, stream, is_stable_scalar});
     // The authoriser sees the user's statement, and not the parts that scans evaluate.
     NoResult compiled;
     if (!pushed || !reader_.run(query.sql, parameters, {}, compiled)) return std::optional<sql::Pushdown>();
+    const auto has_groups = [](const sql::PushedScan& scan) {
+        return scan.mode != sql::PushedScan::Mode::rows || scan.top;
+    };
+    const auto grouping = static_cast<std::size_t>(std::ranges::count_if(pushed->scans, has_groups));
     for (const sql::PushedScan& scan : pushed->scans) {
         const PushedContext context{&reader_, parameters, scan_options_.threads,
-                                    scan_options_.group_bytes_max / pushed->scans.size(), &met_damage_};
+                                    scan_options_.group_bytes_max / std::max<std::size_t>(grouping, 1), &met_damage_};
         const auto table = make_pushed_table(TRY(parts_of_stream(scan.stream)), scan, context);
         // A stream may have a column with one of the names that were made up.
         if (!table || !add_source(scan.name, scan.stream, table.value())) return std::optional<sql::Pushdown>();

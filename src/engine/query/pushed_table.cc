@@ -1,6 +1,7 @@
 #include "query/pushed_table.h"
 
 #include "query/row_source.h"
+#include "query/scan/first_rows.h"
 #include "query/scan/groups.h"
 #include "query/scan/terms.h"
 #include "store/native_functions.h"
@@ -209,10 +210,19 @@ class PushedTable final : public store::TableSource {
             const auto same = std::ranges::find(inputs, output.name, &store::SourceColumn::name);
             columns_.push_back({output.name, same == inputs.end() ? "" : same->sql_type});
         }
+        for (const std::size_t output : scan_.join_keys)
+            columns_[input_terms_.size() + output] = {scan_.outputs[output].name, "NUMERIC", true};
     }
 
     const std::vector<store::SourceColumn>& columns() const override { return columns_; }
-    std::int64_t estimated_rows() const override { return evaluator_->log_table().estimated_rows(); }
+    // A guess for conditions, so that of two equal streams the filtered one is in the hash table.
+    std::int64_t estimated_rows() const override {
+        const std::int64_t all = evaluator_->log_table().estimated_rows();
+        return scan_.is_joined && !scan_.conditions.empty() ? all / 4 : all;
+    }
+    std::vector<int> key() const override {
+        return scan_.finds_by_key ? evaluator_->log_table().key() : std::vector<int>();
+    }
     // Conditions of an outer SELECT that SQLite has merged with this one.
     bool can_prune(int column, store::Comparison op) const override {
         return scan_.mode == PushedMode::rows && !scan_.top && evaluator_->log_table().can_prune(column, op);
@@ -220,6 +230,7 @@ class PushedTable final : public store::TableSource {
 
     Result<std::unique_ptr<store::Scan>> open_scan(const std::vector<bool>& used,
                                                    const std::vector<store::Constraint>& constraints) override {
+        if (is_look_up(constraints)) return evaluator_->log_table().open_scan(used, constraints);
         std::vector<Filter> filters = TRY(filters_of(constraints));
         if (scan_.mode != PushedMode::rows)
             return std::unique_ptr<store::Scan>(std::make_unique<GroupRows>(
@@ -231,6 +242,7 @@ class PushedTable final : public store::TableSource {
 
     std::string describe(const std::vector<bool>& used,
                          const std::vector<store::Constraint>& constraints) const override {
+        if (is_look_up(constraints)) return evaluator_->log_table().describe(used, constraints);
         const auto filters = filters_of(constraints);
         if (!filters) return {};
         const auto reader = evaluator_->reader(filters.value(), terms_of(used));
@@ -245,15 +257,29 @@ class PushedTable final : public store::TableSource {
             words += "; " + std::to_string(events) + " of the events are in " + std::to_string(files) +
                      (files == 1 ? " column file" : " column files");
         if (!scan_.conditions.empty()) words += "; filters them as it reads";
-        if (scan_.top) words += "; finds the first rows of the order before it reads the rest of them";
+        if (scan_.top)
+            words += std::string("; finds the first rows of ") +
+                     (scan_.top->partition.empty() ? "the order" : "each group") + " before it reads the rest of them";
         return words + (scan_.mode == PushedMode::rows ? "" : "; groups them as it reads");
     }
 
   private:
+    bool is_look_up(const std::vector<store::Constraint>& constraints) const {
+        return std::ranges::any_of(
+            key(), [&](int column) { return std::ranges::count(constraints, column, &store::Constraint::column) > 0; });
+    }
+
+    // In the mode `rows`, the first are by column.
     std::vector<std::size_t> terms_of(const std::vector<bool>& used) const {
         std::vector<std::size_t> terms = input_terms_;
-        for (std::size_t input = 0; input < terms.size(); ++input)
-            if (!used[input]) terms[input] = sql::PushedScan::none;
+        if (scan_.mode == PushedMode::rows) {
+            for (const sql::PushedScan::Output& output : scan_.outputs)
+                terms.push_back(output.term);
+            for (std::size_t column = 0; column < terms.size(); ++column)
+                if (!used[column]) terms[column] = sql::PushedScan::none;
+            if (scan_.top) terms.insert(terms.end(), scan_.top->partition.begin(), scan_.top->partition.end());
+            return terms;
+        }
         for (const sql::PushedScan::Output& output : scan_.outputs)
             terms.insert(terms.end(), {output.term, output.filter});
         return terms;
@@ -318,7 +344,10 @@ class PushedTable final : public store::TableSource {
                 return std::optional<Filter>();
             wanted += rows.integer;
         }
-        return TopSearch(top, static_cast<std::size_t>(std::max<std::int64_t>(wanted, 1))).find(evaluator_, filters);
+        const auto count = static_cast<std::size_t>(std::max<std::int64_t>(wanted, 1));
+        if (top.partition.empty()) return TopSearch(top, count).find(evaluator_, filters);
+        if (count > first_rows_max) return std::optional<Filter>();
+        return std::optional(TRY(first_rows_filter(evaluator_, filters, top, count)));
     }
 
     std::shared_ptr<TermEvaluator> evaluator_;

@@ -447,15 +447,15 @@ class QueryWorker {
         for (const OwnedValue& value : request.parameters)
             parameters.push_back(borrow(value));
         if (explain && explain->lists_columns) return describe(query, parameters);
-        // A join that scans once for each row costs more than any pushdown saves.
         const std::optional<std::string> by_members = TRY(catalog_->look_up_members(query.sql));
-        std::optional<sql::Pushdown> pushed;
-        if (!by_members) pushed = TRY(catalog_->push_down(query, parameters));
+        std::optional<sql::Pushdown> pushed = TRY(catalog_->push_down(query, parameters));
+        // A join that scans once for each row costs more than any pushdown saves.
+        if (by_members && pushed && pushed->misses_join_key) pushed.reset();
         // Before it runs, because without the files it may run out of time.
         for (std::size_t i = 0; pushed && !explain && i < pushed->scans.size(); ++i)
             if (const record::StreamPtr stream = catalog_->stream_named(pushed->scans[i].stream))
                 channel_.send(scan_frame(stream->id));
-        const std::string& first_sql = by_members ? *by_members : pushed ? pushed->sql : query.sql;
+        const std::string& first_sql = pushed ? pushed->sql : by_members ? *by_members : query.sql;
         const bool is_changed = by_members || pushed;
         std::vector<store::Value> first_parameters = parameters;
         if (pushed) first_parameters.resize(sql::parameter_count(first_sql));
@@ -474,9 +474,12 @@ class QueryWorker {
         auto ran = reader_->run(first_sql, first_parameters, read_limits, sink);
         // Only the user's own statement says whether it fails, and where. After SQLite ran out of memory its temporary
         // tables are gone.
-        if (!ran && is_changed && ((pushed && pushed->keeps_order) || !sink.has_rows()) &&
-            ran.error().code != Errc::deadline && ran.error().code != Errc::too_large)
-            ran = reader_->run(query.sql, parameters, read_limits, sink);
+        const auto may_repeat = [&] {
+            return !ran && ((pushed && pushed->keeps_order) || !sink.has_rows()) &&
+                   ran.error().code != Errc::deadline && ran.error().code != Errc::too_large;
+        };
+        if (pushed && by_members && may_repeat()) ran = reader_->run(*by_members, parameters, read_limits, sink);
+        if (is_changed && may_repeat()) ran = reader_->run(query.sql, parameters, read_limits, sink);
         if (!ran && ran.error().detail == "out of memory")
             return Error{Errc::too_large,
                          "the query exceeded its memory limit: read fewer events with WHERE, use approx_quantile for "

@@ -3,19 +3,21 @@
 #include "base/ascii.h"
 #include "base/number_text.h"
 #include "sql/detail/edits.h"
+#include "sql/detail/first_rows.h"
 #include "sql/detail/scan_terms.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <map>
 #include <utility>
 
 namespace weir::sql {
 namespace {
 
-constexpr std::size_t pushed_scans_max = 8;
+constexpr std::size_t pushed_scans_max = 16;
 constexpr std::size_t pushed_tokens_max = 4'000;  // planning takes quadratic time in places
 constexpr std::size_t pushed_outputs_max = 200;
 constexpr std::string_view pushed_prefix = "weir ";  // of the names that are made up here
@@ -35,7 +37,7 @@ struct PushedStatement {
     }
 
     ScannedTable scanned(const ScannedSelect& select, const syntax::Table& table, const TableShape& shape) const {
-        return {sql, tree, select, shape, table.alias.value_or(shape.name)};
+        return {sql, tree, select, shape, table.alias.value_or(shape.name), table};
     }
 
     // Whether a subquery is known to read nothing of the SELECT around it.
@@ -51,6 +53,18 @@ struct PushedStatement {
     }
 };
 
+// A join finds a stream's rows by an expression if that is a column of its table. So `own = other` gets `AND other =
+// key` behind it. The key is NUMERIC, so it equals whatever the expression equals, and more; the original decides.
+struct JoinEquality {
+    ScanNode test, other;
+    std::string key;  // SQL
+};
+
+struct PlannedScans {
+    std::vector<Edit> edits;
+    std::vector<JoinEquality> equalities;
+};
+
 // Tries to read one table of a SELECT in one mode.
 class ScanPlanner {
   public:
@@ -63,24 +77,28 @@ class ScanPlanner {
           scan_(scan),
           terms_(statement.scanned(select, table, shape), statement.catalog, scan) {}
 
-    // The edits of the statement. nullopt: not in this mode.
-    std::optional<std::vector<Edit>> plan(const std::vector<int>& key, bool is_nested) {
-        if ((terms_.has_other_names() && !scan_.is_joined) || is_look_up(key)) return std::nullopt;
+    // Adds to `out`. False: not in this mode.
+    bool plan(const std::vector<int>& key, bool is_nested, PlannedScans& out) {
+        if (terms_.has_other_names() && !scan_.is_joined && scan_.mode != Mode::rows) return false;
+        scan_.is_joined = scan_.is_joined || terms_.has_other_names();  // a correlated subquery
         const std::string alias = table_.alias ? "" : " AS " + quoted_name(shape_.name);
         edit(table_.span, quoted_name(scan_.name) + alias);
-        for (const ScanNode conjunct : conjuncts(select_.select.where)) {
-            if (!terms_[conjunct].is_own) {
-                remaining_.push_back(conjunct);
-                continue;
-            }
-            terms_.add_condition(conjunct);
-            if (scan_.mode != Mode::groups) edits_.push_back(terms_.replace(conjunct, "1"));
+        const LookUp look_up = look_up_of(key);
+        if (look_up == LookUp::by_offset || (look_up == LookUp::by_key && !scan_.is_joined)) return false;
+        if (look_up == LookUp::by_key) {
+            scan_.finds_by_key = true;
+            if (scan_.mode != Mode::rows) return false;
+        } else {
+            add_conditions();
+            const bool fits = scan_.mode == Mode::rows    ? plan_rows(key, is_nested)
+                              : scan_.mode == Mode::parts ? plan_parts()
+                                                          : plan_groups(is_nested);
+            if (!fits || scan_.outputs.size() > pushed_outputs_max) return false;
+            for (const ScanNode test : restricting_)
+                add_join_key(test, out.equalities);
         }
-        const bool fits = scan_.mode == Mode::rows    ? plan_rows(is_nested)
-                          : scan_.mode == Mode::parts ? plan_parts()
-                                                      : plan_groups(is_nested);
-        if (!fits || scan_.outputs.size() > pushed_outputs_max) return std::nullopt;
-        return std::move(edits_);
+        out.edits.insert(out.edits.end(), edits_.begin(), edits_.end());
+        return true;
     }
 
   private:
@@ -96,24 +114,82 @@ class ScanPlanner {
 
     void edit(TokenSpan span, std::string text) { edits_.push_back(replacing(statement_.tree, span, std::move(text))); }
 
+    // Whether a join can give rows that have NULLs in the table's place.
+    bool may_be_absent() const { return table_.join == syntax::Join::left || select_.has_right_join; }
+
+    void add_conditions() {
+        const auto add = [this](const syntax::Expr* condition, bool restricts) {
+            for (const ScanNode conjunct : conjuncts(condition)) {
+                if (!restricts || !terms_[conjunct].is_own) {
+                    remaining_.push_back(conjunct);
+                    if (restricts) restricting_.push_back(conjunct);
+                    continue;
+                }
+                terms_.add_condition(conjunct);
+                if (scan_.mode != Mode::groups) edits_.push_back(terms_.replace(conjunct, "1"));
+            }
+        };
+        add(select_.select.where, !may_be_absent());
+        for (const syntax::Table& table : select_.select.from) {
+            const bool is_kept_anyway = table.join == syntax::Join::right || table.join == syntax::Join::full;
+            add(table.on, &table == &table_ ? !is_kept_anyway : !may_be_absent() && table.join != syntax::Join::left);
+            if (&table != &table_ || !is_kept_anyway) continue;
+            for (const ScanNode conjunct : conjuncts(table.on))
+                restricting_.push_back(conjunct);
+        }
+    }
+
+    void add_join_key(ScanNode test, std::vector<JoinEquality>& equalities) {
+        if (!test->is(syntax::Op::equal) || terms_[test].has_collation) return;
+        const auto may_differ_next_time = [this](const syntax::Expr& part) {
+            return part.query != nullptr || terms_[scan_node(&part)].item != none ||
+                   (part.kind == syntax::Kind::call && !statement_.catalog.is_deterministic_scalar(part.text));
+        };
+        const std::vector<ScanNode> sides = operands_of(test);
+        const ScanNode own = sides[is_key(sides[0]) ? 0 : 1], other = sides[is_key(sides[0]) ? 1 : 0];
+        if (!is_key(own) || terms_[own].column != none || terms_[other].has_input || terms_[other].is_own ||
+            contains(*other, may_differ_next_time))
+            return;
+        const std::string name = scan_.name + " key " + std::to_string(scan_.outputs.size());
+        scan_.join_keys.push_back(scan_.outputs.size());
+        scan_.outputs.push_back({.term = terms_.term(own), .name = name});
+        equalities.push_back({test, other, quoted_name(name)});
+    }
+
     // The stream's own table finds events by their id or their offset without a scan.
-    bool is_look_up(const std::vector<int>& key) const {
-        std::vector<ScanNode> conditions = select_.joins;
-        conditions.push_back(select_.select.where);
+    enum class LookUp : std::uint8_t { no, by_key, by_offset };
+    LookUp look_up_of(const std::vector<int>& key) const {
+        std::vector<ScanNode> conditions = {select_.select.where};
         std::vector<std::size_t> equated;
+        for (const syntax::Table& table : select_.select.from) {
+            if (table.join == syntax::Join::left && &table != &table_) continue;
+            conditions.push_back(table.on);
+            for (const std::string& name : table.using_columns)
+                equated.push_back(column_named(name));
+        }
         for (const ScanNode condition : conditions) {
             for (const ScanNode test : conjuncts(condition)) {
                 const bool is_in = test->kind == syntax::Kind::in_list || test->kind == syntax::Kind::in_query;
                 for (const ScanNode side : operands_of(test)) {
-                    const std::size_t column = terms_[side].column;
-                    if (column != none && shape_.columns[column].first == "_offset") return true;
+                    // A bare name counts also if the table shares it with another.
+                    const std::size_t column =
+                        side->path.size() == 1 ? column_named(side->path[0].text) : terms_[side].column;
+                    if (column != none && shape_.columns[column].first == "_offset") return LookUp::by_offset;
                     if (test->is(syntax::Op::equal) || (is_in && !test->is_negated)) equated.push_back(column);
                 }
             }
         }
+        return has_all(equated, key) || (table_.is_natural && !key.empty()) ? LookUp::by_key : LookUp::no;
+    }
+    static bool has_all(const std::vector<std::size_t>& columns, const std::vector<int>& key) {
         return !key.empty() && std::ranges::all_of(key, [&](int column) {
-            return std::ranges::find(equated, static_cast<std::size_t>(column)) != equated.end();
+            return std::ranges::count(columns, static_cast<std::size_t>(column)) > 0;
         });
+    }
+    std::size_t column_named(const std::string& name) const {
+        for (std::size_t column = 0; column < shape_.columns.size(); ++column)
+            if (same_word(shape_.columns[column].first, name)) return column;
+        return none;
     }
 
     // The item that a term of GROUP BY or ORDER BY means by its name or number, or else the term. nullptr: unknown.
@@ -130,7 +206,7 @@ class ScanPlanner {
     std::vector<ScanNode> left_to_sqlite() const {
         std::vector<ScanNode> nodes = remaining_;
         nodes.insert(nodes.end(), select_.items.begin(), select_.items.end());
-        nodes.insert(nodes.end(), select_.joins.begin(), select_.joins.end());
+        nodes.insert(nodes.end(), select_.arguments.begin(), select_.arguments.end());
         if (scan_.mode != Mode::groups) nodes.insert(nodes.end(), select_.group_by.begin(), select_.group_by.end());
         nodes.push_back(select_.having);
         nodes.insert(nodes.end(), select_.order_by.begin(), select_.order_by.end());
@@ -160,22 +236,46 @@ class ScanPlanner {
         return false;
     }
 
-    bool plan_rows(bool is_nested) {
+    // ORDER BY with LIMIT, or the first rows of each group.
+    void plan_top() {
+        if (aggregates() || terms_.has_unknown_calls() || select_.select.is_distinct || scan_.is_joined ||
+            !remaining_.empty() || may_aggregate_in_subquery())
+            return;
+        const auto top_of = [this](ScanNode sorted, const syntax::Sort& sort, std::string limit) {
+            return PushedScan::Top{terms_.term(sorted), sort.is_descending,
+                                   sort.has_nulls_first.value_or(!sort.is_descending), std::move(limit),
+                                   select_.offset == nullptr ? "0" : terms_.text(select_.offset)};
+        };
+        const ScanNode first_sort = select_.order_by.empty() ? nullptr : meant_by(select_.order_by[0]);
+        if (!has_window() && is_key(first_sort) && select_.limit != nullptr && terms_.is_constant(select_.limit) &&
+            (select_.offset == nullptr || terms_.is_constant(select_.offset)))
+            scan_.top = top_of(first_sort, select_.query.order_by[0], terms_.text(select_.limit));
+        const std::optional<FirstRows> first = first_rows_of(statement_.tree, select_, shape_);
+        if (!first || !is_key(first->sort.value) ||
+            !std::ranges::all_of(first->partition, [this](ScanNode node) { return is_key(node); }))
+            return;
+        PushedScan::Top& top = scan_.top.emplace(top_of(first->sort.value, first->sort, first->limit));
+        for (const ScanNode node : first->partition)
+            top.partition.push_back(terms_.term(node));
+    }
+
+    bool plan_rows(const std::vector<int>& key, bool is_nested) {
+        plan_top();
+        const bool reads_all = aggregates() || terms_.has_unknown_calls() || has_window();
+        if (!scan_.top && scan_.conditions.empty() && !scan_.is_joined && !reads_all) {
+            if (!is_nested && select_.order_by.empty()) return false;  // the log serves the first rows sooner
+            // The SELECT around it may look events up.
+            std::vector<std::size_t> shown;
+            for (const ScanNode item : select_.items)
+                if (item != nullptr && terms_[item].column != none) shown.push_back(terms_[item].column);
+            if (is_nested && std::ranges::count(shown, column_named("_offset")) > 0) return false;
+            scan_.finds_by_key =
+                is_nested && !key.empty() && (std::ranges::count(select_.items, nullptr) > 0 || has_all(shown, key));
+            if (scan_.finds_by_key) return true;
+        }
         for (const ScanNode node : left_to_sqlite())
             replace_members(node);
-        const bool reads_all = aggregates() || terms_.has_unknown_calls() || has_window();
-        const ScanNode first_sort = select_.order_by.empty() ? nullptr : meant_by(select_.order_by[0]);
-        if (!reads_all && !select_.select.is_distinct && !scan_.is_joined && remaining_.empty() && is_key(first_sort) &&
-            !may_aggregate_in_subquery() && select_.limit != nullptr && terms_.is_constant(select_.limit) &&
-            (select_.offset == nullptr || terms_.is_constant(select_.offset))) {
-            const syntax::Sort& sort = select_.query.order_by[0];
-            scan_.top = {terms_.term(first_sort), sort.is_descending,
-                         sort.has_nulls_first.value_or(!sort.is_descending), terms_.text(select_.limit),
-                         select_.offset == nullptr ? "0" : terms_.text(select_.offset)};
-        }
-        if (scan_.top || !scan_.conditions.empty()) return true;
-        // Otherwise the log serves the first rows sooner, and look-ups from outside.
-        return !scan_.is_joined && (reads_all || (!is_nested && !select_.order_by.empty()));
+        return true;
     }
 
     bool can_group() const {
@@ -217,6 +317,11 @@ class ScanPlanner {
         const bool stops_early = select_.limit != nullptr && select_.order_by.empty();
         if (!can_group() || (!aggregates() && (!select_.select.is_distinct || stops_early || has_window())))
             return false;
+        if (may_be_absent() || std::ranges::any_of(select_.select.from, &syntax::Table::is_natural)) return false;
+        for (const syntax::Table& table : select_.select.from)
+            for (const std::string& name : table.using_columns)
+                if (const std::size_t column = column_named(name); column != none)
+                    (void)output({.term = terms_.column_term(column), .name = shape_.columns[column].first});
         (void)add_grouped();
         if (picks_a_row()) return false;
         if (!std::ranges::all_of(left_to_sqlite(), [this](ScanNode node) { return rewrite(node); })) return false;
@@ -228,7 +333,7 @@ class ScanPlanner {
 
     bool plan_groups(bool is_nested) {
         if (!can_group() || !aggregates() || scan_.is_joined || select_.is_compound || select_.select.is_distinct ||
-            !remaining_.empty() || has_window() || !add_grouped())
+            !remaining_.empty() || has_window() || !select_.select.windows.empty() || !add_grouped())
             return false;
         if (!std::ranges::all_of(left_to_sqlite(), [this](ScanNode node) { return rewrite(node); })) return false;
         if (select_.select.from_end < select_.select.group_end)
@@ -364,42 +469,75 @@ class ScanPlanner {
     const TableShape& shape_;
     PushedScan& scan_;
     ScanTerms terms_;
-    std::vector<ScanNode> remaining_;  // conjuncts of WHERE that SQLite keeps
+    std::vector<ScanNode> remaining_;    // conjuncts of WHERE and ON that SQLite keeps
+    std::vector<ScanNode> restricting_;  // those of them that a row of the table must pass to be joined
     std::vector<Grouped> grouped_;
     bool has_partial_sums_ = false;
     std::vector<Edit> edits_;
 };
 
-void push_select_down(const PushedStatement& statement, const syntax::Query& query, const syntax::Select& written,
-                      Pushdown& out, std::vector<Edit>& edits) {
-    const std::optional<ScannedSelect> select = ScannedSelect::of(query, written);
-    if (!select || written.from.size() > 1 || select->is_compound) out.keeps_order = false;
-    if (!select || out.scans.size() == pushed_scans_max) return;
-    const syntax::Table* largest = nullptr;
+struct PushedStream {
+    const syntax::Table* table;
     TableShape shape;
     PushdownCatalog::Stream stream;
-    for (const syntax::Table& table : written.from) {
-        const TableShape* found = table.join == syntax::Join::left ? nullptr : statement.shape_of(table);
-        const auto candidate = found == nullptr ? std::nullopt : statement.catalog.stream(found->name);
-        if (!candidate || (largest != nullptr && candidate->rows <= stream.rows)) continue;
-        largest = &table;
-        shape = *found;
-        stream = *candidate;
+};
+
+// The largest first.
+std::vector<PushedStream> streams_of(const PushedStatement& statement, const syntax::Select& select) {
+    std::vector<PushedStream> streams;
+    for (const syntax::Table* table : tables_of(select.from)) {
+        const TableShape* shape = statement.shape_of(*table);
+        if (shape == nullptr) continue;
+        TableShape copied = *shape;
+        if (auto stream = statement.catalog.stream(copied.name))
+            streams.push_back({table, std::move(copied), std::move(*stream)});
     }
-    if (largest == nullptr) return;
+    std::ranges::stable_sort(streams, std::greater(), [](const PushedStream& each) { return each.stream.rows; });
+    return streams;
+}
+
+void push_select_down(const PushedStatement& statement, const syntax::Query& query, const syntax::Select& written,
+                      Pushdown& out, PlannedScans& planned) {
     using Mode = PushedScan::Mode;
-    for (const Mode mode : {Mode::groups, Mode::parts, Mode::rows}) {
-        PushedScan scan;
-        scan.stream = shape.name;
-        scan.name = std::string(pushed_prefix) + std::to_string(out.scans.size());
-        scan.mode = mode;
-        scan.is_joined = written.from.size() > 1;
-        const bool is_nested = written.span.first > 0 && statement.tree.tokens[written.span.first - 1].is("(");
-        const auto planned = ScanPlanner(statement, *select, *largest, shape, scan).plan(stream.key, is_nested);
-        if (!planned) continue;
-        edits.insert(edits.end(), planned->begin(), planned->end());
-        return out.scans.push_back(std::move(scan));
+    const std::optional<ScannedSelect> select = ScannedSelect::of(query, written);
+    if (!select || written.from.size() > 1 || select->is_compound) out.keeps_order = false;
+    const bool is_nested = query.span.first > 0;
+    bool may_group = true;  // only one table of a join can stand for several rows
+    for (const PushedStream& each : streams_of(statement, written)) {
+        const auto joins_on_member = [](const syntax::Expr& part) { return part.is(syntax::Op::member_value); };
+        const bool needs_key = each.table->on != nullptr && contains(*each.table->on, joins_on_member);
+        bool has_keys = false;
+        for (const Mode mode : {Mode::groups, Mode::parts, Mode::rows}) {
+            if (!select || out.scans.size() == pushed_scans_max || (each.stream.is_small && !needs_key)) break;
+            if (mode != Mode::rows && !may_group) continue;
+            PushedScan scan;
+            scan.stream = each.shape.name;
+            scan.name = std::string(pushed_prefix) + std::to_string(out.scans.size());
+            scan.mode = mode;
+            scan.is_joined = written.from.size() > 1;
+            if (!ScanPlanner(statement, *select, *each.table, each.shape, scan)
+                     .plan(each.stream.key, is_nested, planned))
+                continue;
+            has_keys = !scan.finds_by_key;
+            out.scans.push_back(std::move(scan));
+            break;
+        }
+        may_group = may_group && each.table->join == syntax::Join::left;
+        if (needs_key && !has_keys) out.misses_join_key = true;
     }
+}
+
+// After all other edits, because it copies text that the other tables' scans have changed.
+void add_equalities(const PushedStatement& statement, PlannedScans& planned) {
+    std::vector<Edit> added;
+    for (const auto& [test, other, key] : planned.equalities) {
+        const std::string value = apply_edits(statement.sql, statement.tree.begin(other->span),
+                                              statement.tree.end(other->span), planned.edits, nullptr);
+        const std::size_t end = statement.tree.end(test->span);
+        added.push_back(
+            {Edit::Order::closes, end, end, " AND (" + value + ") = " + key});  // with the value's collation
+    }
+    planned.edits.insert(planned.edits.end(), added.begin(), added.end());
 }
 
 bool allows_pushdown(const std::vector<Token>& tokens) {
@@ -427,7 +565,8 @@ std::optional<Pushdown> push_down(const std::string& sql, const PushdownCatalog&
     const auto parsed = syntax::read_query(sql, syntax::Grammar::sqlite);
     if (!parsed || !allows_pushdown(parsed.value().tokens)) return std::nullopt;
     const syntax::Tree& tree = parsed.value().tree;
-    std::vector<Edit> edits = number_parameters(tree);
+    PlannedScans planned{number_parameters(tree), {}};
+    std::vector<Edit>& edits = planned.edits;
     const auto edited = [&] {
         keep_names(tree, edits);
         return apply_edits(sql, 0, sql.size(), edits, nullptr);
@@ -439,8 +578,9 @@ std::optional<Pushdown> push_down(const std::string& sql, const PushdownCatalog&
             if (select->rows.empty()) in_text_order[select->span.first] = {&query, select};
     Pushdown out;
     for (const auto& [first, select] : in_text_order)
-        push_select_down({sql, tree, catalog}, *select.first, *select.second, out, edits);
+        push_select_down({sql, tree, catalog}, *select.first, *select.second, out, planned);
     if (out.scans.empty()) return std::nullopt;
+    add_equalities({sql, tree, catalog}, planned);
     out.sql = edited();
     return out;
 }

@@ -1,14 +1,16 @@
-// Moves work from SQLite into the scan of a stream. Each SELECT of a statement that reads a stream is rewritten to read
-// a table that has done part of the work, in one of three modes:
+// Moves work from SQLite into the scan of a stream. Each stream in each SELECT of a statement is replaced by a table
+// that has done part of the work, in one of three modes:
 //
 //   rows    SELECT ts, payload->>'$.a' FROM s WHERE n > 5 ORDER BY ts DESC LIMIT 9
 //           The table has the rows that pass the conditions, in their order, with JSON members as columns. With ORDER
-//           BY and LIMIT it leaves out rows that cannot be among the first.
+//           BY and LIMIT it leaves out rows that cannot be among the first, and so it does for the first
+//           rows of each group (detail/first_rows.h).
 //   groups  SELECT path, count(*) FROM s GROUP BY 1 HAVING sum(n) > 5
 //           The table has the finished groups. GROUP BY goes, and HAVING becomes WHERE.
 //   parts   SELECT c.name, sum(s.n) FROM s JOIN c ON c.id = s.id GROUP BY 1
 //           The table has partial sums of rows that agree in everything else that the query reads. SQLite joins,
-//           filters and adds up those. A group may come in any number of parts.
+//           filters and adds up those. A group may come in any number of parts. The other streams of a join
+//           come as rows.
 //
 // Only what is known to keep the answer is moved. `NOT INDEXED` after any table's name turns all of it off.
 #pragma once
@@ -112,7 +114,7 @@ struct PushdownCatalog {
     struct Stream {
         std::int64_t rows = 0;
         std::vector<int> key;   // columns by which events are looked up without a scan
-        bool is_small = false;  // on its own, not worth a scan
+        bool is_small = false;  // not worth a scan, except for the key of a join
     };
     std::function<const TableShape*(std::string_view name)> find;
     std::function<std::optional<Stream>(const std::string& name)> stream;  // nullopt: no stream

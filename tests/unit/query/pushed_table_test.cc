@@ -75,7 +75,96 @@ class RandomWorld {
         }
     }
 
+    // `o` is a short stream with the columns of `s`. The order of a join's rows is open, so these have their own.
+    std::string join_query() {
+        const std::string kind = pick({"JOIN", "JOIN", "LEFT JOIN", "LEFT JOIN", "RIGHT JOIN", "FULL JOIN"});
+        const std::string small = pick({"o", "o", "o", "(SELECT *, _offset, _value FROM o)", "named"});
+        const bool is_first = prng_.below(2) == 0;
+        const std::string tables = (is_first ? "s" : small) + " a " + kind + " " + (is_first ? small : "s") + " b";
+        const std::string equal = join_key("a") + " = " + join_key("b");
+        const std::string more = pick({"", "", " AND " + join_test(), " AND " + join_key("b") + " = " + join_key("a")});
+        const std::string where = pick({"", " WHERE " + join_test(), " WHERE " + join_test() + " AND " + join_test()});
+        const std::string sums =
+            "count(*), count(b._offset), sum(" + pick({"a.n", "b.n", "a._offset * b._offset"}) + ")";
+        const std::string with =
+            "WITH named AS (SELECT n, r, t COLLATE NOCASE AS t, ok, ts, doc, _offset, _value FROM o) ";
+        switch (prng_.below(7)) {
+            case 0:
+                return with + "SELECT a._offset, b._offset, quote(" + join_key("a") + "), quote(" + join_key("b") +
+                       ") FROM " + tables + " ON " + equal + more + where + " ORDER BY 1, 2, 3, 4";
+            case 1:
+                return with + "SELECT " + pick({"a.ok", "b.ok", "a.n % 2"}) + ", " + sums + " FROM " + tables + " ON " +
+                       equal + more + where + " GROUP BY 1 ORDER BY 1";
+            case 2:
+                return with + "SELECT n, " + pick({"count(*), sum(a.r > 1)", sums}) + " FROM " + tables +
+                       pick({" USING (n)", " USING (t, n)"}) + pick({where, " WHERE n > 1", " WHERE n IS NULL"}) +
+                       " GROUP BY 1 ORDER BY 1";
+            case 3:
+                return "SELECT n, count(*) FROM " +
+                       pick({"s NATURAL " + kind + " (SELECT n, ok FROM o)",
+                             "(SELECT n, t FROM o) NATURAL " + kind + " s"}) +
+                       pick({"", " WHERE n < 3", " WHERE r > 0"}) + " GROUP BY 1 ORDER BY 1";
+            case 4:
+                return "SELECT _offset, (SELECT count(*) FROM s b WHERE " + equal + more + ") FROM o a WHERE " +
+                       pick({"", "NOT "}) + "EXISTS (SELECT 1 FROM s b WHERE b.n = a.n AND " + join_test() +
+                       ") ORDER BY 1";
+            case 5:
+                return "SELECT " + sums + ", count(name) FROM s a " + pick({"", "LEFT "}) + "JOIN o b ON " + equal +
+                       " " + kind + " c ON code = " + join_key(pick({"a", "b"})) + more + where;
+            default:
+                return "SELECT " + sums + " FROM s a, s b WHERE a.n = b.n AND a.ts < b.ts AND a.t = 'a' AND " +
+                       join_test();
+        }
+    }
+
+    std::string first_rows_query() {
+        const std::string where = pick({"", " WHERE " + condition()});
+        const std::string key = value() + pick({"", "", ", " + value()});
+        const std::string order =
+            value() + pick({"", " DESC", " NULLS LAST", " DESC NULLS FIRST"}) + pick({"", ", r DESC"});
+        const std::string window =
+            "(" + pick({"PARTITION BY " + key, "PARTITION BY " + key, ""}) + " ORDER BY " + order + ")";
+        const std::string function = pick({"row_number()", "row_number()", "rank()", "dense_rank()"});
+        const std::string call = function + " OVER " + window;
+        const std::string test =
+            pick({" = 1", " <= 2", " < 4", " BETWEEN 2 AND 3", " > 1", " = 1 OR n = 2", " <= 1 AND n > 1"});
+        const std::string items = "SELECT _partition, _offset, " + pick({"n", "*"});
+        switch (prng_.below(6)) {
+            case 0:
+                return "SELECT * FROM (" + items + ", " + call + " AS place" +
+                       pick({"", "", ", count(*) OVER " + window, ", lead(n) OVER " + window}) + " FROM s" + where +
+                       ") WHERE place" + test;
+            case 1:
+                return "WITH g AS (" + items + ", " + function + " OVER w AS place FROM s" + where + " WINDOW w AS " +
+                       window + ") SELECT *" + pick({"", ", (SELECT count(*) FROM g)"}) + " FROM g WHERE g.place" +
+                       test;
+            case 2:
+                return items + " FROM s" + where + " QUALIFY " + call + test;
+            case 3:
+                return items + ", " + call + " AS place FROM s" + where + " QUALIFY place" + test;
+            case 4:
+                return "SELECT DISTINCT ON (" + key + ")" + items.substr(6) + " FROM s" + where + " ORDER BY " +
+                       pick({"", key + ", "}) + order;
+            default:
+                return "SELECT t, sum(count(*)) OVER w FROM s" + where + " GROUP BY 1 WINDOW w AS (ORDER BY " +
+                       pick({"t", "count(*), t", "sum(n), t"}) + ")";
+        }
+    }
+
   private:
+    std::string join_key(const std::string& table) {
+        const std::string of = table + ".";
+        return pick({of + "n", of + "n", of + "r", of + "t", of + "t", of + "doc->>'m'", of + "_value->>'x'",
+                     "lower(" + of + "t)", of + "n + 1", "coalesce(" + of + "n, 1)", of + "t COLLATE NOCASE",
+                     "CAST(" + of + "n AS TEXT)", "+" + of + "t"});
+    }
+
+    std::string join_test() {
+        const std::string key = join_key(pick({"a", "b"}));
+        return pick({key + " IS NULL", key + " IS NOT NULL", key + " > 1", key + " = 'a'", "a.ts < b.ts", "1 = 1",
+                     "(" + key + " = 1 OR a.ok)", "coalesce(b.ok, 1)", "coalesce(b.n, 1) = a.n"});
+    }
+
     std::string pick(const Choices& choices) { return choices[prng_.below(choices.size())]; }
 
     TestEvent event() {
@@ -241,12 +330,45 @@ TEST_CASE("pushed scans: generated queries over column files, older files, reten
         BothPaths::Answers answers = (i % 2 == 0 ? alone : threaded).run(text);
         if (answers.pushed.empty()) continue;
         ++pushed;
+        // The worker reports the original's error, so only the reason has to agree.
+        if (constexpr std::string_view own = "error: internal query: "; answers.pushed.starts_with(own))
+            answers.pushed.replace(0, own.size(), "error: ");
         // A value may be converted for a row that SQLite never gets to, and the other way round.
         for (std::string* answer : {&answers.plain, &answers.pushed})
             if (answer->ends_with("warned")) answer->resize(answer->size() - 6);
         CHECK(answers.pushed == answers.plain);
     }
     CHECK(pushed > queries * 3 / 4);
+}
+
+TEST_CASE("pushed scans: generated joins, and the first rows of each group") {
+    const char* const asked = std::getenv("WEIR_TEST_QUERIES");  // NOLINT(concurrency-mt-unsafe): no thread runs yet
+    const int queries = asked == nullptr ? 300 : std::stoi(asked);
+    SmallShard shard;
+    RandomWorld world(static_cast<std::uint64_t>(queries));
+    const auto codes = shard.add_stream(4, "CREATE STREAM c (code INTEGER, name TEXT) PARTITIONS 1");
+    shard.entry(*codes, 1, {{0, {{1, R"({"code":1,"name":"1"})"}, {1, R"({"name":"a"})"}, {1, R"({"code":2})"}}}});
+    const std::string columns = RandomWorld::first_columns + std::string(", late INTEGER") + RandomWorld::clauses;
+    const auto stream = shard.add_stream(5, columns);
+    world.send(shard, *shard.add_stream(6, "CREATE STREAM o" + columns.substr(columns.find(" ("))), 1);
+    world.send(shard, *stream, 6);
+    SteppedCompactor(shard).catch_up();
+    world.send(shard, *stream, 2);
+    // The second has room for only a few groups.
+    BothPaths roomy(shard), cramped(shard, {.rows_min = 0, .group_bytes_max = 1'000});
+    int pushed = 0;
+    for (int i = 0; i < queries; ++i) {
+        const std::string text = i % 2 == 0 ? world.join_query() : world.first_rows_query();
+        INFO(text);
+        BothPaths::Answers answers = (i % 3 == 0 ? cramped : roomy).run(text);
+        if (answers.pushed.empty()) continue;
+        ++pushed;
+        for (std::string* answer : {&answers.plain, &answers.pushed})
+            if (answer->ends_with("warned")) answer->resize(answer->size() - 6);
+        CHECK_FALSE(answers.plain.starts_with("error"));
+        CHECK(answers.pushed == answers.plain);
+    }
+    CHECK(pushed > queries * 9 / 10);
 }
 
 TEST_CASE("pushed scans: parameters, names and warnings are those of the original") {

@@ -39,7 +39,10 @@ void is_scanned_as(const std::string& text, const std::string& want, const std::
     std::string shown;
     for (const PushedScan& scan : got.scans)
         shown += (shown.empty() ? "" : ", ") + std::string(modes.at(static_cast<std::size_t>(scan.mode))) +
-                 (scan.top ? " top" : "");
+                 (!scan.top                     ? ""
+                  : scan.top->partition.empty() ? " top"
+                                                : " firsts") +
+                 (scan.finds_by_key ? " by key" : "");
     CHECK(shown == want);
     if (!want_sql.empty()) CHECK(got.sql == want_sql);
 }
@@ -78,12 +81,39 @@ TEST_CASE("pushdown: rows are filtered, and cut to the first of an order") {
     is_scanned_as("SELECT sum(code) FROM s JOIN c ON code = n WHERE n > 1", "rows");
 }
 
+TEST_CASE("pushdown: every stream of a join or a subquery is scanned") {
+    is_scanned_as(
+        "SELECT count(*) FROM s a JOIN s b ON a.n = b.n AND b.path = 'x' WHERE a.n > 1", "parts, rows",
+        R"sql(SELECT coalesce(sum("weir 0 0"), 0) AS "count(*)" FROM "weir 0" a JOIN "weir 1" b ON a.n = b.n AND 1 WHERE 1)sql");
+    is_scanned_as(
+        "SELECT name FROM c LEFT JOIN s ON n + 1 = code AND n > 1 WHERE n < 9", "rows",
+        R"(SELECT name FROM c LEFT JOIN "weir 0" AS "s" ON n + 1 = code AND (code) = "weir 0 key 0" AND 1 WHERE n < 9)");
+    is_scanned_as("SELECT count(*) FROM s JOIN (SELECT code AS n FROM c) USING (n)", "parts");
+    is_scanned_as("SELECT count(*) FROM s RIGHT JOIN c ON n = code", "rows");
+    is_scanned_as("SELECT count(*) FROM s NATURAL JOIN c", "rows");
+    is_scanned_as("SELECT (SELECT count(*) FROM s WHERE n = code) FROM c", "rows");
+    is_scanned_as("SELECT sum(count(*)) OVER w FROM s GROUP BY n WINDOW w AS (ORDER BY n)", "parts");
+    is_scanned_as("WITH a AS (SELECT n FROM s UNION ALL SELECT doc->>'n' FROM s) SELECT sum(n) FROM a", "rows, rows");
+    is_scanned_as("SELECT n FROM c JOIN s ON id = name", "rows by key");
+    is_scanned_as("SELECT n FROM (SELECT * FROM s) WHERE id = 'a'", "rows by key");
+}
+
+TEST_CASE("pushdown: the first rows of each group") {
+    const std::string numbered = "(SELECT *, row_number() OVER (PARTITION BY path ORDER BY ts DESC) AS k FROM s)";
+    is_scanned_as("SELECT * FROM " + numbered + " WHERE k = 1", "rows firsts");
+    is_scanned_as("WITH a AS " + numbered + " SELECT * FROM c LEFT JOIN a ON n = code AND ? >= a.k", "rows firsts");
+    is_scanned_as("SELECT * FROM " + numbered + " WHERE k > 1", "rows");
+    is_scanned_as("SELECT * FROM " + numbered + " WHERE n = 1", "rows");
+    is_scanned_as("SELECT * FROM c FULL JOIN " + numbered + " ON k = 1", "rows");
+    is_scanned_as("WITH a AS " + numbered + " SELECT * FROM a, a b WHERE a.k = 1", "rows");
+    is_scanned_as("SELECT * FROM (SELECT *, rank() OVER (PARTITION BY path ORDER BY ts) AS n FROM s) WHERE n = 1",
+                  "rows");
+}
+
 TEST_CASE("pushdown: other statements stay as they are") {
     for (const char* text : {"SELECT * FROM s LIMIT 5", "SELECT count(*) FROM s NOT INDEXED",
                              "SELECT count(*) FROM s WHERE id IN ('a', 'b')", "SELECT n FROM s WHERE _offset > 5",
-                             "SELECT count(*) FROM c", "SELECT count(*) FROM c LEFT JOIN s ON n = code",
-                             "SELECT count(*) FROM s RIGHT JOIN c ON n = code", "SELECT count(*) FROM s NATURAL JOIN c",
-                             "SELECT (SELECT count(*) FROM s WHERE n = code) FROM c", "SELECT max(rowid) FROM s",
+                             "SELECT count(*) FROM c", "SELECT max(rowid) FROM s",
                              "WITH a AS (SELECT count(*) FROM s), s AS (SELECT 1) SELECT * FROM a",
                              "SELECT json_array(json_extract(doc, '$.a')) FROM s WHERE n = 1", "SELECT",
                              "SELECT count(*) FROM s WHERE", ""})

@@ -215,6 +215,7 @@ Result<Vector> TermEvaluator::evaluate_in_sqlite(const ScanTerm& term, std::vect
 }
 
 Status TermEvaluator::apply(const Filter& filter, Block& block, BlockQueue& blocks) const {
+    if (filter.narrows) return filter.narrows(block, blocks);
     const Vector& values = *TRY(evaluate(filter.condition.term, block, blocks));
     if (filter.condition.kind == FilterKind::is_like && !values.holds_only(store::ValueType::text))
         return apply({{FilterKind::is_present, filter.condition.general}}, block, blocks);

@@ -25,6 +25,7 @@ struct Filter {
     OwnedValue constant = {};
     bool lets_nulls_pass = false;
     std::function<bool(std::string_view)> matches = {};
+    std::function<Status(Block&, BlockQueue&)> narrows = {};  // if set, it chooses the rows in the condition's place
 };
 
 class TermEvaluator {

@@ -72,15 +72,16 @@ std::vector<ScanNode> operands_of(ScanNode node) {
 
 std::optional<ScannedSelect> ScannedSelect::of(const syntax::Query& query, const syntax::Select& select) {
     const bool is_behind_in = !select.items.empty() && select.items[0].span.empty();  // x IN name
-    if (select.from.empty() || !select.windows.empty() || is_behind_in) return std::nullopt;
+    if (select.from.empty() || is_behind_in) return std::nullopt;
     ScannedSelect out{query, select, query.selects.size() > 1};
     for (const syntax::Table& table : select.from) {
-        if (table.form == syntax::Table::Form::group || table.is_natural || !table.using_columns.empty() ||
-            table.join == syntax::Join::right || table.join == syntax::Join::full)
-            return std::nullopt;
-        std::ranges::transform(table.args, std::back_inserter(out.joins), scan_node);
-        if (table.on != nullptr) out.joins.push_back(scan_node(table.on));
+        if (table.form == syntax::Table::Form::group) return std::nullopt;
+        if (table.join == syntax::Join::right || table.join == syntax::Join::full) out.has_right_join = true;
+        if (table.is_natural || !table.using_columns.empty()) out.shares_names = true;
+        std::ranges::transform(table.args, std::back_inserter(out.arguments), scan_node);
     }
+    for (const syntax::Window* window : select.windows)
+        std::ranges::transform(parts_of(*window), std::back_inserter(out.arguments), scan_node);
     for (const syntax::Item& item : select.items)
         out.items.push_back(scan_node(item.value));
     std::ranges::transform(select.group_by, std::back_inserter(out.group_by), scan_node);
@@ -140,8 +141,14 @@ void ScanTerms::resolve(ScanNode node) {
     const auto column = std::ranges::find_if(columns, [&](const auto& known) { return same_word(known.first, name); });
     const auto item = std::ranges::find_if(
         select.items, [&](const syntax::Item& known) { return known.alias && same_word(*known.alias, name); });
+    // A name that tables share means the first table's column, or after a RIGHT JOIN any of them.
+    const bool may_be_shared = table_.written.is_natural ||
+                               (table_.select.has_right_join && table_.select.shares_names) ||
+                               std::ranges::any_of(table_.written.using_columns,
+                                                   [&](const std::string& used) { return same_word(used, name); });
     const bool is_column =
-        column != columns.end() && (is_bare || (node->path.size() == 2 && same_word(node->path[0].text, table_.alias)));
+        column != columns.end() &&
+        (is_bare ? !may_be_shared : node->path.size() == 2 && same_word(node->path[0].text, table_.alias));
     const bool is_item = is_bare && item != select.items.end() && node->span.first >= select.items_end;
     const bool is_sorted = std::ranges::count(table_.select.order_by, node) > 0;
     Facts& facts = facts_.at(node);
@@ -298,6 +305,14 @@ std::size_t ScanTerms::term(ScanNode node) {
     if (bucket_size(node) > 0) kind = TermKind::bucket;
     if (keeps_numbers && input_of(operand_at(node, 0)) != none) kind = TermKind::number;
     return add_term(node, text(node), kind);
+}
+
+std::size_t ScanTerms::column_term(std::size_t column) {
+    const std::string sql = "(" + quoted_name(table_.shape.columns[column].first) + ")";
+    const auto known = std::ranges::find(scan_.terms, sql, &PushedScan::Term::sql);
+    if (known != scan_.terms.end()) return static_cast<std::size_t>(known - scan_.terms.begin());
+    scan_.terms.push_back({TermKind::input, sql, {column}});
+    return scan_.terms.size() - 1;
 }
 
 std::size_t ScanTerms::number_term(ScanNode node) {

@@ -24,14 +24,16 @@ std::vector<ScanNode> operands_of(ScanNode node);
 
 // A SELECT with the clauses of its query. One side of a UNION or the like has no ORDER BY or LIMIT of its own.
 struct ScannedSelect {
-    // nullopt: it has no FROM, or has NATURAL, USING, RIGHT, FULL, joins in parentheses, WINDOW or MATCH.
+    // nullopt: it has no FROM, or has joins in parentheses or MATCH.
     static std::optional<ScannedSelect> of(const syntax::Query& query, const syntax::Select& select);
 
     const syntax::Query& query;
     const syntax::Select& select;
     bool is_compound = false;
-    std::vector<ScanNode> items = {};  // nullptr: *
-    std::vector<ScanNode> joins = {};  // ON conditions and the arguments of table functions
+    bool has_right_join = false;           // or FULL
+    bool shares_names = false;             // by USING or NATURAL
+    std::vector<ScanNode> items = {};      // nullptr: *
+    std::vector<ScanNode> arguments = {};  // of table functions, and the terms of named windows
     std::vector<ScanNode> group_by = {}, order_by = {};
     ScanNode having = nullptr, limit = nullptr, offset = nullptr;
     std::vector<ScanNode> nodes = {};  // all outside of subqueries, each after its operands
@@ -43,6 +45,7 @@ struct ScannedTable {
     const ScannedSelect& select;
     const TableShape& shape;
     std::string alias;
+    const syntax::Table& written;
 };
 
 class ScanTerms {
@@ -71,6 +74,7 @@ class ScanTerms {
 
     std::string text(ScanNode node);  // over the table of all inputs
     std::size_t term(ScanNode node);
+    std::size_t column_term(std::size_t column);
     std::size_t number_term(ScanNode node);  // what sum() makes of it
     std::size_t truth_term(ScanNode node);   // NULL where it does not hold
     void add_condition(ScanNode node);

@@ -1,0 +1,110 @@
+// Spill files, and the hash table of a join that lives in them.
+#include "store/spill.h"
+
+#include "base/prng.h"
+#include "store/detail/kept_rows.h"
+
+#include <catch2/catch_test_macros.hpp>
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+using namespace weir;
+using namespace weir::store;
+
+namespace {
+
+struct StringDisk final : SpillDisk {
+    Result<std::uint64_t> grow() override {
+        if (bytes.size() >= bytes_max) return Error{Errc::too_large, "no more"};
+        bytes.resize(bytes.size() + limits::mib);
+        return std::uint64_t{bytes.size()};
+    }
+    Status write(std::uint64_t offset, std::string_view from) override {
+        if (offset + from.size() > bytes.size()) return Error{Errc::io, "beyond the end"};
+        bytes.replace(offset, from.size(), from);
+        return {};
+    }
+    Status read(std::uint64_t offset, std::span<char> to) override {
+        bytes.copy(to.data(), to.size(), offset);
+        return {};
+    }
+    std::string bytes;
+    std::size_t bytes_max = SIZE_MAX;
+};
+
+// Rows of a key and a text. Half of them have the key 7; some have none, or one that may equal anything.
+struct SkewedRows final : Scan {
+    Result<bool> next() override {
+        text.assign(++number % 1'000 == 0 ? 50'000 : 3, static_cast<char>('a' + number % 26));
+        return number <= 5'000;
+    }
+    Value column(int index) override {
+        if (index == 1) return Value::of(std::string_view(text));
+        if (number % 1'001 == 0) return Value::of(std::string_view("1e3"));
+        return number % 50 == 1 ? Value::null() : Value::of(number % 2 == 0 ? std::int64_t{7} : number % 311);
+    }
+    std::int64_t row_id() override { return number; }
+    std::int64_t number = 0;
+    std::string text;
+};
+
+}  // namespace
+
+TEST_CASE("spill: files in memory and on the disk hold what was written, and reuse their space") {
+    StringDisk disk;
+    SpillSpace space(&disk, 2 * SpillSpace::extent_bytes);
+    {
+        std::array<SpillFile, 2> files{SpillFile(space), SpillFile(space)};
+        std::array<std::string, 2> wanted;
+        Prng prng(1);
+        for (int step = 0; step < 200; ++step) {
+            const std::size_t which = prng.below(2), offset = prng.below(wanted[which].size() + 1);
+            const std::string bytes(prng.below(400'000), static_cast<char>(step));
+            REQUIRE(files[which].write(offset, bytes));
+            wanted[which].replace(offset, bytes.size(), bytes);
+            wanted[which].resize(std::min<std::size_t>(wanted[which].size(), 500'000 + prng.below(500'000)));
+            files[which].truncate(wanted[which].size());
+            std::string got(files[which].size(), '\0');
+            REQUIRE(files[which].read(0, got));
+            REQUIRE((got == wanted[which]));
+        }
+        CHECK(disk.bytes.size() == 2 * limits::mib);
+        disk.bytes_max = disk.bytes.size();
+        CHECK(files[0].write(0, std::string(3 * limits::mib, 'x')).error().detail == "no more");
+    }
+    space.forget_disk();
+}
+
+TEST_CASE("spill: a join finds the same rows in memory and in merged runs") {
+    std::map<std::int64_t, std::vector<std::string>> wanted;
+    std::vector<std::string> odd;
+    const auto shown = [](Scan& row) { return std::to_string(row.row_id()) + std::string(row.column(1).text); };
+    for (SkewedRows rows; rows.next().value();) {
+        const Value key = rows.column(0);
+        if (key.type != ValueType::null)
+            (key.type == ValueType::text ? odd : wanted[key.integer]).push_back(shown(rows));
+    }
+    for (const std::size_t bytes_max : {64 * limits::kib, 16 * limits::mib}) {
+        StringDisk disk;
+        SpillSpace space(&disk, 0);
+        const auto kept = std::make_shared<store::detail::KeptRows>(std::vector{0}, std::vector{true, true},
+                                                                    record::FingerprintKey{1}, space);
+        SkewedRows rows;
+        REQUIRE(kept->fill(rows, bytes_max, {}));
+        CHECK(kept->bytes() <= bytes_max);
+        CHECK(disk.bytes.empty() == (bytes_max > limits::mib));
+        store::detail::KeptRows::Found found(kept);
+        for (std::int64_t key = 0; key < 320; ++key) {
+            std::vector<std::string> got, all = wanted[key];
+            all.insert(all.end(), odd.begin(), odd.end());
+            for (found.find({Value::of(key)}); found.next().value();)
+                got.push_back(shown(found));
+            CHECK((got == all));
+        }
+    }
+}
