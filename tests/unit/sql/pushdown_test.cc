@@ -63,7 +63,7 @@ TEST_CASE("pushdown: finished groups replace GROUP BY") {
 
 TEST_CASE("pushdown: parts are for what SQLite must still join, filter or group") {
     is_scanned_as("SELECT name, sum(n) AS k FROM s JOIN c ON code = n GROUP BY 1", "parts",
-                  R"(SELECT name, weir_sum("weir 0 0") AS k FROM "weir 0" AS "s" JOIN c ON code = n GROUP BY 1)");
+                  R"(SELECT name, weir_sum("weir 0 1") AS k FROM "weir 0" AS "s" JOIN c ON code = n GROUP BY 1)");
     is_scanned_as("SELECT path, sum(n) FROM s", "parts");
     is_scanned_as("SELECT path, max(n) FROM s", "rows");  // the path of the first row with that n
     is_scanned_as("SELECT count(*) FROM s GROUP BY path COLLATE NOCASE", "parts");
@@ -84,7 +84,7 @@ TEST_CASE("pushdown: rows are filtered, and cut to the first of an order") {
 TEST_CASE("pushdown: every stream of a join or a subquery is scanned") {
     is_scanned_as(
         "SELECT count(*) FROM s a JOIN s b ON a.n = b.n AND b.path = 'x' WHERE a.n > 1", "parts, rows",
-        R"sql(SELECT coalesce(sum("weir 0 0"), 0) AS "count(*)" FROM "weir 0" a JOIN "weir 1" b ON a.n = b.n AND 1 WHERE 1)sql");
+        R"sql(SELECT coalesce(sum("weir 0 1"), 0) AS "count(*)" FROM "weir 0" a JOIN "weir 1" b ON a.n = b.n AND 1 WHERE 1)sql");
     is_scanned_as(
         "SELECT name FROM c LEFT JOIN s ON n + 1 = code AND n > 1 WHERE n < 9", "rows",
         R"(SELECT name FROM c LEFT JOIN "weir 0" AS "s" ON n + 1 = code AND (code) = "weir 0 key 0" AND 1 WHERE n < 9)");
