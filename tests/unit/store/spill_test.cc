@@ -40,7 +40,8 @@ struct StringDisk final : SpillDisk {
 // Rows of a key and a text. Half of them have the key 7; some have none, or one that may equal anything.
 struct SkewedRows final : Scan {
     Result<bool> next() override {
-        text.assign(++number % 1'000 == 0 ? 50'000 : 3, static_cast<char>('a' + number % 26));
+        ++number;
+        text.assign(number % 1'000 == 0 ? 50'000 : 3, static_cast<char>('a' + number % 26));
         return number <= 5'000;
     }
     Value column(int index) override {
