@@ -195,7 +195,7 @@ TEST_CASE("a join reads a source twice, not once for each row of the other table
     CHECK(f.run("SELECT count(*), sum(a.n - b.n) FROM a JOIN b USING (k)") == "35716,0");
     CHECK(outer->scans + inner->scans == 3);
     CHECK(f.run("SELECT count(*) FROM a WHERE n > (SELECT avg(n) FROM b WHERE b.k = a.k)") == "248");
-    CHECK(outer->scans + inner->scans == 4);  // the same rows, asked in the same way: they are there still
+    CHECK(outer->scans + inner->scans == 6);  // each statement keeps rows for itself
     // Other bounds for each row: what is kept is read once more, without them, and then serves all.
     inner->prunes = true;
     CHECK(f.run("SELECT count(*) FROM a CROSS JOIN b ON b.k = a.k AND b.n > a.n") == "17608");
@@ -220,7 +220,7 @@ TEST_CASE("a join on the key finds some rows by it, and reads all when they are 
     CHECK(inner->scans == 20);
     inner->scans = 0;
     CHECK(f.run("SELECT count(*), sum(b.n) FROM a CROSS JOIN b ON b.k = a.k") == "500,249500");
-    CHECK(inner->scans == 64 - 20 + 1);  // those before count
+    CHECK(inner->scans == 64 + 1);
     CHECK(f.run("SELECT count(*) FROM a WHERE NOT EXISTS (SELECT 1 FROM b WHERE b.k = a.n)") == "250");
 }
 
@@ -236,8 +236,9 @@ TEST_CASE("a join looks rows up in a sorted table until it has read as many as t
     REQUIRE(f.reader->add_source("b", inner));
     CHECK(f.run("SELECT count(*) FROM a CROSS JOIN b ON b.k = a.k AND b.n = a.n WHERE a.n < 5") == "5");
     CHECK(inner->scans == 5);
+    inner->scans = 0;
     CHECK(f.run("SELECT count(*) FROM a CROSS JOIN b ON b.k = a.k AND b.n = a.n") == "500");
-    CHECK(inner->scans < 5 + 500 / 50);
+    CHECK(inner->scans <= 500 / 50 + 2);
 }
 
 TEST_CASE("values that SQLite calls equal meet in a join of sources, whatever their types") {
