@@ -7,6 +7,7 @@
 #include "store/native_functions.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <string>
 #include <utility>
@@ -183,7 +184,7 @@ class GroupRows final : public store::Scan {
     static std::vector<std::size_t> terms_of(const sql::PushedScan& scan) {
         std::vector<std::size_t> terms;
         for (const sql::PushedScan::Output& output : scan.outputs)
-            terms.insert(terms.end(), {output.term, output.filter});
+            std::ranges::copy(output.terms(), std::back_inserter(terms));
         return terms;
     }
 
@@ -281,7 +282,7 @@ class PushedTable final : public store::TableSource {
             return terms;
         }
         for (const sql::PushedScan::Output& output : scan_.outputs)
-            terms.insert(terms.end(), {output.term, output.filter});
+            std::ranges::copy(output.terms(), std::back_inserter(terms));
         return terms;
     }
 

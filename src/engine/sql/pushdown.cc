@@ -396,44 +396,9 @@ class ScanPlanner {
                (node->filter == nullptr || rewrite(scan_node(node->filter)));
     }
 
-    // nullopt: the scan cannot compute it.
-    std::optional<Output> output_of(ScanNode node) {
-        static constexpr std::pair<std::string_view, Output::Kind> kinds[] = {
-            {"count", Output::Kind::count},
-            {"sum", Output::Kind::sum},
-            {"total", Output::Kind::total},
-            {"avg", Output::Kind::avg},
-            {"min", Output::Kind::min},
-            {"max", Output::Kind::max},
-            {"median", Output::Kind::percentile_cont},
-            {"percentile_cont", Output::Kind::percentile_cont},
-            {"percentile_disc", Output::Kind::percentile_disc},
-            {"approx_quantile", Output::Kind::approx_quantile}};
-        const syntax::Expr& call = *node;
-        const std::vector<ScanNode> arguments = operands_of(node);
-        const ScanNode filter = scan_node(call.filter);
-        Output out;
-        for (const auto& [name, kind] : kinds)
-            if (name == call.text) out.kind = kind;
-        if (call.is_distinct && out.kind != Output::Kind::count) return std::nullopt;
-        if (call.is_distinct) out.kind = Output::Kind::count_distinct;
-        if (scan_.mode == Mode::parts && out.kind >= Output::Kind::count_distinct) return std::nullopt;
-        if (filter != nullptr && !terms_[filter].is_own) return std::nullopt;
-        for (std::size_t i = 0; i < arguments.size(); ++i)
-            if (!(i == 0 ? terms_.is_term(arguments[i]) : terms_.is_constant(arguments[i]))) return std::nullopt;
-        if (filter != nullptr) out.filter = terms_.truth_term(filter);
-        if (arguments.empty()) return out;
-        const bool is_percentile = out.kind >= Output::Kind::percentile_cont;
-        const bool takes_numbers = is_percentile || (out.kind >= Output::Kind::sum && out.kind <= Output::Kind::avg);
-        out.term = takes_numbers ? terms_.number_term(arguments[0]) : terms_.term(arguments[0]);
-        if (is_percentile) out.share = arguments.size() > 1 ? terms_.text(arguments[1]) : "0.5";
-        out.is_descending = arguments.size() > 2;
-        return out;
-    }
-
     bool rewrite_aggregate(ScanNode node) {
         const syntax::Expr& call = *node;
-        std::optional<Output> computed = output_of(node);
+        std::optional<Output> computed = terms_.aggregate(node, scan_.mode == Mode::parts);
         if (!computed) {
             // These do not care how many rows a part stands for.
             const bool ignores_repeats = call.is_distinct || call.text == "min" || call.text == "max";
@@ -445,7 +410,10 @@ class ScanPlanner {
         };
         const Output::Kind kind = computed->kind;
         std::string text;
-        if (scan_.mode == Mode::groups) {
+        if (call.text.starts_with("json_group_")) {
+            const std::string ends = call.text.ends_with("array") ? "[]" : "{}";
+            text = "('" + ends.substr(0, 1) + "' || coalesce(" + column(kind) + ", '') || '" + ends.substr(1) + "')";
+        } else if (scan_.mode == Mode::groups) {
             text = "coalesce(" + column(kind) + ", NULL)";
         } else if (kind == Output::Kind::count) {
             text = "coalesce(sum(" + column(kind) + "), 0)";

@@ -41,13 +41,35 @@ struct PushedScan {
         enum class Kind : std::uint8_t {
             input,
             bucket,  // bucket(input, grain_ms)
-            number,  // its input, wherever that is a number
             other,
+            // The rest follow from their `operands`, wherever those have types that need no conversion.
+            number,  // its operand, if that is a number
+            text,    // its operand, if that is text
+            add,
+            subtract,
+            multiply,
+            divide,
+            remainder,
+            compare,  // by `orders`
+            length,
+            absolute,
+            floor,
+            ceiling,
+            to_integer,
+            to_real,
+            is_null,
+            logical_not,
+            all_of,
+            any_of,
+            choice,  // WHEN, THEN, WHEN, THEN ... [ELSE]
+            coalesce,
         };
         Kind kind = Kind::other;
         std::string sql;  // over a table of all inputs
         std::vector<std::size_t> inputs = {};
         std::int64_t grain_ms = 1;  // above 1: its only input is a time, and it has one value in each such bucket
+        std::vector<std::size_t> operands = {};  // terms
+        unsigned orders = 0;                     // as in Condition
     };
     struct Condition {
         enum class Kind : std::uint8_t { is_present, compares, is_like };
@@ -70,6 +92,7 @@ struct PushedScan {
             min,
             max,
             count_distinct,
+            function,  // one of store::GroupStates
             percentile_cont,
             percentile_disc,
             approx_quantile,
@@ -80,6 +103,16 @@ struct PushedScan {
         std::string share = {};     // SQL, of a percentile
         bool is_descending = false;
         std::string name = {};
+        std::string function = {};
+        std::vector<std::size_t> arguments = {};  // terms, of a function
+        std::size_t distinct = none;              // a term; only the first row with each of its values counts
+        // All that it reads. Some may be `none`.
+        std::vector<std::size_t> terms() const {
+            std::vector<std::size_t> all = {term, filter, distinct};
+            for (const std::size_t argument : arguments)
+                all.push_back(argument);
+            return all;
+        }
         bool operator==(const Output&) const = default;
     };
     struct Top {  // ORDER BY term ... LIMIT limit OFFSET offset

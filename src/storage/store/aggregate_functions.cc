@@ -8,6 +8,8 @@
 //   weir_join(x, separator, flags, key...)
 //                                    string_agg with ORDER BY. flags: 'u' if DISTINCT, then 'a' or 'd' for each key
 //   weir_only(x)                     the first x, even if it is NULL, with a warning if there is a second
+//
+// Scans keep the same states (GroupStates) and add rows in the same order, so their results are equal to the last bit.
 #include "store/detail/function_table.h"
 #include "store/detail/value_order.h"
 #include "store/native_functions.h"
@@ -15,6 +17,7 @@
 #include <algorithm>
 #include <cmath>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -23,22 +26,36 @@ namespace weir::store::detail {
 namespace {
 
 using Arguments = std::span<sqlite3_value*>;
+using ArgumentValues = std::span<const Value>;
+
+constexpr std::size_t tree_node_bytes = 112;
 
 // A value that outlives its row.
 class KeptValue {
   public:
-    explicit KeptValue(sqlite3_value* argument) : value_(value_of(argument)), text_(value_.text) {}
-    Value get() const { return {value_.type, value_.integer, value_.real, text_}; }
-    bool operator<(const KeptValue& other) const { return compare_values(get(), other.get()) < 0; }
+    explicit KeptValue(const Value& value) { set(value); }
+    void set(const Value& value) {
+        type_ = value.type;
+        integer_ = value.integer;
+        real_ = value.real;
+        if (!value.text.empty() || !text_.empty()) text_ = value.text;
+    }
+    Value get() const { return {type_, integer_, real_, text_}; }
+    std::size_t bytes() const { return sizeof *this + text_.size(); }
 
   private:
-    Value value_;
+    ValueType type_ = ValueType::null;
+    std::int64_t integer_ = 0;
+    double real_ = 0;
     std::string text_;
 };
 
-std::vector<KeptValue> kept_values(Arguments arguments) {
-    return {arguments.begin(), arguments.end()};
-}
+struct KeptOrder {
+    using is_transparent = void;
+    static const Value& of(const Value& value) { return value; }
+    static Value of(const KeptValue& kept) { return kept.get(); }
+    bool operator()(const auto& a, const auto& b) const { return compare_values(of(a), of(b)) < 0; }
+};
 
 long double wide(const Value& number) {
     return number.type == ValueType::real ? static_cast<long double>(number.real)
@@ -86,23 +103,36 @@ class Percentile {
     bool are_whole_ = true;
 };
 
+// The states below work on values. `takes` says how arguments are converted first, and bytes() is about what a state
+// holds on the heap. Only those with remove() can follow a frame whose start moves.
+enum class StateTakes : std::uint8_t { values, numbers, three_texts };
+
 // Of equally frequent values the least.
 class MostFrequent {
   public:
-    void add(sqlite3_context*, Arguments arguments) {
-        if (!has_null(1, arguments.data())) ++counts_[KeptValue(arguments[0])];
+    static constexpr StateTakes takes = StateTakes::values;
+    void add(ArgumentValues row) {
+        if (row[0].type == ValueType::null) return;
+        auto found = counts_.find(row[0]);
+        if (found == counts_.end()) {
+            found = counts_.emplace(KeptValue(row[0]), 0).first;
+            bytes_ += tree_node_bytes + row[0].text.size();
+        }
+        ++found->second;
     }
-    void remove(sqlite3_context*, Arguments arguments) {
-        const auto found = counts_.find(KeptValue(arguments[0]));
+    void remove(ArgumentValues row) {
+        const auto found = counts_.find(row[0]);
         if (found != counts_.end() && --found->second == 0) counts_.erase(found);
     }
-    void show(sqlite3_context* context) const {
+    Value result(std::string&) const {
         const auto best = std::ranges::max_element(counts_, {}, [](const auto& entry) { return entry.second; });
-        if (best != counts_.end()) set_result(context, best->first.get(), false);
+        return best == counts_.end() ? Value::null() : best->first.get();
     }
+    std::size_t bytes() const { return bytes_; }
 
   private:
-    std::map<KeptValue, std::int64_t> counts_;
+    std::map<KeptValue, std::int64_t, KeptOrder> counts_;
+    std::size_t bytes_ = 0;
 };
 
 enum class Spread : std::uint8_t { covariance, deviation, correlation };
@@ -112,35 +142,46 @@ enum class Spread : std::uint8_t { covariance, deviation, correlation };
 template <Spread spread, bool is_sample>
 class Moments {
   public:
-    void add(sqlite3_context* context, Arguments arguments) { update(context, arguments, 1); }
-    void remove(sqlite3_context* context, Arguments arguments) { update(context, arguments, -1); }
-    void show(sqlite3_context* context) const {
-        const long double divisor = spread == Spread::correlation ? std::sqrt(xx_ * yy_) : count_ - (is_sample ? 1 : 0);
-        if (!(divisor > 0)) return;
+    static constexpr StateTakes takes = StateTakes::numbers;
+    void add(ArgumentValues row) { update(row, 1); }
+    void remove(ArgumentValues row) { update(row, -1); }
+    Value result(std::string&) const {
+        const auto count = static_cast<long double>(count_);
+        const long double divisor = spread == Spread::correlation ? std::sqrt(xx_ * yy_) : count - (is_sample ? 1 : 0);
+        if (!(divisor > 0)) return Value::null();
         const long double quotient = xy_ / divisor;
-        sqlite3_result_double(
-            context, static_cast<double>(spread == Spread::deviation ? std::sqrt(std::max(quotient, 0.0L)) : quotient));
+        const auto real =
+            static_cast<double>(spread == Spread::deviation ? std::sqrt(std::max(quotient, 0.0L)) : quotient);
+        return std::isnan(real) ? Value::null() : Value::of(real);
     }
+    static std::size_t bytes() { return 0; }
 
   private:
-    void update(sqlite3_context* context, Arguments arguments, long double sign) {
-        const Value first = number_argument(context, arguments.front()),
-                    last = number_argument(context, arguments.back());
-        if (first.type == ValueType::null || last.type == ValueType::null) return;
+    void update(ArgumentValues row, int sign) {
+        if (row.front().type == ValueType::null || row.back().type == ValueType::null) return;
         count_ += sign;
         if (count_ == 0) {
             *this = {};
             return;
         }
-        const long double x = wide(first), y = wide(last), dx = x - mean_x_, dy = y - mean_y_;
-        mean_x_ += sign * dx / count_;
-        mean_y_ += sign * dy / count_;
-        xx_ += sign * dx * (x - mean_x_);
-        yy_ += sign * dy * (y - mean_y_);
-        xy_ += sign * dx * (y - mean_y_);
+        const auto count = static_cast<long double>(count_);
+        const auto with_sign = [sign](long double number) { return sign > 0 ? number : -number; };
+        const long double x = wide(row.front()), dx = with_sign(x - mean_x_);
+        mean_x_ += dx / count;
+        if (row.size() == 1) {
+            xy_ += dx * (x - mean_x_);
+            return;
+        }
+        const long double y = wide(row.back()), dy = with_sign(y - mean_y_);
+        mean_y_ += dy / count;
+        xy_ += dx * (y - mean_y_);
+        if (spread != Spread::correlation) return;
+        xx_ += dx * (x - mean_x_);
+        yy_ += dy * (y - mean_y_);
     }
 
-    long double count_ = 0, mean_x_ = 0, mean_y_ = 0, xx_ = 0, yy_ = 0, xy_ = 0;
+    std::int64_t count_ = 0;
+    long double mean_x_ = 0, mean_y_ = 0, xx_ = 0, yy_ = 0, xy_ = 0;
 };
 
 void refuse_moving_frame(sqlite3_context* context) {
@@ -152,22 +193,31 @@ void refuse_moving_frame(sqlite3_context* context) {
 template <bool is_greatest, bool has_measure>
 class PickedRow {
   public:
-    void add(sqlite3_context* context, Arguments arguments) {
-        const std::size_t needed = has_measure ? 1 : 0;
-        if (arguments.size() <= needed)
-            return fail_with(context, has_measure ? "arg_max(x, y) and arg_min(x, y) need two arguments"
-                                                  : "first(x) and last(x) need an argument");
-        if (!has_null(1, &arguments[needed]) && (row_.empty() || is_better(arguments))) row_ = kept_values(arguments);
+    static constexpr StateTakes takes = StateTakes::values;
+    static constexpr std::size_t needed = has_measure ? 1 : 0;  // rows without this argument are left out
+    static constexpr const char* too_few =
+        has_measure ? "arg_max(x, y) and arg_min(x, y) need two arguments" : "first(x) and last(x) need an argument";
+    void add(ArgumentValues row) {
+        if (row[needed].type == ValueType::null) return;
+        if (row_.empty()) {
+            row_ = std::vector<KeptValue>(row.begin(), row.end());
+        } else if (is_better(row)) {
+            for (std::size_t i = 0; i < row.size(); ++i)
+                row_[i].set(row[i]);
+        }
     }
-    static void remove(sqlite3_context* context, Arguments) { refuse_moving_frame(context); }
-    void show(sqlite3_context* context) const {
-        if (!row_.empty()) set_result(context, row_[0].get(), false);
+    Value result(std::string&) const { return row_.empty() ? Value::null() : row_[0].get(); }
+    std::size_t bytes() const {
+        std::size_t all = 0;
+        for (const KeptValue& value : row_)
+            all += value.bytes();
+        return all;
     }
 
   private:
-    bool is_better(Arguments arguments) const {
-        for (std::size_t i = 1; i < arguments.size(); ++i) {
-            const int order = compare_values(value_of(arguments[i]), row_[i].get());
+    bool is_better(ArgumentValues row) const {
+        for (std::size_t i = 1; i < row.size(); ++i) {
+            const int order = compare_values(row[i], row_[i].get());
             if (order != 0) return (order > 0) == (is_greatest && (!has_measure || i == 1));
         }
         return is_greatest && !has_measure;
@@ -180,7 +230,7 @@ class OnlyRow {
   public:
     void add(sqlite3_context* context, Arguments arguments) {
         if (!row_.empty()) return warn(context, Warnings::Kind::rows, {});
-        row_ = kept_values(arguments);
+        row_.emplace_back(value_of(arguments[0]));
     }
     static void remove(sqlite3_context* context, Arguments) { refuse_moving_frame(context); }
     void show(sqlite3_context* context) const {
@@ -193,17 +243,20 @@ class OnlyRow {
 
 class OrderedJoin {
   public:
-    void add(sqlite3_context*, Arguments arguments) {
-        if (arguments.size() < 3 || has_null(1, arguments.data())) return;
-        separator_ = argument_text(arguments[1]);
-        flags_ = argument_text(arguments[2]);
-        std::vector<KeptValue> keys = kept_values(arguments.subspan(3));
-        std::string text(argument_text(arguments[0]));
-        if (!flags_.starts_with('u') || seen_.insert(text).second) items_.push_back({std::move(text), std::move(keys)});
+    static constexpr StateTakes takes = StateTakes::three_texts;
+    void add(ArgumentValues row) {
+        if (row.size() < 3 || row[0].type == ValueType::null) return;
+        separator_ = row[1].text;
+        flags_ = row[2].text;
+        const bool is_distinct = flags_.starts_with('u');
+        if (is_distinct && !seen_.emplace(row[0].text).second) return;
+        items_.push_back({std::string(row[0].text), std::vector<KeptValue>(row.begin() + 3, row.end())});
+        bytes_ += 2 * (sizeof(Item) + row[0].text.size()) + (is_distinct ? tree_node_bytes : 0);
+        for (const KeptValue& key : items_.back().keys)
+            bytes_ += key.bytes();
     }
-    static void remove(sqlite3_context* context, Arguments) { refuse_moving_frame(context); }
-    void show(sqlite3_context* context) {
-        if (items_.empty()) return;
+    Value result(std::string& out) {
+        if (items_.empty()) return Value::null();
         const std::string_view directions = std::string_view(flags_).substr(flags_.starts_with('u') ? 1 : 0);
         std::ranges::stable_sort(items_, [directions](const Item& a, const Item& b) {
             for (std::size_t i = 0; i < std::min(a.keys.size(), directions.size()); ++i) {
@@ -212,11 +265,12 @@ class OrderedJoin {
             }
             return false;
         });
-        std::string out;
+        out.clear();
         for (const Item& item : items_)
             out += (&item == items_.data() ? "" : separator_) + item.text;
-        give_string(context, out);
+        return Value::of(std::string_view(out));
     }
+    std::size_t bytes() const { return bytes_; }
 
   private:
     struct Item {
@@ -226,6 +280,84 @@ class OrderedJoin {
     std::vector<Item> items_;
     std::set<std::string> seen_;
     std::string separator_, flags_;
+    std::size_t bytes_ = 0;
+};
+
+// group_concat(text [, separator]), only for scans: SQLite has its own.
+class Concatenation {
+  public:
+    void add(ArgumentValues row) {
+        if (row[0].type == ValueType::null) return;
+        if (has_text_) text_ += row.size() > 1 ? row[1].text : ",";
+        text_ += row[0].text;
+        has_text_ = true;
+    }
+    Value result(std::string&) const { return has_text_ ? Value::of(std::string_view(text_)) : Value::null(); }
+    std::size_t bytes() const { return 2 * text_.size(); }
+
+  private:
+    std::string text_;
+    bool has_text_ = false;
+};
+
+// Gives a state the arguments of SQLite's calls.
+template <class State>
+class CalledState {
+  public:
+    void add(sqlite3_context* context, Arguments arguments) {
+        if constexpr (requires { State::too_few; }) {
+            if (arguments.size() <= State::needed) return fail_with(context, State::too_few);
+        }
+        state_.add(converted(context, arguments));
+    }
+    void remove(sqlite3_context* context, [[maybe_unused]] Arguments arguments) {
+        if constexpr (requires { &State::remove; })
+            state_.remove(converted(context, arguments));
+        else
+            refuse_moving_frame(context);
+    }
+    void show(sqlite3_context* context) {
+        std::string scratch;
+        set_result(context, state_.result(scratch), false);
+    }
+
+  private:
+    ArgumentValues converted(sqlite3_context* context, Arguments arguments) {
+        row_.clear();
+        for (sqlite3_value* argument : arguments) {
+            Value value = State::takes == StateTakes::numbers ? number_argument(context, argument) : value_of(argument);
+            if (State::takes == StateTakes::three_texts && row_.size() < 3 && value.type != ValueType::null)
+                value = Value::of(argument_text(argument));
+            row_.push_back(value);
+        }
+        return row_;
+    }
+
+    State state_;
+    std::vector<Value> row_;
+};
+
+template <class State>
+class StatesOfGroups final : public GroupStates {
+  public:
+    static std::unique_ptr<GroupStates> make() { return std::make_unique<StatesOfGroups>(); }
+    void resize(std::size_t groups) override { states_.resize(groups); }
+    void add(std::span<const std::uint32_t> groups, ArgumentValues arguments) override {
+        const std::size_t width = groups.empty() ? 0 : arguments.size() / groups.size();
+        for (std::size_t row = 0; row < groups.size(); ++row) {
+            State& state = states_[groups[row]];
+            heap_bytes_ -= state.bytes();
+            state.add(arguments.subspan(row * width, width));
+            heap_bytes_ += state.bytes();
+        }
+    }
+    Value result(std::size_t group) override { return states_[group].result(scratch_); }
+    std::size_t memory_bytes() const override { return states_.capacity() * sizeof(State) + heap_bytes_; }
+
+  private:
+    std::vector<State> states_;
+    std::size_t heap_bytes_ = 0;
+    std::string scratch_;
 };
 
 // SQLite keeps a pointer for each group or window, and calls `finish` once for it, also if the statement ends early.
@@ -269,15 +401,33 @@ Status add_aggregate(sqlite3* db, Warnings* warnings, const char* name, std::ini
     return {};
 }
 
-using SampleCovariance = Moments<Spread::covariance, true>;
-using PopulationCovariance = Moments<Spread::covariance, false>;
-using SampleDeviation = Moments<Spread::deviation, true>;
-using PopulationDeviation = Moments<Spread::deviation, false>;
-using Correlation = Moments<Spread::correlation, false>;
-using FirstRow = PickedRow<false, false>;
-using LastRow = PickedRow<true, false>;
-using LeastRow = PickedRow<false, true>;
-using GreatestRow = PickedRow<true, true>;
+struct SharedAggregate {
+    const char* name;
+    int arguments;  // -1: any number
+    Status (*add_to)(sqlite3*, Warnings*, const char*, std::initializer_list<int>);
+    std::unique_ptr<GroupStates> (*make_states)();
+};
+
+template <class State>
+constexpr SharedAggregate shared_aggregate(const char* name, int arguments) {
+    return {name, arguments, add_aggregate<CalledState<State>>, StatesOfGroups<State>::make};
+}
+
+constexpr SharedAggregate shared_aggregates[] = {
+    shared_aggregate<MostFrequent>("mode", 1),
+    shared_aggregate<Moments<Spread::covariance, true>>("var_samp", 1),
+    shared_aggregate<Moments<Spread::covariance, true>>("covar_samp", 2),
+    shared_aggregate<Moments<Spread::covariance, false>>("var_pop", 1),
+    shared_aggregate<Moments<Spread::covariance, false>>("covar_pop", 2),
+    shared_aggregate<Moments<Spread::deviation, true>>("stddev_samp", 1),
+    shared_aggregate<Moments<Spread::deviation, false>>("stddev_pop", 1),
+    shared_aggregate<Moments<Spread::correlation, false>>("corr", 2),
+    shared_aggregate<PickedRow<false, false>>("first", -1),
+    shared_aggregate<PickedRow<true, false>>("last", -1),
+    shared_aggregate<PickedRow<false, true>>("arg_min", -1),
+    shared_aggregate<PickedRow<true, true>>("arg_max", -1),
+    shared_aggregate<OrderedJoin>("weir_join", -1),
+};
 
 }  // namespace
 
@@ -286,20 +436,19 @@ Status register_aggregate_functions(sqlite3* db, Warnings* warnings) {
     TRY(add_aggregate<Percentile<Rank::continuous>>(db, warnings, "percentile_cont", {2, 3}));
     TRY(add_aggregate<Percentile<Rank::discrete>>(db, warnings, "percentile_disc", {2, 3}));
     TRY(add_aggregate<Percentile<Rank::discrete_real>>(db, warnings, "approx_quantile", {2}));
-    TRY(add_aggregate<MostFrequent>(db, warnings, "mode", {1}));
-    TRY(add_aggregate<SampleCovariance>(db, warnings, "var_samp", {1}));
-    TRY(add_aggregate<SampleCovariance>(db, warnings, "covar_samp", {2}));
-    TRY(add_aggregate<PopulationCovariance>(db, warnings, "var_pop", {1}));
-    TRY(add_aggregate<PopulationCovariance>(db, warnings, "covar_pop", {2}));
-    TRY(add_aggregate<SampleDeviation>(db, warnings, "stddev_samp", {1}));
-    TRY(add_aggregate<PopulationDeviation>(db, warnings, "stddev_pop", {1}));
-    TRY(add_aggregate<Correlation>(db, warnings, "corr", {2}));
-    TRY(add_aggregate<FirstRow>(db, warnings, "first", {-1}));
-    TRY(add_aggregate<LastRow>(db, warnings, "last", {-1}));
-    TRY(add_aggregate<LeastRow>(db, warnings, "arg_min", {-1}));
-    TRY(add_aggregate<GreatestRow>(db, warnings, "arg_max", {-1}));
-    TRY(add_aggregate<OnlyRow>(db, warnings, "weir_only", {1}));
-    return add_aggregate<OrderedJoin>(db, warnings, "weir_join", {-1});
+    for (const SharedAggregate& each : shared_aggregates)
+        TRY(each.add_to(db, warnings, each.name, {each.arguments}));
+    return add_aggregate<OnlyRow>(db, warnings, "weir_only", {1});
 }
 
 }  // namespace weir::store::detail
+
+namespace weir::store {
+
+std::unique_ptr<GroupStates> GroupStates::make(std::string_view name) {
+    for (const detail::SharedAggregate& each : detail::shared_aggregates)
+        if (name == each.name) return each.make_states();
+    return name == "group_concat" ? detail::StatesOfGroups<detail::Concatenation>::make() : nullptr;
+}
+
+}  // namespace weir::store

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <cstring>
 
 namespace weir::store {
 
@@ -49,6 +50,17 @@ std::function<bool(std::string_view text)> like_matcher(std::string_view pattern
     return [compiled = detail::Pattern(detail::PatternKind::unicode_like, pattern)](std::string_view text) {
         return compiled.matches(text);
     };
+}
+
+// Each byte but those of the form 10xxxxxx begins a character. Eight are looked at together.
+std::int64_t length_of(std::string_view text) {
+    constexpr std::uint64_t ones = 0x0101010101010101;
+    std::size_t length = text.size();
+    for (std::uint64_t word = 0; text.size() >= sizeof word; text.remove_prefix(sizeof word)) {
+        std::memcpy(&word, text.data(), sizeof word);
+        length -= (word >> 7 & ~word >> 6 & ones) * ones >> 56;
+    }
+    return static_cast<std::int64_t>(length) - std::ranges::count_if(text, [](char c) { return (c & 0xc0) == 0x80; });
 }
 
 Value percentile_of(Rank rank, double share, std::uint64_t count, bool are_whole,

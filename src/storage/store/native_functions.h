@@ -5,8 +5,11 @@
 #include "record/json_look_up.h"
 #include "store/value.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -21,9 +24,26 @@ Value value_of_piece(const record::JsonPiece& piece, std::string& scratch);
 // `text LIKE pattern` in a query. Empty: the pattern is too long.
 std::function<bool(std::string_view text)> like_matcher(std::string_view pattern);
 
+std::int64_t length_of(std::string_view text);  // length(): in characters
+
 enum class Rank : std::uint8_t { continuous, discrete, discrete_real };
 // The percentile `share` of `count` numbers, of which there is at least one. `at(i)` is the i-th in their order.
 Value percentile_of(Rank rank, double share, std::uint64_t count, bool are_whole,
                     const std::function<long double(std::uint64_t)>& at);
+
+// The states of one aggregate of aggregate_functions.cc, for many groups.
+class GroupStates {
+  public:
+    // Null: there is none with this name. Percentiles have none.
+    static std::unique_ptr<GroupStates> make(std::string_view name);
+    virtual ~GroupStates() = default;
+
+    virtual void resize(std::size_t groups) = 0;
+    // One row for each of `groups`, in the order of the rows. `arguments` has those of one row after the other: numbers
+    // or NULL where the aggregate takes numbers, and text or NULL where it takes text.
+    virtual void add(std::span<const std::uint32_t> groups, std::span<const Value> arguments) = 0;
+    virtual Value result(std::size_t group) = 0;  // valid until the next call
+    virtual std::size_t memory_bytes() const = 0;
+};
 
 }  // namespace weir::store

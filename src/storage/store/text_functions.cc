@@ -2,6 +2,7 @@
 
 #include "store/detail/function_table.h"
 #include "store/detail/pattern.h"
+#include "store/native_functions.h"
 
 #include <algorithm>
 #include <cstring>
@@ -129,10 +130,6 @@ std::size_t skip_characters(std::string_view text, std::size_t from, std::int64_
             ++from;
     }
     return from;
-}
-
-std::int64_t length_of(std::string_view text) {
-    return static_cast<std::int64_t>(text.size()) - std::ranges::count_if(text, continues);
 }
 
 void count_characters(sqlite3_context* context, int, sqlite3_value** arguments) {

@@ -49,6 +49,7 @@ class BothPaths {
         std::string plain, pushed;      // the second is empty if nothing was moved; errors begin with "error"
         std::uint64_t log_records = 0;  // that the second read; not counted with threads
         bool met_damage = false;
+        bool is_grouped = false;  // the first scan gives finished groups
     };
     Answers run(const std::string& text, const std::vector<store::Value>& parameters = {}) {
         must(reader_->begin_snapshot());
@@ -61,6 +62,7 @@ class BothPaths {
         Answers answers{answer(query.sql, parameters), ""};
         *counters_ = {};
         if (pushed) {
+            answers.is_grouped = pushed->scans[0].mode == sql::PushedScan::Mode::groups;
             std::vector<store::Value> used = parameters;
             used.resize(sql::parameter_count(pushed->sql));
             answers.pushed = answer(pushed->sql, used);

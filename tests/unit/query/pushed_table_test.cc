@@ -23,7 +23,7 @@ using Choices = std::vector<std::string>;
 class RandomWorld {
   public:
     static constexpr const char* first_columns =
-        "CREATE STREAM s (n INTEGER, r REAL, t TEXT, ok BOOLEAN, ts TIMESTAMP, doc JSON";
+        "CREATE STREAM s (n INTEGER, r REAL, t TEXT, ok BOOLEAN, ts TIMESTAMP, doc JSON, big INTEGER, wide REAL";
     static constexpr const char* clauses = ", EVENT TIME ts) PARTITIONS 2";
 
     explicit RandomWorld(std::uint64_t seed) : prng_(seed) {}
@@ -151,6 +151,12 @@ class RandomWorld {
         }
     }
 
+    // The value of an expression in each row, with its type and all its digits.
+    std::string query_of_operators() {
+        return "SELECT first(" + computed(1 + static_cast<int>(prng_.below(3))) +
+               ") FROM s GROUP BY _partition, _offset";
+    }
+
   private:
     std::string join_key(const std::string& table) {
         const std::string of = table + ".";
@@ -181,6 +187,8 @@ class RandomWorld {
         json += member("r", {"0.1", "1", "2.5", "1e30", "-3"});
         json += member("t", texts);
         json += member("ok", {"true", "false"});
+        json += member("big", {"9223372036854775807", "-9223372036854775808", "9007199254740993", "-1", "0", "3"});
+        json += member("wide", {"9007199254740992.0", "9223372036854775808.0", "-1e308", "-0.0", "0.5", "-2.5"});
         json += member("late", {"7", "8"});
         json += member(pick({"x", "\\u0078"}), mixed);
         json += member("x", {"99"});
@@ -189,7 +197,29 @@ class RandomWorld {
         return {ms, json + "\"q\": 12345678901234567890}, \"ts\": " + std::to_string(ms) + "}"};
     }
 
+    // Operators over all types, and over numbers at which integers overflow or REALs round.
+    std::string computed(int depth = 2) {
+        if (depth == 0 || prng_.below(8) == 0)
+            return prng_.below(6) == 0
+                       ? pick({"t", "doc->>'m'", "'1'", "'a'", "NULL", "length(t)", "doc"})
+                       : pick({"n", "r", "ok", "late", "big", "big", "wide", "wide", "0", "-1", "2", "0.5"});
+        const auto next = [&] { return "(" + computed(depth - 1) + ")"; };
+        const std::string a = next(), b = next(), c = next();
+        const std::string order = pick({" < ", " <= ", " > ", " >= ", " = ", " <> "});
+        if (prng_.below(2) == 0) return a + pick({" + ", " - ", " * ", " / ", " % ", order}) + b;
+        return pick({"-" + a, "NOT " + a, a + " AND " + b, a + " OR " + b + " OR " + c, "t" + order + "lower(t)",
+                     a + pick({" IS NULL", " IS NOT NULL", " NOTNULL"}),
+                     a + pick({"", " NOT"}) + " BETWEEN " + b + " AND " + c,
+                     a + pick({"", " NOT"}) + pick({" IN (1, 2.5)", " IN (3, NULL)", " IN ('1', 'a')"}),
+                     "CASE WHEN " + a + " THEN " + b + pick({"", " ELSE " + c, " WHEN r > 1 THEN t"}) + " END",
+                     "CASE " + a + " WHEN " + b + " THEN n" + pick({"", " ELSE " + c}) + " END",
+                     "iif(" + a + ", " + b + ", " + c + ")", "coalesce(" + a + ", " + b + ")",
+                     pick({"length", "floor", "ceil"}) + a, "abs(" + a + " / 2)",
+                     "CAST(" + a + " AS " + pick({"INTEGER", "REAL", "TEXT"}) + ")"});
+    }
+
     std::string value() {
+        if (prng_.below(4) == 0) return "coalesce(" + computed() + ", n)";
         return pick({"n",
                      "r",
                      "t",
@@ -225,6 +255,7 @@ class RandomWorld {
     }
 
     std::string condition() {
+        if (prng_.below(4) == 0) return "(" + computed() + ")";
         const std::string left =
             pick({"n", "r", "t", "ok", "late", "_partition", "doc->>'m'", "_value->>'x'", "n % 3", "lower(t)", "+n"});
         const std::string constant = pick({"1", "2", "2.5", "'a'", "'1'", "NULL", "-5", "8", "1 + 1"});
@@ -238,8 +269,22 @@ class RandomWorld {
                      "n IN (SELECT code FROM c)"});
     }
 
+    std::string other_aggregate(const std::string& number) {
+        const std::string x = value(), y = value();
+        return pick({pick({"stddev(", "stddev_pop(", "variance(", "var_pop("}) + pick({"", "DISTINCT "}) + number + ")",
+                     pick({"corr(", "covar_samp(", "covar_pop("}) + number + ", n)",
+                     pick({"arg_max(", "arg_min("}) + x + ", " + y + ")", pick({"first(", "last("}) + x + ")",
+                     pick({"first(", "last("}) + x + " ORDER BY " + y + ")", "mode(" + x + ")",
+                     pick({"avg", "total", "median"}) + "(DISTINCT " + number + ")", "total(" + computed() + ")",
+                     "group_concat(" + pick({x, "DISTINCT " + x, x + ", t"}) + ")",
+                     "string_agg(" + pick({"", "DISTINCT "}) + x + ", ';' ORDER BY " + y + " DESC)",
+                     "array_agg(" + pick({"n", "t", "DISTINCT r"}) + ")", "json_group_object(t, r)",
+                     "count_if(" + condition() + ")"});
+    }
+
     std::string aggregate() {
-        const std::string number = pick({"n", "r", "ok", "late", "doc->>'m'", "n * 2", "t"});
+        const std::string number = pick({"n", "r", "ok", "late", "doc->>'m'", "n * 2", "t", "n / r"});
+        if (prng_.below(2) == 0) return other_aggregate(number) + pick({"", "", " FILTER (WHERE " + condition() + ")"});
         return pick({"count(*)", "count(" + value() + ")", "count(DISTINCT " + value() + ")", "sum(" + number + ")",
                      "avg(" + number + ")", "total(" + number + ")",
                      pick({"min(", "max("}) + pick({"n", "r", "t", "ts"}) + ")", "median(" + number + ")",
@@ -294,7 +339,7 @@ std::string worker_answer(SmallShard& shard, const std::string& text) {
 
 TEST_CASE("pushed scans: generated queries over column files, older files, retention and a live tail") {
     const char* const asked = std::getenv("WEIR_TEST_QUERIES");  // NOLINT(concurrency-mt-unsafe): no thread runs yet
-    const int queries = asked == nullptr ? 300 : std::stoi(asked);
+    const int queries = asked == nullptr ? 450 : std::stoi(asked);
     SmallShard shard;
     RandomWorld world(static_cast<std::uint64_t>(queries));
     const auto codes = shard.add_stream(4, "CREATE STREAM c (code INTEGER, name TEXT) PARTITIONS 1");
@@ -322,7 +367,7 @@ TEST_CASE("pushed scans: generated queries over column files, older files, reten
             files.catch_up();
             world.send(shard, *stream, 1);
         }
-        const std::string text = world.query();
+        const std::string text = i % 3 == 2 ? world.query_of_operators() : world.query();
         INFO(text);
         // A group of 1 and 1.0 may show either, and SQLite takes that of the row with the min() or max().
         const auto has = [&text](std::string_view part) { return text.find(part) != std::string::npos; };
@@ -392,6 +437,31 @@ TEST_CASE("pushed scans: parameters, names and warnings are those of the origina
     CHECK(both.run("SELECT sum(a) FROM s").pushed == "error: the query ran out of time");
 }
 
+TEST_CASE("pushed scans: every aggregate is computed in the scan") {
+    SmallShard shard;
+    counted_stream(shard, 30);
+    BothPaths both(shard);
+    for (const std::string call :
+         {"stddev(a)", "var_pop(a) FILTER (WHERE a > 3)", "corr(a, a * b)", "covar_samp(a, b)", "arg_max(text, a)",
+          "arg_min(a, text)", "first(a)", "last(a)", "mode(a / 7)", "sum(DISTINCT a)", "bool_or(a > 28)",
+          "string_agg(a, '')", "string_agg(a, ',' ORDER BY a DESC)", "array_agg(a)", "json_group_object(a, text)"}) {
+        INFO(call);
+        const BothPaths::Answers answers = both.run("SELECT b % 4, " + call + " FROM s GROUP BY 1");
+        CHECK(answers.is_grouped);
+        CHECK(answers.pushed == answers.plain);
+    }
+}
+
+TEST_CASE("pushed scans: a branch that is not taken neither fails nor warns") {
+    SmallShard shard;
+    counted_stream(shard, 30);
+    BothPaths both(shard);
+    answers_alike(both, "SELECT sum(CASE WHEN a >= 0 THEN a ELSE text->>'a' END) FROM s");
+    answers_alike(both, "SELECT sum(coalesce(a, text::integer)) FROM s");
+    answers_alike(both, "SELECT count(*) FROM s WHERE a >= b OR text::integer > 0");
+    CHECK(both.run("SELECT sum(abs(a - 9223372036854775807 - 1) > 0) FROM s").pushed.ends_with("integer overflow"));
+}
+
 TEST_CASE("pushed scans: groups that do not fit into memory come in passes or in parts") {
     SmallShard shard;
     counted_stream(shard, 1500);
@@ -399,6 +469,8 @@ TEST_CASE("pushed scans: groups that do not fit into memory come in passes or in
     answers_alike(both, "SELECT a, count(*), sum(b) FROM s GROUP BY a");
     answers_alike(both, "SELECT b, median(a), count(DISTINCT a) FROM s GROUP BY b");
     answers_alike(both, "SELECT count(DISTINCT a), count(*), count(DISTINCT b), max(a) FROM s");
+    answers_alike(both, "SELECT a, stddev(b), arg_max(text, b), mode(b), group_concat(b) FROM s GROUP BY a");
+    answers_alike(both, "SELECT count(DISTINCT a), sum(DISTINCT b), var_pop(a), last(a ORDER BY b) FROM s");
     answers_alike(both, "SELECT a, count(*), rank() OVER (ORDER BY a) FROM s GROUP BY a");
 }
 

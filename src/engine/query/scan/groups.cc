@@ -58,6 +58,33 @@ std::vector<Code> best_codes(const Vector& values, const Selection& rows, const 
     return best;
 }
 
+// Calls `use` with a function that says whether one entry is less than another. With a `sign` of -1: greater.
+template <class Use>
+auto with_order(const Vector& values, int sign, const Use& use) {
+    const std::int64_t* const numbers = values.entries.data();
+    if (values.holds_only(store::ValueType::integer))
+        return use([=](Code a, Code b) { return sign > 0 ? numbers[a] < numbers[b] : numbers[a] > numbers[b]; });
+    if (values.holds_only(store::ValueType::text))
+        return use([&](Code a, Code b) {
+            return sign > 0 ? values.text(a) < values.text(b) : values.text(a) > values.text(b);
+        });
+    return use([&](Code a, Code b) { return a != b && sign * store::order_of(values.entry(a), values.entry(b)) < 0; });
+}
+
+// The rows that first(), last(), arg_min() or arg_max() may pick: no other row of their group has a better first key.
+Selection pickable_rows(const sql::PushedScan::Output& pick, const FilteredBlocks& blocks, Selection rows,
+                        const Combination& local) {
+    const Vector& keys = blocks.values(pick.arguments[1]);
+    const Vector& needed = pick.function.starts_with("arg") ? keys : blocks.values(pick.arguments[0]);
+    std::erase_if(rows, [&](Code row) { return needed.codes[row] == 0; });
+    with_order(keys, pick.function == "first" || pick.function == "arg_min" ? 1 : -1, [&](const auto& is_before) {
+        const std::vector<Code> best = best_codes(keys, rows, local, is_before);
+        std::erase_if(
+            rows, [&](Code row) { return keys.codes[row] != 0 && is_before(best[local.ids[row]], keys.codes[row]); });
+    });
+    return rows;
+}
+
 }  // namespace
 
 std::pair<std::uint32_t, bool> KeyTable::insert(std::string_view wanted, std::uint64_t hash) {
@@ -106,6 +133,8 @@ Groups::Groups(const sql::PushedScan& scan, const std::vector<double>& shares, r
     for (std::size_t i = 0; i < scan.outputs.size(); ++i) {
         aggregates_[i].output = &scan.outputs[i];
         aggregates_[i].share = shares[i];
+        if (scan.outputs[i].kind == OutputKind::function)
+            aggregates_[i].states = store::GroupStates::make(scan.outputs[i].function);
         if (scan.outputs[i].kind == OutputKind::key) key_terms_.push_back(scan.outputs[i].term);
     }
     // Without GROUP BY there is one group, even of no rows.
@@ -117,7 +146,8 @@ void Groups::make_room() {
     for (Aggregate& each : aggregates_) {
         const OutputKind kind = each.output->kind;
         const bool is_extreme = kind == OutputKind::min || kind == OutputKind::max;
-        if (kind == OutputKind::key) continue;
+        if (each.states) each.states->resize(size());
+        if (kind == OutputKind::key || each.states) continue;
         if (is_extreme) each.extremes.resize(size());
         if (!is_extreme) each.counts.resize(size());
         if (is_sum(kind)) each.wholes.resize(size());
@@ -189,9 +219,14 @@ Status Groups::add(const FilteredBlocks& blocks) {
                 return groups[local.ids[row]] == other_pass || (filter != nullptr && filter->codes[row] == 0);
             });
         }
-        const Grouped block{takes_all ? passed : chosen, local, groups};
+        const bool is_distinct = output.distinct != sql::PushedScan::none;
+        if (is_distinct)
+            chosen = new_values(each, blocks.values(output.distinct), {takes_all ? passed : chosen, local, groups});
+        const Grouped block{takes_all && !is_distinct ? passed : chosen, local, groups};
         if (block.rows.empty()) continue;
-        if (output.term == sql::PushedScan::none && groups.size() == 1) {
+        if (each.states) {
+            add_to_states(each, blocks, block);
+        } else if (output.term == sql::PushedScan::none && groups.size() == 1) {
             each.counts[groups[0]] += static_cast<std::int64_t>(block.rows.size());
         } else if (output.kind == OutputKind::count) {
             // Two counters for each group: neighbouring rows often share one, and would wait for each other.
@@ -205,7 +240,8 @@ Status Groups::add(const FilteredBlocks& blocks) {
         } else if (is_sum(output.kind)) {
             add_sums(each, blocks.values(output.term), block);
         } else if (output.kind == OutputKind::count_distinct) {
-            add_distinct(each, blocks.values(output.term), block);
+            for (const Code row : new_values(each, blocks.values(output.term), block))
+                ++each.counts[block.of(row)];
         } else if (output.kind >= OutputKind::percentile_cont) {
             TRY(add_numbers(each, blocks.values(output.term), block));
         } else {
@@ -252,13 +288,8 @@ void Groups::add_extremes(Aggregate& extremes, const Vector& values, const Group
     const auto is_better = [sign](const store::Value& a, const store::Value& b) {
         return sign * store::order_of(a, b) < 0;
     };
-    const std::int64_t* const numbers = values.entries.data();
-    const std::vector<Code> best =
-        values.holds_only(store::ValueType::integer)
-            ? best_codes(values, block.rows, block.local,
-                         [=](Code a, Code b) { return sign > 0 ? numbers[a] < numbers[b] : numbers[a] > numbers[b]; })
-            : best_codes(values, block.rows, block.local,
-                         [&](Code a, Code b) { return a != b && is_better(values.entry(a), values.entry(b)); });
+    const std::vector<Code> best = with_order(
+        values, sign, [&](const auto& is_before) { return best_codes(values, block.rows, block.local, is_before); });
     for (std::size_t id = 0; id < best.size(); ++id) {
         if (best[id] == 0) continue;
         OwnedValue& known = extremes.extremes[block.groups[id]];
@@ -269,20 +300,45 @@ void Groups::add_extremes(Aggregate& extremes, const Vector& values, const Group
     }
 }
 
-void Groups::add_distinct(Aggregate& distinct, const Vector& values, const Grouped& block) {
+// The first row with each value that its group has not had yet.
+Selection Groups::new_values(Aggregate& distinct, const Vector& values, const Grouped& block) {
+    const bool only_counts = distinct.output->kind == OutputKind::count_distinct;
     Combination pairs = block.local;
     pairs.refine(values, block.rows, key_.seed);
-    std::erase_if(pairs.firsts, [&](Code row) { return values.codes[row] == 0; });
+    if (only_counts) std::erase_if(pairs.firsts, [&](Code row) { return values.codes[row] == 0; });
     encode_keys(pairs.firsts.size(), [&](std::size_t i) {
         store::Value found = values.at(pairs.firsts[i]);
         (void)make_whole(found);
         if (has_keys()) WireWriter(encoded_).u32(block.of(pairs.firsts[i]));
         append_key_value(encoded_, found);
     });
+    Selection rows;
     for (std::size_t i = 0; i < pairs.firsts.size(); ++i) {
-        const std::uint64_t hash = encoded_ends_[i + 1].second;
-        if ((has_keys() || range_.has(hash)) && insert_encoded(distinct.distinct, i).second)
-            ++distinct.counts[block.of(pairs.firsts[i])];
+        const bool is_of_this_pass = has_keys() || !only_counts || range_.has(encoded_ends_[i + 1].second);
+        if (is_of_this_pass && insert_encoded(distinct.distinct, i).second) rows.push_back(pairs.firsts[i]);
+    }
+    return rows;
+}
+
+void Groups::add_to_states(Aggregate& function, const FilteredBlocks& blocks, const Grouped& block) {
+    constexpr std::size_t step_rows = 128;  // whose values stay in the cache
+    const Output& output = *function.output;
+    const std::size_t width = output.arguments.size();
+    const bool picks = output.function == "first" || output.function == "last" || output.function.starts_with("arg");
+    const Selection rows = picks && width > 1 ? pickable_rows(output, blocks, block.rows, block.local) : block.rows;
+    std::vector<std::uint32_t> groups;
+    std::vector<store::Value> arguments;
+    for (std::size_t first = 0; first < rows.size(); first += step_rows) {
+        groups.resize(std::min(step_rows, rows.size() - first));
+        arguments.resize(groups.size() * width);
+        for (std::size_t i = 0; i < groups.size(); ++i)
+            groups[i] = block.of(rows[first + i]);
+        for (std::size_t a = 0; a < width; ++a) {
+            const Vector& values = blocks.values(output.arguments[a]);
+            for (std::size_t i = 0; i < groups.size(); ++i)
+                arguments[i * width + a] = values.at(rows[first + i]);
+        }
+        function.states->add(groups, arguments);
     }
 }
 
@@ -321,7 +377,8 @@ std::size_t Groups::memory_bytes() const {
     std::size_t bytes = keys_.memory_bytes() + first_keys_.size() * first_key_bytes;
     for (const Aggregate& each : aggregates_)
         bytes += bytes_in(each.counts) + bytes_in(each.wholes) + bytes_in(each.reals) + bytes_in(each.extremes) +
-                 bytes_in(each.numbers) * 2 + each.distinct.memory_bytes() + each.more_bytes;
+                 bytes_in(each.numbers) * 2 + each.distinct.memory_bytes() + each.more_bytes +
+                 (each.states ? each.states->memory_bytes() : 0);
     return bytes;
 }
 
@@ -402,6 +459,7 @@ store::Value Groups::value(std::size_t group, std::size_t output) {
     Aggregate& wanted = aggregates_[output];
     const OutputKind kind = wanted.output->kind;
     if (kind == OutputKind::count || kind == OutputKind::count_distinct) return store::Value::of(wanted.counts[group]);
+    if (wanted.states) return wanted.states->result(group);
     if (is_sum(kind)) return sum_of(wanted, group);
     if (kind >= OutputKind::percentile_cont) return percentile_of(wanted, group);
     if (kind != OutputKind::key) return borrow(wanted.extremes[group]);

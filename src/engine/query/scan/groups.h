@@ -9,10 +9,12 @@
 #include "record/fingerprint.h"
 #include "sql/pushdown.h"
 #include "store/exact_sum.h"
+#include "store/native_functions.h"
 #include "store/value.h"
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -80,6 +82,7 @@ class Groups {
         std::vector<store::ExactSum> reals;  // up to the last group that has some
         std::vector<OwnedValue> extremes;
         std::vector<std::vector<Repeated>> numbers;
+        std::unique_ptr<store::GroupStates> states;
         KeyTable distinct;           // a group's number, and a value
         std::size_t more_bytes = 0;  // that `extremes` and `numbers` point to
     };
@@ -98,7 +101,8 @@ class Groups {
     void make_room();
     static void add_sums(Aggregate& sums, const Vector& values, const Grouped& block);
     static void add_extremes(Aggregate& extremes, const Vector& values, const Grouped& block);
-    void add_distinct(Aggregate& distinct, const Vector& values, const Grouped& block);
+    Selection new_values(Aggregate& distinct, const Vector& values, const Grouped& block);
+    static void add_to_states(Aggregate& function, const FilteredBlocks& blocks, const Grouped& block);
     Status add_numbers(Aggregate& numbers, const Vector& values, const Grouped& block) const;
     store::Value sum_of(const Aggregate& sums, std::size_t group);
     static store::Value percentile_of(Aggregate& numbers, std::size_t group);

@@ -1,6 +1,7 @@
 #include "query/scan/terms.h"
 
 #include "query/row_source.h"
+#include "query/scan/operations.h"
 #include "sql/tokens.h"
 #include "store/native_functions.h"
 
@@ -45,6 +46,14 @@ namespace {
 
 using ScanTerm = sql::PushedScan::Term;
 using FilterKind = sql::PushedScan::Condition::Kind;
+
+// SQLite evaluates a term sooner than vectors do if each combination of its inputs stands for so many rows.
+constexpr std::size_t repeated_rows_min = 256;
+
+Status count_text(std::size_t bytes, Block& block) {
+    block.text_bytes += bytes;
+    return block.text_bytes > block_text_bytes_max && block.stretch.rows() > 1 ? Error{Errc::overloaded, ""} : Status();
+}
 
 // Whether SQLite compares a column of this type with the constant without converting either.
 bool compares_unconverted(std::string_view type, store::ValueType constant) {
@@ -166,30 +175,110 @@ Result<const Vector*> TermEvaluator::evaluate(std::size_t term, Block& block, Bl
     block.terms.resize(scan_.terms.size());
     std::optional<Vector>& result = block.terms[term];
     if (result) return &*result;
+    TRY(blocks.load(block, scan_.terms[term].inputs));
+    Operand values = TRY(compute(term, block.rows, block));
+    return values.borrowed != nullptr ? values.borrowed : &result.emplace(std::move(values.own));
+}
+
+// Recurses as deep as the expression is, which the parser limits. `rows` is not empty.
+Result<TermEvaluator::Operand> TermEvaluator::compute(std::size_t term, const Selection& rows, Block& block) const {
+    if (const std::optional<Vector>& known = block.terms[term]) return Operand{&*known};
     const ScanTerm& wanted = scan_.terms[term];
-    TRY(blocks.load(block, wanted.inputs));
+    if (wanted.inputs.empty()) {
+        constants_.resize(scan_.terms.size());
+        std::optional<OwnedValue>& value = constants_[term];
+        if (!value) value = TRY(constant(wanted.sql));
+        Operand same;
+        same.own.codes.assign(block.stretch.rows(), same.own.append(borrow(*value)));
+        return same;
+    }
     std::vector<const Vector*> vectors(inputs_.size());
     const Vector* only = nullptr;
-    for (const std::size_t input : wanted.inputs)
+    std::size_t combinations = 1;
+    for (const std::size_t input : wanted.inputs) {
         if (const std::optional<Vector>& loaded = block.inputs[input]) only = vectors[input] = &*loaded;
-    if (wanted.kind == ScanTerm::Kind::input) return only;
-    if (wanted.kind == ScanTerm::Kind::number && only->bytes.empty() &&
-        (only->holds_only(store::ValueType::integer) || only->holds_only(store::ValueType::real)))
-        return only;
+        combinations = std::min(combinations * only->entries.size(), rows.size());
+    }
+    if (wanted.kind == ScanTerm::Kind::input) return Operand{only};
     Vector buckets;
     if (wanted.grain_ms > 1 && only->holds_only(store::ValueType::integer)) {
-        buckets = buckets_of(*only, block.rows, wanted.grain_ms);
-        if (wanted.kind == ScanTerm::Kind::bucket) return &result.emplace(std::move(buckets));
+        buckets = buckets_of(*only, rows, wanted.grain_ms);
+        if (wanted.kind == ScanTerm::Kind::bucket) return Operand{nullptr, std::move(buckets)};
         vectors[wanted.inputs[0]] = &buckets;
+    } else if (wanted.kind > ScanTerm::Kind::other) {
+        TRY(context_.reader->may_go_on());
+        // What SQLite must evaluate anyway, it converts in the same step.
+        const bool is_sooner = wanted.kind <= ScanTerm::Kind::text
+                                   ? scan_.terms[wanted.operands[0]].kind != ScanTerm::Kind::other
+                                   : combinations * repeated_rows_min > rows.size();
+        if (is_sooner)
+            if (std::optional<Operand> values = TRY(operate(wanted, rows, block))) return std::move(*values);
     }
-    return &result.emplace(TRY(evaluate_in_sqlite(wanted, std::move(vectors), block)));
+    return Operand{nullptr, TRY(evaluate_in_sqlite(wanted, std::move(vectors), rows, block))};
+}
+
+Result<std::optional<TermEvaluator::Operand>> TermEvaluator::operate(const ScanTerm& term, const Selection& rows,
+                                                                     Block& block) const {
+    using Kind = ScanTerm::Kind;
+    if (term.kind == Kind::all_of || term.kind == Kind::any_of) return connect(term, rows, block);
+    if (term.kind == Kind::choice || term.kind == Kind::coalesce) return choose(term, rows, block);
+    Operand first = TRY(compute(term.operands[0], rows, block));
+    std::optional<Vector> out;
+    if (term.kind == Kind::number || term.kind == Kind::text) {
+        if (term.kind == Kind::number ? first.get().holds_numbers() : first.get().holds_only(store::ValueType::text))
+            return std::optional(std::move(first));
+    } else if (term.operands.size() == 1) {
+        out = apply_unary(term.kind, first.get(), rows);
+    } else {
+        const Operand second = TRY(compute(term.operands[1], rows, block));
+        out = term.kind == Kind::compare ? compare_vectors(term.orders, first.get(), second.get(), rows)
+                                         : apply_arithmetic(term.kind, first.get(), second.get(), rows);
+    }
+    return out ? std::optional(Operand{nullptr, std::move(*out)}) : std::nullopt;
+}
+
+// Here and in choose(), an operand is evaluated only for the rows that are still open, because it may fail or warn.
+Result<std::optional<TermEvaluator::Operand>> TermEvaluator::connect(const ScanTerm& term, Selection rows,
+                                                                     Block& block) const {
+    const bool decisive = term.kind == ScanTerm::Kind::any_of;
+    Vector out = truth_vector(block.stretch.rows(), !decisive);
+    for (std::size_t i = 0; i < term.operands.size() && !rows.empty(); ++i) {
+        const Operand next = TRY(compute(term.operands[i], rows, block));
+        if (!next.get().holds_numbers()) return std::optional<Operand>();
+        connect_truths(next.get(), decisive, rows, out);
+    }
+    return std::optional(Operand{nullptr, std::move(out)});
+}
+
+Result<std::optional<TermEvaluator::Operand>> TermEvaluator::choose(const ScanTerm& term, Selection rows,
+                                                                    Block& block) const {
+    Vector out;
+    out.codes.resize(block.stretch.rows());
+    for (std::size_t i = 0; i < term.operands.size() && !rows.empty(); ++i) {
+        const bool is_last = i + 1 == term.operands.size();
+        const Operand next = TRY(compute(term.operands[i], rows, block));
+        if (is_last) {
+            copy_rows(next.get(), rows, out);
+        } else if (term.kind == ScanTerm::Kind::coalesce) {
+            copy_rows(next.get(), take_rows(next.get(), false, rows), out);
+        } else {
+            if (!next.get().holds_numbers()) return std::optional<Operand>();
+            const Selection chosen = take_rows(next.get(), true, rows);
+            const std::size_t then = term.operands[++i];
+            if (chosen.empty()) continue;
+            const Operand values = TRY(compute(then, chosen, block));
+            copy_rows(values.get(), chosen, out);
+        }
+    }
+    TRY(count_text(out.bytes.size(), block));
+    return std::optional(Operand{nullptr, std::move(out)});
 }
 
 Result<Vector> TermEvaluator::evaluate_in_sqlite(const ScanTerm& term, std::vector<const Vector*> vectors,
-                                                 Block& block) const {
-    Combination distinct(block.stretch.rows(), block.rows);
+                                                 const Selection& rows, Block& block) const {
+    Combination distinct(block.stretch.rows(), rows);
     for (const std::size_t input : term.inputs)
-        distinct.refine(*vectors[input], block.rows, seed());
+        distinct.refine(*vectors[input], rows, seed());
     values_->vectors = std::move(vectors);
     values_->rows = std::move(distinct.firsts);
     const auto results = TRY(context_.reader->open_rows(
@@ -205,11 +294,10 @@ Result<Vector> TermEvaluator::evaluate_in_sqlite(const ScanTerm& term, std::vect
             value.type == store::ValueType::integer && last.type == value.type && last.integer == value.integer;
         code_of.push_back(repeats ? code_of.back() : out.append(value));
         last = value;
-        block.text_bytes += value.text.size();
-        if (block.text_bytes > block_text_bytes_max && block.stretch.rows() > 1) return Error{Errc::overloaded, ""};
+        TRY(count_text(value.text.size(), block));
     }
     out.codes = std::move(distinct.ids);
-    for (const Code row : block.rows)
+    for (const Code row : rows)
         out.codes[row] = code_of[out.codes[row]];
     return out;
 }

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -53,8 +54,20 @@ class TermEvaluator {
   private:
     TermEvaluator() = default;
     std::vector<store::Value> parameters_of(const std::string& sql) const;
+    // A term's values in some rows of a block: an input or a term of the block, or else its own.
+    struct Operand {
+        const Vector* borrowed = nullptr;
+        Vector own = {};
+        const Vector& get() const { return borrowed != nullptr ? *borrowed : own; }
+    };
+    Result<Operand> compute(std::size_t term, const Selection& rows, Block& block) const;
+    // nullopt: an operand has values that SQLite would convert first.
+    Result<std::optional<Operand>> operate(const sql::PushedScan::Term& term, const Selection& rows,
+                                           Block& block) const;
+    Result<std::optional<Operand>> connect(const sql::PushedScan::Term& term, Selection rows, Block& block) const;
+    Result<std::optional<Operand>> choose(const sql::PushedScan::Term& term, Selection rows, Block& block) const;
     Result<Vector> evaluate_in_sqlite(const sql::PushedScan::Term& term, std::vector<const Vector*> vectors,
-                                      Block& block) const;
+                                      const Selection& rows, Block& block) const;
 
     StreamTableParts parts_;
     sql::PushedScan scan_;
@@ -62,6 +75,7 @@ class TermEvaluator {
     std::shared_ptr<store::TableSource> log_table_;
     std::vector<store::SourceColumn> inputs_;
     std::shared_ptr<DistinctValues> values_;
+    mutable std::vector<std::optional<OwnedValue>> constants_;  // by term, once it was needed
 };
 
 // One pass over a stream: the blocks that have rows which pass the filters, with the values of some terms.

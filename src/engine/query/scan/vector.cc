@@ -2,9 +2,15 @@
 
 #include "store/functions.h"
 
+#include <algorithm>
 #include <array>
 
 namespace weir::query {
+
+bool Vector::holds_numbers() const {
+    const auto is_number = [](store::ValueType of) { return of < store::ValueType::text; };
+    return is_number(type) && std::ranges::all_of(types, is_number);
+}
 
 Code Vector::append(const store::Value& value) {
     using store::ValueType;

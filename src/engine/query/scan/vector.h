@@ -24,6 +24,7 @@ struct Vector : parquet::Chunk {
     bool holds_only(store::ValueType wanted) const {
         return types.empty() && (type == wanted || type == store::ValueType::null);
     }
+    bool holds_numbers() const;  // only those
     store::Value entry(std::size_t code) const {
         const store::ValueType of = code == 0 ? store::ValueType::null : types.empty() ? type : types[code];
         if (of == store::ValueType::integer) return store::Value::of(entries[code]);

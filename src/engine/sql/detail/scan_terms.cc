@@ -19,14 +19,61 @@ using NodeKind = syntax::Kind;
 using NodeOp = syntax::Op;
 using TermKind = PushedScan::Term::Kind;
 using ScanCondition = PushedScan::Condition;
+using ScanOutput = PushedScan::Output;
 
 constexpr std::int64_t grain_minute_ms = 60'000, grain_hour_ms = 3'600'000;
 
-bool is_pushed_aggregate(const syntax::Expr& call) {
-    constexpr auto names = std::to_array<std::string_view>(
-        {"count", "sum", "total", "avg", "median", "percentile_cont", "percentile_disc", "approx_quantile"});
-    if (call.text == "min" || call.text == "max") return call.args.size() == 1;
-    return std::ranges::find(names, call.text) != names.end();
+constexpr std::size_t compared_list_max = 8;  // SQLite looks a value up in a longer IN list sooner
+
+// `key`: it is no aggregate that scans compute.
+ScanOutput::Kind pushed_aggregate(const syntax::Expr& call) {
+    using Kind = ScanOutput::Kind;
+    static constexpr std::pair<std::string_view, Kind> kinds[] = {{"count", Kind::count},
+                                                                  {"sum", Kind::sum},
+                                                                  {"total", Kind::total},
+                                                                  {"avg", Kind::avg},
+                                                                  {"median", Kind::percentile_cont},
+                                                                  {"percentile_cont", Kind::percentile_cont},
+                                                                  {"percentile_disc", Kind::percentile_disc},
+                                                                  {"approx_quantile", Kind::approx_quantile}};
+    constexpr auto functions = std::to_array<std::string_view>(
+        {"var_samp", "var_pop", "stddev_samp", "stddev_pop", "covar_samp", "covar_pop", "corr", "mode", "first", "last",
+         "arg_min", "arg_max", "group_concat", "weir_join", "json_group_array", "json_group_object"});
+    for (const auto& [name, kind] : kinds)
+        if (name == call.text) return kind;
+    if (call.args.size() == 1 && call.text == "min") return Kind::min;
+    if (call.args.size() == 1 && call.text == "max") return Kind::max;
+    const std::size_t needed = call.text.starts_with("arg_") ? 2 : 1;
+    return std::ranges::count(functions, call.text) > 0 && call.args.size() >= needed ? Kind::function : Kind::key;
+}
+
+// Of an expression whose operands are all of its arguments, as they stand.
+TermKind operation_of(const syntax::Expr& node) {
+    static constexpr std::pair<NodeOp, TermKind> operators[] = {{NodeOp::add, TermKind::add},
+                                                                {NodeOp::subtract, TermKind::subtract},
+                                                                {NodeOp::multiply, TermKind::multiply},
+                                                                {NodeOp::divide, TermKind::divide},
+                                                                {NodeOp::remainder, TermKind::remainder},
+                                                                {NodeOp::logical_not, TermKind::logical_not}};
+    static constexpr std::pair<std::string_view, TermKind> calls[] = {
+        {"weir_number", TermKind::number}, {"weir_json_number", TermKind::number},
+        {"length", TermKind::length},      {"floor", TermKind::floor},
+        {"ceil", TermKind::ceiling},       {"ceiling", TermKind::ceiling},
+        {"abs", TermKind::absolute}};
+    for (const auto& [op, kind] : operators)
+        if (node.is(op)) return kind;
+    for (const auto& [name, kind] : calls)
+        if (node.is_call(name) && node.args.size() == 1) return kind;
+    if (node.is_call("coalesce") || node.is_call("ifnull")) return TermKind::coalesce;
+    if (node.is_call("iif") || (node.kind == NodeKind::choice && !node.has_subject)) return TermKind::choice;
+    if (node.kind == NodeKind::all_of) return TermKind::all_of;
+    if (node.kind == NodeKind::any_of) return TermKind::any_of;
+    if (node.kind != NodeKind::cast || node.type->span.last != node.type->span.first + 1) return TermKind::other;
+    const std::string& type = node.type->word;
+    return type == "integer" ? TermKind::to_integer
+           : type == "real"  ? TermKind::to_real
+           : type == "text"  ? TermKind::text
+                             : TermKind::other;
 }
 
 unsigned orders_of(NodeOp op) {
@@ -117,7 +164,7 @@ ScanTerms::ScanTerms(ScannedTable table, const PushdownCatalog& catalog, PushedS
         if (node->query != nullptr || node->over != nullptr || node->kind == NodeKind::clock) {
             facts.is_own = false;
         } else if (node->kind == NodeKind::call) {
-            facts.is_aggregate = is_pushed_aggregate(*node);
+            facts.is_aggregate = pushed_aggregate(*node) != ScanOutput::Kind::key;
             facts.is_own = !facts.is_aggregate && catalog.is_deterministic_scalar(node->text);
             has_unknown_calls_ = has_unknown_calls_ || !(facts.is_own || facts.is_aggregate);
         }
@@ -282,29 +329,99 @@ std::int64_t ScanTerms::grain(ScanNode node) const {
     return common;
 }
 
-std::size_t ScanTerms::add_term(ScanNode node, const std::string& sql, TermKind kind) {
-    const auto known = std::ranges::find(scan_.terms, sql, &PushedScan::Term::sql);
-    if (known != scan_.terms.end()) return static_cast<std::size_t>(known - scan_.terms.begin());
-    PushedScan::Term added{kind, sql};
+std::size_t ScanTerms::add_term(ScanNode node, const std::string& sql, TermKind kind,
+                                std::vector<std::size_t> operands) {
+    PushedScan::Term added{kind, sql, {}, 1, std::move(operands)};
     std::vector<ScanNode> nodes;
     collect_inputs(node, nodes);
     for (const ScanNode input : nodes)
         if (std::ranges::find(added.inputs, input_of(input)) == added.inputs.end())
             added.inputs.push_back(input_of(input));
     if (added.inputs.size() == 1) added.grain_ms = kind == TermKind::bucket ? bucket_size(node) : grain(node);
+    return combined_term(std::move(added));
+}
+
+// It also gets the inputs of its operands.
+std::size_t ScanTerms::combined_term(PushedScan::Term added) {
+    const auto known = std::ranges::find(scan_.terms, added.sql, &PushedScan::Term::sql);
+    if (known != scan_.terms.end()) return static_cast<std::size_t>(known - scan_.terms.begin());
+    for (const std::size_t operand : added.operands)
+        for (const std::size_t input : scan_.terms[operand].inputs)
+            if (std::ranges::find(added.inputs, input) == added.inputs.end()) added.inputs.push_back(input);
     scan_.terms.push_back(std::move(added));
     return scan_.terms.size() - 1;
 }
 
+std::size_t ScanTerms::constant_term(const std::string& sql) {
+    return combined_term({TermKind::other, sql});
+}
+
 std::size_t ScanTerms::term(ScanNode node) {
-    const syntax::Expr& call = *node;
-    const bool keeps_numbers = call.kind == NodeKind::call && call.args.size() == 1 &&
-                               (call.text == "weir_number" || call.text == "weir_json_number");
-    TermKind kind = TermKind::other;
-    if (input_of(node) != none) kind = TermKind::input;
-    if (bucket_size(node) > 0) kind = TermKind::bucket;
-    if (keeps_numbers && input_of(operand_at(node, 0)) != none) kind = TermKind::number;
-    return add_term(node, text(node), kind);
+    if (input_of(node) != none) return add_term(node, text(node), TermKind::input);
+    if (bucket_size(node) > 0) return add_term(node, text(node), TermKind::bucket);
+    const auto is_row = [](ScanNode side) { return side->kind == NodeKind::row; };
+    const bool may_compute =
+        is_term(node) && facts_.at(node).has_input && std::ranges::none_of(operands_of(node), is_row);
+    const std::size_t computed = may_compute ? computed_term(node) : none;
+    return computed != none ? computed : add_term(node, text(node), TermKind::other);
+}
+
+// Other types of columns have text, but make SQLite convert what looks like a number.
+std::size_t ScanTerms::comparison_term(ScanNode left, NodeOp op, ScanNode right) {
+    const auto converts = [this](ScanNode side) {
+        constexpr auto plain = std::to_array<std::string_view>({"TEXT", "INTEGER", "REAL", "TIMESTAMP", "BOOLEAN"});
+        const std::size_t column = facts_.at(side).column;
+        return column != none && std::ranges::count(plain, table_.shape.columns[column].second) == 0;
+    };
+    const unsigned orders = orders_of(op);
+    constexpr auto signs = std::to_array<const char*>({"", " < ", " = ", " <= ", " > ", " <> ", " >= "});
+    return combined_term({converts(left) || converts(right) ? TermKind::other : TermKind::compare,
+                          "(" + text(left) + signs.at(orders) + text(right) + ")",
+                          {},
+                          1,
+                          {term(left), term(right)},
+                          orders});
+}
+
+// none: only SQLite can evaluate it.
+std::size_t ScanTerms::computed_term(ScanNode node) {
+    const std::vector<ScanNode> sides = operands_of(node);
+    TermKind kind = operation_of(*node);
+    std::vector<std::size_t> operands;
+    if (kind != TermKind::other) {
+        for (const ScanNode side : sides)
+            operands.push_back(term(side));
+    } else if (orders_of(node->op) != 0) {
+        return comparison_term(sides[0], node->op, sides[1]);
+    } else if (node->is(NodeOp::negate)) {
+        kind = TermKind::subtract;
+        operands = {constant_term("0"), term(sides[0])};
+    } else if (node->kind == NodeKind::is_null || (node->is(NodeOp::is) && sides[1]->kind == NodeKind::null)) {
+        kind = TermKind::is_null;
+        operands = {term(sides[0])};
+    } else if (node->kind == NodeKind::choice) {
+        kind = TermKind::choice;
+        for (std::size_t i = 1; i < sides.size(); ++i)
+            operands.push_back(i % 2 == 1 && i + 1 < sides.size() ? comparison_term(sides[0], NodeOp::equal, sides[i])
+                                                                  : term(sides[i]));
+    } else if (node->kind == NodeKind::between) {
+        kind = TermKind::all_of;
+        operands = {comparison_term(sides[0], NodeOp::greater_equal, sides[1]),
+                    comparison_term(sides[0], NodeOp::less_equal, sides[2])};
+    } else if (node->kind == NodeKind::in_list && sides.size() > 1 && sides.size() <= compared_list_max + 1) {
+        // In a list, a column or a CAST would not convert the other side.
+        if (!std::all_of(sides.begin() + 1, sides.end(),
+                         [this](ScanNode side) { return is_constant(side) && side->kind != NodeKind::cast; }))
+            return none;
+        kind = TermKind::any_of;
+        for (std::size_t i = 1; i < sides.size(); ++i)
+            operands.push_back(comparison_term(sides[0], NodeOp::equal, sides[i]));
+    } else {
+        return none;
+    }
+    if (!node->is_negated) return add_term(node, text(node), kind, std::move(operands));
+    const std::size_t positive = add_term(node, "(NOT " + text(node) + ")", kind, std::move(operands));
+    return add_term(node, text(node), TermKind::logical_not, {positive});
 }
 
 std::size_t ScanTerms::column_term(std::size_t column) {
@@ -316,12 +433,68 @@ std::size_t ScanTerms::column_term(std::size_t column) {
 }
 
 std::size_t ScanTerms::number_term(ScanNode node) {
-    const std::string sql = "weir_number(" + text(node) + ")";
-    return add_term(node, sql, input_of(node) != none ? TermKind::number : TermKind::other);
+    return add_term(node, "weir_number(" + text(node) + ")", TermKind::number, {term(node)});
+}
+
+std::size_t ScanTerms::text_term(ScanNode node) {
+    return add_term(node, "CAST(" + text(node) + " AS TEXT)", TermKind::text, {term(node)});
 }
 
 std::size_t ScanTerms::truth_term(ScanNode node) {
-    return add_term(node, "CASE WHEN " + text(node) + " THEN 1 END", TermKind::other);
+    return add_term(node, "CASE WHEN " + text(node) + " THEN 1 END", TermKind::choice,
+                    {term(node), constant_term("1")});
+}
+
+// JSON is joined from the text of its elements, which SQLite writes.
+std::vector<std::size_t> ScanTerms::function_arguments(ScanNode call) {
+    const std::vector<ScanNode> sides = operands_of(call);
+    const std::string& name = call->text;
+    if (name == "json_group_array") return {add_term(sides[0], "json_quote(" + text(sides[0]) + ")", TermKind::other)};
+    if (name == "json_group_object" && sides.size() == 2) {
+        // SQLite's versions differ in what they make of a name that is NULL.
+        const std::string member =
+            "(SELECT nullif(substr(o, 2, length(o) - 2), '') FROM (SELECT json_group_object(k, v) AS o FROM (SELECT " +
+            text(sides[0]) + " AS k, " + text(sides[1]) + " AS v)))";
+        return {combined_term({TermKind::other, member, {}, 1, {term(sides[0]), term(sides[1])}})};
+    }
+    const bool takes_numbers = name.find("var_") != std::string::npos || name.starts_with("stddev") || name == "corr";
+    const std::size_t texts = name == "group_concat" || name == "weir_join" ? 3 : 0;
+    std::vector<std::size_t> arguments;
+    arguments.reserve(sides.size());
+    for (const ScanNode side : sides)
+        arguments.push_back(takes_numbers              ? number_term(side)
+                            : arguments.size() < texts ? text_term(side)
+                                                       : term(side));
+    return arguments;
+}
+
+std::optional<ScanOutput> ScanTerms::aggregate(ScanNode call, bool is_partial) {
+    using Kind = ScanOutput::Kind;
+    const std::vector<ScanNode> sides = operands_of(call);
+    const ScanNode filter = scan_node(call->filter);
+    ScanOutput out{pushed_aggregate(*call)};
+    if (is_partial && (call->is_distinct || out.kind >= Kind::function)) return std::nullopt;
+    if ((filter != nullptr && !facts_.at(filter).is_own) || (call->is_distinct && sides.size() != 1))
+        return std::nullopt;
+    for (std::size_t i = 0; i < sides.size(); ++i)
+        if (!(i == 0 || out.kind == Kind::function ? is_term(sides[i]) : is_constant(sides[i]))) return std::nullopt;
+    if (filter != nullptr) out.filter = truth_term(filter);
+    if (sides.empty()) return out;
+    if (call->is_distinct && out.kind == Kind::count)
+        out.kind = Kind::count_distinct;
+    else if (call->is_distinct)
+        out.distinct = term(sides[0]);
+    if (out.kind == Kind::function) {
+        out.function = call->text.starts_with("json") ? "group_concat" : call->text;
+        out.arguments = function_arguments(call);
+        return out;
+    }
+    const bool is_percentile = out.kind >= Kind::percentile_cont;
+    const bool takes_numbers = is_percentile || (out.kind >= Kind::sum && out.kind <= Kind::avg);
+    out.term = takes_numbers ? number_term(sides[0]) : term(sides[0]);
+    if (is_percentile) out.share = sides.size() > 1 ? text(sides[1]) : "0.5";
+    out.is_descending = sides.size() > 2;
+    return out;
 }
 
 // A CAST would convert the other side.

@@ -78,6 +78,8 @@ class ScanTerms {
     std::size_t number_term(ScanNode node);  // what sum() makes of it
     std::size_t truth_term(ScanNode node);   // NULL where it does not hold
     void add_condition(ScanNode node);
+    // What the scan computes for an aggregate. nullopt: it cannot. `is_partial`: it must be able to add up parts.
+    std::optional<PushedScan::Output> aggregate(ScanNode call, bool is_partial);
 
     Edit replace(ScanNode node, std::string text) const;
     // An expression that reads `column` and compares as `node` does: with its affinity and collation.
@@ -89,7 +91,14 @@ class ScanTerms {
     void find_member(ScanNode node);
     std::size_t input_of(ScanNode node);
     void collect_inputs(ScanNode node, std::vector<ScanNode>& nodes) const;
-    std::size_t add_term(ScanNode node, const std::string& sql, PushedScan::Term::Kind kind);
+    std::size_t add_term(ScanNode node, const std::string& sql, PushedScan::Term::Kind kind,
+                         std::vector<std::size_t> operands = {});
+    std::size_t computed_term(ScanNode node);
+    std::size_t constant_term(const std::string& sql);
+    std::size_t text_term(ScanNode node);
+    std::size_t combined_term(PushedScan::Term added);
+    std::size_t comparison_term(ScanNode left, syntax::Op op, ScanNode right);
+    std::vector<std::size_t> function_arguments(ScanNode call);
     bool is_time_column(ScanNode node) const;
     std::int64_t bucket_size(ScanNode node) const;
     std::int64_t grain(ScanNode node) const;

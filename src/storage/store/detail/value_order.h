@@ -7,6 +7,7 @@ namespace weir::store::detail {
 
 // Below zero: `a` comes first.
 inline int compare_values(const Value& a, const Value& b) {
+    if (a.type == ValueType::integer && b.type == a.type) return (a.integer > b.integer) - (a.integer < b.integer);
     const auto rank = [](const Value& v) {
         return static_cast<int>(v.type == ValueType::real ? ValueType::integer : v.type);
     };
