@@ -30,6 +30,7 @@ export const pages: Page[] = [
   { id: "stream", title: "Stream", path: "/s/", of: "streams", about: "one stream: live events, schema, settings", manual: "exploring" },
   { id: "schemas", title: "Schemas", path: "/schemas", tabOf: "streams", key: "r", about: "the registry's subjects, and what changed between versions", manual: "schemas" },
   { id: "find", title: "Find", path: "/find", about: "a value in all events, dead letters and late rows", manual: "exploring#find-a-value" },
+  { id: "traces", title: "Traces", path: "/traces/", rail: "trace", group: "Data", key: "x", about: "slow and failed requests, their spans and logs", manual: "exploring#traces" },
   { id: "sql", title: "SQL", path: "/sql", rail: "sql", group: "Data", key: "q", about: "ask anything", manual: "sql" },
   { id: "queries", title: "Saved queries", path: "/queries", tabOf: "sql", key: "b", about: "queries that were kept", manual: "sql#saved-queries" },
   { id: "query-log", title: "Query log", path: "/query-log", tabOf: "sql", key: "l", about: "running and recent queries; cancel a slow one", manual: "sql#slow-queries" },

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import http from "node:http";
 import test from "node:test";
-import { looks, Node, noFaults, tab, until } from "./harness.mjs";
+import { looks, narrow, Node, noFaults, tab, until } from "./harness.mjs";
 
 const minuteMs = 60_000;
 
@@ -28,6 +28,9 @@ test("an alert is made from a sentence and its history; it fires, is silenced an
   await node.ask("/v1/streams/checkout/events", { body: JSON.stringify(events) });
 
   const page = await tab(`${node.url}/alerts`);
+  await page.getByText("you have no alerts of your own yet").waitFor();
+  assert.equal(await page.getByRole("row").count(), 0, "built-in alerts are folded away");
+  await page.getByText(/built-in alerts with nothing to report/).click();
   await page.getByText("A disk will be full").waitFor();
   const create = async (name) => {
     await page.getByLabel("Duration").selectOption("any time");
@@ -52,6 +55,9 @@ test("an alert is made from a sentence and its history; it fires, is silenced an
   await create("unusual");
   assert.match(texts.at(-1), /last_week=1\.0$/);
 
+  await page.setViewportSize(narrow);
+  const drop = await page.getByRole("button", { name: "Drop high" }).boundingBox();
+  assert.ok(drop.x + drop.width <= narrow.width, "a phone shows the actions");
   await page.getByLabel("Silence high").selectOption("1h");
   await row.getByText("silenced until").waitFor();
   await page.getByRole("button", { name: "End silence of high" }).click();

@@ -72,15 +72,15 @@ test("which path got slow in the last ten minutes", async () => {
 test("columns follow the schema; a heading filters, hides, and proposes a view", async () => {
   const { page, click, end } = await visitor("/s/requests");
   await page.getByRole("option", { name: /<img src=x.*agent=curl/ }).first().waitFor();
-  assert.deepEqual(await page.locator(".tail-head button").allTextContents(), ["visitor", "path", "status", "duration_ms", "other fields"]);
+  assert.deepEqual(await page.locator(".tail-head button").allTextContents(), ["id", "visitor", "path", "status", "duration_ms", "other fields"]);
   await click("status");
   await click("Hide column");
-  assert.deepEqual(new URL(page.url()).searchParams.getAll("column"), ["visitor", "path", "duration_ms"]);
+  assert.deepEqual(new URL(page.url()).searchParams.getAll("column"), ["id", "visitor", "path", "duration_ms"]);
   await click("path");
   await page.getByRole("row", { name: /^\/search 200 25/ }).waitFor();
   await looks(page, "top-values");
   await click("Without /search");
-  await page.getByText("601 found in all 801").waitFor();
+  await page.getByText("601 events match").waitFor();
   await click("path");
   await click("Count by path");
   await page.getByText("WHERE path IS NOT '/search'").waitFor();
@@ -88,6 +88,64 @@ test("columns follow the schema; a heading filters, hides, and proposes a view",
   await click("Create view");
   await page.waitForURL(/\/v\/requests_by_path$/);
   assert.deepEqual((await node.sql("SELECT sum(events) FROM requests_by_path")).rows, [[601]]);
+  await end();
+});
+
+test("when the errors of one path began", async () => {
+  const begin = Date.parse("2026-01-31T12:00:00Z"), broken = "/pay'; <b>--";
+  await node.sql("CREATE STREAM web (path TEXT, status INTEGER, ts TIMESTAMP, EVENT TIME ts)");
+  // "/" always has errors. The other path has had them since 13:10.
+  await node.send("web", Array.from({ length: 600 }, (_, i) => ({ path: i % 2 ? "/" : broken, status: i % 10 === 1 || (i >= 420 && i % 2 === 0) ? 503 : 200, ts: begin + i * 10_000 })));
+  const { page, click, end } = await visitor("/streams");
+  await click("web", "link");
+  await click("path");
+  await click(`Only ${broken}`);
+  await click("status");
+  await click("Only 503");
+  await page.getByText("90 events match").waitFor();
+  await page.getByText("none before 2026-01-31 13:10:00").waitFor();
+  await page.getByRole("option", { name: broken }).first().waitFor();
+  await looks(page, "errors-began");
+  await end();
+});
+
+test("the slowest trace and its logs", async () => {
+  const [slow, quick] = ["a".repeat(32), "b".repeat(32)];
+  const begin = BigInt(Date.now() - 60_000) * 1_000_000n, nano = (ms) => String(begin + BigInt(ms * 1e6));
+  const attribute = (key, stringValue) => ({ key, value: { stringValue } });
+  const stack = attribute("exception.stacktrace", "Timeout: <img src=x>\n  at call (bank.js:41)");
+  const span = (traceId, id, parent, name, from, to, more) => ({ traceId, spanId: id.repeat(16), parentSpanId: parent.repeat(16), name, kind: 2, startTimeUnixNano: nano(from), endTimeUnixNano: nano(to), ...more });
+  const otlp = async (path, body) => assert.equal((await node.ask(path, { body: JSON.stringify(body), headers: { "Content-Type": "application/json" } })).status, 200);
+  const resource = (name) => ({ attributes: [attribute("service.name", name)] });
+  await otlp("/v1/traces", { resourceSpans: [
+    { resource: resource("pay'<b>"), scopeSpans: [{ spans: [span(slow, "3", "1", "charge", 100, 2300, { status: { code: 2, message: "no answer" }, events: [{ name: "exception", attributes: [stack] }] })] }] },
+    { resource: resource("shop"), scopeSpans: [{ spans: [span(quick, "4", "", "GET /", 0, 9), span(slow, "2", "1", "read the cart", 0.5, 90, { kind: 1 }), span(slow, "1", "", "POST /checkout", 0, 2400)] }] },
+  ] });
+  const log = (traceId, stringValue, more) => ({ traceId, timeUnixNano: nano(2290), severityNumber: 17, body: { stringValue }, ...more });
+  await otlp("/v1/logs", { resourceLogs: [{ resource: resource("shop"), scopeLogs: [{ logRecords: [log(slow, "the bank is silent", { attributes: [stack] }), log(quick, "of another trace")] }] }] });
+
+  const { page, click, end } = await visitor("/streams");
+  await click("Traces", "link");
+  await page.getByRole("row", { name: /^shop 2 0 1.20 s/ }).waitFor();
+  await page.getByRole("region", { name: "Newest failed requests" }).getByText("no answer").waitFor();
+  const slowest = page.getByRole("region", { name: "Slowest requests" }).getByRole("link");
+  await until(async () => String(await slowest.allTextContents()) === "POST /checkout,charge,GET /", "the slowest first");
+  await looks(page, "traces");
+  await click("pay'<b>");
+  await until(async () => String(await slowest.allTextContents()) === "charge", "of one service");
+  await click("charge", "link");
+  const logs = page.getByRole("region", { name: "Logs" });
+  await logs.getByText("the bank is silent").waitFor();
+  assert.equal(await logs.getByRole("listitem").count(), 1);
+  await page.locator(".span-line").first().waitFor();
+  assert.deepEqual(await page.locator(".span-line").evaluateAll((all) => all.map((e) => e.ariaLabel)), ["level 1, starts after 0 s", "level 2, starts after 500 µs", "level 2, starts after 100 ms"]);
+  await click(/charge/);
+  for (const lines of [logs.locator(".lines"), page.locator(".tree .lines")]) assert.equal(await lines.innerText(), stack.value.stringValue);
+  await looks(page, "trace");
+  await click("Open in the stream", "link");
+  await click(/the bank is silent/, "option");
+  await click(slow, "link");
+  await page.getByRole("heading", { name: "POST /checkout" }).waitFor();
   await end();
 });
 

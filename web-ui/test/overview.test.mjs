@@ -138,3 +138,20 @@ test("a source that fails and an alert that fires need attention, until they are
   noFaults(page);
   await page.context().close();
 });
+
+test("a view that waits for a partition needs attention only if it withholds rows, and the headline agrees", async () => {
+  const node = await Node.start();
+  await node.sql("CREATE STREAM sales (shop TEXT, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 2 BY shop");
+  const view = (name, emit) => node.sql(`CREATE MATERIALIZED VIEW ${name} AS SELECT window_start, count(*) AS n FROM TUMBLE(sales, 1h) GROUP BY 1 ${emit}`);
+  await view("current", "");
+  await node.send("sales", [..."abcdefgh"].map((shop) => ({ shop, ts: "2026-03-05T08:00:00Z" })).concat({ shop: "a", ts: "2026-03-05T11:00:00Z" }));
+  const page = await tab(`${node.url}/`);
+  await page.locator(".flow-box", { hasText: "current" }).waitFor();
+  await page.getByText("Everything is working.").waitFor();
+  assert.equal(await page.locator(".attention").count(), 0);
+  await view("complete", "EMIT FINAL");
+  await page.locator(".attention li", { hasText: /^complete waits for partition/ }).waitFor();
+  await page.getByText("The server works, but one thing needs attention.").waitFor();
+  noFaults(page);
+  await page.context().close();
+});

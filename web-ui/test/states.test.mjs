@@ -7,6 +7,7 @@ const node = await Node.start();
 await node.sql("CREATE STREAM access (id TEXT, status INTEGER NOT NULL CHECK (status < 600), ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1");
 await node.sql("CREATE MATERIALIZED VIEW hits AS SELECT window_start, count(*) AS n FROM TUMBLE(access, 1m) GROUP BY 1");
 await node.send("access", [...Array.from({ length: 20 }, (_, i) => ({ id: String(i), status: 200, ts: new Date(Date.now() - 60_000 * (20 - i)).toISOString() })), "broken"]);
+await node.send("otel_traces", [{ timestamp: new Date().toISOString(), event_type: "GET /", key: "shop", trace_id: "a1", span_id: "b2", duration_ms: 5 }]);
 await node.ask("/v1/queries/all", { method: "PUT", body: '{"sql":"SELECT 1"}', headers: { "Content-Type": "application/json" } });
 await node.ask("/v1/dashboards/one", { method: "PUT", body: '{"title":"One","tiles":[{"title":"Hits","sql":"SELECT sum(n) FROM hits"}]}', headers: { "Content-Type": "application/json" } });
 await node.ask("/v1/groups/readers/reset?stream=access&to=beginning", { body: "" });
@@ -16,19 +17,20 @@ await node.ask("/registry/subjects/other/versions", { body: JSON.stringify({ sch
 const views = [
   ["overview", "/", ".bar-key"],
   ["streams", "/streams", ".rows-box a"],
-  ["stream", "/s/access?from=beginning", ".tail-row:visible"],
+  ["stream", "/s/access", ".tail-row:visible"],
   ["schema", "/s/access/schema", ".table td"],
   ["event", "/s/access/p/0/o/1", ".tree"],
   ["views", "/views", ".views td"],
   ["view", "/v/hits", ".live-rows td"],
   ["dead-letters", "/dead-letters", ".reasons td"],
   ["schemas", "/schemas", ".subjects td"],
+  ["traces", "/traces", ".requests li"],
   ["sql", "/sql?q=SELECT%201", ".grid-table td"],
   ["dashboard", "/dashboards/one", ".big-value"],
   ["pipeline", "/pipeline", ".flow-box"],
   ["consumers", "/consumers", ".table td"],
   ["connectors", "/connectors", ".state h2"],
-  ["alerts", "/alerts", ".alerts"],
+  ["alerts", "/alerts", ".built-in"],
   ["queries", "/queries", ".queries li"],
   ["query-log", "/query-log", ".query-log td"],
   ["activity", "/activity", ".audit-trail td"],

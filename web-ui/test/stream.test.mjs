@@ -13,7 +13,7 @@ const live = (page) => page.locator('[data-state="live"]').waitFor();
 const fact = (page, name) => page.locator(`[data-fact=${name}] b`).textContent().then((t) => Number(t.replaceAll(",", "")));
 
 test("the tabs of a stream, in every theme and size", async () => {
-  await everyLook(`${url}?from=beginning`, "stream", async (page) => {
+  await everyLook(url, "stream", async (page) => {
     await page.locator(".tail-row:visible").first().waitFor();
     await page.locator(".bars i:visible").first().waitFor();
     await live(page);
@@ -49,7 +49,7 @@ test("a narrow window holds what a dry run says, and the text that was tried", a
   await page.context().close();
 });
 
-test("a quiet stream shows its latest events at once, then what comes; with a filter those of the latest that pass", async () => {
+test("a quiet stream shows its latest events at once, then what comes; with a filter those that pass", async () => {
   await node.sql("CREATE STREAM quiet (n INTEGER) PARTITIONS 1");
   const page = await tab(`${node.url}/s/quiet?view=json`);
   await live(page);
@@ -65,25 +65,25 @@ test("a quiet stream shows its latest events at once, then what comes; with a fi
   await page.goto(`${node.url}/s/quiet?view=json&where=n+%3D+7`);
   await page.getByRole("option", { name: /"n":7}/ }).waitFor();
   await page.goto(`${node.url}/s/quiet?where=n+%3C+0`);
-  await page.getByText("None of 251 events match the filter. Waiting for one that does.").waitFor();
-  await page.locator(".from select").selectOption("from now on (live)");
-  await page.waitForURL(/from=end/);
-  await page.getByText("Waiting for an event that matches the filter.").waitFor();
-  const { events } = JSON.parse((await node.ask("/v1/streams/quiet/events?last=5&limit=1")).text);
-  assert.deepEqual(events.map((e) => e.value), [{ n: 246 }], "the page asks for one event, whatever the others weigh");
+  await page.getByText("No event matches the filter in this time range. Waiting for one that does.").waitFor();
   noFaults(page);
   await page.context().close();
 });
 
-test("a filter says how far it searched, and can search everything", async () => {
-  await node.sql("CREATE STREAM visits (visitor INTEGER) PARTITIONS 1");
-  await node.send("visits", Array.from({ length: 12_000 }, (_, n) => ({ visitor: n % 1000 })));
+test("a filter searches all stored events, and the list goes back page by page without gaps or repeats", async () => {
+  await node.sql("CREATE STREAM visits (visitor INTEGER) PARTITIONS 3");
+  await node.send("visits", Array.from({ length: 12_000 }, (_, n) => ({ visitor: n < 450 ? 7 : 8, n })));
   const page = await tab(`${node.url}/s/visits?where=visitor+%3D+7`, { size: narrow });
-  await page.getByText("10 found in the newest 10,000 of 12,000").waitFor();
+  await page.getByText("450 events match").waitFor();
+  await until(async () => (await fact(page, "shown")) === 200, "the first page");
   await looks(page, "filter");
-  await page.getByRole("button", { name: "Search all" }).click();
-  await page.getByText("12 found in all 12,000").waitFor();
-  assert.equal(new URL(page.url()).searchParams.get("from"), "beginning");
+  await node.send("visits", [{ visitor: 7 }, { visitor: 8 }]);
+  const older = page.getByRole("button", { name: "Show older events" });
+  for (const shown of [401, 451]) {
+    await older.click();
+    await until(async () => (await fact(page, "shown")) === shown, `${shown} are in the list`);
+  }
+  await older.waitFor({ state: "detached" });
   noFaults(page);
   await page.context().close();
 });
@@ -263,11 +263,11 @@ test("a connection that is lost before the first event begins again where it was
 });
 
 test("a link whose time is none shows what one without it does; one without an end goes on", async () => {
-  for (const [times, wanted] of [["from_ms=1e20&to_ms=abc", /^newest, then live$/], ["from_ms=abc&to_ms=-1e20", /^newest, then live$/], [`from_ms=${Date.parse("2020-01-31T17:00:00Z")}&to_ms=x`, /^17:00:00 \+00:00$/]]) {
+  for (const [times, chips] of [["from_ms=1e20&to_ms=abc", []], ["from_ms=8e15&to_ms=-1e20", []], [`from_ms=${Date.parse("2020-01-31T17:00:00Z")}&to_ms=x`, ["from 2020-01-31 17:00:00 +00:00 "]]]) {
     const page = await tab(`${url}?${times}`);
     await live(page);
     await page.locator(".bars i:visible").first().waitFor();
-    assert.match(await page.locator(".from select").evaluate((e) => e.selectedOptions[0].textContent), wanted);
+    assert.deepEqual(await page.locator(".chip").allTextContents(), chips);
     noFaults(page);
     await page.context().close();
   }
@@ -307,7 +307,7 @@ test("an undeclared stream says that its events have no id, and how many had no 
   await shot(page, "stream-notices");
   await page.setViewportSize({ ...narrow, height: 640 });
   const rail = await page.getByRole("navigation", { name: "Views" }).boundingBox();
-  const newest = await page.locator(".tail-row").first().boundingBox();
+  const newest = await page.locator(".tail-row[aria-posinset='1']").boundingBox();
   await shot(page, "stream-notices-narrow");
   assert.ok(newest.y + newest.height <= rail.y, "on a phone, the newest event is in sight below the notices");
   const counted = page.waitForResponse((r) => r.request().postData()?.includes("AS missing FROM named"));
@@ -321,34 +321,34 @@ test("an undeclared stream says that its events have no id, and how many had no 
   await page.context().close();
 });
 
-test("from a time that is typed", async () => {
-  const page = await tab(url);
-  await page.locator(".from select").selectOption("a certain time ...");
-  const input = page.getByRole("textbox", { name: "from" });
-  await input.fill("noon");
-  await input.press("Enter");
-  await page.getByText("Expected a time such as").waitFor();
-  await input.fill("2020-01-31T18:00:00+01:00");
-  await input.press("Enter");
-  await until(async () => (await fact(page, "received")) >= 300, "all are younger");
-  assert.equal(new URL(page.url()).searchParams.get("from"), "2020-01-31T17:00:00.000Z");
-  assert.equal(await page.locator(".from select").evaluate((e) => e.selectedOptions[0].textContent), "2020-01-31 17:00:00.000 +00:00");
+test("a time range is typed in the page's zone", async () => {
+  const page = await tab(url, { zone: "Europe/Berlin" });
+  await page.getByRole("button", { name: "From, to" }).click();
+  await page.getByLabel(/^From \(/).fill("2020-01-31T18:00");
+  await page.getByLabel(/^To \(/).fill("2020-01-30T18:00");
+  await page.getByText("The end is before the start.").waitFor();
+  await looks(page, "typed-range");
+  await page.getByLabel(/^To \(/).fill("2020-02-01T18:00");
+  await page.getByRole("button", { name: "Apply" }).click();
+  await page.getByText("No events found in this time range.").waitFor();
+  assert.equal(new URL(page.url()).searchParams.get("from_ms"), String(Date.parse("2020-01-31T17:00:00Z")));
+  await page.getByRole("button", { name: "Search all time" }).click();
+  await live(page);
   noFaults(page);
   await page.context().close();
 });
 
 test("a filter is evaluated in the server, made by a click on a value, and in the address", async () => {
-  const page = await tab(`${url}/p/0/o/1?from=beginning`);
+  const page = await tab(`${url}/p/0/o/1`, { expectErrors: true });
   await page.getByRole("button", { name: "200", exact: true }).first().click();
   await page.getByRole("button", { name: "Remove the filter status = 200" }).waitFor();
   assert.equal(new URL(page.url()).searchParams.get("where"), "status = 200");
-  await page.goto(`${url}?from=beginning&where=status+%3D+503`);
+  await page.goto(`${url}?where=status+%3D+503`);
   await live(page);
   await until(async () => (await fact(page, "received")) === 30, "30 pass");
-  assert.ok((await fact(page, "filtered")) >= 270);
   await page.goto(`${url}?from=beginning&where=nonsense(`);
   await page.locator('.err[data-state="ended"]').waitFor();
-  await page.goto(`${url}?from=beginning&where=path%3Derror`);
+  await page.goto(`${url}?where=path%3Derror`);
   await page.locator('.err[data-state="ended"]', { hasText: "no such column: error" }).waitFor();
   await page.getByText("put it in single quotes: 'error'").waitFor();
   await looks(page, "bad-filter");
@@ -402,14 +402,16 @@ test("the keys of an event and of time: t [ ] x w y Y", async () => {
   const page = await tab(`${node.url}/s/keys`);
   const copied = () => page.evaluate(() => navigator.clipboard.readText());
   await page.locator(".bars i:visible").first().waitFor();
-  await page.keyboard.press("t");
-  await page.waitForURL(/range=24h/);
   await page.keyboard.press("y");
   await page.getByText("Copied curl").waitFor();
   assert.equal(await copied(), `curl -N ${node.url}/v1/streams/keys/tail`);
+  await page.keyboard.press("t");
+  await page.waitForURL(/range=5m/);
+  await page.locator(".bars i:visible").first().waitFor();
   await page.keyboard.press("[");
   await page.waitForURL(/from_ms=\d+&to_ms=\d+/);
   await until(async () => (await fact(page, "received")) > 0, "the newest events are in the stretch before now");
+  await page.locator(".bars i:visible").first().waitFor();
   await page.keyboard.press("]");
   await page.waitForURL((url) => !url.searchParams.has("from_ms"));
   await visit(page, `/s/keys/p/${rows[0][0]}/o/${rows[0][1]}`);
@@ -436,7 +438,7 @@ test("64-bit numbers, the order and doubles of keys are shown exactly as sent: l
   const page = await tab(`${node.url}/s/exact?view=json`);
   await live(page);
   await node.send("exact", [raw]);
-  const first = () => page.locator(".tail-row .v").first().textContent();
+  const first = () => page.locator(".tail-row:visible .v").first().textContent();
   await until(async () => (await first()) === raw, "live");
   await page.locator(".bars i:visible").first().waitFor();
   await page.keyboard.press("[");
@@ -479,63 +481,49 @@ test("a 9 MB event previews, and all of it can be had", async () => {
   await page.context().close();
 });
 
-test("the histogram: the keyboard or a drag reads from a time on", async () => {
-  const page = await tab(url);
-  const bars = page.getByRole("slider", { name: /Events by time of arrival/ });
-  await bars.waitFor();
+test("an import of a year is spread by event time; the keyboard or a drag narrows histogram, list and value counts", async () => {
+  const dayMs = 86_400_000, begin = Date.parse("2025-01-01T12:00:00Z");
+  // Undeclared, and out of order.
+  await node.send("year", Array.from({ length: 360 }, (_, i) => (i * 7) % 360).map((day) => ({ event_id: `d${day}`, ts: new Date(begin + day * dayMs).toISOString(), half: day < 180 ? "first" : "second" })));
+  const page = await tab(`${node.url}/s/year`);
+  await page.getByRole("option", { name: /2025-12-26 12:00:00.000\s*d359/ }).and(page.locator("[aria-posinset='1']")).waitFor();
+  await page.getByText("up to 3 events in 3 days").waitFor();
+  await page.getByText(/^Newest event .* ago/).waitFor();
+  const bars = page.getByRole("slider", { name: /Events by event time/ });
+  const box = await bars.boundingBox();
+  await page.mouse.move(box.x + 1, box.y + 30);
+  await page.mouse.down();
+  await page.mouse.move(box.x + box.width / 4, box.y + 30, { steps: 5 });
+  await page.mouse.up();
+  await page.getByRole("button", { name: /^Remove the time range from 2025-01-01 12:00:00 to / }).waitFor();
+  const days = Math.floor((Number(new URL(page.url()).searchParams.get("to_ms")) - begin) / dayMs) + 1;
+  assert.ok(days > 80 && days < 100, String(days));
+  await until(async () => (await fact(page, "matching")) === days && (await fact(page, "shown")) === days, "the histogram and the list have that range");
+  await page.getByRole("button", { name: "half" }).click();
+  await page.getByRole("row", { name: `first ${days} 100 %` }).waitFor();
+  await page.keyboard.press("Escape");
   await bars.focus();
   await page.keyboard.press("PageUp");
   await page.keyboard.press("Enter");
-  assert.match(page.url(), /from_ms=\d+&to_ms=\d+/);
-  const box = await bars.boundingBox();
-  await page.mouse.move(box.x + 2, box.y + 30);
-  await page.mouse.down();
-  await page.mouse.move(box.x + box.width - 2, box.y + 30, { steps: 5 });
-  await page.mouse.up();
-  await until(async () => (await fact(page, "received")) >= 300, "events of the range come");
+  await until(async () => (await fact(page, "matching")) === 11, "the last 11 days of it");
+  await node.send("year", [{ event_id: "timeless" }]);
+  await page.getByRole("button", { name: "5m", exact: true }).click();
+  await page.getByRole("option", { name: /timeless/ }).waitFor();
+  await until(async () => (await fact(page, "matching")) === 1, "an event without a time counts at its arrival");
   noFaults(page);
   await page.context().close();
 });
 
 test("the histogram: beside a burst the rest is still to be seen, and what is cut says so", async () => {
-  const answer = (counts) => ({ from_ms: 0, to_ms: counts.length * 1000, bucket_ms: 1000, buckets: counts.map((events, i) => ({ from_ms: i * 1000, events })), events: 1, exact: true, granularity_ms: 0, untimed: 0 });
-  const usual = Array.from({ length: 79 }, (_, i) => 150 + (i % 50));
-  for (const [counts, cut, foot, least] of [[[35_100, ...usual], 1, "highest bar: 35.1 k events, cut off", 0.5], [[800, ...usual], 0, "highest bar: 800 events", 0.1]]) {
-    const page = await tab(url, { first: (p) => p.route("**/histogram?*", (route) => route.fulfill({ json: answer(counts) })) });
-    await page.getByText(foot, { exact: true }).waitFor();
-    await page.locator(".histogram").getByText("1 event", { exact: true }).waitFor();
-    const bars = await page.locator(".bars i").evaluateAll((all) => all.map((e) => e.getBoundingClientRect().height / e.parentElement.clientHeight));
-    assert.equal(await page.locator(".bars .cut").count(), cut);
-    assert.ok(Math.min(...bars) > least && Math.max(...bars.slice(1)) < bars[0] && bars[0] <= 1, String(bars));
-    noFaults(page);
-    await page.context().close();
-  }
-});
-
-test("the histogram ends now, and a silent stream says when its last event came", async () => {
-  const now = Date.parse("2026-01-31T18:00:00Z");
-  const last = now - 240_000;
-  const asked = [];
-  const first = (p) =>
-    p.route("**/histogram?*", async (route) => {
-      const q = new URL(route.request().url()).searchParams;
-      asked.push(q.get("to"));
-      const [from, to, n] = q.has("to") ? [now - 3_600_000, now, 60] : [last, last + 1, 1];
-      const bucket = (to - from) / n;
-      const buckets = Array.from({ length: n }, (_, i) => ({ from_ms: from + i * bucket, events: last >= from + i * bucket && last < from + (i + 1) * bucket ? 5 : 0 }));
-      await route.fulfill({ json: { from_ms: from, to_ms: to, bucket_ms: bucket, buckets, events: 5, exact: true, granularity_ms: 0, untimed: 0 } });
-    });
-  const page = await tab(url, { first });
-  await page.getByText("Last event 4 m 00 s ago").waitFor();
-  await page.getByText("now, 18:00:00 +00:00").waitFor();
-  assert.deepEqual(asked.slice(0, 2), ["0s", null]);
+  const at = (s) => ({ ts: new Date(Date.parse("2026-01-31T18:00:00Z") + s * 1000).toISOString() });
+  await node.send("burst", [...Array.from({ length: 100 }, () => at(0)), ...Array.from({ length: 79 }, (_, s) => at(s + 1))]);
+  const page = await tab(`${node.url}/s/burst`);
+  await page.getByText("up to 100 events in 1 second, cut off", { exact: true }).waitFor();
+  const bars = await page.locator(".bars i").evaluateAll((all) => all.map((e) => e.getBoundingClientRect().height / e.parentElement.clientHeight));
+  assert.equal(await page.locator(".bars .cut").count(), 1);
+  assert.ok(Math.min(...bars) > 0.5 && Math.max(...bars.slice(1)) < bars[0] && bars[0] <= 1, String(bars));
   noFaults(page);
   await page.context().close();
-  const busy = await tab(url); // what this server itself answers
-  await busy.locator(".bars i:visible").first().waitFor();
-  await busy.getByText(/^now, /).waitFor();
-  noFaults(busy);
-  await busy.context().close();
 });
 
 test("sending: a dry run says what would become of each event and stores nothing; then it is sent", async () => {

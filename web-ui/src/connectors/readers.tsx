@@ -16,16 +16,16 @@ export function PostgresSessions({ all }: { all: Session[] }) {
         <Link to="/query-log">Their queries</Link>
       </div>
       <Wide name="PostgreSQL sessions">
-        <table class="table connectors">
+        <table class="table cards connectors">
           <thead><tr><th>Application</th><th>Who</th><th>State</th><th class="right">Cursors</th><th>Since ({f.zoneName()})</th></tr></thead>
           <tbody>
             {all.map((s) => (
               <tr key={s.pid}>
-                <td class="connectors-text">{s.application ?? <span class="dim">not named</span>}</td>
+                <td class="connectors-text whole">{s.application ?? <span class="dim">not named</span>}</td>
                 <td>{s.key} <span class="dim">{s.client}{s.tls && ", TLS"}</span></td>
                 <td>{s.state}</td>
-                <td class="right"><Count of={s.cursors} /></td>
-                <td><Time at={s.started_at} short /></td>
+                <td class="right" data-name="cursors"><Count of={s.cursors} /></td>
+                <td data-name="since"><Time at={s.started_at} short /></td>
               </tr>
             ))}
           </tbody>

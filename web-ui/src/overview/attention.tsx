@@ -61,8 +61,8 @@ export function diskFullInS(history: History | undefined): number | undefined {
 
 export const isDiskLow = (history: History | undefined) => (now("disk_free_bytes", history) ?? Infinity) < 1024 ** 3 || (diskFullInS(history) ?? Infinity) < 6 * 3600;
 
-export function Attention({ streams, views, faults, history }: { streams: StreamRow[]; views: Lagging[]; faults: Fault[]; history: History | undefined }) {
-  const showsAll = useSignal(false);
+// `isWhole`: the dead letters have been looked at.
+export function useAttention(streams: StreamRow[], views: Lagging[], faults: Fault[], history: History | undefined): { items: Item[]; isWhole: boolean } {
   const withDead = streams.filter((s) => s.dead_lettered > 0).sort((a, b) => b.dead_lettered - a.dead_lettered);
   const asked = useSignal("");
   asked.value = withDead.slice(0, streamsAsked).map((s) => s.name).sort().join(" ");
@@ -78,6 +78,11 @@ export function Attention({ streams, views, faults, history }: { streams: Stream
   if (withDead.length > streamsAsked) items.push({ icon: "dead", subject: f.full(withDead.length, "streams"), text: "have dead letters.", button: "Show these streams", to: "/streams?only=dead" });
   for (const v of views.filter((v) => Number(v.late) > Number(v.seen) / 1000))
     items.push({ icon: "clock", subject: v.name, text: `missed ${f.percent(Number(v.late), Number(v.seen))} of its events, which arrived after their window closed.`, button: "Show late rows", to: viewPath(v.name, "late") });
+  return { items, isWhole: dead.data.value !== undefined };
+}
+
+export function Attention({ items }: { items: Item[] }) {
+  const showsAll = useSignal(false);
   if (items.length === 0) return null;
   return (
     <section class="panel attention" aria-label="Needs attention">

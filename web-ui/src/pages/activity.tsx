@@ -72,7 +72,7 @@ function Usage({ statement }: { statement: string }) {
       ? <p class="dim pad">Nothing yet. Usage is counted for each <Link to="/manual/keys">API key</Link>.</p>
       : (
         <Wide name="Usage by key">
-          <table class="table">
+          <table class="table cards">
             <thead>
               <tr><th>Key</th>{["Events", "Bytes", "Queries", "Query time", "Throttled"].map((name) => <th key={name} class="right">{name}</th>)}</tr>
             </thead>
@@ -80,11 +80,11 @@ function Usage({ statement }: { statement: string }) {
               {all.map((row) => (
                 <tr key={row.key}>
                   <td>{row.key}</td>
-                  <td class="right"><Count of={row.events} /></td>
-                  <td class="right num">{f.bytes(row.bytes)}</td>
-                  <td class="right"><Count of={row.queries} /></td>
-                  <td class="right num">{f.seconds(Number(row.query_ms) / 1000)}</td>
-                  <td class="right"><Count of={row.throttled} /></td>
+                  <td class="right" data-name="events"><Count of={row.events} /></td>
+                  <td class="right num" data-name="bytes">{f.bytes(row.bytes)}</td>
+                  <td class="right" data-name="queries"><Count of={row.queries} /></td>
+                  <td class="right num" data-name="query time">{f.seconds(Number(row.query_ms) / 1000)}</td>
+                  <td class="right" data-name="throttled"><Count of={row.throttled} /></td>
                 </tr>
               ))}
             </tbody>
@@ -102,19 +102,19 @@ function Audit({ statement, none }: { statement: string; none: string }) {
       ? <p class="dim pad">{none}</p>
       : (
         <Wide name="Audit trail">
-          <table class="table audit-trail">
+          <table class="table cards audit-trail">
             <thead>
               <tr><th>Time ({f.zoneName()})</th><th>Action</th><th>Who</th><th>Object</th><th>Detail</th><th class="right">Count</th></tr>
             </thead>
             <tbody>
               {all.map((row, i) => (
                 <tr key={i}>
-                  <td><Time at={row.time} /></td>
+                  <td class="whole"><Time at={row.time} /></td>
                   <td>{row.action.replaceAll("_", " ")}</td>
                   <td>{row.key} <span class="dim">{row.address}</span></td>
                   <td>{row.object}</td>
-                  <td class="audit-detail"><code title={row.detail ?? ""}>{row.detail}</code></td>
-                  <td class="right"><Count of={row.count} /></td>
+                  <td class="audit-detail whole"><code title={row.detail ?? ""}>{row.detail}</code></td>
+                  <td class="right" data-name="count"><Count of={row.count} /></td>
                 </tr>
               ))}
             </tbody>

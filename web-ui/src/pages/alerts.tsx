@@ -3,6 +3,7 @@ import { useSignal } from "@preact/signals";
 import { Editor } from "../alerts/editor.tsx";
 import { ident, Problem, quote, rows, sql, useResource } from "../api.ts";
 import * as f from "../format.ts";
+import { may } from "../me.ts";
 import { Link, query, setQuery, sqlPath } from "../router.tsx";
 import { say } from "../say.ts";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
@@ -27,6 +28,7 @@ interface Alert {
 const tones: Record<Alert["state"], Tone> = { ok: "ok", pending: "warn", firing: "err" };
 const silences = ["1h", "1d", "7d", "365d"];
 const titleOf = (a: Alert) => (a.object === null ? a.name : `${a.name} ${a.object}`);
+const isQuietBuiltIn = (a: Alert) => a.statement === null && a.state === "ok" && a.silenced_until === null && a.undelivered === 0;
 
 export default function Alerts() {
   const all = useResource((signal) => rows<Alert>("SELECT * FROM sys.alerts ORDER BY state = 'ok', state, statement IS NULL, name, object", { signal }), 2_000);
@@ -40,15 +42,30 @@ export default function Alerts() {
         {firing !== undefined && <span class="dim">{firing === 0 ? "none" : firing} firing</span>}
         <span class="spring" />
         <CopyAs forms={() => ({ curl: curlOf("/v1/sql", { sql: "SHOW ALERTS" }), cli: cliOf("sql 'SHOW ALERTS'"), sql: "SHOW ALERTS" })} />
-        <button type="button" class={`button ${isNew ? "" : "primary"}`} onClick={isNew ? close : () => setQuery({ new: "1" })}>{isNew ? "Cancel" : "New alert"}</button>
+        {may("admin") && <button type="button" class={`button ${isNew ? "" : "primary"}`} onClick={isNew ? close : () => setQuery({ new: "1" })}>{isNew ? "Cancel" : "New alert"}</button>}
       </div>
       {isNew && <Editor saved={() => { close(); all.reload(); }} />}
-      <Shown of={all} what="The list of alerts">{(alerts) => <List alerts={alerts} reload={all.reload} />}</Shown>
+      <Shown of={all} what="The list of alerts">
+        {(alerts) => {
+          const [shown, quiet] = [alerts.filter((a) => !isQuietBuiltIn(a)), alerts.filter(isQuietBuiltIn)];
+          return (
+            <>
+              {shown.length > 0 ? <List name="Alerts" alerts={shown} reload={all.reload} /> : <p class="panel pad dim">Nothing is firing, and you have no alerts of your own yet.</p>}
+              {quiet.length > 0 && (
+                <details class="built-in">
+                  <summary>{f.full(quiet.length, "built-in alerts")} with nothing to report</summary>
+                  <List name="Built-in alerts" alerts={quiet} reload={all.reload} />
+                </details>
+              )}
+            </>
+          );
+        }}
+      </Shown>
     </>
   );
 }
 
-function List({ alerts, reload }: { alerts: Alert[]; reload: () => void }) {
+function List({ name, alerts, reload }: { name: string; alerts: Alert[]; reload: () => void }) {
   const refusal = useSignal("");
   const dropping = useSignal<string | undefined>(undefined);
   const run = async (statement: string) => {
@@ -65,31 +82,31 @@ function List({ alerts, reload }: { alerts: Alert[]; reload: () => void }) {
   return (
     <section class="panel">
       {refusal.value && <p class="pad" role="alert">{refusal.value}</p>}
-      <Wide name="Alerts">
-        <table class="table alerts">
+      <Wide name={name}>
+        <table class="table cards alerts">
           <thead><tr><th>State</th><th>Alert</th><th>Since ({f.zoneName()})</th><th>Notifies</th><th>Actions</th></tr></thead>
           <tbody>
             {alerts.map((a) => (
               <tr key={titleOf(a)}>
                 <td><Status tone={tones[a.state]}>{a.state}</Status></td>
-                <td class="alerts-text">
+                <td class="alerts-text whole">
                   {a.about === null ? <b>{a.name}</b> : <>{a.about}{a.object !== null && <>: <b>{a.object}</b></>} <span class="dim">{a.name}</span></>}
                   {a.message && <div class="alerts-message">{a.message}</div>}
                   {a.undelivered > 0 && a.delivery_error && <div><Status tone="warn">{f.full(a.undelivered, "messages")} not delivered: {a.delivery_error}</Status></div>}
                 </td>
-                <td>{a.since === null ? <span class="dim">never fired</span> : <Time at={Math.floor(f.millis(a.since)! / 1000) * 1000} short />}</td>
-                <td>
+                <td data-name={a.since === null ? undefined : "since"}>{a.since === null ? <span class="dim">never fired</span> : <Time at={Math.floor(f.millis(a.since)! / 1000) * 1000} short />}</td>
+                <td data-name="notifies">
                   {a.connection ?? <span class="dim">only this page</span>}
                   {a.silenced_until !== null && <div class="dim">silenced until <Time at={Math.floor(f.millis(a.silenced_until)! / 1000) * 1000} short /></div>}
                 </td>
-                <td>
-                  {a.silenced_until !== null ? <button type="button" class="button small" aria-label={`End silence of ${titleOf(a)}`} onClick={() => silence(a, "0")}>End silence</button> : (
+                <td class="whole">
+                  {!may("admin") ? null : a.silenced_until !== null ? <button type="button" class="button small" aria-label={`End silence of ${titleOf(a)}`} onClick={() => silence(a, "0")}>End silence</button> : (
                     <select aria-label={`Silence ${titleOf(a)}`} value="" onChange={(e) => silence(a, e.currentTarget.value)}>
                       <option value="" disabled>Silence</option>
                       {silences.map((span) => <option key={span} value={span}>for {f.period(f.durationMs(span)!)}</option>)}
                     </select>
                   )}
-                  {a.statement !== null && (
+                  {a.statement !== null && may("admin") && (
                     <>
                       {" "}<Link to={sqlPath(a.statement.replace("CREATE", "CREATE OR REPLACE"))} class="button small" aria-label={`Edit ${a.name}`}>Edit</Link>
                       {" "}<button type="button" class="button small" aria-label={`Drop ${a.name}`} onClick={() => (dropping.value = a.name)}>Drop</button>

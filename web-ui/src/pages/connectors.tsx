@@ -73,7 +73,7 @@ export default function Connectors() {
               <section class="panel">
                 <div class="panel-head"><h2>Connections</h2><span class="dim">from this node's settings</span></div>
                 <Wide name="Connections">
-                  <table class="table connectors">
+                  <table class="table cards connectors">
                     <thead><tr><th>Name</th><th>Kind</th><th>Address</th><th>Test</th></tr></thead>
                     <tbody>{connections.map((c) => <ConnectionRow key={c.name} of={c} />)}</tbody>
                   </table>
@@ -109,7 +109,7 @@ function List({ connectors, reload }: { connectors: Connector[]; reload: () => v
       <div class="panel-head"><h2>Sinks and sources</h2></div>
       {refusal.value && <p class="pad" role="alert">{refusal.value}</p>}
       <Wide name="Sinks and sources">
-        <table class="table connectors">
+        <table class="table cards connectors">
           <thead>
             <tr><th>Name</th><th>State</th><th>From, to</th><th class="right">Written</th><th class="right">Refused</th><th class="right">Lag</th><th>Node</th><th>Actions</th></tr>
           </thead>
@@ -121,21 +121,21 @@ function List({ connectors, reload }: { connectors: Connector[]; reload: () => v
                 <tr key={c.name}>
                   <td>{c.name} <span class="dim">{c.kind.toLowerCase()}</span></td>
                   <td><Status tone={tones[c.state] ?? "err"}>{c.state}</Status></td>
-                  <td class="connectors-text">
+                  <td class="connectors-text whole">
                     <span title={c.statement}>{c.kind === "SINK" ? `${c.relation} → ${there}` : `${there} → ${c.relation}`}</span>
                     {c.error && <div class="dim">{c.error}</div>}
                     {c.slot_bytes !== null && <div><Status tone={c.slot_bytes > (c.slot_limit ?? 0) ? "warn" : "off"}>PostgreSQL keeps {f.bytes(c.slot_bytes)} of WAL</Status></div>}
                     {c.warning && <div><Status tone="warn">{c.warning}</Status></div>}
                     {c.verified && <div><Status tone={tones[c.verified] ?? "warn"}>Last verification: {c.verified}</Status></div>}
                   </td>
-                  <td class="right"><Count of={c.written} /></td>
-                  <td class="right">
+                  <td class="right" data-name="written"><Count of={c.written} /></td>
+                  <td class="right" data-name="refused">
                     <Count of={c.refused} />
                     {c.dead_letters > 0 && <div><Status tone="warn"><Count of={c.dead_letters} /> kept</Status></div>}
                   </td>
-                  <td class="right"><Count of={c.lag} />{!!c.lag_ms && <span class="dim"> ({f.seconds(c.lag_ms / 1000)})</span>}</td>
-                  <td>{c.node}</td>
-                  <td>
+                  <td class="right" data-name="lag"><Count of={c.lag} />{!!c.lag_ms && <span class="dim"> ({f.seconds(c.lag_ms / 1000)})</span>}</td>
+                  <td data-name="node">{c.node}</td>
+                  <td class="whole">
                     <button type="button" class="button small" aria-label={`${verb} ${c.name}`} onClick={() => toggle(verb, c)}>{verb}</button>{" "}
                     {c.dead_letters > 0 && <><button type="button" class="button small" aria-label={`Resend the dead letters of ${c.name}`} onClick={() => toggle("resend", c)}>Resend</button>{" "}</>}
                     {c.error?.endsWith(" SKIP") && <><button type="button" class="button small" aria-label={`Skip the row that ${c.name} waits at`} onClick={() => toggle("skip", c)}>Skip</button>{" "}</>}
@@ -162,7 +162,7 @@ function Refused({ refused }: { refused: Refusal[] }) {
     <section class="panel">
       <div class="panel-head"><h2>Refused</h2><span class="dim">the last 50 dead letters of sinks and errors of sources</span></div>
       <Wide name="Refused">
-        <table class="table connectors">
+        <table class="table cards connectors">
           <thead><tr><th>Time ({f.zoneName()})</th><th>Connector</th><th>Event</th><th>Key or file</th><th>Why</th></tr></thead>
           <tbody>
             {refused.map((r, at) => (
@@ -171,7 +171,7 @@ function Refused({ refused }: { refused: Refusal[] }) {
                 <td>{r.name}</td>
                 <td class="num">{r.partition !== null && `${r.partition}:${r.offset}`}</td>
                 <td>{r.key}</td>
-                <td class="connectors-text">{r.error}{r.data && <div class="dim"><code>{r.data}</code></div>}</td>
+                <td class="connectors-text whole">{r.error}{r.data && <div class="dim"><code>{r.data}</code></div>}</td>
               </tr>
             ))}
           </tbody>
@@ -197,8 +197,8 @@ function ConnectionRow({ of }: { of: Connection }) {
     <tr>
       <td>{of.name}</td>
       <td>{of.kind}</td>
-      <td><code>{of.address}</code></td>
-      <td class="connectors-text">
+      <td class="whole"><code>{of.address}</code></td>
+      <td class="connectors-text whole">
         <button type="button" class="button small" aria-label={`Test ${of.name}`} onClick={() => void test()}>Test</button>{" "}
         {result.value && <Status tone={result.value.tone}>{result.value.words}</Status>}
       </td>

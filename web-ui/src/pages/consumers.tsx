@@ -62,16 +62,23 @@ function Groups() {
         <CopyAs forms={() => ({ curl: curlOf("/v1/groups"), cli: cliOf("group ls"), sql: "SELECT * FROM sys.groups" })} />
       </div>
       <Shown of={list} what="The list of groups">
-        {({ groups }) => groups.length > 0 ? <GroupTable groups={groups} /> : (
-          <Empty title="No consumer group yet" icon="consumers">
-            <p>Any Kafka client can read the streams. Start the server with <code>--kafka 127.0.0.1:9092</code>, then try:</p>
-            <pre>kcat -b 127.0.0.1:9092 -G my-group STREAM</pre>
-            <Link to="/manual/kafka" class="button primary">Read about the Kafka port</Link>
-          </Empty>
-        )}
+        {({ groups }) => groups.length > 0 ? <GroupTable groups={groups} /> : <NoGroup />}
       </Shown>
       <Transactions />
     </>
+  );
+}
+
+function NoGroup() {
+  // Undefined for a key that may not read the settings.
+  const listen = useResource((signal) => rows<{ value: string }>("SELECT value FROM sys.config WHERE key = 'kafka.listen'", { signal })).data.value?.[0]?.value;
+  const port = listen ? /:([1-9]\d*)$/.exec(listen)?.[1] : "9092";
+  return (
+    <Empty title="No consumer group yet" icon="consumers">
+      <p>Any Kafka client can read the streams. {listen === "" ? <>Start the server with <code>--kafka 127.0.0.1:9092</code>, then try:</> : listen ? "The Kafka port is on. Try:" : "For example:"}</p>
+      <pre class="wrap-text">kcat -b {location.hostname}:{port ?? "PORT"} -G my-group STREAM</pre>
+      <Link to="/manual/kafka" class="button primary">Read about the Kafka port</Link>
+    </Empty>
   );
 }
 

@@ -6,7 +6,7 @@ import * as f from "../format.ts";
 import { type History, historyPath, loadHistory, now, spans, usePresent } from "../history.ts";
 import { type Lagging, loadLags } from "../lag.ts";
 import { socketBlocked } from "../live.ts";
-import { Attention, diskFullInS, type Fault, isDiskLow, loadFaults, stateInWords } from "../overview/attention.tsx";
+import { Attention, diskFullInS, type Fault, isDiskLow, loadFaults, stateInWords, useAttention } from "../overview/attention.tsx";
 import { type Edge, inOrder, loadEdges, Tree, useGraph } from "../pipeline/tree.tsx";
 import { Link, streamPath } from "../router.tsx";
 import { busiestFirst, everyMs, isSilent, lastEvent, loadStreams, rateOf, type StreamRow } from "../streams.ts";
@@ -48,11 +48,12 @@ function Body({ list }: { list: StreamRow[] }) {
   const history = past.data.value;
   // A key for some streams cannot read the server's metrics. It sees what the counters of its streams tell.
   const isLimited = past.error.value?.status === 403;
+  const { items, isWhole } = useAttention(list, views ?? [], faults, history);
   return (
     <>
-      <Health list={list} faults={faults} history={history} isLimited={isLimited} />
+      <Health list={list} faults={faults} troubles={isWhole ? items.length : undefined} history={history} isLimited={isLimited} />
       <Path list={list} history={history} views={views} isLimited={isLimited} />
-      <Attention streams={list} views={views ?? []} faults={faults} history={history} />
+      <Attention items={items} />
       {edges && views && <TopPipelines edges={edges} list={list} views={views} />}
       <TopStreams list={list} since={isLimited ? 0 : history && (history.times[0] ?? Date.now())} />
       {history && <Machine list={list} history={history} />}
@@ -64,8 +65,8 @@ const valuesOf = (history: History | undefined, name: string) => history?.series
 const sum = (values: (number | null)[]) => values.reduce<number>((a, b) => a + (b ?? 0), 0);
 const measuredRate = (list: StreamRow[]) => (list.some((s) => rateOf(s.name) !== null) ? sum(list.map((s) => rateOf(s.name))) : null);
 
-// One sentence: is all well, and if not, what is not.
-function Health({ list, faults, history, isLimited }: { list: StreamRow[]; faults: Fault[]; history: History | undefined; isLimited: boolean }) {
+// One sentence: is all well, and if not, what is not. `troubles`: how many things need attention, once that is known.
+function Health({ list, faults, troubles, history, isLimited }: { list: StreamRow[]; faults: Fault[]; troubles: number | undefined; history: History | undefined; isLimited: boolean }) {
   const ready = useResource(async (s) => {
     const answer = await ask("/readyz", { signal: s });
     return { ok: answer.ok, text: answer.ok ? "" : await answer.text() };
@@ -102,9 +103,12 @@ function Health({ list, faults, history, isLimited }: { list: StreamRow[]; fault
   } else if (socketBlocked.value) {
     tone = "warn";
     head = "The server works, but this page gets no live updates.";
-  } else if (!ready.data.value || !cluster.value) {
+  } else if (!ready.data.value || !cluster.value || troubles === undefined) {
     tone = "off";
     head = "";
+  } else if (troubles > 0) {
+    tone = "warn";
+    head = `The server works, but ${troubles === 1 ? "one thing needs" : `${troubles} things need`} attention.`;
   }
   const streams = list.length === 1 ? "one stream" : `${f.count(list.length)} streams`;
   const flow = isLimited ? `This key can see ${streams}.`

@@ -9,32 +9,27 @@ import { useKeys } from "../keys.ts";
 import type { LiveEvent } from "../live.ts";
 import type { PageProps } from "../pages.ts";
 import { go, Link, query, setQuery, streamPath, viewPath } from "../router.tsx";
-import { say } from "../say.ts";
 import { faultsSql, Schema, Settings, type StreamInfo } from "../stream/about.tsx";
 import { layoutOf } from "../stream/cells.ts";
 import { EventPanel } from "../stream/event.tsx";
 import { containsSql, type Field, fieldsOf, sampleSize } from "../stream/fields.ts";
 import { Histogram } from "../stream/histogram.tsx";
 import { Produce } from "../stream/produce.tsx";
-import { addChip, allOf, chips, shownOf, timeNow } from "../stream/scope.ts";
+import { Chip, RangeChip, RangeChoice } from "../stream/range.tsx";
+import { addChip, allOf, chips, eventTimeSql, isNarrowed, partsOf, rangeSql, shownOf, timeNow, whereOf } from "../stream/scope.ts";
 import type { Measure } from "../stream/statements.ts";
+import { type ListEvent, pageEvents } from "../stream/stored.ts";
 import { Tail } from "../stream/tail.tsx";
 import { Choice } from "../ui/choice.tsx";
 import { cliOf, CopyAs, type CopyForms, curlOf, formsOf, shell } from "../ui/copy.tsx";
-import { Icon } from "../ui/icons.tsx";
 import type { Pick } from "../ui/payload.tsx";
 import { Empty, Failed, Loading, Nowhere, Shown } from "../ui/states.tsx";
 import { Count, isAlarming } from "../ui/values.tsx";
 
 const tabs = [["", "Events"], ["schema", "Schema"], ["settings", "Settings"], ["send", "Send"]] as const;
 
-// Where to read from, by the address: from=, or the range that was chosen in the histogram.
-const fromNow = () => {
-  const ms = timeNow("from_ms");
-  return ms === undefined ? (query.value.get("from") ?? "latest") : new Date(ms).toISOString();
-};
-const named = ["latest", "end", "beginning"];
-const toNow = () => timeNow("to_ms");
+// from= of the address: the list reads the log from there, in the order of arrival.
+const fromNow = () => query.value.get("from")?.replace(/^latest$/, "") || undefined;
 
 type Explore = typeof import("../stream/explore.ts");
 function Later({ children }: { children: (parts: Explore) => ComponentChildren }) {
@@ -98,28 +93,14 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
   const info = useResource((s) => get<StreamInfo>(path, { signal: s }), 5_000);
   // Dropped and made anew, or another server's: of the stream that had this name before, no event stays.
   const made = info.data.value && `${info.data.value.id} ${info.data.value.created_at}`;
-  const first = useRef(made);
-  first.current ??= made;
   const sample = useSample(path, info.data.value, tab === "" || tab === "schema");
   const fields = useMemo(() => (info.data.value ? fieldsOf(info.data.value, sample ?? []) : []), [made, info.data.value?.version, sample]);
   const isDeclaring = useSignal(false);
   const declare = info.data.value?.settings.undeclared && fields.length > 0 && <button type="button" class="button small" onClick={() => (isDeclaring.value = true)}>Declare columns</button>;
   const forms = (): CopyForms => {
     if (tab === "schema") return formsOf(faultsSql(name));
-    if (tab !== "") return { curl: curlOf(path), cli: cliOf(`stream info ${shell(name)}`), sql: `SELECT * FROM sys.streams WHERE name = ${quote(name)}` };
-    const [from, to] = [fromNow().replace("latest", "end"), toNow()];
-    const until = to === undefined ? [] : [`_append_time <= ${quote(new Date(to).toISOString())}`];
-    const since = /^\d{4}-/.test(from) ? [`_append_time >= ${quote(from)}`] : [];
-    const where = allOf([...chips(), ...until]);
-    const everything = allOf([...since, ...chips(), ...until]);
-    const asked = Object.entries({ from: from === "end" ? "" : from, where }).map(([k, v]) => v && ` --data-urlencode ${shell(`${k}=${v}`)}`).join("");
-    return {
-      // What has an end is read to it; the rest is followed.
-      curl: to ? curlOf(`${path}/events`, { options: `-G -d limit=10000${asked}` }) : curlOf(`${path}/tail`, { options: asked && `-G${asked}` }),
-      cli: cliOf(`tail ${shell(name)}${to ? "" : " -f"}${from === "end" ? "" : ` --from ${shell(from)}`}${where && ` --where ${shell(where)}`}`),
-      // SQL knows no cursors.
-      sql: /^\d+(\.\d+)?:/.test(from) ? undefined : `SELECT * FROM ${ident(name)}${everything && ` WHERE ${everything}`} ORDER BY _append_time ${to ? "LIMIT 10000" : "DESC LIMIT 100"}`,
-    };
+    if (tab !== "" || !info.data.value) return { curl: curlOf(path), cli: cliOf(`stream info ${shell(name)}`), sql: `SELECT * FROM sys.streams WHERE name = ${quote(name)}` };
+    return eventForms(info.data.value);
   };
   if (info.error.value && !info.data.value) return (
       <>
@@ -142,7 +123,7 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
       <nav class="tabs" aria-label={`Parts of ${name}`}>
         {tabs.map(([id, title]) => <Link key={id} to={streamPath(name, id)} aria-current={tab === id ? "page" : undefined}>{title}</Link>)}
       </nav>
-      {tab === "" && <Events key={made === first.current ? "" : made} name={name} info={info.data.value} fields={fields} declare={declare} chosen={chosen.value} />}
+      {tab === "" && (info.data.value ? <Events key={made} info={info.data.value} fields={fields} declare={declare} chosen={chosen.value} /> : <Loading />)}
       {tab === "schema" && <Shown of={info} what="The stream">{(i) => <Schema info={i} declare={declare} />}</Shown>}
       {tab === "settings" && <Settings of={info} />}
       {!tabs.some(([id]) => id === tab) && <Nowhere />}
@@ -150,6 +131,20 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
       {isDeclaring.value && <Later>{({ Declare }) => <Declare stream={name} fields={fields} sample={sample ?? []} onClose={() => (isDeclaring.value = false)} />}</Later>}
     </>
   );
+}
+
+// A range that has an end is a query. Any other is also followed.
+function eventForms(info: StreamInfo): CopyForms {
+  const conditions = [...rangeSql(info), ...chips()];
+  const statement = `SELECT * FROM ${ident(info.name)}${whereOf(conditions)} ORDER BY ${eventTimeSql(info)} DESC LIMIT ${pageEvents}`;
+  if (timeNow("to_ms") !== undefined) return formsOf(statement);
+  const [from, where] = [fromNow()?.replace(/^end$/, ""), allOf(conditions)];
+  const asked = Object.entries({ from, where }).map(([k, v]) => (v ? ` --data-urlencode ${shell(`${k}=${v}`)}` : "")).join("");
+  return {
+    curl: curlOf(`/v1/streams/${encodeURIComponent(info.name)}/tail`, { options: asked && `-G${asked}` }),
+    cli: cliOf(`tail ${shell(info.name)} -f${from ? ` --from ${shell(from)}` : ""}${where && ` --where ${shell(where)}`}`),
+    sql: from && from !== "beginning" ? undefined : statement, // SQL knows no cursors
+  };
 }
 
 // Its code is loaded only for undeclared streams and compacted topics.
@@ -166,11 +161,12 @@ const Summary = ({ info }: { info: StreamInfo }) => (
   </span>
 );
 
-function Events({ name, info, fields, declare, chosen }: { name: string; info: StreamInfo | undefined; fields: Field[]; declare: ComponentChildren; chosen: string | undefined }) {
+function Events({ info, fields, declare, chosen }: { info: StreamInfo; fields: Field[]; declare: ComponentChildren; chosen: string | undefined }) {
+  const { name } = info;
   const shown = shownOf(fields);
   const isJson = query.value.get("view") === "json" || shown.length === 0;
   const names = JSON.stringify(shown.map((c) => c.name));
-  const layout = useMemo(() => layoutOf(fields, isJson ? [] : shown), [fields, isJson, names]);
+  const layout = useMemo(() => layoutOf(info, fields, isJson ? [] : shown), [fields, isJson, names]);
   const heading = useSignal<{ path: string; left: number } | undefined>(undefined); // "": the choice of columns
   const counting = useSignal<{ by: Field; measure: Measure } | undefined>(undefined);
   const field = fields.find((c) => c.path === heading.value?.path);
@@ -179,28 +175,23 @@ function Events({ name, info, fields, declare, chosen }: { name: string; info: S
     counting.value = { by: field!, measure };
     closeHeading();
   };
-  const isComparing = query.value.has("compare") || timeNow("from_ms") !== undefined;
-  const opened = useSignal<LiveEvent | undefined>(undefined);
+  const opened = useSignal<ListEvent | undefined>(undefined);
   const at = (id: string | undefined) => streamPath(name, id === undefined ? "" : `p/${id.replace("/", "/o/")}`) + (query.value.size ? `?${query.value}` : "");
   const close = () => go(at(undefined), { replace: true });
   useKeys([{ keys: "Escape", about: "close the event", run: close }]);
   const pick = (p: Pick) => addChip(condition(p, info));
-  const where = allOf(chips());
+  const where = allOf([...rangeSql(info), ...chips()]);
   return (
     <div class="events-tab">
-      <Filter fields={fields} />
+      <Filter info={info} fields={fields} />
       <div class="over-time">
-        <Histogram stream={name} since={f.millis(info?.created_at)} />
-        {isComparing && info && <Later>{({ Compare }) => <Compare key={`${names} ${timeNow("from_ms")} ${toNow()}`} info={info} fields={fields} shown={shown} />}</Later>}
+        <Histogram key={where} info={info} />
+        {query.value.has("compare") && <Later>{({ Compare }) => <Compare key={`${names} ${where}`} info={info} shown={shown} />}</Later>}
       </div>
       <div class={`events ${chosen ? "with-event" : ""}`}>
         <Tail
-          stream={name}
-          from={fromNow()}
-          to={toNow()}
-          where={where}
-          total={info?.partitions.reduce((sum, p) => sum + Number(p.end_offset) - Number(p.start_offset), 0)}
-          onSearchAll={() => setQuery({ from: "beginning", from_ms: undefined, to_ms: undefined })}
+          asked={{ stream: name, parts: partsOf(info, chips()), where, isLive: timeNow("to_ms") === undefined, from: fromNow() }}
+          isFiltered={chips().length > 0}
           chosen={chosen}
           layout={layout}
           heading={heading.value && (field ?? "columns")}
@@ -214,7 +205,7 @@ function Events({ name, info, fields, declare, chosen }: { name: string; info: S
             go(at(`${e.partition}/${e.offset}`), { replace: chosen !== undefined });
           }}
         >
-          {heading.value && info && (
+          {heading.value && (
             <Later>
               {({ TopValues, ColumnChoice }) => field ? <TopValues key={field.path} info={info} fields={fields} field={field} left={heading.value!.left} onCount={count} onClose={closeHeading} /> : <ColumnChoice fields={fields} left={heading.value!.left} onClose={closeHeading} />}
             </Later>
@@ -248,55 +239,32 @@ function condition({ path, token }: Pick, info: StreamInfo | undefined): string 
 // A single word is searched for in the whole event. Anything else is SQL.
 const isWord = (text: string, fields: Field[]) => /^[^\s'"=<>()]+$/.test(text) && !fields.some((c) => c.type === "BOOLEAN" && c.sql === text);
 
-function Filter({ fields }: { fields: Field[] }) {
+function Filter({ info, fields }: { info: StreamInfo; fields: Field[] }) {
   const text = useSignal("");
-  const typing = useSignal(false); // a time, in place of the choices
   const input = useRef<HTMLInputElement>(null);
   useKeys([{ keys: "/", about: "filter events", run: () => input.current?.focus() }]);
   const from = fromNow();
-  const [since, until] = [timeNow("from_ms"), toNow()];
-  const isSpan = since !== undefined;
   return (
     <section class="filter" aria-label="Filter">
-      <form
-        class="row"
-        onSubmit={(e) => {
-          e.preventDefault();
-          const typed = text.value.trim();
-          if (typed) addChip(isWord(typed, fields) ? containsSql("_value", typed) : typed);
-          text.value = "";
-        }}
-      >
-        <label class="where"><span>where</span><input ref={input} type="text" class="mono" spellcheck={false} autocomplete="off" placeholder="a word, or status >= 500" value={text.value} onInput={(e) => (text.value = e.currentTarget.value)} /></label>
-        <label class="from"><span>from</span>
-          {typing.value ? <input type="text" class="mono" ref={(e) => e?.focus()} defaultValue={new Date(Date.now() - 60_000).toISOString()} onBlur={() => (typing.value = false)} onChange={(e) => {
-            const ms = f.millis(e.currentTarget.value);
-            if (ms === undefined) return say("Expected a time such as 2026-01-31T18:00:00Z");
-            typing.value = false;
-            setQuery({ from: new Date(ms).toISOString(), from_ms: undefined, to_ms: undefined });
-          }} /> : <select value={isSpan ? "span" : named.includes(from) ? from : "other"} onChange={(e) => {
-            const v = e.currentTarget.value;
-            if (named.includes(v)) setQuery({ from: v === "latest" ? undefined : v, from_ms: undefined, to_ms: undefined });
-            else if (v === "time") typing.value = true;
-            else if (/^\d/.test(v)) setQuery({ from: new Date(Date.now() - Number(v) * 60_000).toISOString(), from_ms: undefined, to_ms: undefined });
-          }}>
-            <option value="latest">newest, then live</option>
-            <option value="end">from now on (live)</option>
-            <option value="5">5 minutes ago</option>
-            <option value="60">1 hour ago</option>
-            <option value="1440">1 day ago</option>
-            <option value="beginning">the beginning</option>
-            <option value="time">a certain time ...</option>
-            {isSpan && <option value="span">{f.clock(since, { withMs: false })}{until !== undefined && ` to ${f.clock(until, { withMs: false })}`} {f.zoneName()}</option>}
-            {!isSpan && !named.includes(from) && <option value="other">{f.millis(from) === undefined ? from : f.time(f.millis(from)!)}</option>}
-          </select>}
-        </label>
-      </form>
-      {chips().length > 0 && (
+      <div class="row">
+        <form
+          class="where"
+          onSubmit={(e) => {
+            e.preventDefault();
+            const typed = text.value.trim();
+            if (typed) addChip(isWord(typed, fields) ? containsSql("_value", typed) : typed);
+            text.value = "";
+          }}
+        >
+          <label><span>where</span><input ref={input} type="text" class="mono" spellcheck={false} autocomplete="off" placeholder="a word, or status >= 500" value={text.value} onInput={(e) => (text.value = e.currentTarget.value)} /></label>
+        </form>
+        <RangeChoice info={info} />
+      </div>
+      {(chips().length > 0 || isNarrowed() || from) && (
         <ul class="chips">
-          {chips().map((c) => (
-            <li key={c}><button type="button" class="chip mono" onClick={() => setQuery({ where: chips().filter((x) => x !== c) })} aria-label={`Remove the filter ${c}`}>{c} <Icon name="cross" size={12} /></button></li>
-          ))}
+          <RangeChip />
+          {from && <li><Chip text={`in order of arrival, from ${from}`} what="start" remove={() => setQuery({ from: undefined })} /></li>}
+          {chips().map((c) => <li key={c}><Chip text={c} what="filter" remove={() => setQuery({ where: chips().filter((x) => x !== c) })} /></li>)}
         </ul>
       )}
     </section>

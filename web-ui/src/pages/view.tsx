@@ -46,12 +46,12 @@ function One({ name, tab }: { name: string; tab: string }) {
         {(s) => (
           <>
             <Why s={s} withholds={definition.data.value?.withholds ?? false} />
-            <Numbers s={s} />
             <nav class="tabs" aria-label="Of this view">
               {Object.entries(tabs).filter(([id]) => (id === "windows" ? hasFixedWindows(s.view) : id !== "late" || s.view.windows !== null)).map(([id, title]) => (
                 <Link key={id} to={viewPath(name, id)} aria-current={id === tab ? "page" : undefined}>{id === "late" && Number(s.view.late) > 0 ? `${title} (${f.count(s.view.late)})` : title}</Link>
               ))}
             </nav>
+            {tab !== "" && <Numbers s={s} />}
             {tab === "windows" ? <Windows s={s} /> : tab === "late" ? <Late s={s} lateness={lateness} /> : tab === "definition" ? (
               <Shown of={definition} what="EXPLAIN VIEW">{(d) => <Made d={d} name={name} />}</Shown>
             ) : s.view.kind === "stream" ? (
@@ -61,6 +61,7 @@ function One({ name, tab }: { name: string; tab: string }) {
             ) : (
               <Shown of={definition} what="EXPLAIN VIEW">{(d) => <Rows s={s} d={d} />}</Shown>
             )}
+            {tab === "" && <Numbers s={s} />}
           </>
         )}
       </Shown>

@@ -1,20 +1,38 @@
 // The cells of one row of the live list. Rows are reused, so this sets text and never makes markup.
-import { clock, millis } from "../format.ts";
-import type { LiveEvent } from "../live.ts";
+import { clock, day, millis } from "../format.ts";
+import type { StreamInfo } from "./about.tsx";
 import { type Field, labelOf, membersOf, shortText, tokenAt } from "./fields.ts";
+import type { ListEvent } from "./stored.ts";
 
 export interface Layout {
   shown: Field[]; // empty: the event as JSON
   hidden: Set<string>; // paths that the last column leaves out
+  timePath: string | undefined; // where an event has its time; none: its arrival counts
 }
 
-export const layoutOf = (all: Field[], shown: Field[]): Layout => ({ shown, hidden: new Set([...shown, ...all.filter((f) => f.isIdentity)].map((f) => f.path)) });
+export const layoutOf = (info: StreamInfo, all: Field[], shown: Field[]): Layout => ({
+  shown,
+  hidden: new Set([...shown, ...all.filter((f) => f.isIdentity)].map((f) => f.path)),
+  timePath: info.columns.find((c) => c.name === info.settings["event_time"])?.path,
+});
+
+// An event that came live has only its bytes. A time that the server may read in its own way is shown as it was sent.
+function timeOf(e: ListEvent, path: string | undefined): string {
+  const show = (ms: number) => `${day(ms)} ${clock(ms)}`;
+  if (e.time !== undefined) return show(e.time);
+  const token = path?.startsWith("$") ? tokenAt(e.value, path) : undefined;
+  const arrival = millis(e.append_time) ?? 0;
+  if (token === undefined || token === "null") return path === undefined ? show(arrival) : `arrived ${clock(arrival)}`;
+  const n = Number(token); // its size says its unit
+  const ms = millis(n >= 1e8 ? n / (n < 1e11 ? 1e-3 : n < 1e14 ? 1 : n < 1e17 ? 1e3 : 1e6) : /^"(\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d))"$/.exec(token)?.[1]);
+  return ms === undefined ? shortText(token) : show(ms);
+}
 
 // The grid's tracks, and the least width that they need.
 export function tracksOf({ shown }: Layout) {
   const widths = shown.map((f) => Math.ceil(Math.max(f.chars, Math.min(f.name.length + 3.5, 24)) * 7.4) + (f.isMeasure ? 48 : 4));
-  const tracks = shown.length === 0 ? "112px 104px minmax(0, 1fr)" : `112px ${widths.map((px) => `${px}px`).join(" ")} minmax(0, 1fr)`;
-  return { "--tracks": tracks, "--least": `${widths.reduce((sum, px) => sum + px + 16, 240)}px` };
+  const tracks = shown.length === 0 ? "172px 104px minmax(0, 1fr)" : `172px ${widths.map((px) => `${px}px`).join(" ")} minmax(0, 1fr)`;
+  return { "--tracks": tracks, "--least": `${widths.reduce((sum, px) => sum + px + 16, 300)}px` };
 }
 
 export function makeCells({ shown }: Layout): HTMLElement[] {
@@ -25,11 +43,11 @@ export function makeCells({ shown }: Layout): HTMLElement[] {
     return span;
   };
   if (shown.length === 0) return ["t", "o", "v"].map((name) => cell(name));
-  return [cell("t"), ...shown.map((f) => (f.kind === "number" ? cell(f.isMeasure ? "n measure" : "n", f.name) : cell("s"))), cell("r")];
+  return [cell("t"), ...shown.map((f) => (f.isIdentity ? cell("s id") : f.kind === "number" ? cell(f.isMeasure ? "n measure" : "n", f.name) : cell("s"))), cell("r")];
 }
 
-export function fillCells(cells: HTMLElement[], { shown, hidden }: Layout, e: LiveEvent) {
-  cells[0]!.textContent = clock(millis(e.append_time) ?? 0);
+export function fillCells(cells: HTMLElement[], { shown, hidden, timePath }: Layout, e: ListEvent) {
+  cells[0]!.textContent = timeOf(e, timePath);
   if (shown.length === 0) {
     cells[1]!.textContent = `${e.partition}:${e.offset}`;
     cells[2]!.textContent = e.value.length > 600 ? `${e.value.slice(0, 600)}…` : e.value;

@@ -1,4 +1,4 @@
-// "What is different here?": the selected range, or the last ten minutes, against the rest of the histogram.
+// "What is different here?": the narrowed range, or the last ten minutes, against the rest of the age that was chosen.
 import { ident, sql, tokens, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { setQuery } from "../router.tsx";
@@ -7,21 +7,21 @@ import { Shown } from "../ui/states.tsx";
 import type { StreamInfo } from "./about.tsx";
 import { type Change, changesOf, eventsLeast } from "./changes.ts";
 import { conditionOf, type Field, shortText } from "./fields.ts";
-import { addChip, ageNow, allOf, chips, histogramRange, selection, whereOf } from "./scope.ts";
-import { timeSql } from "./statements.ts";
+import { addChip, ageNow, ageSql, allOf, chips, eventTimeSql, isNarrowed, rangeSql, whereOf } from "./scope.ts";
 
 const columnsMost = 10;
 const sampled = 4_500; // events of each side, so that both fit into one result
 const tooLong = '"\\u0001"'; // stands for a value that is not worth sending
 
 // Its parent gives it a new key whenever the address or the columns change.
-export function Compare({ info, fields, shown }: { info: StreamInfo; fields: Field[]; shown: Field[] }) {
-  const columns = shown.filter((c) => c.kind !== "time" && c.type !== "JSON" && c.type !== "BLOB").slice(0, columnsMost);
-  const isSelected = selection().length > 0;
+export function Compare({ info, shown }: { info: StreamInfo; shown: Field[] }) {
+  const columns = shown.filter((c) => !c.isIdentity && c.kind !== "time" && c.type !== "JSON" && c.type !== "BLOB").slice(0, columnsMost);
+  const isSelected = isNarrowed();
   const found = useResource(async (signal) => {
-    const here = isSelected ? allOf(selection()) : `coalesce(epoch_ms(${timeSql(info, fields)}) >= epoch_ms(ago('10m')), 0)`;
+    const time = eventTimeSql(info);
+    const here = isSelected ? allOf(rangeSql(info)) : `${time} >= ago('10m')`;
     // Five minutes hold no "before" for the last ten.
-    const range = ageNow() === "5m" && !isSelected ? ["_append_time >= ago('1h')"] : histogramRange();
+    const range = ageNow(info) === "5m" && !isSelected ? [`${time} >= ago('1h')`] : ageSql(info);
     const scope = [...chips(), ...(isSelected && range[0] ? [`${range[0]} OR ${here}`] : range)];
     const [inside, all] = (await sql(`SELECT total(${here}), count(*) FROM ${ident(info.name)}${whereOf(scope)}`, { signal })).rows[0]!.map(Number) as [number, number];
     const outside = all - inside;
@@ -42,7 +42,7 @@ export function Compare({ info, fields, shown }: { info: StreamInfo; fields: Fie
         <h2>What is different here?</h2>
         {d && <span class="dim">{f.full(d.inside, "events")} {these}, against {f.full(d.outside)} {those}{Math.max(d.inside, d.outside) > sampled && " (sampled)"}</span>}
         <span class="spring" />
-        <button type="button" class="button small" onClick={() => setQuery({ compare: undefined, from_ms: undefined, to_ms: undefined }, { replace: false })}><Icon name="cross" /> {isSelected ? "Clear selection" : "Close"}</button>
+        <button type="button" class="button small" onClick={() => setQuery({ compare: undefined }, { replace: false })}><Icon name="cross" /> Close</button>
       </div>
       <Shown of={found} what="The comparison" rows={3}>
         {({ changes }) => {

@@ -1,13 +1,14 @@
 // One event: when it came, where it stands, and its bytes as they were sent.
 import { useEffect, useRef } from "preact/hooks";
 import { ask, ident, Problem, problemOf, useResource } from "../api.ts";
-import type { LiveEvent } from "../live.ts";
-import { Link, streamPath } from "../router.tsx";
+import { Link, path as address, streamPath } from "../router.tsx";
 import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { type Data, Payload, type Pick, preview } from "../ui/payload.tsx";
 import { Shown } from "../ui/states.tsx";
 import { Time } from "../ui/values.tsx";
+import { tokenAt } from "./fields.ts";
+import type { ListEvent } from "./stored.ts";
 
 interface Opened {
   data: Data;
@@ -26,14 +27,21 @@ async function load(path: string, most: number | undefined, abort?: AbortSignal)
   };
 }
 
-// `known`: of the tail, which has it already. Of a large one only the beginning is asked for all the same: to count the bytes
+const ReadFrom = ({ stream, from }: { stream: string; from: string }) => <Link to={`${streamPath(stream)}?from=${encodeURIComponent(from)}`}>Read from here</Link>;
+
+function TraceLink({ data }: { data: Data }) {
+  const id = /^"([\da-f]{32})"$/.exec(tokenAt(typeof data === "string" ? data : new TextDecoder().decode(data), "$.trace_id") ?? "")?.[1];
+  return !id || address.value.startsWith("/traces") ? null : <div><dt>Trace</dt><dd class="mono"><Link to={`/traces/${id}`}>{id}</Link></dd></div>;
+}
+
+// `known`: of the list, which has it already if it came live. Of a large one only the beginning is asked for all the same: to count the bytes
 // of 9 MB of text takes longer than that.
-export function EventPanel({ stream, id, known, onClose, onPick }: { stream: string; id: string; known: LiveEvent | undefined; onClose: () => void; onPick: (pick: Pick) => void }) {
+export function EventPanel({ stream, id, known, onClose, onPick }: { stream: string; id: string; known?: ListEvent; onClose: () => void; onPick?: (pick: Pick) => void }) {
   const [partition, offset] = id.split("/") as [string, string];
   const path = `/v1/streams/${encodeURIComponent(stream)}/event?partition=${partition}&offset=${offset}`;
   const statement = `SELECT *, _append_time FROM ${ident(stream)} WHERE _partition = ${partition} AND _offset = ${offset}`;
   const found = useResource<Opened>(async (s) => {
-    if (known && known.value.length <= preview) return { data: known.value, append_time: known.append_time, cursor: known.cursor };
+    if (known?.cursor && known.value.length <= preview) return { data: known.value, append_time: known.append_time, cursor: known.cursor };
     if (!/^\d+\/\d+$/.test(id)) throw new Problem(404, "not_found", `${id} is no partition and offset`);
     return { ...(await load(path, preview, s)), cursor: known?.cursor };
   });
@@ -51,8 +59,9 @@ export function EventPanel({ stream, id, known, onClose, onPick }: { stream: str
         {(e) => (
           <>
             <dl class="event-facts">
-              <div><dt>Arrived</dt><dd>{e.append_time ? <Time at={e.append_time} /> : <span class="dim">no longer known</span>}</dd></div>
-              {e.cursor && <div><dt>Cursor</dt><dd class="mono">{e.cursor} <Link to={`${streamPath(stream)}?from=${encodeURIComponent(e.cursor)}`}>Read from here</Link></dd></div>}
+              <div><dt>Arrived</dt><dd>{e.append_time ? <Time at={e.append_time} /> : <span class="dim">no longer known</span>}{!e.cursor && e.append_time && <> <ReadFrom stream={stream} from={e.append_time} /></>}</dd></div>
+              {e.cursor && <div><dt>Cursor</dt><dd class="mono">{e.cursor} <ReadFrom stream={stream} from={e.cursor} /></dd></div>}
+              <TraceLink data={e.data} />
             </dl>
             <Payload data={e.data} size={e.size} whole={() => load(path, undefined).then((w) => w.data)} name={`${stream}-${partition}-${offset}.json`} onPick={onPick} />
           </>

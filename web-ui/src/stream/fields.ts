@@ -22,7 +22,7 @@ export const sampleSize = 200;
 const usualMost = 10;
 const membersMost = 200;
 const depthMost = 4;
-const charsMost = 64 << 10; // of an event that are read
+export const charsMost = 64 << 10; // of an event that are read
 
 export const literal = (text: string) => `'${text.replaceAll("'", "''")}'`;
 const step = (name: string) => (/^[A-Za-z_]\w*$/.test(name) ? `.${name}` : `."${name}"`);
@@ -102,7 +102,7 @@ export function fieldsOf(info: StreamInfo, sample: string[]): Field[] {
       isUsual: false,
       isIdentity: identity.has(path),
       isMeasure: kind === "number" && !isCode(name) && !identity.has(path),
-      chars: tokens.length === 0 ? 12 : Math.min(nearTop(tokens.map((t) => shortText(t).length), kind === "text" ? 0.95 : 1), 36),
+      chars: tokens.length === 0 ? 12 : Math.min(nearTop(tokens.map((t) => shortText(t).length), kind === "text" ? 0.95 : 1), identity.has(path) ? 20 : 36),
       high: kind === "number" ? nearTop(numbers, 0.98) : 0,
     };
   };
@@ -116,6 +116,8 @@ export function fieldsOf(info: StreamInfo, sample: string[]): Field[] {
     .slice(0, membersMost)
     .map((path) => make(declared.some((d) => d.name === labelOf(path)) ? path : labelOf(path), path, `${whole} ->> ${literal(path)}`, typeOf(seen.get(path)!), false));
   const ofSchema = declared.filter((f) => !f.isIdentity);
+  const timePath = canonical(info.columns.find((c) => c.name === time)?.path ?? "");
+  for (const f of undeclared ? members : declared) f.isUsual = f.isIdentity && f.path !== timePath; // the time has its own column
   for (const f of (ofSchema.length > 0 ? ofSchema : members.filter((m) => !m.isIdentity && m.type !== "JSON")).slice(0, usualMost)) f.isUsual = true;
   return [...declared, ...members.sort((a, b) => order.indexOf(a.path) - order.indexOf(b.path))];
 }

@@ -1,112 +1,114 @@
-// When events came: a bar a bucket, from the server's time index (no event is read). Drag over it, or move along it with
-// the arrows, to read from there.
-import { useSignal } from "@preact/signals";
+// The events that match the filter, by event time: a bar for each bucket of the time range. Dragging over the bars narrows
+// the range, and so do the arrows and Enter.
+import { untracked, useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
-import { get, useResource } from "../api.ts";
-import { ago, clock, day, full, withUnit, zoneName } from "../format.ts";
+import { sql, useResource } from "../api.ts";
+import { ago, clock, day, durationMs, full, noun, period, withUnit, zoneName } from "../format.ts";
 import { useKeys } from "../keys.ts";
 import { query, setQuery } from "../router.tsx";
-import { Choice, plainly } from "../ui/choice.tsx";
-import { Failed, Loading } from "../ui/states.tsx";
+import { Loading } from "../ui/states.tsx";
 import { Status } from "../ui/values.tsx";
-import { ageNow, ages, timeNow } from "./scope.ts";
+import { serverNow } from "../views.ts";
+import type { StreamInfo } from "./about.tsx";
+import { ageNow, chips, isNarrowed, narrow, partsOf, setAge, timeNow, unionOf } from "./scope.ts";
 
-interface Answer {
-  from_ms: number;
-  to_ms: number;
-  bucket_ms: number;
-  buckets: { from_ms: number; events: number }[];
-  events: number;
-  exact: boolean;
-  granularity_ms: number;
-  untimed: number;
-  last?: number; // when the newest event came, of a stream that is silent
+interface Counts {
+  from: number; // the range, with both of its ends
+  to: number;
+  start: number; // of the first bucket
+  bucketMs: number;
+  buckets: number[];
+  newest: number | undefined; // event time in the range, whatever the filter
+  tookMs: number;
 }
 
-const buckets = 80;
-const histogramPath = (stream: string) => `/v1/streams/${encodeURIComponent(stream)}/histogram`;
+const bucketsMost = 120;
+const dayMs = 86_400_000;
 const silentMs = 60_000;
-const newestIn = (a: Answer) => a.buckets.findLast((b) => b.events > 0);
-const msOf: Record<string, number> = { "5m": 300_000, "1h": 3_600_000, "24h": 86_400_000, "7d": 604_800_000 };
+const sizesMs = [1, 5, 20, 100, 500, ...[1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21_600, 43_200].map((s) => s * 1000)];
 
-// `since`: when the stream was made; there is nothing to show from before.
-export function Histogram({ stream, since }: { stream: string; since: number | undefined }) {
-  const born = useSignal(since);
-  born.value = since;
-  const quietSince = useRef<number | undefined>(undefined);
-  const found = useResource(async (s) => {
-    if (born.value === undefined) return undefined;
-    const old = Date.now() - born.value;
-    // The first minute is shown whole: all that came at once would be a bar as wide as the page.
-    const age = old < 60_000 ? "1m" : old < (msOf[ageNow()] ?? 0) ? "all" : ageNow();
-    // It ends now, by the server's clock: without `to` it would end at the last event, and a silent stream would look busy.
-    const a = await get<Answer>(`${histogramPath(stream)}?${age === "all" ? "" : `from=${age}&`}to=0s&buckets=${buckets}`, { signal: s });
-    const newest = newestIn(a);
-    if (newest && a.to_ms - newest.from_ms < silentMs) return a;
-    // Without `to`, the answer ends just behind the last event.
-    if (newest || quietSince.current === undefined) {
-      const b = await get<Answer>(`${histogramPath(stream)}?${newest ? `from=${newest.from_ms}&` : ""}buckets=1`, { signal: s });
-      quietSince.current = b.events > 0 ? b.to_ms - 1 : undefined;
-    }
-    return { ...a, last: quietSince.current };
-  }, 5_000);
-  const a = found.data.value;
-  const from = timeNow("from_ms");
-  const isComparing = query.value.has("compare") && from === undefined;
+function bucketMsFor(spanMs: number) {
+  const days = Math.ceil(spanMs / bucketsMost / dayMs);
+  // Weeks would begin on a Monday, and everything else in 1970.
+  return sizesMs.find((ms) => spanMs / ms <= bucketsMost) ?? (days % 7 === 0 ? days + 1 : days) * dayMs;
+}
+
+// The ends of the range do not depend on the filter, so that one sees when its events began.
+async function count(info: StreamInfo, signal: AbortSignal): Promise<Counts> {
+  const began = performance.now();
+  const [all, matching] = [partsOf(info, []), partsOf(info, chips())];
+  const ageMs = isNarrowed() ? undefined : durationMs(ageNow(info));
+  const [since, until] = [ageMs ? serverNow() - ageMs : timeNow("from_ms"), timeNow("to_ms")];
+  const ends = await sql(unionOf(all, ({ time, from }) => `SELECT epoch_ms(min(${time})), epoch_ms(max(${time})) ${from}`), { signal });
+  const times = ends.rows.flat().filter((t) => t !== null).map(Number).sort((a, b) => a - b);
+  const newest = times.at(-1);
+  const last = until ?? (since === undefined && newest !== undefined ? newest : Math.max(serverNow(), newest ?? -Infinity));
+  // At least a minute: all that came at once would be a bar as wide as the page.
+  const first = since ?? Math.min(times[0] ?? last, last - 60_000);
+  const bucketMs = bucketMsFor(last - first);
+  const { rows } = await sql(unionOf(matching, ({ time, from }) => `SELECT bucket(${time}, '${bucketMs}ms'), count(*) ${from} GROUP BY 1`), { signal });
+  const start = Math.floor(first / bucketMs) * bucketMs;
+  const buckets = new Array<number>(Math.max(Math.floor((last - start) / bucketMs), 0) + 1).fill(0);
+  // What has arrived between the two queries can lie outside. It counts in the nearest bar until the next look.
+  for (const [at, n] of rows) buckets[Math.min(Math.max(Math.floor((Date.parse(String(at)) - start) / bucketMs), 0), buckets.length - 1)]! += Number(n);
+  return { from: first, to: last, start, bucketMs, buckets, newest, tookMs: performance.now() - began };
+}
+
+// Its parent gives it a new key whenever the range or the filter changes.
+export function Histogram({ info }: { info: StreamInfo }) {
+  // Counting may take a twentieth of the time.
+  const found = useResource((signal) => untracked(() => count(info, signal)), (c) => Math.max(5_000, 20 * (c?.tookMs ?? 0)));
+  const [c, problem] = [found.data.value, found.error.value];
+  const events = c?.buckets.reduce((sum, n) => sum + n, 0);
+  const isComparing = query.value.has("compare");
   return (
     <section class="panel histogram" aria-label="Events over time">
       <div class="panel-head">
         <h2>Events over time</h2>
-        <span class="dim num">
-          {a && <>{full(a.events, "events")}{a.exact ? "" : `, times accurate to ${Math.round(a.granularity_ms / 1000)} s`}{a.untimed > 0 && `; ${full(a.untimed)} older ones have no arrival time any more`}</>}
-        </span>
-        {a?.last !== undefined && a.to_ms - a.last >= silentMs && <Status tone="warn">Last event {ago(a.last, a.to_ms)}</Status>}
+        {c && <span class="dim num" data-fact="matching"><b>{full(events)}</b> {noun(events, "events")}{chips().length > 0 && (events === 1 ? " matches" : " match")}</span>}
+        {c?.newest !== undefined && !isNarrowed() && serverNow() - c.newest >= silentMs && <Status tone="off">Newest event {ago(c.newest, serverNow())}</Status>}
         <span class="spring" />
-        <button type="button" class="button small" aria-pressed={isComparing} title="Compare the last 10 minutes with the time before. Drag over the bars to compare another range." onClick={() => setQuery({ compare: isComparing ? undefined : "10m", from_ms: undefined, to_ms: undefined }, { replace: false })}>What changed?</button>
-        <Choice name="Time range" keys="t" of={plainly(ages)} now={ageNow()} set={(age) => setQuery({ range: age === "1h" ? undefined : age })} />
+        {events === 0 && (isNarrowed() || ageNow(info) !== "all") && <button type="button" class="button small" onClick={() => setAge("all")}>Search all time</button>}
+        <button type="button" class="button small" aria-pressed={isComparing} title={`Compare ${isNarrowed() ? "this time range with the time around it" : "the last 10 minutes with the time before"}`} onClick={() => setQuery({ compare: isComparing ? undefined : "1" }, { replace: false })}>What changed?</button>
       </div>
-      {a ? <Bars a={a} chosen={from === undefined ? undefined : [from, timeNow("to_ms") ?? Infinity]} /> : found.error.value ? <Failed problem={found.error.value} what="The histogram" /> : <Loading rows={2} />}
+      {problem && <p class="pad warn-text wrap-text" role="alert">Counting failed: {problem.detail}{problem.code.includes("time") && ". Choose a shorter time range."}</p>}
+      {c ? <Bars c={c} /> : !problem && <Loading rows={2} />}
     </section>
   );
 }
 
-function Bars({ a, chosen }: { a: Answer; chosen: [number, number] | undefined }) {
+function Bars({ c }: { c: Counts }) {
   const at = useSignal<number | undefined>(undefined);
   const drag = useSignal<[number, number] | undefined>(undefined);
   const box = useRef<HTMLDivElement>(null);
-  const n = a.buckets.length;
+  const n = c.buckets.length;
   // Beside a burst, such as a past that was loaded, all else would be a flat line: what is far above most bars is cut.
-  const some = a.buckets.map((b) => b.events).filter((n) => n > 0).sort((x, y) => x - y);
+  const some = c.buckets.filter((n) => n > 0).sort((x, y) => x - y);
   const high = some.at(-1) ?? 0;
   const far = 10 * (some[Math.floor(some.length * 0.75)] ?? 0);
   const top = high > far ? 1.25 * some.findLast((n) => n <= far)! : high;
-  const end = (i: number) => Math.min(a.buckets[i]!.from_ms + a.bucket_ms, a.to_ms);
+  const startOf = (i: number) => Math.max(c.start + i * c.bucketMs, c.from);
   const indexOf = (e: PointerEvent) => {
     const r = box.current!.getBoundingClientRect();
     return Math.min(Math.max(Math.floor(((e.clientX - r.left) / r.width) * n), 0), n - 1);
   };
-  const readTime = (from: number, to: number) => setQuery({ from: undefined, from_ms: String(Math.round(from)), to_ms: String(Math.round(to)) }, { replace: false });
-  const read = (i: number, j = i) => readTime(a.buckets[Math.min(i, j)]!.from_ms, end(Math.max(i, j)));
-  // From one stretch of time to the next: as long as the chosen one, or a tenth of what is shown. The first one ends with the
-  // newest event, however long ago that was; after it comes live.
+  const read = (i: number, j: number) => narrow(startOf(Math.min(i, j)), Math.min(startOf(Math.max(i, j) + 1) - 1, timeNow("to_ms") ?? Infinity));
+  // A range that has an end moves by its own length. Any other first becomes the last tenth of what is shown.
   const go = (by: number) => {
-    const width = chosen && Number.isFinite(chosen[1]) ? chosen[1] - chosen[0] : Math.max((a.to_ms - a.from_ms) / 10, 1000);
-    const newest = newestIn(a);
-    const from = (chosen?.[0] ?? (newest ? Math.min(newest.from_ms + a.bucket_ms, a.to_ms) : a.to_ms)) + by * width;
-    if (from >= (newest?.from_ms ?? a.to_ms)) setQuery({ from: undefined, from_ms: undefined, to_ms: undefined }, { replace: false });
-    else if (from + width > a.from_ms) readTime(from, from + width);
+    const width = c.to - c.from + 1;
+    if (timeNow("to_ms") === undefined) return by < 0 && narrow((c.newest ?? c.to) - width / 10, c.newest ?? c.to);
+    return by > 0 && c.to + width >= serverNow() ? narrow() : narrow(c.from + by * width, c.to + by * width);
   };
   useKeys([
     { keys: "[", about: "earlier events", run: () => go(-1) },
     { keys: "]", about: "later events, then live", run: () => go(1) },
   ]);
-  const now = drag.value ? Math.max(...drag.value) : at.value;
-  const say = (i: number) => `${day(a.buckets[i]!.from_ms)} ${clock(a.buckets[i]!.from_ms, { withMs: a.bucket_ms < 2000 })} ${zoneName()}: ${full(a.buckets[i]!.events, "events")}`;
-  const isIn = (i: number) => {
-    if (drag.value) return i >= Math.min(...drag.value) && i <= Math.max(...drag.value);
-    return chosen !== undefined && end(i) > chosen[0] && a.buckets[i]!.from_ms < chosen[1];
-  };
-  if (n === 0) return <p class="pad dim">No events yet.</p>;
+  const pointed = drag.value ? drag.value[1] : at.value;
+  const now = pointed === undefined ? undefined : Math.min(pointed, n - 1);
+  const moment = (ms: number) => `${day(ms)} ${clock(ms, { withMs: c.bucketMs < 1000 })}`;
+  const say = (i: number) => `${moment(startOf(i))} ${zoneName(startOf(i))}: ${full(c.buckets[i], "events")}`;
+  const isIn = (i: number) => drag.value !== undefined && i >= Math.min(...drag.value) && i <= Math.max(...drag.value);
+  const firstBar = c.buckets.findIndex((events) => events > 0);
   return (
     <>
       <div
@@ -114,7 +116,7 @@ function Bars({ a, chosen }: { a: Answer; chosen: [number, number] | undefined }
         ref={box}
         role="slider"
         tabIndex={0}
-        aria-label="Events by time of arrival: arrows move, Enter reads from there"
+        aria-label="Events by event time: arrows move, Enter narrows the range to the time from there on"
         aria-valuemin={0}
         aria-valuemax={n - 1}
         aria-valuenow={now ?? n - 1}
@@ -145,14 +147,18 @@ function Bars({ a, chosen }: { a: Answer; chosen: [number, number] | undefined }
           e.stopPropagation();
         }}
       >
-        {a.buckets.map((b, i) => (
-          <i key={b.from_ms} class={`${isIn(i) ? "in" : ""} ${now === i ? "at" : ""} ${b.events > top ? "cut" : ""}`} style={{ height: `${b.events === 0 ? 0 : Math.min(100, Math.max(3, (b.events / top) * 100))}%` }} />
+        {c.buckets.map((events, i) => (
+          <i key={i} class={`${isIn(i) ? "in" : ""} ${now === i ? "at" : ""} ${events > top ? "cut" : ""}`} style={{ height: `${events === 0 ? 0 : Math.min(100, Math.max(3, (events / top) * 100))}%` }} />
         ))}
       </div>
       <div class="bars-foot num dim">
-        <span>{day(a.from_ms)} {clock(a.from_ms, { withMs: false })}</span>
-        <span>{now === undefined ? high === 0 ? "no events in this time" : `highest bar: ${withUnit(high, "events")}${high > top ? ", cut off" : ""}` : say(now)}</span>
-        <span>now, {clock(a.to_ms, { withMs: false })} {zoneName()}</span>
+        <span>{moment(c.from)}</span>
+        <span>
+          {now !== undefined ? say(now) : high === 0 ? "no events in this time" : (
+            `${chips().length > 0 && firstBar > 0 ? `none before ${moment(startOf(firstBar))}; ` : ""}up to ${withUnit(high, "events")} in ${c.bucketMs < 1000 ? `${c.bucketMs} ms` : period(c.bucketMs)}${high > top ? ", cut off" : ""}`
+          )}
+        </span>
+        <span>{moment(c.to)} {zoneName(c.to)}</span>
       </div>
     </>
   );

@@ -1,34 +1,45 @@
-// The events that a tail keeps: the latest, bounded in number and in characters. They are counted from 0 on, without
-// gaps, as they came; those below `first` are forgotten.
-import type { LiveEvent } from "../live.ts";
+// The events that a list keeps, bounded in number and in characters. They are numbered without gaps from `first` to
+// before `n`. New ones push the oldest out. Older ones are taken only while there is room.
+import type { ListEvent } from "./stored.ts";
 
 export class Ring {
-  n = 0; // events that ever came
-  first = 0; // the oldest kept
-  chars = 0;
-  private kept: (LiveEvent | undefined)[];
+  n: number;
+  first: number;
+  forgotten = 0;
+  private chars = 0;
+  private kept: (ListEvent | undefined)[];
   constructor(
     readonly most: number,
     readonly charsMost: number,
   ) {
-    this.kept = new Array<LiveEvent | undefined>(most);
+    this.kept = new Array<ListEvent | undefined>(most);
+    this.n = this.first = most; // so that the numbers of older events are never negative
   }
-  push(e: LiveEvent) {
+  push(e: ListEvent) {
     if (this.n - this.first === this.most) this.shift();
     this.kept[this.n++ % this.most] = e;
     this.chars += e.value.length;
     while (this.chars > this.charsMost && this.first < this.n - 1) this.shift();
   }
-  get(i: number): LiveEvent | undefined {
+  // False: there is no room, or it would stand next to a gap.
+  unshift(e: ListEvent): boolean {
+    if (this.forgotten > 0 || this.n - this.first === this.most || this.chars > this.charsMost) return false;
+    this.kept[--this.first % this.most] = e;
+    this.chars += e.value.length;
+    return true;
+  }
+  get(i: number): ListEvent | undefined {
     return i >= this.first && i < this.n ? this.kept[i % this.most] : undefined;
   }
   clear() {
     this.kept.fill(undefined);
-    this.first = this.n = this.chars = 0;
+    this.first = this.n = this.most;
+    this.forgotten = this.chars = 0;
   }
   private shift() {
     const at = this.first++ % this.most;
     this.chars -= this.kept[at]!.value.length;
     this.kept[at] = undefined;
+    this.forgotten++;
   }
 }

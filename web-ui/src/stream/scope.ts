@@ -1,25 +1,59 @@
-// Which events of a stream the address asks for: filters, a time range, and the columns to show.
+// Which events of a stream the address asks for: filters, a range of event time, and the columns to show.
 import { millis } from "../format.ts";
 import { query, setQuery } from "../router.tsx";
+import { ident } from "../sql/ident.ts";
+import type { StreamInfo } from "./about.tsx";
 import { type Field, literal } from "./fields.ts";
-
-export const ages = ["5m", "1h", "24h", "7d", "all"] as const;
-export const ageNow = () => ages.find((a) => a === query.value.get("range")) ?? "1h";
-// from_ms= or to_ms= of the address; undefined where that is no time, as if it were not there.
-export const timeNow = (name: "from_ms" | "to_ms") => millis(Number(query.value.get(name) ?? NaN));
 
 export const chips = () => query.value.getAll("where");
 export const addChip = (condition: string) => setQuery({ where: [...new Set([...chips(), condition])] });
 export const allOf = (conditions: string[]) => conditions.map((c) => (conditions.length > 1 ? `(${c})` : c)).join(" AND ");
 export const whereOf = (conditions: string[]) => (conditions.length > 0 ? ` WHERE ${allOf(conditions)}` : "");
 
-// The range that is selected in the histogram; empty: none.
-export function selection(): string[] {
-  const bound = (op: string, ms: number | undefined) => (ms === undefined ? [] : [`_append_time ${op} ${literal(new Date(ms).toISOString())}`]);
-  return [...bound(">=", timeNow("from_ms")), ...bound("<=", timeNow("to_ms"))];
+export const ages = ["5m", "1h", "24h", "7d", "all"] as const;
+export type Age = (typeof ages)[number];
+const largeEvents = 1_000_000; // a larger stream opens with its last hour, which is quick
+
+export const storedEvents = (info: StreamInfo) => info.partitions.reduce((sum, p) => sum + Number(p.end_offset) - Number(p.start_offset), 0);
+export const ageNow = (info: StreamInfo): Age => ages.find((a) => a === query.value.get("range")) ?? (storedEvents(info) > largeEvents && !query.value.has("from") ? "1h" : "all");
+// from_ms= or to_ms= of the address; undefined where that is no time that SQL can write, as if it were not there.
+export function timeNow(name: "from_ms" | "to_ms") {
+  const ms = millis(Number(query.value.get(name) || NaN));
+  return ms !== undefined && /^\d{4}-/.test(new Date(ms).toISOString()) ? Math.round(ms) : undefined;
 }
-// The range that the histogram shows.
-export const histogramRange = () => (ageNow() === "all" ? [] : [`_append_time >= ago('${ageNow()}')`]);
+// The range has been narrowed to certain times. Both ends belong to it, and it takes the place of the age.
+export const isNarrowed = () => timeNow("from_ms") !== undefined || timeNow("to_ms") !== undefined;
+export const narrow = (from?: number, to?: number) => setQuery({ from_ms: from?.toFixed(), to_ms: to?.toFixed(), from: undefined }, { replace: false });
+export const setAge = (age: Age) => setQuery({ range: age, from_ms: undefined, to_ms: undefined, from: undefined }, { replace: false });
+
+// Where events have their time, and which events have it there. One without an event time counts at its arrival, as in views.
+// A query for each of these is much faster than one over coalesce(), which cannot skip files.
+export function timeColumns({ settings }: StreamInfo): { time: string; only: string[] }[] {
+  const time = ident(String(settings["event_time"] ?? "_append_time"));
+  const mayLack = settings["event_time"] && (settings.undeclared || settings["on_error"] === "KEEP");
+  return mayLack ? [{ time, only: [`${time} IS NOT NULL`] }, { time: "_append_time", only: [`${time} IS NULL`] }] : [{ time, only: [] }];
+}
+export function eventTimeSql(info: StreamInfo): string {
+  const times = timeColumns(info).map((c) => c.time);
+  return times.length > 1 ? `coalesce(${times.join(", ")})` : times[0]!;
+}
+
+export const timeLiteral = (ms: number) => literal(new Date(ms).toISOString());
+export const ageSql = (info: StreamInfo, time = eventTimeSql(info)) => (ageNow(info) === "all" ? [] : [`${time} >= ago('${ageNow(info)}')`]);
+// The time range as conditions. None: all time.
+export function rangeSql(info: StreamInfo, time = eventTimeSql(info)): string[] {
+  const bound = (op: string, ms: number | undefined) => (ms === undefined ? [] : [`${time} ${op} ${timeLiteral(ms)}`]);
+  return isNarrowed() ? [...bound(">=", timeNow("from_ms")), ...bound("<=", timeNow("to_ms"))] : ageSql(info, time);
+}
+
+// The events of the time range that meet some conditions: a part for each time column. `from` is "FROM ... WHERE ...".
+export interface Part {
+  time: string;
+  from: string;
+}
+export const partsOf = (info: StreamInfo, conditions: string[]): Part[] =>
+  timeColumns(info).map(({ time, only }) => ({ time, from: `FROM ${ident(info.name)} WHERE ${[...only, ...rangeSql(info, time), ...conditions].map((c) => `(${c})`).join(" AND ") || "true"}` }));
+export const unionOf = (parts: Part[], select: (part: Part) => string) => parts.map(select).join(" UNION ALL ");
 
 export function shownOf(fields: Field[]): Field[] {
   const chosen = query.value.getAll("column").flatMap((name) => fields.filter((f) => f.name === name));

@@ -1,10 +1,11 @@
-// The live list, newest first. Events go from the socket into a ring. At most four times a second, what is in sight is
-// put into rows that are reused: about 40, whatever the rate. A pause freezes the view, never the buffer.
+// The list of events, newest first: stored ones from SQL, and on top of them those that the socket brings. All go into a
+// ring. At most four times a second, what is in sight is put into rows that are reused: about 40, whatever the rate.
+// A pause freezes the view, never the buffer.
 import { batch, type Signal, useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { get } from "../api.ts";
-import { count, full, millis, percent, zoneName } from "../format.ts";
+import { get, type Problem } from "../api.ts";
+import { count, full, zoneName } from "../format.ts";
 import { useKeys } from "../keys.ts";
 import { linkState, listen, type LiveEvent, type Subscription } from "../live.ts";
 import { place, visible, zone } from "../prefs.ts";
@@ -13,6 +14,8 @@ import { Icon } from "../ui/icons.tsx";
 import { fillCells, type Layout, makeCells, tracksOf } from "./cells.ts";
 import type { Field } from "./fields.ts";
 import { Ring } from "./ring.ts";
+import type { Part } from "./scope.ts";
+import { type ListEvent, loadStored, pageEvents } from "./stored.ts";
 
 const paintEveryMs = 250;
 const pointer = "the pointer rests on the list";
@@ -20,44 +23,46 @@ const kept = 50_000;
 const charsKept = 64 << 20;
 const credit = 20_000;
 const tickMs = 500;
-const latest = 200; // stored events that a tail begins with
-const searched = 10_000; // likewise with a filter: looked at by the server, for those that pass
 const awayMs = 15_000; // hidden for longer: the tail goes on at the end and says what it passed over
 
-export interface TailProps {
+interface Asked {
   stream: string;
-  from: string; // latest (the newest that are stored, then what comes), end, beginning, a time, a cursor
-  to?: number; // stops behind this append time, epoch ms
-  where: string;
-  total: number | undefined; // events of the stream
+  parts: Part[]; // the stored events
+  where: string; // the same conditions, for those that come
+  isLive: boolean; // the time range has no end
+  from: string | undefined; // instead of the stored events, the log from here: end, beginning, a time of arrival, a cursor
+}
+
+export interface TailProps {
+  asked: Asked;
+  isFiltered: boolean;
   chosen: string | undefined; // "partition/offset"
   layout: Layout;
   heading: Field | "columns" | undefined; // the one whose popover is open
   tools: ComponentChildren; // at the right of the head
   children: ComponentChildren; // the popover
   onHeading: (of: Field | "columns", left: number) => void;
-  onSearchAll: () => void;
-  onOpen: (event: LiveEvent) => void;
+  onOpen: (event: ListEvent) => void;
 }
 
 interface Facts {
   received: number;
-  filtered: number; // looked at and left out by the server, for `where`
   skipped: number; // taken by retention before they came here
   passed: number; // came while the tab was hidden
   rate: number;
   atEnd: boolean;
   pending: number; // came since the pause
-  oldest: number; // first kept
+  forgotten: number;
+  older: "none" | "more" | "loading" | "no room"; // stored events below the last row
   ended: string;
   failed: boolean; // it ended for a fault, not because all was read
 }
-const nothing: Facts = { received: 0, filtered: 0, skipped: 0, passed: 0, rate: 0, atEnd: false, pending: 0, oldest: 0, ended: "", failed: false };
+const nothing: Facts = { received: 0, skipped: 0, passed: 0, rate: 0, atEnd: false, pending: 0, forgotten: 0, older: "none", ended: "", failed: false };
 
 // Of an end before the first event. Who leaves out the quotes of a text has named a column.
 function whyNothing({ ended, failed }: Facts) {
   const name = /no such column: (.+)/.exec(ended)?.[1];
-  return name ? `The stream has no column ${name}. If it is a text, put it in single quotes: '${name}'` : failed ? "Nothing was read." : "No events arrived in this time.";
+  return name ? `The stream has no column ${name}. If it is a text, put it in single quotes: '${name}'` : failed ? "Nothing was read." : "No events found in this time range.";
 }
 
 interface Row {
@@ -67,7 +72,7 @@ interface Row {
   isStale?: boolean; // to be drawn again; until then a click still means the event at `index`
 }
 
-export function Tail({ stream, from, to, where, total, chosen, layout, heading, tools, children, onHeading, onSearchAll, onOpen }: TailProps) {
+export function Tail({ asked, isFiltered, chosen, layout, heading, tools, children, onHeading, onOpen }: TailProps) {
   const facts = useSignal<Facts>(nothing);
   const paused = useSignal(false);
   const why = useSignal("");
@@ -79,13 +84,13 @@ export function Tail({ stream, from, to, where, total, chosen, layout, heading, 
   open.current = onOpen;
 
   useEffect(() => {
-    const e = new Engine(box.current!, space.current!, { stream, from, to, where }, layout, facts, paused, why, (event) => open.current(event));
+    const e = new Engine(box.current!, space.current!, asked, layout, facts, paused, why, (event) => open.current(event));
     engine.current = e;
     return () => {
       e.close();
       engine.current = undefined;
     };
-  }, [stream, from, to, where, tries.value]);
+  }, [JSON.stringify(asked), tries.value]);
   useEffect(() => engine.current?.choose(chosen), [chosen]);
   useEffect(() => engine.current?.arrange(layout), [layout]);
   useEffect(() => engine.current?.repaint(), [zone.value, place.value]);
@@ -100,11 +105,7 @@ export function Tail({ stream, from, to, where, total, chosen, layout, heading, 
   ]);
 
   const f = facts.value;
-  const list = f.received - f.oldest;
-  const looked = f.filtered + f.received;
-  const all = Math.max(total ?? 0, looked); // `total` is a few seconds old
-  const isSearch = where !== "" && to === undefined && (from === "latest" || from === "beginning") && looked > 0;
-  const state = f.ended ? "ended" : linkState.value !== "open" ? "connecting" : paused.value ? "paused" : f.atEnd ? "live" : "reading";
+  const state = f.ended ? "ended" : f.older === "loading" && f.received === 0 ? "reading" : linkState.value !== "open" ? "connecting" : paused.value ? "paused" : f.atEnd ? "live" : "reading";
   const isPinned = paused.value && why.value !== pointer;
   const headingFor = (of: Field | "columns", label: string, name = "") => (
     <button type="button" key={label} class={name} title={of === "columns" ? "Choose columns" : `Top values of ${label}`} aria-haspopup="dialog" aria-expanded={heading === of} onClick={(e) => onHeading(of, e.currentTarget.getBoundingClientRect().left - e.currentTarget.closest(".tail")!.getBoundingClientRect().left)}>
@@ -122,33 +123,27 @@ export function Tail({ stream, from, to, where, total, chosen, layout, heading, 
         <span class={`status ${state === "live" || state === "reading" ? "ok" : f.failed ? "err" : state === "ended" ? "off" : "warn"}`} data-state={state} title={state === "paused" ? `Paused: ${why.value}` : undefined}>
           <Icon name={state === "live" ? "dot" : state === "paused" ? "pause" : f.failed ? "cross" : state === "ended" ? "check" : "clock"} />
           {state === "live" && "live"}
-          {state === "reading" && "catching up"}
+          {state === "reading" && "reading"}
           {state === "paused" && (f.pending > 0 ? `paused, ${count(f.pending)} new` : "paused")}
           {state === "connecting" && "connecting"}
           {state === "ended" && f.ended}
         </span>
-        <span class="num dim wide">{f.rate < 10 ? full(Math.round(f.rate * 10) / 10) : count(Math.round(f.rate))} events/s</span>
+        {asked.isLive && <span class="num dim wide">{f.rate < 10 ? full(Math.round(f.rate * 10) / 10) : count(Math.round(f.rate))} events/s</span>}
         <span class="spring" />
         {tools}
       </div>
-      {isSearch && (
-        <p class="searched num" role="status" data-fact="found">
-          <span><b>{full(f.received)}</b> found in {looked >= all ? `all ${full(all)}` : `the ${from === "latest" ? "newest" : "oldest"} ${full(looked)} of ${full(all)}`}{looked < all && from !== "latest" && f.ended === "" && ", still searching"}</span>
-          {looked < all && from === "latest" && <button type="button" class="button small" onClick={onSearchAll}>Search all</button>}
-        </p>
-      )}
       <div class="popover-anchor">{children}</div>
       <div class="tail-table scroll-x" style={tracksOf(layout)}>
         <div class={`tail-head ${layout.shown.length === 0 ? "json" : ""}`}>
-          <span>Arrived {zoneName()}</span>
-          {layout.shown.length === 0 ? <><span>Partition:offset</span><span>Event</span></> : [...layout.shown.map((c) => headingFor(c, c.name, c.kind === "number" ? "n" : "")), headingFor("columns", "other fields")]}
+          <span>{layout.timePath ? "Event time" : "Arrived"} {zoneName()}</span>
+          {layout.shown.length === 0 ? <><span>Partition:offset</span><span>Event</span></> : [...layout.shown.map((c) => headingFor(c, c.name, c.kind === "number" && !c.isIdentity ? "n" : "")), headingFor("columns", "other fields")]}
         </div>
         <div
           class="tail-box"
           ref={box}
           role="listbox"
           tabIndex={0}
-          aria-label={`Events of ${stream}`}
+          aria-label={`Events of ${asked.stream}`}
           aria-live="off"
           aria-busy={f.received === 0}
           onKeyDown={(e) => {
@@ -165,22 +160,27 @@ export function Tail({ stream, from, to, where, total, chosen, layout, heading, 
           <div class="tail-space" ref={space} role="presentation" />
         </div>
       </div>
-      <p class="honesty num" title="Received: sent to this tab. In the list: still held by this tab. No longer in the list: the list keeps the newest, the stream has the others. Not matching the filter: read by the server and not sent. Missed: deleted by RETAIN before they were read.">
+      <p class="honesty num" title="Received: sent to this tab. In the list: still held by this tab. No longer in the list: the list keeps the newest, the stream has the others. Missed: deleted by RETAIN before they were read.">
         <span data-fact="received"><b>{full(f.received)}</b> received</span>
-        <span data-fact="shown"><b>{full(list)}</b> in the list</span>
-        <span data-fact="forgotten"><b>{full(f.oldest)}</b> no longer in the list</span>
-        {where !== "" && <span data-fact="filtered"><b>{full(f.filtered)}</b> not matching the filter{f.filtered + f.received > 0 && ` (${percent(f.filtered, f.filtered + f.received)})`}</span>}
+        <span data-fact="shown"><b>{full(f.received - f.forgotten)}</b> in the list</span>
+        <span data-fact="forgotten"><b>{full(f.forgotten)}</b> no longer in the list</span>
         <span data-fact="skipped" class={f.skipped > 0 ? "warn-text" : ""}><b>{full(f.skipped)}</b> missed</span>
         {f.passed > 0 && <span data-fact="passed" class="warn-text"><b>{full(f.passed)}</b> arrived while this tab was hidden (they are stored)</span>}
+        <span class="spring" />
+        {f.older === "no room" || (f.older === "more" && f.forgotten > 0) ? <span>The list is full. Narrow the time range to see older events.</span> : f.older !== "none" && f.received > 0 && (
+          <button type="button" class="button small" aria-busy={f.older === "loading"} onClick={() => engine.current?.showOlder()}>Show older events</button>
+        )}
       </p>
       {f.received === 0 && (
         <p class="tail-empty dim">
-          {f.ended ? whyNothing(f) : !f.atEnd && from !== "end" ? "Reading." : where === "" ? "Waiting for the next event." : f.filtered > 0 ? `${f.filtered === 1 ? "The event does not match" : `None of ${full(f.filtered)} events match`} the filter. Waiting for one that does.` : "Waiting for an event that matches the filter."}
+          {f.ended ? whyNothing(f) : !f.atEnd ? "Reading." : isFiltered ? "No event matches the filter in this time range. Waiting for one that does." : "Waiting for the next event."}
         </p>
       )}
     </section>
   );
 }
+
+const idOf = (e: ListEvent) => `${e.partition}/${e.offset}`;
 
 // Owns the rows and the subscription. Preact renders around it, never inside.
 class Engine {
@@ -189,7 +189,7 @@ class Engine {
   private sub: Subscription | undefined;
   private dirty = true;
   private frame = 0;
-  private total = 0; // shown up to here; behind ring.n while paused
+  private total = this.ring.n; // shown up to here; behind ring.n while paused
   private top = 0; // scroll position that this set itself
   private height = 0;
   private rowPx = 24;
@@ -200,6 +200,9 @@ class Engine {
   private chosen: string | undefined;
   private f: Facts = { ...nothing };
   private last = new Map<number, number>(); // a partition's last offset
+  private firstLive = new Map<number, number>(); // a partition's first offset that the socket brought
+  private stored = new Set<string>(); // the events that SQL brought; the socket may bring them too
+  private oldest: ListEvent | undefined; // of those
   private counted = [{ at: performance.now(), n: 0 }]; // of the last seconds
   private isPast = true; // until the end of the log is reached: that comes at once
   private ticker: ReturnType<typeof setInterval>;
@@ -211,12 +214,12 @@ class Engine {
   constructor(
     private box: HTMLElement,
     private space: HTMLElement,
-    private ask: { stream: string; from: string; to?: number; where: string },
+    private ask: Asked,
     private columns: Layout,
     private facts: Signal<Facts>,
     private paused: Signal<boolean>,
     private why: Signal<string>,
-    private open: (event: LiveEvent) => void,
+    private open: (event: ListEvent) => void,
   ) {
     facts.value = nothing;
     paused.value = false;
@@ -232,20 +235,65 @@ class Engine {
     document.addEventListener("selectionchange", this.onSelect);
     this.ticker = setInterval(() => this.tick(), tickMs);
     this.stops.push(visible.subscribe((shown) => this.onVisible(shown)));
-    if (ask.from === "latest") void this.begin();
+    if (ask.from === undefined) void this.begin();
     else this.subscribe(ask.from);
     this.schedule();
   }
 
-  // A stream that is quiet now is not to look empty. Of the newest events the first tells where to begin; they come, as all
-  // others, by the subscription.
+  // The end of the log is noted before the stored events are read, so nothing falls between them and the subscription.
   private async begin() {
-    const { stream, where } = this.ask;
-    const path = `/v1/streams/${encodeURIComponent(stream)}/events?last=${where === "" ? latest : searched}&limit=1`;
-    const found = await get<{ events: { cursor: string }[]; next: string }>(path, { raw: "value", signal: this.gone.signal }).catch(() => undefined);
-    if (this.gone.signal.aborted || this.sub) return;
-    this.f.atEnd = found?.events.length === 0;
-    this.subscribe(found ? (found.events[0]?.cursor ?? found.next) : "end"); // which says what is wrong
+    const { signal } = this.gone;
+    this.f.older = "loading";
+    const end = this.ask.isLive ? await get<{ next: string }>(`/v1/streams/${encodeURIComponent(this.ask.stream)}/events?from=end&limit=1`, { raw: "value", signal }).catch(() => undefined) : undefined;
+    await this.loadOlder();
+    if (signal.aborted || this.f.failed) return;
+    this.counted = [{ at: performance.now() - tickMs, n: this.f.received }];
+    this.isPast = false;
+    this.f.atEnd = true;
+    if (this.ask.isLive) this.subscribe(end?.next ?? "end");
+    else this.f.ended = "the time range has an end";
+    this.tick();
+  }
+
+  private async loadOlder() {
+    this.f.older = "loading";
+    try {
+      const page = await loadStored(this.ask.parts, this.oldest, this.gone.signal);
+      this.oldest = page.at(-1);
+      this.f.older = page.length < pageEvents ? "none" : "more";
+      for (const e of page) {
+        if (e.offset >= (this.firstLive.get(e.partition) ?? Infinity)) continue;
+        if (!this.ring.unshift(e)) {
+          this.f.older = "no room";
+          break;
+        }
+        this.stored.add(idOf(e));
+        this.f.received++;
+        for (const c of this.counted) c.n++; // they are in no rate
+      }
+      this.repaint();
+    } catch (e) {
+      if (this.gone.signal.aborted) return;
+      this.f.older = "none";
+      this.sub?.close();
+      this.fail((e as Problem).detail ?? String(e));
+    }
+  }
+
+  // The next page, with its first event in sight.
+  async showOlder() {
+    if (this.f.older !== "more") return;
+    this.pause(true, "you asked for older events");
+    const last = this.ring.first;
+    await this.loadOlder();
+    this.space.style.height = `${(this.total - this.ring.first) * this.rowPx}px`;
+    this.scrollTo((this.total - last - 1) * this.rowPx);
+  }
+
+  private fail(why: string) {
+    this.f.ended = why;
+    this.f.failed = true;
+    this.facts.value = { ...this.f };
   }
 
   close() {
@@ -274,37 +322,29 @@ class Engine {
         subscribed: () => {
           if (from === "end") this.f.atEnd = true;
         },
-        events: (events, more) => this.hear(events, more.scanned, more.atEnd),
+        events: (events, more) => this.hear(events, more.atEnd),
         skipped: (n) => {
           this.f.skipped += n ?? 0;
           this.last.clear(); // that gap is counted
           this.dirty = true;
         },
-        end: (code, detail) => {
-          this.f.ended = code === "not_found" ? `there is no stream ${this.ask.stream}` : detail || code;
-          this.f.failed = true;
-          this.facts.value = { ...this.f };
-        },
+        end: (code, detail) => this.fail(code === "not_found" ? `there is no stream ${this.ask.stream}` : detail || code),
       },
       credit,
     );
   }
 
-  private hear(events: LiveEvent[], scanned: number, atEnd: boolean) {
+  private hear(events: LiveEvent[], atEnd: boolean) {
     let taken = 0;
     for (const e of events) {
-      if (this.ask.to !== undefined && (millis(e.append_time) ?? 0) > this.ask.to) {
-        this.f.ended = "end of the selected range";
-        this.sub?.close();
-        break;
-      }
+      if (!this.firstLive.has(e.partition)) this.firstLive.set(e.partition, e.offset);
       const before = this.last.get(e.partition);
       if (this.ask.where === "" && before !== undefined && e.offset > before + 1) this.f.passed += e.offset - before - 1;
       this.last.set(e.partition, e.offset);
+      if (this.stored.delete(idOf(e))) continue;
       this.ring.push(e);
       taken++;
     }
-    if (this.ask.where !== "") this.f.filtered += Math.max(scanned - events.length, 0);
     this.f.received += taken;
     this.f.atEnd = atEnd;
     if (atEnd && this.isPast) {
@@ -323,8 +363,8 @@ class Engine {
   private onVisible(shown: boolean) {
     if (!shown) {
       this.hiddenAt = Date.now();
-    } else if (this.hiddenAt > 0 && Date.now() - this.hiddenAt > awayMs && ["latest", "end"].includes(this.ask.from) && this.f.ended === "") {
-      this.sub?.close();
+    } else if (this.hiddenAt > 0 && Date.now() - this.hiddenAt > awayMs && (this.ask.from ?? "end") === "end" && this.sub && this.f.ended === "") {
+      this.sub.close();
       this.subscribe("end");
     }
   }
@@ -491,7 +531,7 @@ class Engine {
       if (row.index !== index || row.isStale) {
         fillCells(row.cells, this.columns, e);
         if (row.index < 0) row.box.style.display = "";
-        const isChosen = this.chosen === `${e.partition}/${e.offset}` || index === this.current;
+        const isChosen = this.chosen === idOf(e) || index === this.current;
         row.box.setAttribute("aria-selected", String(isChosen));
         row.index = index;
         row.isStale = false;
@@ -511,7 +551,7 @@ class Engine {
     const before = this.counted[0]!;
     const rate = ((this.f.received - before.n) * 1000) / (now - before.at);
     this.counted.push({ at: now, n: this.f.received });
-    const next = { ...this.f, rate, pending: this.paused.peek() ? this.ring.n - this.total : 0, oldest: this.ring.first };
+    const next = { ...this.f, rate, pending: this.paused.peek() ? this.ring.n - this.total : 0, forgotten: this.ring.forgotten };
     const old = this.facts.peek();
     if ((Object.keys(next) as (keyof Facts)[]).some((k) => next[k] !== old[k])) this.facts.value = next;
     this.f.rate = rate;

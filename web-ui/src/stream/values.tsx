@@ -2,7 +2,7 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { get, ident, type Problem, quote, sql, tokens, useResource } from "../api.ts";
+import { ident, type Problem, sql, tokens, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { go, sqlPath } from "../router.tsx";
 import { say } from "../say.ts";
@@ -10,10 +10,9 @@ import { Icon } from "../ui/icons.tsx";
 import { Shown } from "../ui/states.tsx";
 import type { StreamInfo } from "./about.tsx";
 import { conditionOf, type Field, measuresOf, shortText } from "./fields.ts";
-import { addChip, chips, histogramRange, selection, shownOf, toggleColumn, whereOf } from "./scope.ts";
+import { addChip, chips, rangeSql, shownOf, toggleColumn, whereOf } from "./scope.ts";
 import { chartSql, events, type Measure, measureLabel, measureSql, numberSql, timeSql } from "./statements.ts";
 
-const newest = 10_000;
 const valuesMost = 8;
 
 function Popover({ title, note, left, onClose, children }: { title: string; note?: string; left: number; onClose: () => void; children: ComponentChildren }) {
@@ -61,13 +60,6 @@ export function ColumnChoice({ fields, left, onClose }: { fields: Field[]; left:
   );
 }
 
-// The selected range, or the time since the newest events began to arrive.
-async function scopeOf(stream: string, abort?: AbortSignal): Promise<string[]> {
-  if (selection().length > 0) return selection();
-  const found = await get<{ events: { append_time: string }[] }>(`/v1/streams/${encodeURIComponent(stream)}/events?last=${newest}&limit=1`, { raw: "value", signal: abort });
-  return found.events.map((e) => `_append_time >= ${quote(e.append_time)}`);
-}
-
 interface Props {
   info: StreamInfo;
   fields: Field[];
@@ -84,7 +76,7 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
   const measure = choices[chosen.value];
   const found = useResource(async (signal) => {
     const third = choices[chosen.value];
-    const where = whereOf([...chips(), ...(await scopeOf(info.name, signal))]);
+    const where = whereOf([...chips(), ...rangeSql(info)]);
     const top = await tokens(`SELECT ${field.sql}, count(*), ${third ? measureSql(third) : "NULL"}, sum(count(*)) OVER (), count(*) OVER () FROM ${from}${where} GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT ${valuesMost}`, { signal });
     const n = numberSql(field);
     const range = field.isMeasure ? (await sql(`SELECT min(${n}), avg(${n}), max(${n}) FROM ${from}${where}`, { signal })).rows[0] : undefined;
@@ -94,9 +86,8 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
     const time = timeSql(info, fields);
     const spanOf = async (scope: string[]) => (await sql(`SELECT max(epoch_ms(${time})) - min(epoch_ms(${time})) FROM ${from}${whereOf([...chips(), ...scope])}`)).rows[0]![0];
     try {
-      let scope = selection().length > 0 ? selection() : histogramRange();
-      let span = await spanOf(scope);
-      if (span === null) span = await spanOf((scope = await scopeOf(info.name))); // a stream that has been silent
+      const scope = rangeSql(info);
+      const span = await spanOf(scope);
       const rows = found.data.value?.rows ?? [];
       // Lines for the values that are listed: a chart has room for no more.
       const listed = by && Number(span) >= 10_000 && Number(rows[0]?.[4]) > valuesMost ? [rows.map(([token]) => conditionOf(by, token)).join(" OR ")] : [];
@@ -110,7 +101,7 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
     onClose();
   };
   const total = Number(found.data.value?.rows[0]?.[3] ?? 0);
-  const note = found.data.value && `in ${selection().length > 0 ? "the selected" : "the newest"} ${f.full(total, "events")}${chips().length > 0 ? " that match" : ""}`;
+  const note = found.data.value && `in ${f.full(total, "events")}${chips().length > 0 ? " that match" : ""}`;
   return (
     <Popover title={field.name} note={note} left={left} onClose={onClose}>
       <Shown of={found} what="Counting values" rows={4}>

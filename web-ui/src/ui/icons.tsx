@@ -5,6 +5,7 @@ const shapes = {
   views: "M2.5 3.5h11v9h-11zM2.5 7h11M7 7v5.5",
   dead: "M8 2.5 14 13H2zM8 6.5v3M8 11.2v.3",
   schema: "M6 2.500H4.500V6.500L3 8l1.500 1.500v4H6M10 2.500h1.500v4L13 8l-1.500 1.500v4H10",
+  trace: "M2 3.500h12M4 8h5M8 12.500h5",
   sql: "M3 4l3.5 3.5L3 11M8 12h5",
   saved: "M4 2.5h8v11l-4-3-4 3z",
   dashboard: "M2.5 2.5h4.500v11H2.500zM9.500 2.500h4v4h-4zM9.500 9.500h4v4h-4z",

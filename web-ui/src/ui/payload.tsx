@@ -3,7 +3,7 @@
 import { useSignal } from "@preact/signals";
 import { useMemo, useRef } from "preact/hooks";
 import { bytes, count, full } from "../format.ts";
-import { type Item, items, kindAt, parse, skipSpace } from "../json.ts";
+import { type Item, items, kindAt, parse, skipSpace, unquote } from "../json.ts";
 import { useKeys } from "../keys.ts";
 import { wrap } from "../prefs.ts";
 import { query, setQuery } from "../router.tsx";
@@ -17,6 +17,7 @@ import { save } from "./save.ts";
 export const preview = 64 * 1024;
 const page = 100; // members that are shown at once
 const stringMax = 2_000; // of one string in the tree
+const linesMax = 20_000; // of one that has several lines, such as a stack trace
 const openedMost = 2_000; // objects and arrays that one key opens
 const checkedMost = 1 << 20; // a longer text is JSON by its look
 
@@ -129,13 +130,15 @@ interface NodeProps {
 function Node({ text, at, end, path, depth, name, isPart, room, onPick }: NodeProps) {
   const kind = kindAt(text, at);
   const isBox = kind === "object" || kind === "array";
-  const open = useSignal(isBox && (depth < 3 || room.left-- > 0));
+  const hasLines = end - at < linesMax && /(?<!\\)(\\\\)*\\(n|u000[aA])[^"]/.test(text.slice(at, end));
+  const open = useSignal(isBox && (depth < 3 || (depth < 5 && hasLines) || room.left-- > 0));
   const most = useSignal(page);
   const label = name !== undefined && <><span class="j-key">{name}</span>: </>;
   const indent = { paddingLeft: `${depth * 16}px` };
   const stops = isPart && end === text.length;
   if (!isBox) {
     const token = text.slice(at, end).trimEnd();
+    if (hasLines && !stops) return <div class="leaf" style={indent}>{label}<pre class="lines j-string">{unquote(token)}</pre></div>;
     const short = token.length > stringMax ? `${token.slice(0, stringMax)}…` : token;
     return (
       <div class="leaf" style={indent}>

@@ -54,7 +54,7 @@ export function OneWindow({ s, start }: { s: Standing; start: string }) {
             <dd class="row">
               <Link to={sqlPath(eventsOf(s, known))} class="button small"><Icon name="sql" /> Open in SQL</Link>
               <Copy text={eventsOf(s, known)} label="Copy SQL" />
-              {s.stream?.settings.event_time && <Link to={`${streamPath(s.view.stream)}?where=${encodeURIComponent(within(s.stream.settings.event_time, known))}&from=beginning`} class="button small"><Icon name="streams" /> Open in the stream</Link>}
+              {s.stream?.settings.event_time && <Link to={`${streamPath(s.view.stream)}?from_ms=${Date.parse(known.window_start)}&to_ms=${Date.parse(known.window_end) - 1}`} class="button small"><Icon name="streams" /> Open in the stream</Link>}
             </dd>
           </>
         )}
