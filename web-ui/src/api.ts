@@ -79,7 +79,7 @@ export interface Ask {
 }
 
 export async function ask(path: string, { body, type, method, idempotencyKey, signal: abort }: Ask = {}): Promise<Response> {
-  const headers: Record<string, string> = {};
+  const headers: Record<string, string> = { "Weir-Page": "1" }; // without it, the cookie does not count over plain HTTP
   if (apiKey.peek()) headers["Authorization"] = `Bearer ${keyBytes()}`;
   if (type) headers["Content-Type"] = type;
   if (idempotencyKey) headers["Idempotency-Key"] = idempotencyKey;

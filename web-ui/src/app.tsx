@@ -13,6 +13,7 @@ import { theme, zone } from "./prefs.ts";
 import { base, go, Link, path } from "./router.tsx";
 import { said } from "./say.ts";
 import { Help, helpOpen, Palette, paletteOpen } from "./ui/menu.tsx";
+import { Account } from "./ui/account.tsx";
 import { Icon } from "./ui/icons.tsx";
 import { Empty, KeyBox, Loading, Nowhere } from "./ui/states.tsx";
 import { Status } from "./ui/values.tsx";
@@ -136,6 +137,7 @@ function TopBar({ about }: { about: Page | undefined }) {
       <span class="spring" />
       <span class="node-name dim">{nodeName.value}</span>
       <Health />
+      <Account />
       <button type="button" class="button quiet" onClick={toggleZone} aria-label={`Times are in ${zone.value === "utc" ? "UTC" : `local time, ${zoneName()}`}; switch`} title="Zone of every time on the page (u)">
         <Icon name="clock" /> {zoneName()}
       </button>

@@ -46,6 +46,7 @@ export const pages: Page[] = [
   { id: "boards", title: "Metrics", path: "/boards", tabOf: "cluster", key: "m", about: "the server's own metrics", manual: "monitoring" },
   { id: "settings", title: "Settings", path: "/settings", tabOf: "cluster", key: "e", about: "every setting and where it came from", manual: "configuration" },
   { id: "activity", title: "Activity", path: "/activity", rail: "lock", group: "Operations", entry: "Access", key: "i", about: "usage by key, and the audit trail", manual: "audit" },
+  { id: "keys", title: "Keys", path: "/keys", tabOf: "activity", about: "who has access; add and remove API keys", manual: "keys" },
   { id: "manual", title: "Manual", path: "/manual/", key: "h", about: "how everything works, of this version" },
 ];
 

@@ -61,7 +61,7 @@ test("a view's own part is at most 12 KB compressed; SQL and a stream may have 2
 test("three libraries at run time, five to build and test, all at exact versions", () => {
   const p = JSON.parse(fs.readFileSync(path.join(root, "package.json"), "utf8"));
   assert.deepEqual(Object.keys(p.dependencies).sort(), ["@preact/signals", "preact", "uplot"]);
-  assert.deepEqual(Object.keys(p.devDependencies).sort(), ["axe-core", "esbuild", "marked", "playwright-core", "typescript"]);
+  assert.deepEqual(Object.keys(p.devDependencies).sort(), ["axe-core", "esbuild", "marked", "oidc-provider", "playwright-core", "typescript"]);
   for (const v of Object.values({ ...p.dependencies, ...p.devDependencies })) assert.match(v, /^\d+\.\d+\.\d+$/);
 });
 

@@ -54,7 +54,7 @@ test("no secret is shown, nor the digest of one", async () => {
   assert.match(await row(page, "auth.keys").textContent(), /r:reader/);
   const all = await page.content();
   assert.ok(!all.includes(digest) && !all.includes("read-me"));
-  await page.getByRole("button", { name: "Forget the key of this tab" }).click();
+  await page.getByRole("button", { name: "Log out" }).click();
   await page.getByRole("heading", { name: "This server needs an API key" }).waitFor();
   noFaults(page);
   await page.context().close();

@@ -3,6 +3,7 @@ import { useSignal } from "@preact/signals";
 import { get, text, useResource } from "../api.ts";
 import { AddToDashboard } from "../dashboard/add.tsx";
 import { withUnit } from "../format.ts";
+import { may } from "../me.ts";
 import { Link, query, setQuery } from "../router.tsx";
 import { say } from "../say.ts";
 import { SaveDialog, savedPath, type SavedQuery } from "../sql/saved.tsx";
@@ -58,8 +59,8 @@ function List({ all, reload }: { all: SavedQuery[]; reload: () => void }) {
               <span class="spring" />
               <Link to={savedPath(q)} class="button small" aria-label={`Run ${q.name}`}><Icon name="play" /> Run</Link>
               <AddToDashboard label={`Add to dashboard: ${q.name}`} tile={() => ({ title: (q.description || q.name).slice(0, 200), sql: q.sql, display: q.display })} />
-              <button type="button" class="button quiet small" onClick={() => (edit.value = q)} aria-label={`Edit ${q.name}`}>Edit</button>
-              <button type="button" class="button quiet small" onClick={() => (drop.value = q)} aria-label={`Delete ${q.name}`}>Delete</button>
+              {may("save") && <button type="button" class="button quiet small" onClick={() => (edit.value = q)} aria-label={`Edit ${q.name}`}>Edit</button>}
+              {may("save") && <button type="button" class="button quiet small" onClick={() => (drop.value = q)} aria-label={`Delete ${q.name}`}>Delete</button>}
             </div>
             <pre class="queries-sql">{q.sql}</pre>
             <p class="dim queries-when">changed <Time at={q.updated_at} /></p>

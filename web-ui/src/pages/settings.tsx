@@ -1,11 +1,10 @@
 // What the server was told, by whom, and what this browser was told.
-import { apiKey, rows, setApiKey, useResource } from "../api.ts";
+import { rows, useResource } from "../api.ts";
 import { ago, millis, zoneName } from "../format.ts";
 import { letterKeys, place, places, theme, zone } from "../prefs.ts";
 import { query, setQuery } from "../router.tsx";
 import { Choice } from "../ui/choice.tsx";
 import { CopyAs, formsOf } from "../ui/copy.tsx";
-import { Icon } from "../ui/icons.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { Time } from "../ui/values.tsx";
 
@@ -111,7 +110,6 @@ function Browser() {
           <dt>Keyboard</dt>
           <dd><label class="check"><input type="checkbox" checked={letterKeys.value === "on"} onChange={(e) => (letterKeys.value = e.currentTarget.checked ? "on" : "off")} /> Single-letter shortcuts, such as <kbd>g</kbd> <kbd>s</kbd></label></dd>
         </div>
-        {apiKey.value && <div><dt>API key</dt><dd><button type="button" class="button small" onClick={() => setApiKey("")}><Icon name="lock" /> Forget the key of this tab</button></dd></div>}
       </dl>
     </section>
   );

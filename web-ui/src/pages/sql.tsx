@@ -1,6 +1,7 @@
 // SQL: an editor, what there is to ask, and the answer as it comes.
 import { useSignal } from "@preact/signals";
 import { useEffect, useMemo, useRef } from "preact/hooks";
+import { me } from "../me.ts";
 import { apiKey, get, usePart, useResource } from "../api.ts";
 import { AddToDashboard } from "../dashboard/add.tsx";
 import { clock, day, durationMs, full, seconds, withUnit, zoneName } from "../format.ts";
@@ -35,7 +36,7 @@ const timeChoices: [string, number][] = [["10 s", 10_000], ["1 m", 60_000], ["10
 const draft = "weir.sql.draft"; // what was typed last, of this tab
 
 // What a key may is known only once it got more than a reader does.
-const mayTakeAll = (r: Result) => apiKey.value === "" || r.rows.length > readerRows;
+const mayTakeAll = (r: Result) => !(apiKey.value || me.value) || r.rows.length > readerRows;
 const stored = () => {
   try {
     return sessionStorage.getItem(draft) ?? "";

@@ -1,6 +1,7 @@
 // Copy as: the same thing for curl, for the command line, for SQL, and as a link.
 import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
+import { me } from "../me.ts";
 import { apiKey, origin } from "../api.ts";
 import { useKeys } from "../keys.ts";
 import { say } from "../say.ts";
@@ -43,7 +44,7 @@ export const curlOf = (path: string, { sql, data, options }: { sql?: string; dat
   const parts = ["curl"];
   if (/\/tail\b/.test(path)) parts.push("-N"); // shown as it comes
   if (options) parts.push(options);
-  if (apiKey.value) parts.push('-H "Authorization: Bearer $(cat key)"');
+  if (apiKey.value || me.value) parts.push('-H "Authorization: Bearer $(cat key)"');
   if (body !== undefined) parts.push("--data-binary", shell(body));
   return [...parts, shell(origin + path)].join(" ");
 };

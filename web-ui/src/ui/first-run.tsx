@@ -2,6 +2,7 @@
 // was seen.
 import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
+import { me } from "../me.ts";
 import { apiKey, origin } from "../api.ts";
 import { Link, streamPath } from "../router.tsx";
 import { say } from "../say.ts";
@@ -25,7 +26,7 @@ function FirstRun({ first, onDone }: { first: { name: string } | undefined; onDo
   useEffect(() => {
     if (first) say(`The first event has arrived, in the stream ${first.name}`, false);
   }, [first !== undefined]);
-  const key = apiKey.value ? ' -H "Authorization: Bearer $(cat key)"' : "";
+  const key = apiKey.value || me.value ? ' -H "Authorization: Bearer $(cat key)"' : "";
   const curl = `curl${key} -d ${shell('{"hello":"world"}')} ${origin}/v1/streams/test/events`;
   return (
     <div class="first-run">

@@ -2,9 +2,11 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
-import { apiKey, node, nodeName, notOurs, type Problem, type Resource, setApiKey } from "../api.ts";
+import { node, nodeName, notOurs, type Problem, type Resource } from "../api.ts";
 import { clock, zoneName } from "../format.ts";
 import { Link, path } from "../router.tsx";
+import { me } from "../me.ts";
+import { logIn, logOut, SingleSignOn } from "./account.tsx";
 import { Copy } from "./copy.tsx";
 import { Icon, type IconName } from "./icons.tsx";
 
@@ -52,9 +54,9 @@ type List = "streams" | "views" | "dashboards"; // where it would stand, and oth
 export function Failed({ problem, retry, what, all }: { problem: Problem; retry?: () => void; what: string; all?: List }) {
   if (problem.status === 403) {
     return (
-      <Empty title={apiKey.value ? "This key may not do that" : "That may not be done here"} icon="lock">
+      <Empty title={me.value ? "This key may not do that" : "That may not be done here"} icon="lock">
         <p>{problem.detail}</p>
-        {apiKey.value && <button type="button" class="button" onClick={() => setApiKey("")}>Use another key</button>}
+        {me.value && <button type="button" class="button" onClick={logOut}>Use another key</button>}
       </Empty>
     );
   }
@@ -104,7 +106,7 @@ export function KeyBox() {
       class="state keybox"
       onSubmit={(e) => {
         e.preventDefault();
-        setApiKey(key.value);
+        void logIn(key.value);
       }}
     >
       <Icon name="lock" size={28} />
@@ -115,7 +117,8 @@ export function KeyBox() {
         <input type="password" autocomplete="off" spellcheck={false} value={key.value} onInput={(e) => (key.value = e.currentTarget.value)} />
       </label>
       <button type="submit" class="button primary" disabled={key.value.trim() === ""}>Unlock</button>
-      <p class="dim">The key is kept in this tab only and sent only to this server. Readers can see everything, writers can also send events, admins can also make changes.</p>
+      <SingleSignOn />
+      <p class="dim">You stay logged in for 12 hours. The key is sent only to this server. Readers can see everything, writers can also send events, admins can also make changes.</p>
     </form>
   );
 }

@@ -1,0 +1,104 @@
+// Who can use the server: the keys of the settings and the catalog, and the users of single sign-on.
+import { useSignal } from "@preact/signals";
+import { rows, text, useResource } from "../api.ts";
+import { parse } from "../json.ts";
+import { say } from "../say.ts";
+import { cliOf, Copy, CopyAs, curlOf } from "../ui/copy.tsx";
+import { Danger } from "../ui/danger.tsx";
+import { Dialog } from "../ui/dialog.tsx";
+import { Empty, Shown } from "../ui/states.tsx";
+import { Status, Time } from "../ui/values.tsx";
+
+interface Key { name: string; role: string; streams: string | null; origin: string; state: string; user_name: string | null; expires_at: string | null }
+
+const listing = "SELECT * FROM sys.keys ORDER BY name";
+const pathOf = (name: string) => `/v1/keys/${encodeURIComponent(name)}`;
+const origins: Record<string, string> = { settings: "in the settings", catalog: "stored", oidc: "single sign-on" };
+
+export default function Keys() {
+  const list = useResource((signal) => rows<Key>(listing, { signal }), 10_000);
+  const adding = useSignal(false);
+  const removing = useSignal("");
+  const remove = async () => {
+    const { name, warning } = parse(await text(pathOf(removing.value), { method: "DELETE" })) as { name: string; warning?: string };
+    say(warning ? `Removed ${name}, but ${warning}` : `Removed ${name}`);
+    list.reload();
+  };
+  return (
+    <>
+      <div class="page-head">
+        <h1>Keys</h1>
+        <span class="spring" />
+        {!!list.data.value?.length && <button type="button" class="button primary" onClick={() => (adding.value = true)}>New key</button>}
+        <CopyAs forms={() => ({ curl: curlOf(`/v1/sql?query=${encodeURIComponent(listing)}`), cli: cliOf("key ls"), sql: listing })} />
+      </div>
+      <Shown of={list} what="The list of keys">
+        {(all) => all.length === 0 ? (
+          <Empty title="This server has no keys" icon="lock"><p>Everybody who can reach it is an admin. The first key goes into the settings: <code>weir key create ops --role admin</code></p></Empty>
+        ) : (
+          <ul class="access-list">
+            {all.map((key) => (
+              <li class="panel" key={`${key.origin} ${key.name} ${key.role} ${key.streams}`}>
+                <div class="panel-head">
+                  <h2>{key.user_name ?? key.name}</h2>
+                  <span>{key.role} of {key.streams?.replaceAll(",", ", ") ?? "all streams"}</span>
+                  <span class="dim">{origins[key.origin]}{key.expires_at && <>, until <Time at={key.expires_at} /></>}</span>
+                  {key.state !== "active" && <Status tone="warn">{key.state}</Status>}
+                  <span class="spring" />
+                  {key.origin !== "settings" && <button type="button" class="button quiet small" aria-label={`Remove ${key.name}`} onClick={() => (removing.value = key.name)}>Remove</button>}
+                </div>
+              </li>
+            ))}
+          </ul>
+        )}
+      </Shown>
+      {adding.value && <NewKey close={() => (adding.value = false)} added={list.reload} />}
+      {removing.value && (
+        <Danger title={`Remove ${removing.value}?`} text={`weir key rm ${removing.value}`} verb="Remove it" close={() => (removing.value = "")} run={remove}>
+          <p>Its logins and open connections end on all nodes. A user of single sign-on can log in again while the provider allows it.</p>
+        </Danger>
+      )}
+    </>
+  );
+}
+
+function NewKey({ close, added }: { close: () => void; added: () => void }) {
+  const secret = useSignal("");
+  const failed = useSignal("");
+  const add = async (form: HTMLFormElement) => {
+    const said = new URLSearchParams();
+    new FormData(form).forEach((value, name) => String(value).trim() && said.set(name, String(value).trim()));
+    const name = said.get("name") ?? "";
+    said.delete("name");
+    try {
+      secret.value = (parse(await text(`${pathOf(name)}?${said}`, { method: "POST" })) as { key: string }).key;
+      added();
+    } catch (e) {
+      failed.value = (e as Error).message;
+    }
+  };
+  const field = (name: string, label: string, placeholder: string) => <label><span>{label}</span><input type="text" name={name} placeholder={placeholder} required={name === "name"} autocomplete="off" spellcheck={false} /></label>;
+  return (
+    <Dialog title="New key" onClose={close}>
+      {secret.value ? (
+        <div class="form">
+          <p role="status">Copy the key now. The server stores only its digest.</p>
+          <pre class="access-secret">{secret.value}</pre>
+          <div class="row"><Copy text={() => secret.value} label="Copy the key" /><button type="button" class="button primary" onClick={close}>Done</button></div>
+        </div>
+      ) : (
+        <form class="form" onSubmit={(e) => { e.preventDefault(); void add(e.currentTarget); }}>
+          {field("name", "Name", "who or what uses it")}
+          <label><span>Role</span><select name="role">{["reader", "writer", "admin", "sender"].map((role) => <option key={role}>{role}</option>)}</select></label>
+          {field("streams", "Streams", "all, or such as shop_*, returns")}
+          {field("expires", "Expires", "never, or such as 90d")}
+          {field("groups", "Consumer groups", "named like its streams")}
+          {field("events_per_second", "Events per second", "no limit")}
+          {field("bytes_per_second", "Bytes per second", "no limit")}
+          {failed.value && <p class="status err" role="alert">{failed.value}</p>}
+          <div class="row"><button type="submit" class="button primary">Add the key</button></div>
+        </form>
+      )}
+    </Dialog>
+  );
+}

@@ -1,0 +1,59 @@
+// Logging in and out. The cookie is the server's: no script can read it.
+import { useSignal } from "@preact/signals";
+import { useEffect } from "preact/hooks";
+import { setApiKey, text } from "../api.ts";
+import { parse } from "../json.ts";
+import { me } from "../me.ts";
+import { base, path } from "../router.tsx";
+import { say } from "../say.ts";
+import { Icon } from "./icons.tsx";
+
+// If the server cannot store a login now, the key stays in this tab.
+export async function logIn(key: string) {
+  setApiKey(key);
+  try {
+    await text("/login", { method: "POST" });
+  } catch {
+    return;
+  }
+  setApiKey("");
+  location.reload();
+}
+
+export async function logOut() {
+  try {
+    if (me.peek()?.logged_in) await text("/login", { method: "DELETE" });
+  } catch (e) {
+    return say(`You are still logged in: ${(e as Error).message}`);
+  }
+  setApiKey("");
+  location.reload();
+}
+
+export function Account() {
+  const caller = me.value;
+  if (!caller) return null;
+  return <button type="button" class="button quiet square" onClick={logOut} aria-label="Log out" title={`Log out: ${caller.user ?? caller.name}, ${caller.role}`}><Icon name="lock" /></button>;
+}
+
+// Asks without ask(): an answer that needs no key must not make the page look unlocked.
+export function SingleSignOn() {
+  const isOffered = useSignal(false);
+  const failed = useSignal("");
+  const read = async (response: Response) => parse(await response.text()) as { single_sign_on?: boolean; url?: string; detail?: string };
+  useEffect(() => void fetch(`${base}/login`).then(read).then((ways) => (isOffered.value = ways.single_sign_on === true), () => undefined), []);
+  const begin = async () => {
+    const asked = new URLSearchParams({ base, to: path.value + location.search });
+    const answer = await fetch(`${base}/sso?${asked}`, { method: "POST" }).then(read).catch(() => undefined);
+    if (!answer?.url) return void (failed.value = answer?.detail ?? "the server is not responding");
+    setApiKey("");
+    location.assign(answer.url);
+  };
+  if (!isOffered.value) return null;
+  return (
+    <>
+      <button type="button" class="button" onClick={begin}>Log in with single sign-on</button>
+      {failed.value && <p class="status err" role="alert">{failed.value}</p>}
+    </>
+  );
+}
