@@ -55,7 +55,8 @@ def test_dashboards_respect_keys_and_a_link_opens_only_its_own():
 def test_dashboards_keep_a_range_and_variables_and_a_link_gets_only_their_defaults():
     sql = "SELECT epoch_ms(:to) - epoch_ms(:from), :country, :shop IS NULL, ':country' -- :shop"
     variables = [{"name": "country", "default": "C'ôte"}, {"name": "shop", "sql": "SELECT 'a'"}]
-    board = {"title": "Shop", "range": "2d", "variables": variables, "tiles": [{"title": "All", "sql": sql}]}
+    board = {"title": "Shop", "range": "2d", "variables": variables,
+             "tiles": [{"title": "All", "sql": sql}, {"title": "Wrong", "sql": "SELECT :nope, :from"}]}
     with Server() as server:
         shop = "/v1/dashboards/shop"
         assert ask(server, "PUT", shop, board)[0] == 200
@@ -74,3 +75,4 @@ def test_dashboards_keep_a_range_and_variables_and_a_link_gets_only_their_defaul
         tile = f"{shop}/shared?tile=0&link=" + ask(server, "POST", shop + "/link")[1]["link"]
         assert ask(server, "GET", tile)[1]["rows"] == [[2 * 86_400_000, "C'ôte", 1, ":country"]]
         assert ask(server, "GET", tile + "&country=DE")[0] == 400
+        assert ":nope is no variable" in ask(server, "GET", tile.replace("tile=0", "tile=1"))[1]["detail"]

@@ -147,14 +147,15 @@ export interface SqlAnswer {
 }
 
 interface How {
+  params?: (string | null)[];
   timeoutMs?: number;
   signal?: AbortSignal;
 }
 // The page's own queries begin with this, so that the query log can tell them from what people run.
 export const pageMark = "/* page */";
-export function answerTo(statement: string, { timeoutMs, signal: abort }: How) {
+export function answerTo(statement: string, { params, timeoutMs, signal: abort }: How) {
   const query = /^\s*(select|with|explain)\b/i.test(statement) ? `${pageMark} ${statement}` : statement;
-  return text("/v1/sql", { body: JSON.stringify({ query, timeout_ms: timeoutMs }), type: "application/json", signal: abort });
+  return text("/v1/sql", { body: JSON.stringify({ query, params, timeout_ms: timeoutMs }), type: "application/json", signal: abort });
 }
 
 // One statement. Numbers that a double would change are Exact.

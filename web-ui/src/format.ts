@@ -70,13 +70,31 @@ export function seconds(value: Num): string {
 
 export const percent = (part: number, whole: number) => (whole > 0 ? `${significant((100 * part) / whole)} %` : "–");
 
+const isCurrency = (unit: string) => /^\p{Sc}$/u.test(unit);
+
 // A value of a series, by the unit that /v1/metrics/history gives it.
 export function withUnit(value: Num, unit: string): string {
   if (value === null || value === undefined) return "–";
   if (unit === "bytes") return bytes(value);
   if (unit === "bytes/s") return `${bytes(value)}/s`;
   if (unit === "seconds") return seconds(value);
+  if (isCurrency(unit)) return `${unit} ${count(value)}`;
   return `${count(value)} ${unit === "events/s" ? "ev/s" : noun(value, unit)}`;
+}
+
+// The labels of an axis, all in one scale and with the same decimals. A unit stands once, with the topmost number.
+// Bytes and seconds have another unit from tick to tick.
+export function axisLabels(ticks: number[], unit: string): string[] {
+  if (/^(bytes|seconds)/.test(unit)) return ticks.map((t) => withUnit(t, unit));
+  const most = Math.max(...ticks.map(Math.abs));
+  const [size, letter] = most < 10_000 ? [1, ""] : ([[1e12, " T"], [1e9, " G"], [1e6, " M"]] as const).find(([size]) => most >= size) ?? [1e3, " k"];
+  const decimals = [0, 1, 2, 3, 4, 5, 6].find((n) => ticks.every((t) => Math.abs(Number((t / size).toFixed(n)) - t / size) <= (1e-9 * most) / size));
+  return ticks.map((t, i) => {
+    const number = t === 0 ? "0" : decimals === undefined ? t.toExponential(1) : full((t / size).toFixed(decimals)) + letter;
+    if (i < ticks.length - 1 || unit === "") return number;
+    const name = unit === "events/s" ? "ev/s" : noun(t, unit);
+    return isCurrency(unit) ? `${unit} ${number}` : `${number}${name.length > 1 ? "\n" : " "}${name}`;
+  });
 }
 
 // A user's value and its unit, to be shown side by side: ["€ 65,324", ""], ["1.20", "%"], ["3.10", "MiB"].
@@ -88,7 +106,7 @@ export function amount(value: Num | string, unit = ""): [string, string] {
     return [text.slice(0, text.lastIndexOf(" ")), text.slice(text.lastIndexOf(" ") + 1)];
   }
   const number = /^-?\d+$/.test(String(value)) ? full(value) : Math.abs(n) >= 1e21 ? String(n) : Math.abs(n) >= 100 ? full(n.toFixed(0)) : significant(n);
-  return /^\p{Sc}$/u.test(unit) ? [`${unit} ${number}`, ""] : [number, unit];
+  return isCurrency(unit) ? [`${unit} ${number}`, ""] : [number, unit];
 }
 
 const unitsMs = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000, mo: 2_678_400_000, y: 31_622_400_000 } as Record<string, number>;

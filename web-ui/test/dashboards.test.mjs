@@ -90,3 +90,47 @@ test("a link shows its dashboard without a key, until it is revoked", async () =
   await guest.getByText("this link opens no dashboard").waitFor();
   for (const page of [admin, guest]) await page.context().close();
 });
+
+test("tiles get the time range and the variables as parameters, and move by dragging and by keyboard", async () => {
+  await node.sql("CREATE STREAM visits (at TIMESTAMP, shop TEXT, EVENT TIME at)");
+  await node.send("visits", [[1, "a"], [2, "it's <b>"], [180, "a"]].map(([minutes, shop]) => ({ at: Date.now() - minutes * 60_000, shop })));
+  await put(node, "shops", { title: "Shops", columns: 3, tiles: ["One", "Two"].map((title) => ({ title, sql: "SELECT ':shop' AS t", display: { chart: "table" } })) });
+  const page = await tab(`${node.url}/sql?view=chart&q=${encodeURIComponent("SELECT count(*) AS visits FROM visits WHERE at >= ago('1h')")}`);
+  const click = (name) => page.getByRole("button", { name, exact: true }).click();
+  const counts = (n) => page.locator(".board .big-value", { hasText: new RegExp(`^${n} `) }).waitFor();
+  await click("Add to dashboard");
+  await page.getByRole("dialog").getByRole("combobox").selectOption("Shops");
+  await click("Add");
+  await counts(2);
+  await page.getByLabel("Time range", { exact: true }).selectOption("Last 6 hours");
+  await counts(3);
+
+  await click("Settings");
+  await page.getByLabel("Name of variable 1").fill("shop");
+  await page.getByLabel("Query of variable 1").fill("SELECT DISTINCT shop FROM visits");
+  await looks(page, "dashboard-settings");
+  await click("Save");
+  await click("Edit visits");
+  const statement = page.getByRole("dialog").getByLabel("SQL");
+  await statement.fill(`${await statement.inputValue()} AND (:shop IS NULL OR shop = :shop)`);
+  await click("Save");
+  await page.getByLabel("shop", { exact: true }).selectOption("it's <b>");
+  await counts(1);
+  await page.getByLabel("shop", { exact: true }).selectOption("a");
+  await page.getByLabel("Time range", { exact: true }).selectOption("Between two times");
+  await page.getByLabel("To", { exact: true }).fill(new Date(Date.now() - 3_600_000).toISOString().slice(0, 16));
+  await page.reload();
+  await counts(1);
+  await looks(page, "dashboard-range");
+
+  const stored = (titles) => until(async () => JSON.parse((await node.ask("/v1/dashboards/shops")).text).tiles.map((t) => t.title).join() === titles, titles);
+  await page.getByRole("button", { name: "Move visits" }).dragTo(page.getByRole("region", { name: "One", exact: true }));
+  await stored("visits,One,Two");
+  await page.getByRole("button", { name: "Move visits" }).focus();
+  for (const key of ["ArrowRight", "ArrowRight", "ArrowLeft"]) await page.keyboard.press(key);
+  await stored("One,visits,Two");
+  await page.getByRole("link", { name: "Wall mode" }).click();
+  await page.locator(".wall").getByText("shop: a").waitFor();
+  noFaults(page);
+  await page.context().close();
+});

@@ -158,19 +158,22 @@ test("a CSV file becomes a chart, and a schema", async () => {
     dataTransfer.items.add(new File([text], "Sales.csv"));
     document.body.dispatchEvent(new DragEvent("drop", { dataTransfer, bubbles: true, cancelable: true }));
   }, csv);
+  await click("Declare the columns of this new stream", "checkbox");
+  await page.getByText("The rows are deleted 7 days after this upload").waitFor();
   await page.getByText("Dry run: 30 events would be stored.").waitFor();
   await page.getByRole("row", { name: "2026-03-10 F;R 0.5" }).waitFor();
   assert.equal((await node.ask("/v1/streams/sales")).status, 404);
-  await looks(page, "upload");
   await click("Send 30 events");
   await click("Country name");
   await click("Chart mean of total");
   await page.getByRole("img", { name: /mean_total.*F;R/ }).waitFor();
   await page.goBack();
   await click("Declare columns");
-  await page.getByText("Country_name TEXT FROM '$.\"Country name\"'").waitFor();
-  await click("Create stream");
-  await page.getByRole("row", { name: /^day TIMESTAMP/ }).waitFor();
+  await page.getByText("ADD COLUMN country_name TEXT FROM '$.\"Country name\"'").waitFor();
+  await looks(page, "declare");
+  await click("Add the columns");
+  await page.getByRole("button", { name: "country_name", exact: true }).waitFor();
+  assert.deepEqual((await node.sql("SELECT count(day), sum(total) FROM sales")).rows, [[30, 450]]);
   await end();
 });
 

@@ -102,3 +102,34 @@ test("one of a thing is said in the singular, a rate is not a thing", () => {
     assert.equal(format.withUnit(value, unit), want);
   for (const [value, want] of [[0, "row changes"], [1, "row change"], ["1", "row change"], [1000, "row changes"]]) assert.equal(format.noun(value, "row changes"), want);
 });
+
+test("an axis has one scale, and its currency in front", () => {
+  for (const [ticks, unit, want] of [
+    [[0, 5000, 10_000, 15_000], "Sales", "0|5 k|10 k|15 k\nSales"],
+    [[0, 2500, 5000], "€", "0|2,500|€ 5,000"],
+    [[-500_000, 0, 500_000, 1_000_000], "$", "-0.5 M|0|0.5 M|$ 1.0 M"],
+    [[0, 0.25, 0.5], "%", "0|0.25|0.50 %"],
+  ]) assert.equal(format.axisLabels(ticks, unit).join("|"), want);
+  assert.equal(format.withUnit(15_000, "€"), "€ 15 k");
+});
+
+test("a file's first rows propose its header, its types and the order of its dates", async () => {
+  const [file, columns] = [await load("stream/file.ts"), await load("stream/columns.ts")];
+  const proposed = (text) => {
+    const { rows } = file.csvOf(text, false);
+    return file.csvColumns(rows, file.headerOf(rows)).map((c) => `${c.label} ${c.type}`).join(", ");
+  };
+  assert.equal(proposed("Report\n\nday;sum;zip\n01.02.26;1.234,50 €;007\n02.02.26;(5 €);120\n03.02.26;;1\nTotal;1.229,50 €;\n"), "day TIMESTAMP, sum REAL FORMAT 'money', zip TEXT");
+  assert.equal(proposed("sep=|\nname|2024|2025\na, b|5%|1,5\n"), "name TEXT, 2024 REAL FORMAT 'percent', 2025 REAL");
+  assert.equal(proposed("10.0.0.1,2026-01-31 10:00,true\n"), "column1 TEXT, column2 TIMESTAMP, column3 BOOLEAN");
+  assert.deepEqual([["1/2/2026"], ["1/2/2026", "13/2/2026"], ["2/13/26"], ["1.2.2026"], ["13/13/2026"]].map((dates) => columns.ordersOf(dates).join()), ["dmy,mdy", "dmy", "mdy", "dmy", ""]);
+  assert.equal(columns.timeFormat(["", "3/5/26 1:05 PM"], "mdy"), "%m/%d/%y %I:%M %p");
+});
+
+test("only a tile's own parameters are bound, and only a plain range follows the dashboard", async () => {
+  const { bound, followingRange } = await load("dashboard/parameters.ts");
+  assert.deepEqual(bound(`SELECT :a, ':a', x::a, ":a", :b -- :c`, new Map([["a", "'"], ["b", null]])), { query: `SELECT ?1, ':a', x::a, ":a", ?2 -- :c`, params: ["'", null] });
+  assert.throws(() => bound("SELECT :c", new Map()), /no variable c/);
+  assert.deepEqual(followingRange("WHERE (t >= ago('9m')) AND a"), { sql: "WHERE (t BETWEEN :from AND :to) AND a", span: "9m" });
+  for (const sql of ["t >= ago('2h') AND t < ago('1h')", "t > ago('1h') - 5", "a > ago('1h') OR b > ago('1d')", "SELECT 1"]) assert.equal(followingRange(sql), undefined, sql);
+});

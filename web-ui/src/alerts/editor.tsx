@@ -56,7 +56,7 @@ export function Editor({ saved }: { saved: () => void }) {
       <div class="panel-head"><h2>New alert</h2></div>
       <Shown of={choices} what="The list of views and saved queries">
         {(all) => all.sources.length > 0 ? <Form {...all} saved={saved} /> : (
-          <p class="pad">An alert watches a view or a saved query, and there is none yet. <Link to="/sql">Write a query and save it.</Link></p>
+          <p class="pad">There is no view or saved query to watch yet. Choose <b>Alert on a stream</b>, or <Link to="/sql">write a query and save it.</Link></p>
         )}
       </Shown>
     </section>

@@ -1,17 +1,20 @@
 // "Add to dashboard": a button beside a chart, and its dialog.
 import { useSignal } from "@preact/signals";
 import { useResource } from "../api.ts";
+import { may } from "../me.ts";
 import { go } from "../router.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Shown } from "../ui/states.tsx";
-import { Field, FormDialog } from "../ui/form.tsx";
+import { Check, Field, FormDialog } from "../ui/form.tsx";
 import { change, create, dashboardPath, listDashboards, type Tile } from "./model.ts";
+import { followingRange } from "./parameters.ts";
 
 // The dashboard that was open last in this tab: new tiles go there by default.
 export const recent = { name: "" };
 
 export function AddToDashboard({ tile, label }: { tile: () => Tile; label?: string }) {
   const adding = useSignal<Tile | undefined>(undefined);
+  if (!may("save")) return null;
   return (
     <>
       <button type="button" class="button small" aria-label={label} onClick={() => (adding.value = tile())}><Icon name="dashboard" /> Add to dashboard</button>
@@ -25,16 +28,19 @@ function AddDialog({ tile, close }: { tile: Tile; close: () => void }) {
   const chosen = useSignal<string | undefined>(undefined); // "": a new one
   const all = list.data.value ?? [];
   const target = chosen.value ?? (all.find((d) => d.name === recent.name) ?? all[0])?.name ?? "";
+  const following = followingRange(tile.sql);
   const add = async (field: (name: string) => string) => {
     if (!list.data.value) throw new Error("The list of dashboards has not loaded yet. Try again.");
-    const added = { ...tile, title: field("title"), display: { ...tile.display, unit: field("unit") || undefined } };
+    const follows = field("follow") ? following : undefined;
+    const added = { ...tile, sql: follows?.sql ?? tile.sql, title: field("title"), display: { ...tile.display, unit: field("unit") || undefined } };
     if (target) await change(target, (now) => ({ ...now, tiles: [...now.tiles, added] }));
-    go(dashboardPath(target || (await create(field("dashboard"), [added], all))));
+    go(dashboardPath(target || (await create(field("dashboard"), [added], all, follows?.span))));
   };
   return (
     <FormDialog title="Add to dashboard" verb="Add" submit={add} close={close}>
       <Field label="Title" name="title" value={tile.title} required maxLength={200} />
       <Field label="Unit" name="unit" value={tile.display?.unit} maxLength={20} placeholder="€, %, ms, bytes" />
+      {following && <Check label={`Use the dashboard's time range instead of the last ${following.span}`} name="follow" isOn />}
       <Shown of={list} what="The list of dashboards" rows={1}>
         {() => (
           <div class="fields">

@@ -6,21 +6,23 @@ import { go, link } from "../router.tsx";
 import { charts, type Display, displayPath, refreshes } from "../sql/display.ts";
 import { Copy } from "../ui/copy.tsx";
 import { Dialog } from "../ui/dialog.tsx";
-import { Field, FormDialog, Select } from "../ui/form.tsx";
-import { change, changeTile, type Dashboard, dashboardApi, dashboardPath, type Tile } from "./model.ts";
+import { Field, FormDialog, Select, useFields } from "../ui/form.tsx";
+import { rangeLabel } from "./choices.tsx";
+import { change, changeTile, type Dashboard, dashboardApi, dashboardPath, moveTile, ranges, type Tile, usualRange, variablesMost } from "./model.ts";
+import { type Values, withLiterals } from "./parameters.ts";
 
 const upTo = (n: number) => Array.from({ length: n }, (_, i) => String(i + 1));
 
-export function TileDialog({ name, tile, close }: { name: string; tile: Tile; close: () => void }) {
+export function TileDialog({ name, tile, values, close }: { name: string; tile: Tile; values: Values; close: () => void }) {
   const save = (field: (name: string) => string) => {
     const limit = field("warn_above");
     const display: Display = { ...tile.display, chart: (field("chart") || undefined) as Display["chart"], unit: field("unit") || undefined, refresh: field("refresh"), warn_above: limit ? Number(limit) : undefined };
     return changeTile(name, tile, (tiles, at) => (tiles[at] = { title: field("title"), sql: field("sql"), width: Number(field("width")), height: Number(field("height")), display }));
   };
-  const move = (by: number) => () => changeTile(name, tile, (tiles, at) => tiles.splice(Math.max(0, at + by), 0, ...tiles.splice(at, 1)));
+  const move = (by: number) => () => moveTile(name, tile, by);
   return (
     <FormDialog title="Edit the tile" verb="Save" submit={save} close={close} more={[
-      ["Open in SQL", async () => go(displayPath(tile.sql, tile.display ?? {}))],
+      ["Open in SQL", async () => go(displayPath(withLiterals(tile.sql, values), tile.display ?? {}))],
       ["Move back", move(-1)],
       ["Move forward", move(1)],
       ["Remove", () => changeTile(name, tile, (tiles, at) => tiles.splice(at, 1))],
@@ -35,16 +37,36 @@ export function TileDialog({ name, tile, close }: { name: string; tile: Tile; cl
         <Field label="Number: warn above" name="warn_above" value={tile.display?.warn_above} pattern="-?[0-9]+([.][0-9]+)?" />
       </div>
       <label>SQL<textarea name="sql" rows={5} required spellcheck={false} defaultValue={tile.sql} /></label>
+      <p class="dim">For the time range, write <code>ts BETWEEN :from AND :to</code>.{[...values.keys()].slice(2, 3).map((v) => <> For a variable, write <code>(:{v} IS NULL OR {v} = :{v})</code>.</>)}</p>
     </FormDialog>
   );
 }
 
 export function SettingsDialog({ name, of, close }: { name: string; of: Dashboard; close: () => void }) {
-  const save = (field: (name: string) => string) => change(name, (now) => ({ ...now, title: field("title"), columns: Number(field("columns")) || undefined }));
+  const field = useFields();
+  const places = Array.from({ length: variablesMost }, (_, i) => i);
+  const named = places.filter((i) => field(`name ${i}`));
+  const variables = named.map((i) => ({ name: field(`name ${i}`), default: field(`default ${i}`) || undefined, sql: field(`sql ${i}`) || undefined }));
+  const save = () => change(name, (now) => ({ ...now, title: field("title"), columns: Number(field("columns")) || undefined, range: field("range"), variables }));
+  const range = of.range ?? usualRange;
   return (
-    <FormDialog title="Dashboard settings" verb="Save" submit={save} close={close}>
+    <FormDialog title="Dashboard settings" verb="Save" fields={field} submit={save} close={close}>
       <Field label="Title" name="title" value={of.title} required maxLength={200} />
-      <Select label="Columns" name="columns" value={of.columns} of={[["", "Automatic"], ...upTo(6)]} />
+      <div class="fields">
+        <Select label="Columns" name="columns" value={of.columns} of={[["", "Automatic"], ...upTo(6)]} />
+        <Select label="Time range" name="range" value={range} of={[...new Set([...ranges, range])].map((r) => [r, rangeLabel(r)])} />
+      </div>
+      <div class="form-rows" role="group" aria-label="Variables">
+        <div aria-hidden="true"><span>Variable</span><span>Default</span><span>Query for its choices</span></div>
+        {places.slice(0, Math.max(of.variables?.length ?? 0, (named.at(-1) ?? -1) + 1) + 1).map((i) => (
+          <div key={i}>
+            <Field isBare label={`Name of variable ${i + 1}`} name={`name ${i}`} value={of.variables?.[i]?.name} pattern="[a-z0-9_]+" title="Small letters, digits and _" placeholder="country" />
+            <Field isBare label={`Default of variable ${i + 1}`} name={`default ${i}`} value={of.variables?.[i]?.default} placeholder="All" />
+            <label><span class="offscreen">Query of variable {i + 1}</span><textarea name={`sql ${i}`} rows={1} spellcheck={false} defaultValue={of.variables?.[i]?.sql} placeholder="SELECT DISTINCT … (optional)" /></label>
+          </div>
+        ))}
+      </div>
+      <p class="dim">Tiles get the range as <code>:from</code> and <code>:to</code>, and a variable as <code>:name</code>. Clear a name to remove its variable.</p>
     </FormDialog>
   );
 }

@@ -9,9 +9,16 @@ export interface Tile {
   height?: number;
   display?: Display;
 }
+export interface Variable {
+  name: string;
+  default?: string;
+  sql?: string; // lists the choices
+}
 export interface Dashboard {
   title: string;
   columns?: number;
+  range?: string;
+  variables?: Variable[];
   tiles: Tile[];
   shared?: boolean; // a link opens it
 }
@@ -22,22 +29,28 @@ export interface Listed {
   updated_at: string;
 }
 
+export const usualRange = "1h";
+export const ranges = ["5m", "15m", "1h", "6h", "1d", "7d", "30d", "365d"];
+export const variablesMost = 8;
+
 export const dashboardPath = (name: string) => `/dashboards/${encodeURIComponent(name)}`;
 export const dashboardApi = (name: string) => `/v1${dashboardPath(name)}`;
 export const sharedApi = (name: string, link: string) => `${dashboardApi(name)}/shared?link=${encodeURIComponent(link)}`;
 export const listDashboards = async (signal?: AbortSignal) => (await get<{ dashboards: Listed[] }>("/v1/dashboards", { signal })).dashboards;
 
-const save = (name: string, { title, columns, tiles }: Dashboard) => text(dashboardApi(name), { method: "PUT", type: "application/json", body: JSON.stringify({ title, columns, tiles }) });
+const save = (name: string, { title, columns, range, variables, tiles }: Dashboard) =>
+  // Defaults are left out, because these two members need data format 4.
+  text(dashboardApi(name), { method: "PUT", type: "application/json", body: JSON.stringify({ title, columns, range: range === usualRange ? undefined : range, variables: variables?.length ? variables : undefined, tiles }) });
 
 // Reads it again first, so that what a colleague changed a moment ago is kept.
 export const change = async (name: string, edit: (now: Dashboard) => Dashboard) => save(name, edit(await get<Dashboard>(dashboardApi(name))));
 
 // Returns the name, which is made from the title and is not one of `taken`.
-export async function create(title: string, tiles: Tile[], taken: Listed[]): Promise<string> {
+export async function create(title: string, tiles: Tile[], taken: Listed[], range?: string): Promise<string> {
   const stem = title.toLowerCase().replace(/[^a-z0-9]+/g, "_").replace(/^[^a-z]+|_$/g, "").slice(0, 60) || "dashboard";
   let name = stem;
   for (let n = 2; taken.some((d) => d.name.toLowerCase() === name); n++) name = `${stem}_${n}`;
-  await save(name, { title, tiles });
+  await save(name, { title, range, tiles });
   return name;
 }
 
@@ -45,10 +58,12 @@ export async function create(title: string, tiles: Tile[], taken: Listed[]): Pro
 export const changeTile = (name: string, tile: Tile, edit: (tiles: Tile[], at: number) => void) =>
   change(name, (now) => {
     const at = now.tiles.findIndex((t) => JSON.stringify(t) === JSON.stringify(tile));
-    if (at < 0) throw new Problem(409, "conflict", "Somebody else has changed this tile. Close the dialog and try again.");
+    if (at < 0) throw new Problem(409, "conflict", "Somebody else has changed this tile. Look at it again, and repeat your change.");
     edit(now.tiles, at);
     return now;
   });
+
+export const moveTile = (name: string, tile: Tile, by: number) => changeTile(name, tile, (tiles, at) => tiles.splice(Math.max(0, at + by), 0, ...tiles.splice(at, 1)));
 
 // By default the grid is about as wide as high, which suits a 16:9 screen.
 export function columnsOf({ columns, tiles }: Dashboard): number {

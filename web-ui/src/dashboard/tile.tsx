@@ -1,5 +1,6 @@
 // One tile: its query, when it runs again, and what it shows when the data is missing, old or cannot be read.
 import type { Signal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { node, type Resource, useResource } from "../api.ts";
 import * as f from "../format.ts";
@@ -51,13 +52,15 @@ function useChanges(views: string[], result: Resource<Answer>) {
 
 // `run` gives the text of the query's response. `views`: those that the query reads. `polls`: there is no WebSocket to
 // tell of their changes. `now` ticks, so that a tile turns stale by itself.
-export function TileBox({ tile, run, views, polls, columns, now, edit }: {
+export function TileBox({ tile, run, views, polls, columns, now, isPast, handle, edit }: {
   tile: Tile;
   run: (abort: AbortSignal) => Promise<string>;
   views: string[];
   polls: boolean;
   columns: number;
   now: Signal<number>;
+  isPast: boolean; // its time range has a fixed end
+  handle: ComponentChildren;
   edit?: () => void;
 }) {
   const display = tile.display ?? {};
@@ -85,12 +88,13 @@ export function TileBox({ tile, run, views, polls, columns, now, edit }: {
   const isOverdue = now.value - result.at.value > 2 * refreshMs + 15_000;
   // A series is stale when three of its steps have passed without a row.
   const end = drawn?.kind === "series" && drawn.times.length > 2 ? drawn.times.at(-1)! + drawn.stepMs : undefined;
-  const hasEnded = drawn?.kind === "series" && end !== undefined && serverNow() - end > Math.max(3 * drawn.stepMs, 60_000) + refreshMs;
+  const hasEnded = !isPast && drawn?.kind === "series" && end !== undefined && serverNow() - end > Math.max(3 * drawn.stepMs, 60_000) + refreshMs;
   const [state, note] =
     error && !isOffline ? ["failed", answer ? `Failed; showing the result of ${since(result.at.value)}: ${error.detail}` : `Failed: ${error.detail}`]
     : !answer ? ["loading", isOffline ? "The server is not responding." : ""]
     : isOffline || isOverdue ? ["old", `Not updated since ${since(result.at.value)}`]
-    : hasEnded ? ["old", `No new data since ${since(end)}`]
+    // A series of days is a record, such as an uploaded file, and is not expected to be live.
+    : hasEnded ? [drawn.stepMs < 86_400_000 ? "old" : "fresh", `No new data since ${since(end)}`]
     : ["fresh", ""];
   const left = drawn?.kind === "bars" || (drawn?.kind === "series" && display.chart !== "columns") ? drawn.left : drawn ? 0 : (answer?.rows.length ?? 0) - tableRowsMax;
   return (
@@ -99,6 +103,7 @@ export function TileBox({ tile, run, views, polls, columns, now, edit }: {
         <h2 title={tile.title}>{tile.title}</h2>
         {answer?.truncated ? <span class="dim">first {f.full(answer.rows.length, "rows")}</span> : left > 0 && <span class="dim">{f.full(left)} more</span>}
         {edit && <button type="button" class="button quiet small" aria-label={`Edit ${tile.title}`} onClick={edit}>Edit</button>}
+        {handle}
       </header>
       <div class="board-body">
         {!answer ? state === "loading" && !note && <div class="bone" /> : emptySince.current !== undefined ? <p class="board-empty">No rows since {since(emptySince.current)}</p>

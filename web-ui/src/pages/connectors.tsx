@@ -1,13 +1,16 @@
 // Sinks, sources and their connections: state, lag, what was refused, and pausing.
 import { useSignal } from "@preact/signals";
 import { ident, Problem, rows, sql, text, useResource } from "../api.ts";
+import { SinkDialog, SourceDialog } from "../connectors/create.tsx";
 import { IcebergCatalog, PostgresSessions, type Session } from "../connectors/readers.tsx";
 import * as f from "../format.ts";
 import { parse } from "../json.ts";
+import { may } from "../me.ts";
 import { Link } from "../router.tsx";
 import { say } from "../say.ts";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Danger } from "../ui/danger.tsx";
+import { Opener } from "../ui/form.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { Count, Status, Time, type Tone, Wide } from "../ui/values.tsx";
 
@@ -56,6 +59,9 @@ export default function Connectors() {
         <h1>Connectors</h1>
         <span class="spring" />
         <CopyAs forms={() => ({ curl: curlOf("/v1/sql", { sql: "SHOW SINKS" }), cli: cliOf("sql 'SHOW SINKS'"), sql: "SHOW SINKS" })} />
+        {may("operate") && all.data.value && ([["New source", SourceDialog], ["New sink", SinkDialog]] as const).map(([label, Dialog]) => (
+          <Opener key={label} label={label} class="">{(close) => <Dialog connections={all.data.value!.connections} done={all.reload} close={close} />}</Opener>
+        ))}
       </div>
       <Shown of={all} what="The list of connectors">
         {({ connectors, refused, connections, sessions }) => (

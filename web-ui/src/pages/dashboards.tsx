@@ -1,20 +1,25 @@
 // The list of dashboards, and one of them: in the frame, or alone on a wall screen (?wall, or a shared link).
-import { useSignal } from "@preact/signals";
-import { useEffect } from "preact/hooks";
+import { untracked, useSignal } from "@preact/signals";
+import { useEffect, useRef } from "preact/hooks";
 import { answerTo, get, node, text, useResource } from "../api.ts";
 import { recent } from "../dashboard/add.tsx";
+import { Choices, chosenOf, ChosenText, keyOf, valuesOf } from "../dashboard/choices.tsx";
 import { SettingsDialog, ShareDialog, TileDialog } from "../dashboard/dialogs.tsx";
-import { Field, FormDialog } from "../ui/form.tsx";
-import { columnsOf, create, type Dashboard, dashboardApi, dashboardPath, listDashboards, sharedApi, type Tile } from "../dashboard/model.ts";
+import { Handle } from "../dashboard/handle.tsx";
+import { columnsOf, create, type Dashboard, dashboardApi, dashboardPath, listDashboards, moveTile, sharedApi, type Tile } from "../dashboard/model.ts";
+import { bound, usesRange } from "../dashboard/parameters.ts";
 import { TileBox } from "../dashboard/tile.tsx";
 import * as f from "../format.ts";
 import { useKeys } from "../keys.ts";
+import { may } from "../me.ts";
 import { isWall, type PageProps } from "../pages.ts";
 import { visible } from "../prefs.ts";
 import { go, Link, query, viewPath } from "../router.tsx";
+import { say } from "../say.ts";
 import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
 import { Danger } from "../ui/danger.tsx";
 import { Dialog } from "../ui/dialog.tsx";
+import { Field, FormDialog } from "../ui/form.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Empty, Failed, Loading, Shown } from "../ui/states.tsx";
 import { Name, Status } from "../ui/values.tsx";
@@ -33,7 +38,7 @@ function All() {
       <div class="page-head">
         <h1>Dashboards</h1>
         <span class="spring" />
-        <button type="button" class="button small" onClick={() => (creating.value = true)}><Icon name="plus" /> New dashboard</button>
+        {may("save") && <button type="button" class="button small" onClick={() => (creating.value = true)}><Icon name="plus" /> New dashboard</button>}
         <CopyAs forms={() => ({ curl: curlOf("/v1/dashboards"), cli: cliOf("dashboard ls"), sql: "SELECT * FROM sys.dashboards" })} />
       </div>
       <Shown of={list} what="The list of dashboards">
@@ -91,9 +96,12 @@ function One({ name, link }: { name: string; link: string | null }) {
   const open = useSignal<Tile | "add" | "settings" | "share" | "delete" | undefined>(undefined);
   const now = useNow();
   const wall = isWall();
-  const here = dashboardPath(name);
+  const moves = useRef<Promise<unknown>>(Promise.resolve());
+  const chosenNow = [...query.value].filter(([key]) => key !== "wall");
+  const here = `${dashboardPath(name)}${chosenNow.length > 0 ? `?${new URLSearchParams(chosenNow)}` : ""}`;
+  const onWall = `${here}${chosenNow.length > 0 ? "&" : "?"}wall`;
   recent.name = name;
-  useKeys(link ? [] : [{ keys: "w", about: "wall mode on or off", run: () => go(wall ? here : `${here}?wall`) }, { keys: "Escape", about: "leave wall mode", run: () => wall && go(here) }]);
+  useKeys(link ? [] : [{ keys: "w", about: "wall mode on or off", run: () => go(wall ? here : onWall) }, { keys: "Escape", about: "leave wall mode", run: () => wall && go(here) }]);
   const error = board.error.value;
   const d = error?.status === 404 ? undefined : board.data.value;
   if (!d)
@@ -109,10 +117,27 @@ function One({ name, link }: { name: string; link: string | null }) {
   };
   const button = (what: typeof open.value, label: string) => <button type="button" class="button small" onClick={() => (open.value = what)}>{label}</button>;
   const columns = columnsOf(d);
+  const chosen = chosenOf(d, link ? new URLSearchParams() : query.value);
+  const run = async (tile: Tile, at: number, signal: AbortSignal) => {
+    if (link) return text(`${sharedApi(name, link)}&tile=${at}`, { signal });
+    const { query: statement, params } = bound(tile.sql, untracked(() => valuesOf(chosen)));
+    return answerTo(statement, { params, signal });
+  };
+  // The screen moves at once. The server gets the moves one after the other.
+  const move = (from: number, to: number) => {
+    const moved = <T,>(all: T[]) => all.flatMap((one, i) => (i === from ? [] : i !== to ? [one] : to < from ? [all[from]!, one] : [one, all[from]!]));
+    board.data.value = { ...d, tiles: moved(d.tiles), views: moved(d.views) };
+    say(`${d.tiles[from]!.title} is tile ${to + 1} of ${d.tiles.length}`, false);
+    const saving = moves.current.then(() => moveTile(name, d.tiles[from]!, to - from)).catch((e: Error) => say(`The tile was not moved: ${e.message}`));
+    void (moves.current = saving).then(() => moves.current === saving && board.reload());
+  };
+  const mayEdit = !wall && may("save");
+  const texts = d.tiles.map((tile) => JSON.stringify(tile));
   return (
     <>
       <div class="page-head board-head">
         <h1>{d.title}</h1>
+        {wall && <ChosenText of={d} chosen={chosen} />}
         <span class="spring" />
         {wall ? (
           <>
@@ -122,25 +147,27 @@ function One({ name, link }: { name: string; link: string | null }) {
           </>
         ) : (
           <>
-            {button("add", "Add tile")}
-            {button("settings", "Settings")}
-            {button("share", "Share")}
-            {button("delete", "Delete")}
-            <Link to={`${here}?wall`} class="button small primary"><Icon name="wall" /> Wall mode</Link>
+            {mayEdit && button("add", "Add tile")}
+            {mayEdit && button("settings", "Settings")}
+            {may("operate") && button("share", "Share")}
+            {mayEdit && button("delete", "Delete")}
+            <Link to={onWall} class="button small primary"><Icon name="wall" /> Wall mode</Link>
             <CopyAs forms={() => ({ curl: curlOf(dashboardApi(name)), cli: cliOf(`dashboard export ${shell(name)}`) })} />
           </>
         )}
       </div>
+      {!wall && <Choices of={d} chosen={chosen} />}
       {d.tiles.length === 0 ? <Empty title="This dashboard has no tiles yet" icon="dashboard">{!wall && <Sources />}</Empty> : (
         <div class="board" style={{ "--columns": columns }}>
           {d.tiles.map((tile, i) => (
-            <TileBox key={`${i} ${JSON.stringify(tile)}`} tile={tile} views={(d.views[i] ?? []).slice(0, 2)} polls={link !== null} columns={columns} now={now}
-              run={(signal) => (link ? text(`${sharedApi(name, link)}&tile=${i}`, { signal }) : answerTo(tile.sql, { signal }))}
-              edit={wall ? undefined : () => (open.value = tile)} />
+            <TileBox key={`${link ? i : texts.slice(0, i).filter((t) => t === texts[i]).length} ${texts[i]} ${keyOf(tile.sql, chosen)}`} tile={tile} views={(d.views[i] ?? []).slice(0, 2)}
+              polls={link !== null} columns={columns} now={now} run={(signal) => run(tile, i, signal)} isPast={typeof chosen.range !== "string" && usesRange(tile.sql)}
+              handle={mayEdit && d.tiles.length > 1 && <Handle title={tile.title} at={i} count={d.tiles.length} move={(to) => move(i, to)} />}
+              edit={mayEdit ? () => (open.value = tile) : undefined} />
           ))}
         </div>
       )}
-      {typeof open.value === "object" && <TileDialog name={name} tile={open.value} close={close} />}
+      {typeof open.value === "object" && <TileDialog name={name} tile={open.value} values={valuesOf(chosen)} close={close} />}
       {open.value === "add" && <Dialog title="Add a tile" onClose={close}><div class="form"><Sources /></div></Dialog>}
       {open.value === "settings" && <SettingsDialog name={name} of={d} close={close} />}
       {open.value === "share" && <ShareDialog name={name} of={d} close={close} />}

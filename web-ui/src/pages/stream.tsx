@@ -7,6 +7,7 @@ import * as f from "../format.ts";
 import { unquote } from "../json.ts";
 import { useKeys } from "../keys.ts";
 import type { LiveEvent } from "../live.ts";
+import { may } from "../me.ts";
 import type { PageProps } from "../pages.ts";
 import { go, Link, query, setQuery, streamPath, viewPath } from "../router.tsx";
 import { faultsSql, Schema, Settings, type StreamInfo } from "../stream/about.tsx";
@@ -22,6 +23,7 @@ import { type ListEvent, pageEvents } from "../stream/stored.ts";
 import { Tail } from "../stream/tail.tsx";
 import { Choice } from "../ui/choice.tsx";
 import { cliOf, CopyAs, type CopyForms, curlOf, formsOf, shell } from "../ui/copy.tsx";
+import { Opener } from "../ui/form.tsx";
 import type { Pick } from "../ui/payload.tsx";
 import { Empty, Failed, Loading, Nowhere, Shown } from "../ui/states.tsx";
 import { Count, isAlarming } from "../ui/values.tsx";
@@ -96,7 +98,7 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
   const sample = useSample(path, info.data.value, tab === "" || tab === "schema");
   const fields = useMemo(() => (info.data.value ? fieldsOf(info.data.value, sample ?? []) : []), [made, info.data.value?.version, sample]);
   const isDeclaring = useSignal(false);
-  const declare = info.data.value?.settings.undeclared && fields.length > 0 && <button type="button" class="button small" onClick={() => (isDeclaring.value = true)}>Declare columns</button>;
+  const declare = info.data.value?.settings.undeclared && may("admin") && fields.some((c) => !c.isDeclared) && <button type="button" class="button small" onClick={() => (isDeclaring.value = true)}>Declare columns</button>;
   const forms = (): CopyForms => {
     if (tab === "schema") return formsOf(faultsSql(name));
     if (tab !== "" || !info.data.value) return { curl: curlOf(path), cli: cliOf(`stream info ${shell(name)}`), sql: `SELECT * FROM sys.streams WHERE name = ${quote(name)}` };
@@ -114,6 +116,7 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
         <h1>{name}</h1>
         {info.data.value && <Summary info={info.data.value} />}
         <span class="spring" />
+        {tab === "" && may("admin") && <span class="wide"><Opener label="New alert">{(close) => <Later>{({ StreamAlertDialog }) => <StreamAlertDialog stream={name} filter={allOf(chips())} done={() => go("/alerts")} close={close} />}</Later>}</Opener></span>}
         {tab !== "send" && <CopyAs forms={forms} />}
       </div>
       {(info.data.value?.settings.table || info.data.value?.settings.derived) && (
@@ -124,11 +127,11 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
         {tabs.map(([id, title]) => <Link key={id} to={streamPath(name, id)} aria-current={tab === id ? "page" : undefined}>{title}</Link>)}
       </nav>
       {tab === "" && (info.data.value ? <Events key={made} info={info.data.value} fields={fields} declare={declare} chosen={chosen.value} /> : <Loading />)}
-      {tab === "schema" && <Shown of={info} what="The stream">{(i) => <Schema info={i} declare={declare} />}</Shown>}
+      {tab === "schema" && <Shown of={info} what="The stream">{(i) => <Schema info={i} declare={declare} reload={info.reload} />}</Shown>}
       {tab === "settings" && <Settings of={info} />}
       {!tabs.some(([id]) => id === tab) && <Nowhere />}
       {tab === "send" && (info.data.value ? <Produce key={made} info={info.data.value} chooser={chooser} /> : <Loading />)}
-      {isDeclaring.value && <Later>{({ Declare }) => <Declare stream={name} fields={fields} sample={sample ?? []} onClose={() => (isDeclaring.value = false)} />}</Later>}
+      {isDeclaring.value && <Later>{({ Declare }) => <Declare info={info.data.value!} sample={sample ?? []} done={info.reload} onClose={() => (isDeclaring.value = false)} />}</Later>}
     </>
   );
 }

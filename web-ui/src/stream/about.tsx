@@ -2,11 +2,14 @@
 import type { ComponentChildren } from "preact";
 import { type Resource, rows, ident, useResource } from "../api.ts";
 import * as f from "../format.ts";
+import { may } from "../me.ts";
 import { Link } from "../router.tsx";
 import { shownStatement } from "../sql/shown.ts";
 import { Copy } from "../ui/copy.tsx";
+import { Opener } from "../ui/form.tsx";
 import { Failed, Shown } from "../ui/states.tsx";
 import { Count, Time, Wide } from "../ui/values.tsx";
+import { ColumnDialog, RetentionDialog } from "./alter.tsx";
 import { Drift } from "./drift.tsx";
 
 export interface StreamInfo {
@@ -17,7 +20,7 @@ export interface StreamInfo {
   version: number;
   created_at: string;
   partitions: { partition: number; leader: string; start_offset: f.Num; end_offset: f.Num }[];
-  columns: { name: string; type: string; path: string; not_null: boolean; check?: string; default?: string }[];
+  columns: { name: string; type: string; path: string; not_null: boolean; format?: string; zone?: string; check?: string; default?: string }[];
   settings: Record<string, string | number | boolean | string[]> & { statement: string; undeclared: boolean };
   counters: { received: number; stored: number; duplicate: number; dead_lettered: number; refused: number };
   changes: { time: string; key: string | null; statement: string }[];
@@ -33,7 +36,10 @@ interface Fault {
 export const faultsSql = (name: string) =>
   `SELECT reason, column_name, count(*) AS events, max(received_at) AS last FROM ${ident(`${name}_dead_letters`)} GROUP BY 1, 2 ORDER BY 3 DESC`;
 
-export function Schema({ info, declare }: { info: StreamInfo; declare: ComponentChildren }) {
+// The columns of a table or a derived stream follow from its own statement.
+const mayAlter = ({ settings }: StreamInfo) => may("admin") && !settings.table && !settings.derived;
+
+export function Schema({ info, declare, reload }: { info: StreamInfo; declare: ComponentChildren; reload: () => void }) {
   const faults = useResource((s) => rows<Fault>(faultsSql(info.name), { signal: s }), 10_000);
   const of = (column: string | null) => faults.data.value?.filter((x) => x.column_name === column) ?? [];
   const other = of(null);
@@ -45,18 +51,20 @@ export function Schema({ info, declare }: { info: StreamInfo; declare: Component
           <span class="dim">version {info.version}{info.settings.undeclared ? ", created by the first event: no column rejects events" : ""}</span>
           <span class="spring" />
           {declare}
+          {mayAlter(info) && <Opener label="Add column">{(close) => <ColumnDialog info={info} done={reload} close={close} />}</Opener>}
         </div>
         <Wide name="Columns">
           <table class="table cards">
-            <thead><tr><th>Column</th><th>Type</th><th>Read from</th><th>Rule</th><th>Dead letters</th></tr></thead>
+            <thead><tr><th>Column</th><th>Type</th><th>Read from</th><th>Rule</th><th>Dead letters</th>{mayAlter(info) && <th><span class="offscreen">Actions</span></th>}</tr></thead>
             <tbody>
               {info.columns.map((c) => (
                 <tr key={c.name}>
                   <td class="mono">{c.name}</td>
-                  <td>{c.type}</td>
+                  <td>{c.type}{c.format && <span class="dim mono"> {c.format}</span>}</td>
                   <td class="mono whole" data-name="from">{c.path}</td>
                   <td class="mono whole" data-name="rule">{[c.not_null && "NOT NULL", c.check && `CHECK (${c.check})`, c.default !== undefined && `DEFAULT ${c.default}`].filter(Boolean).join(" ") || <span class="dim">–</span>}</td>
                   <td class="whole" data-name="dead letters">{of(c.name).length === 0 ? <span class="dim">none</span> : of(c.name).map((x) => <FaultLine key={x.reason} fault={x} info={info} />)}</td>
+                  {mayAlter(info) && <td class="right"><Opener label="Edit" name={`Edit ${c.name}`}>{(close) => <ColumnDialog info={info} column={c} done={reload} close={close} />}</Opener></td>}
                 </tr>
               ))}
             </tbody>
@@ -127,7 +135,10 @@ export function Settings({ of }: { of: Resource<StreamInfo> }) {
       {(info) => (
         <>
           <section class="panel">
-            <div class="panel-head"><h2>Settings</h2><span class="dim">created <Time at={info.created_at} /></span></div>
+            <div class="panel-head">
+              <h2>Settings</h2><span class="dim">created <Time at={info.created_at} /></span><span class="spring" />
+              {may("admin") && !info.settings.table && <Opener label="Change retention">{(close) => <RetentionDialog info={info} done={of.reload} close={close} />}</Opener>}
+            </div>
             <dl class="facts">
               {Object.entries(info.settings).filter(([k]) => k !== "statement").map(([k, v]) => (
                 <div key={k}>

@@ -1,4 +1,5 @@
 // The parts of the Stream view that are loaded when somebody first opens one.
+export { StreamAlertDialog } from "../alerts/on-stream.tsx";
 export { Compare } from "./compare.tsx";
 export { CountBy, Declare } from "./proposal.tsx";
 export { Upload } from "./upload.tsx";

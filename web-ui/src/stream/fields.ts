@@ -21,11 +21,12 @@ export interface Field {
 export const sampleSize = 200;
 const usualMost = 10;
 const membersMost = 200;
+const givenColumns = ["event_id", "event_type", "event_time", "event_source", "key"]; // of an undeclared stream
 const depthMost = 4;
 export const charsMost = 64 << 10; // of an event that are read
 
 export const literal = (text: string) => `'${text.replaceAll("'", "''")}'`;
-const step = (name: string) => (/^[A-Za-z_]\w*$/.test(name) ? `.${name}` : `."${name}"`);
+export const step = (name: string) => (/^[A-Za-z_]\w*$/.test(name) ? `.${name}` : `."${name}"`);
 const stepsOf = (path: string) => [...path.matchAll(/\."([^"]*)"|\.([^.[]+)|\[(\d+)\]/g)].map((m) => (m[3] ? Number(m[3]) : (m[1] ?? m[2]!)));
 const canonical = (path: string) => `$${stepsOf(path).map((s) => (typeof s === "number" ? `[${s}]` : step(s))).join("")}`;
 
@@ -73,7 +74,7 @@ export const labelOf = (path: string) => stepsOf(path).join(".");
 const isTime = (token: string) => /^"\d{4}-\d\d-\d\d([T ]\d\d:\d\d[\d:.]*(Z|[+-]\d\d:?\d\d)?)?"$/.test(token);
 const isCode = (name: string) => /(^|[_.\s-])(id|code|status|port|year|zip|version|no|number)$/i.test(name) || /[a-z](Id|Code)$/.test(name);
 
-function typeOf(tokens: string[]): string {
+export function typeOf(tokens: string[]): string {
   if (tokens.some((t) => /^[[{]/.test(t))) return "JSON";
   if (tokens.every((t) => /^-?\d{1,18}$/.test(t))) return "INTEGER";
   if (tokens.every((t) => /^-?\d/.test(t) && !/^-?\d{19,}$/.test(t))) return "REAL";
@@ -106,7 +107,7 @@ export function fieldsOf(info: StreamInfo, sample: string[]): Field[] {
       high: kind === "number" ? nearTop(numbers, 0.98) : 0,
     };
   };
-  const declared = undeclared ? [] : info.columns.filter((c) => /^\$./.test(c.path)).map((c) => ({ ...make(c.name, canonical(c.path), ident(c.name), c.type, true), fallback: c.default?.replace(/^'(.*)'$/, "$1") }));
+  const declared = info.columns.filter((c) => /^\$./.test(c.path) && !(undeclared && givenColumns.includes(c.name))).map((c) => ({ ...make(c.name, canonical(c.path), ident(c.name), c.type, true), fallback: c.default?.replace(/^'(.*)'$/, "$1") }));
   // A view cannot read _value, but it can read a column that holds the whole event.
   const whole = ident(info.columns.find((c) => c.path === "$" && c.type === "JSON")?.name ?? "_value");
   const order = [...seen.keys()];

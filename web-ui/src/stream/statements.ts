@@ -1,7 +1,7 @@
-// The SQL that the page writes for people: a chart, a view that counts, and a schema that fits the newest events.
+// The SQL that the page writes for people: a chart, and a view that counts.
 import { ident } from "../sql/ident.ts";
 import type { StreamInfo } from "./about.tsx";
-import { type Field, literal } from "./fields.ts";
+import type { Field } from "./fields.ts";
 
 // What is computed for each group; without a field, the number of events.
 export interface Measure {
@@ -27,13 +27,13 @@ export function timeSql(info: StreamInfo, fields: Field[]): string {
   return !field ? "_append_time" : field.isDeclared ? field.sql : `epoch_ms(${field.sql})`;
 }
 
-const buckets = [["1s", 1e3], ["10s", 1e4], ["1m", 6e4], ["10m", 6e5], ["1h", 36e5], ["1d", 864e5], ["7d", 6048e5]] as const;
+const buckets = [["1s", 1e3], ["10s", 1e4], ["1m", 6e4], ["10m", 6e5], ["1h", 36e5], ["1d", 864e5], ["7d", 6048e5], ["1mo", 26e8]] as const;
 
 // Lines over time if the events span some time, otherwise bars. `by`: one line or bar for each of its values.
 export function chartSql(stream: string, where: string, time: string, spanMs: number, by: Field | undefined, measure: Measure): string {
   const from = `\nFROM ${ident(stream)}${where.replace(" WHERE", "\nWHERE")}`;
   if (by && spanMs < 10_000) return `SELECT ${by.kind === "number" ? `CAST(${by.sql} AS TEXT) AS ${ident(columnName(by.name))}` : fieldItem(by)}, ${measureItem(measure)}${from}\nGROUP BY 1 ORDER BY 2 DESC LIMIT 40`;
-  const [bucket] = buckets.find(([, ms]) => spanMs / ms <= 150) ?? buckets.at(-1)!;
+  const [bucket] = buckets.find(([, ms]) => spanMs / ms <= (ms < 864e5 ? 150 : 45)) ?? buckets.at(-1)!;
   return `SELECT bucket(${time}, '${bucket}') AS time, ${by ? `${fieldItem(by)}, ` : ""}${measureItem(measure)}${from}\nGROUP BY ${by ? "1, 2" : "1"} ORDER BY 1`;
 }
 
@@ -41,22 +41,4 @@ export const viewName = (stream: string, by: Field) => `${stream}_by_${columnNam
 export function viewSql(name: string, stream: string, window: string, where: string, by: Field, measure: Measure): string {
   const items = ["window_start", fieldItem(by), measureItem(events), ...(measure.of ? [measureItem(measure)] : [])];
   return `CREATE MATERIALIZED VIEW ${ident(name)} AS\nSELECT ${items.join(", ")}\nFROM TUMBLE(${ident(stream)}, ${window})${where.replace(" WHERE", "\nWHERE")}\nGROUP BY window_start, ${by.isDeclared ? by.sql : ident(columnName(by.name))}`;
-}
-
-// `isInAll`: every event of the sample has this path. Only such a member can be the key or the time, as others are rejected.
-export function streamSql(name: string, fields: Field[], isInAll: (path: string) => boolean): string {
-  const taken = new Set<string>();
-  const columns = fields.map((field) => {
-    let column = columnName(field.name);
-    for (let n = 2; taken.has(column.toLowerCase()); n++) column = `${columnName(field.name)}_${n}`;
-    taken.add(column.toLowerCase());
-    return { field, column: ident(column), from: field.path === `$.${column}` ? "" : ` FROM ${literal(field.path)}` };
-  });
-  const sure = columns.filter((c) => isInAll(c.field.path));
-  const time = sure.find((c) => c.field.kind === "time" && c.field.isIdentity);
-  const key = sure.filter((c) => c.field.kind !== "time" && c.field.isIdentity && c.field.path !== "$.timestamp" && c.field.path !== "$.time");
-  const lines = columns.map((c) => `${c.column} ${c.field.type}${c.from}`);
-  if (time) lines.push(`EVENT TIME ${time.column} DELAY 1m`);
-  if (key.length > 0) lines.push(`DEDUP KEY (${key.map((c) => c.column).join(", ")}) WITHIN 1d`);
-  return `CREATE STREAM ${ident(name)} (\n  ${lines.join(",\n  ")}\n)`;
 }

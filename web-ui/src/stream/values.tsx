@@ -4,7 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { ident, type Problem, sql, tokens, useResource } from "../api.ts";
 import * as f from "../format.ts";
-import { go, sqlPath } from "../router.tsx";
+import { go, query, sqlPath } from "../router.tsx";
 import { say } from "../say.ts";
 import { Icon } from "../ui/icons.tsx";
 import { Shown } from "../ui/states.tsx";
@@ -84,14 +84,16 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
   });
   const chart = async (by: Field | undefined, what: Measure) => {
     const time = timeSql(info, fields);
-    const spanOf = async (scope: string[]) => (await sql(`SELECT max(epoch_ms(${time})) - min(epoch_ms(${time})) FROM ${from}${whereOf([...chips(), ...scope])}`)).rows[0]![0];
+    const spansOf = async (scope: string[]) => (await sql(`SELECT max(epoch_ms(${time})) - min(epoch_ms(${time})), max(epoch_ms(_append_time)) - min(epoch_ms(_append_time)) FROM ${from}${whereOf([...chips(), ...scope])}`)).rows[0]!;
     try {
-      const scope = rangeSql(info);
-      const span = await spanOf(scope);
+      let scope = rangeSql(info);
+      let [span, arrivingMs] = await spansOf(scope);
+      // A file arrives all at once, and a range that moves with the clock would soon leave its chart empty.
+      if (Number(arrivingMs) < 60_000 && /\bago\(/.test(scope.join()) && !query.value.has("range")) [span] = await spansOf((scope = []));
       const rows = found.data.value?.rows ?? [];
       // Lines for the values that are listed: a chart has room for no more.
       const listed = by && Number(span) >= 10_000 && Number(rows[0]?.[4]) > valuesMost ? [rows.map(([token]) => conditionOf(by, token)).join(" OR ")] : [];
-      go(`${sqlPath(chartSql(info.name, whereOf([...scope, ...chips(), ...listed]), time, Number(span), by, what))}&view=chart`);
+      go(`${sqlPath(chartSql(info.name, whereOf([...scope, ...chips(), ...listed]), time, Number(span), by, what))}&view=chart${what.of && what.how === "sum" && !(by && Number(span) < 10_000) ? "&chart=columns" : ""}`);
     } catch (e) {
       say(`The chart failed: ${(e as Problem).detail}`);
     }
@@ -100,6 +102,8 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
     addChip(conditionOf(field, token, has));
     onClose();
   };
+  const split = field.isMeasure || field.kind === "time" ? undefined : field;
+  const summed = field.isMeasure ? field : measure?.of;
   const total = Number(found.data.value?.rows[0]?.[3] ?? 0);
   const note = found.data.value && `in ${f.full(total, "events")}${chips().length > 0 ? " that match" : ""}`;
   return (
@@ -138,10 +142,8 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
                 </tbody>
               </table>
               <div class="row popover-foot">
-                {field.isMeasure ? <button type="button" class="button small primary" onClick={() => void chart(undefined, { of: field, how: "avg" })}>Chart {field.name}</button> : (
-                  <button type="button" class="button small primary" onClick={() => void chart(field.kind === "time" ? undefined : field, events)}>Chart by {field.name}</button>
-                )}
-                {measure && <button type="button" class="button small" onClick={() => void chart(field.kind === "time" ? undefined : field, measure)}>Chart {measureLabel(measure)}</button>}
+                {!field.isMeasure && <button type="button" class="button small primary" onClick={() => void chart(split, events)}>Chart by {field.name}</button>}
+                {summed && (["sum", "avg"] as const).map((how) => <button type="button" key={how} class="button small" onClick={() => void chart(split, { of: summed, how })}>Chart {measureLabel({ of: summed, how })}</button>)}
                 {!field.sql.startsWith("_value") && <button type="button" class="button small" onClick={() => onCount(measure?.of?.sql.startsWith("_value") ? events : (measure ?? events))}>Count by {field.name}</button>}
                 <button type="button" class="button small quiet" onClick={() => { toggleColumn(fields, field); onClose(); }}>Hide column</button>
               </div>

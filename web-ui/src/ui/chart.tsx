@@ -3,7 +3,7 @@
 import { useSignal } from "@preact/signals";
 import { useEffect, useId, useRef } from "preact/hooks";
 import type uPlot from "uplot";
-import { clock, count, day, minutesAhead, withUnit, zoneName } from "../format.ts";
+import { axisLabels, clock, day, minutesAhead, withUnit, zoneName } from "../format.ts";
 import { useKeys } from "../keys.ts";
 import { isDark, place, zone } from "../prefs.ts";
 import { query, setQuery } from "../router.tsx";
@@ -59,9 +59,14 @@ const whole = Array.from({ length: 46 }, (_, i) => [1, 2, 5][i % 3]! * 10 ** Mat
 const timeSteps = [[1, [1, 2, 5, 10, 15, 30]], [60, [1, 2, 5, 10, 15, 30]], [3600, [1, 2, 3, 6, 12]], [86_400, [1, 2, 4, 7, 15, 30, 60, 90, 180, 365, 730, 1825, 3650, 18_250, 36_500]]] as const;
 const stepsOf = ({ unit, lines }: Props) =>
   /^bytes/.test(unit) ? binary : /^(entries|connections|tails)$/.test(unit) || (unit === "" && lines.every((l) => l.values.every((v) => v === null || Number.isInteger(v)))) ? whole : undefined;
-// Bytes and seconds have another unit from tick to tick; any other stands once, below the topmost number.
-const ticksText = (ticks: number[], unit: string) =>
-  ticks.map((t, i) => (/^(bytes|seconds)/.test(unit) ? withUnit(t, unit) : i < ticks.length - 1 ? count(t) : withUnit(t, unit).trim().replace(/ (?=[a-z/]{2,}$)/, "\n")));
+// As wide as the longest label needs.
+function axisWidth(u: uPlot, labels: string[] | null, font: string, least: number) {
+  u.ctx.save();
+  u.ctx.font = font;
+  const widths = (labels ?? []).flatMap((label) => label.split("\n")).map((line) => u.ctx.measureText(line).width);
+  u.ctx.restore();
+  return Math.ceil(Math.max(least, Math.max(0, ...widths) * 1.05 + 10));
+}
 // Where there is more than a day, midnight says which one begins; of whole days or months nothing else would differ.
 const timesText = (ticks: number[], step: number) => {
   const days = ticks.length > 0 && ticks.at(-1)! - ticks[0]! >= 86_400;
@@ -155,7 +160,7 @@ export function Chart(props: Props) {
           scales: { x: { range: (_u, low, high) => xRange(latest.current, low, high) }, y: { range: yRange } },
           axes: [
             { ...axis, grid: { ...axis.grid, show: !fills && !now.windows }, size: 26 * scale, space: 70 * scale, incrs: timeSteps.flatMap(([unit, steps]) => steps.map((n) => n * unit)), values: (_u, ticks, _axis, _space, step) => timesText(ticks, step) },
-            { ...axis, size: (fills ? 56 : 72) * scale, space: 34 * scale, incrs: steps, values: (_u, ticks) => ticksText(ticks, latest.current.unit) },
+            { ...axis, size: (u, labels) => axisWidth(u, labels, axis.font, (fills ? 40 : 72) * scale), space: 34 * scale, incrs: steps, values: (_u, ticks) => axisLabels(ticks, latest.current.unit) },
           ],
           series: [
             {},

@@ -1,60 +1,151 @@
-// A dialog with fields and one main action. If the action fails, the dialog stays and says why.
-import { useSignal } from "@preact/signals";
+// Dialogs with fields and one main action. If the action fails, the dialog stays and says why.
+import { type Signal, signal, useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
+import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
+import { sql } from "../api.ts";
+import { say } from "../say.ts";
+import { Copy } from "./copy.tsx";
 import { Dialog } from "./dialog.tsx";
 
 type Action = () => Promise<unknown>;
 
-// `submit` gets the fields by their names. `more`: further buttons.
-export function FormDialog({ title, verb, submit, more = [], close, children }: {
+// What the field of this name holds now, or "" while it is not shown. Each field is a signal of its own.
+export type Fields = (name: string) => string;
+
+export function useFields() {
+  return useMemo(() => {
+    const all = new Map<string, Signal<string>>();
+    const of = (name: string) => all.get(name) ?? all.set(name, signal("")).get(name)!;
+    const read = (form: HTMLFormElement) => {
+      const data = new FormData(form);
+      for (const name of data.keys()) of(name);
+      for (const [name, value] of all) value.value = String(data.get(name) ?? "").trim();
+    };
+    return Object.assign((name: string) => of(name).value, { read });
+  }, []);
+}
+
+class Lack extends Error {}
+
+// For the writers of statements: without this, there is no statement yet, and the dialog says `what` instead.
+export function need(condition: unknown, what: string): asserts condition {
+  if (!condition) throw new Lack(what);
+}
+
+function written(write: () => string[]): { statements: string[]; lack?: string } {
+  try {
+    return { statements: write(), lack: undefined };
+  } catch (e) {
+    if (e instanceof Lack) return { statements: [], lack: e.message };
+    throw e;
+  }
+}
+
+interface Props {
   title: string;
   verb: string;
-  submit: (field: (name: string) => string) => Promise<unknown>;
-  more?: [label: string, run: Action][];
+  fields?: ReturnType<typeof useFields>; // of a caller that follows them
+  write?: () => string[]; // the statements that the fields stand for
+  isReady?: boolean;
+  more?: [label: string, run: Action][]; // further buttons
   close: () => void;
   children: ComponentChildren;
-}) {
+}
+
+export function FormDialog({ title, verb, fields: given, write, isReady = true, submit, more = [], close, children }: Props & { submit: (field: Fields, statements: string[]) => Promise<unknown> }) {
+  const own = useFields();
+  const fields = given ?? own;
+  const form = useRef<HTMLFormElement>(null);
   const failed = useSignal("");
   const busy = useSignal(false);
+  const read = () => fields.read(form.current!);
+  useLayoutEffect(read); // fields come and go, and proposals change
+  const { statements, lack } = written(write ?? (() => []));
+  const script = statements.join(";\n");
   const attempt = (run: Action) => {
     if (busy.value) return;
     busy.value = true;
+    failed.value = "";
     run().then(close, (e: Error) => (failed.value = e.message)).finally(() => (busy.value = false));
   };
   return (
-    <Dialog title={title} onClose={close}>
-      <form class="form" onSubmit={(e) => {
+    <Dialog title={title} onClose={close} class={write ? "roomy" : ""}>
+      <form class="form" ref={form} onInput={read} onChange={read} onSubmit={(e) => {
         e.preventDefault();
-        const fields = new FormData(e.currentTarget);
-        attempt(() => submit((name) => String(fields.get(name) ?? "").trim()));
+        read();
+        attempt(() => submit(fields, statements));
       }}>
         {children}
-        {failed.value && <p class="status err" role="alert">{failed.value}</p>}
-        <div class="row">
-          <button type="submit" class="button primary">{verb}</button>
-          <button type="button" class="button" onClick={close}>Cancel</button>
-          <span class="spring" />
-          {more.map(([label, run]) => <button type="button" class="button quiet small" key={label} onClick={() => attempt(run)}>{label}</button>)}
+        {script && <pre tabIndex={0} role="region" aria-label="The statement">{script}</pre>}
+        <div class="form-foot">
+          {lack && <p class="dim" role="status">{lack}</p>}
+          {failed.value && <p class="status err" role="alert">{failed.value}</p>}
+          <div class="row">
+            <button type="submit" class="button primary" disabled={!isReady || lack !== undefined} aria-busy={busy.value}>{verb}</button>
+            <button type="button" class="button" onClick={close}>Cancel</button>
+            <span class="spring" />
+            {more.map(([label, run]) => <button type="button" class="button quiet small" key={label} onClick={() => attempt(run)}>{label}</button>)}
+            {script && <Copy text={script} label="Copy SQL" />}
+          </div>
         </div>
       </form>
     </Dialog>
   );
 }
 
-export const Field = ({ label, name, value = "", ...rest }: { label: string; name: string; value?: string | number; required?: boolean; maxLength?: number; pattern?: string; placeholder?: string }) => (
-  <label>{label}<input type="text" name={name} defaultValue={String(value)} autocomplete="off" {...rest} /></label>
-);
+// Shows the statements that its fields stand for, and runs them in order. `done` is called once all have run.
+export function SqlDialog({ done, ...rest }: Props & { write: () => string[]; done: () => void }) {
+  const run = async (_: Fields, statements: string[]) => {
+    for (const [i, statement] of statements.entries())
+      await sql(statement).catch((e: Error) => {
+        throw i === 0 ? e : new Error(`Statement ${i + 1} failed, and those before it have run: ${e.message}`);
+      });
+    say(`${rest.title}: done`);
+    done();
+  };
+  return <FormDialog {...rest} submit={run} />;
+}
 
-export function Select({ label, name, value = "", of }: { label: string; name: string; value?: string | number; of: (string | readonly [string, string])[] }) {
-  const chosen = useSignal(String(value));
-  const options = of.map((o) => (typeof o === "string" ? [o, o] : o));
-  if (!options.some(([id]) => id === String(value))) options.push([String(value), String(value)]);
+// A button that opens a dialog. `name` is for screen readers, where several buttons have the same label.
+export function Opener({ label, name, class: kind = "small", children }: { label: string; name?: string; class?: string; children: (close: () => void) => ComponentChildren }) {
+  const isOpen = useSignal(false);
   return (
-    <label>
-      {label}
-      <select name={name} value={chosen.value} onChange={(e) => (chosen.value = e.currentTarget.value)}>
-        {options.map(([id, text]) => <option key={id} value={id}>{text}</option>)}
-      </select>
-    </label>
+    <>
+      <button type="button" class={`button ${kind}`} aria-label={name} onClick={() => (isOpen.value = true)}>{label}</button>
+      {isOpen.value && children(() => (isOpen.value = false))}
+    </>
   );
 }
+
+// `value` is a proposal: the field follows it until the user has changed the field. `isBare`: the label is not shown.
+interface Labelled {
+  label: string;
+  name: string;
+  value?: string | number;
+  isBare?: boolean;
+}
+const Label = ({ label, isBare, children }: { label: string; isBare?: boolean; children: ComponentChildren }) => (
+  <label><span class={isBare ? "offscreen" : undefined}>{label}</span>{children}</label>
+);
+
+export const Field = ({ label, isBare, value = "", ...rest }: Labelled & { required?: boolean; maxLength?: number; pattern?: string; placeholder?: string; title?: string }) => (
+  <Label label={label} isBare={isBare}><input type="text" defaultValue={String(value)} autocomplete="off" spellcheck={false} {...rest} /></Label>
+);
+
+export function Select({ label, isBare, name, value = "", of }: Labelled & { of: readonly (string | readonly [string, string])[] }) {
+  const chosen = useSignal<string | undefined>(undefined);
+  const options = of.map((o) => (typeof o === "string" ? [o, o] : o));
+  const has = (id: string | undefined) => options.some(([other]) => other === id);
+  if (value !== "" && !has(String(value))) options.push([String(value), String(value)]);
+  return (
+    <Label label={label} isBare={isBare}>
+      <select name={name} aria-label={label} value={[chosen.value, String(value)].find(has) ?? options[0]?.[0]} onInput={(e) => (chosen.value = e.currentTarget.value)}>
+        {options.map(([id, text]) => <option key={id} value={id}>{text}</option>)}
+      </select>
+    </Label>
+  );
+}
+
+export const Check = ({ label, name, isOn = false }: { label: string; name: string; isOn?: boolean }) => (
+  <label class="check"><input type="checkbox" name={name} defaultChecked={isOn} /> {label}</label>
+);

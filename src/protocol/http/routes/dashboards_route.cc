@@ -126,7 +126,7 @@ Result<catalog::Changed> drop_dashboard(const RouteContext& context, const Call&
 }
 
 // The body for /v1/sql that runs a tile. A link has the stored range and defaults: other values could show other rows.
-Json tile_request(const StoredDashboard& stored, const std::string& text, std::int64_t now_ms) {
+Result<std::string> tile_request(const StoredDashboard& stored, const std::string& text, std::int64_t now_ms) {
     constexpr std::int64_t usual_range_ms = 3'600'000;
     Json values = Json::object();
     values[":from"] =
@@ -139,8 +139,11 @@ Json tile_request(const StoredDashboard& stored, const std::string& text, std::i
     std::size_t copied = 0;
     for (sql::Token token = sql::next_token(text, 0); token.kind != sql::TokenKind::end;
          token = sql::next_token(text, token.end())) {
+        if (token.kind != sql::TokenKind::parameter) continue;
         const auto value = values.find(std::string(token.text));
-        if (value == values.end()) continue;
+        if (value == values.end())
+            return Error{Errc::invalid_argument,
+                         std::string(token.text) + " is no variable of this dashboard; add it under Settings"};
         params.push_back(*value);
         query += text.substr(copied, token.end() - token.text.size() - copied) + '?' + std::to_string(params.size());
         copied = token.end();
@@ -148,7 +151,7 @@ Json tile_request(const StoredDashboard& stored, const std::string& text, std::i
     Json request = Json::object();
     request["query"] = query + text.substr(copied);
     request["params"] = std::move(params);
-    return request;
+    return json_text(request);
 }
 
 }  // namespace
@@ -204,11 +207,13 @@ Answer handle_shared_dashboard(const RouteContext& context, const Call& call, co
     const auto tile = parse_unsigned(*number, INT32_MAX);
     if (!tile || static_cast<std::size_t>(*tile) >= tiles.size())
         return answer_of(bad_parameter("tile must be a number below " + std::to_string(tiles.size())));
+    const auto body = tile_request(stored.value(), tiles[static_cast<std::size_t>(*tile)].value("sql", ""),
+                                   context.parts.clock.wall_ms());
+    if (!body) return refused(body.error());
     Call asked = call;
     asked.caller = {.peer = call.caller.peer, .name = "link:" + call.parameter, .only_reads = true};
     asked.content_type = "application/json";
-    asked.body = json_text(tile_request(stored.value(), tiles[static_cast<std::size_t>(*tile)].value("sql", ""),
-                                        context.parts.clock.wall_ms()));
+    asked.body = body.value();
     return handle_sql(context, asked, {}, reply);
 }
 

@@ -1,0 +1,108 @@
+// Dialogs that write CREATE SINK and CREATE SOURCE.
+import type { ComponentChildren } from "preact";
+import { ident, quote, rows, useResource } from "../api.ts";
+import { Link } from "../router.tsx";
+import { Check, Field, need, Select, SqlDialog, useFields } from "../ui/form.tsx";
+
+interface Connection {
+  name: string;
+  kind: string;
+}
+interface Props {
+  connections: Connection[];
+  done: () => void;
+  close: () => void;
+}
+
+// What the text in connection('...') names, by the kind of connection.
+const sinkTargets: Record<string, string> = { postgresql: "Table", mongodb: "Collection", redis: "Key", s3: "Folder", folder: "Folder", kafka: "Topic" };
+const sourceTargets: Record<string, [label: string, example: string]> = { postgresql: ["Table", "public.customers"], s3: ["Files", "exports/*.csv"], folder: ["Files", "exports/*.csv"], kafka: ["Topic", "orders"] };
+const starts = [["", "the oldest event"], ["NOW", "now"]] as const;
+
+const optionsOf = (all: Connection[]) => all.map((c) => [c.name, `${c.name} (${c.kind})`] as const);
+const nameOf = (text: string) => text.replace(/\W+/g, "_").replace(/^_|_$/g, "");
+const clauses = (...all: (string | false)[]) => all.filter(Boolean).join("\n");
+const useRelations = () => useResource((signal) => rows<{ name: string; kind: string }>("SHOW TABLES", { signal })).data.value ?? [];
+
+const WithConnection = ({ of, children }: { of: Connection[]; children: ComponentChildren }) =>
+  of.length > 0 ? <>{children}</> : <p>Addresses and secrets exist only in the server's settings. <Link to="/manual/connectors#connections">Add a connection there</Link>, and it appears here.</p>;
+
+export function SinkDialog({ connections, ...rest }: Props) {
+  const field = useFields();
+  const relations = useRelations();
+  const kind = connections.find((c) => c.name === field("connection"))?.kind ?? "";
+  const target = sinkTargets[kind];
+  const isStream = relations.find((r) => r.name === field("relation"))?.kind === "stream";
+  const write = () => {
+    need(connections.length > 0, "A sink needs a connection.");
+    need(field("relation"), "A sink needs a stream, view or table.");
+    need(!target || field("target"), `Enter the ${target?.toLowerCase()}.`);
+    need(field("name"), "Enter a name.");
+    return [clauses(
+      `CREATE SINK ${ident(field("name"))} FROM ${ident(field("relation"))}`,
+      `INTO ${ident(field("connection"))}${target ? `(${quote(field("target"))})` : ""}`,
+      field("format") && `FORMAT ${field("format")} EVERY ${field("every")}`,
+      field("start") && `FROM ${field("start")}`,
+      field("key") && `KEY (${field("key").split(",").map((name) => ident(name.trim())).join(", ")})`,
+    )];
+  };
+  return (
+    <SqlDialog title="New sink" verb="Create" fields={field} write={write} {...rest}>
+      <WithConnection of={connections}>
+        <div class="fields">
+          <Select label="Write" name="relation" of={relations.map((r) => [r.name, `${r.name} (${r.kind})`])} />
+          <Select label="Connection" name="connection" of={optionsOf(connections)} />
+          {target && <Field label={target} name="target" value={nameOf(field("relation"))} />}
+        </div>
+        <div class="fields">
+          {target === "Folder" && <Select label="Format" name="format" of={[["PARQUET", "Parquet"], ["NDJSON", "NDJSON"], ["ICEBERG", "Iceberg"]]} />}
+          {target === "Folder" && <Select label="A new file every" name="every" value="1m" of={["10s", "1m", "10m", "1h"]} />}
+          {isStream && <Select label="Begin with" name="start" of={starts} />}
+          {isStream && /^(postgresql|mongodb)$/.test(kind) && <Field label="Replace rows by key" name="key" placeholder="none, or shop, id" />}
+        </div>
+        <Field label="Name" name="name" value={nameOf(`${field("relation")}_to_${field("connection")}`)} />
+      </WithConnection>
+    </SqlDialog>
+  );
+}
+
+export function SourceDialog({ connections: all, ...rest }: Props) {
+  const field = useFields();
+  const relations = useRelations();
+  const connections = all.filter((c) => sourceTargets[c.kind]);
+  const kind = connections.find((c) => c.name === field("connection"))?.kind ?? "";
+  const [target, example] = sourceTargets[kind] ?? ["Files", ""];
+  const isMirror = kind === "postgresql";
+  const write = () => {
+    need(connections.length > 0, "A source needs a connection to PostgreSQL, Kafka, S3 or a folder.");
+    need(field("target"), `Enter the ${target.toLowerCase()}.`);
+    need(field("into") && field("name"), "Enter the names.");
+    need(isMirror || into, `There is no stream ${field("into")}. Enter the name of one that exists.`);
+    return [clauses(
+      `CREATE SOURCE ${ident(field("name"))} FROM ${ident(field("connection"))}(${quote(field("target"))})`,
+      `INTO ${ident(field("into"))}`,
+      field("format") && `FORMAT ${field("format")}`,
+      field("follow") && "FOLLOW",
+      field("start") && `FROM ${field("start")}`,
+    )];
+  };
+  const into = relations.find((r) => r.name.toLowerCase() === field("into").toLowerCase());
+  return (
+    <SqlDialog title="New source" verb="Create" fields={field} write={write} {...rest}>
+      <WithConnection of={connections}>
+        <div class="fields">
+          <Select label="Connection" name="connection" of={optionsOf(connections)} />
+          <Field label={target} name="target" placeholder={example} />
+          {target === "Files" && <Select label="Format" name="format" of={[["", "by the file's name"], "CSV", "NDJSON", ["COMBINED", "access log"], ["RAW", "lines of text"]]} />}
+          {kind === "kafka" && <Select label="Begin with" name="start" of={starts} />}
+        </div>
+        {kind === "folder" && <Check label="Follow files that grow, such as logs" name="follow" />}
+        <div class="fields">
+          <Field label={isMirror ? "Into the table" : "Into the stream"} name="into" value={nameOf(field("target").replace(isMirror ? /^.*\./ : /[*?].*/, ""))} />
+          <Field label="Name" name="name" value={field("into") && nameOf(`${field("into")}_from_${field("connection")}`)} />
+        </div>
+        {field("into") && (into || isMirror) && <p class="dim">{into ? `The ${into.kind} ${into.name} exists, and gets the rows.` : "The table is created, with PostgreSQL's columns and key."}</p>}
+      </WithConnection>
+    </SqlDialog>
+  );
+}

@@ -1,0 +1,97 @@
+// The time range and the variables that a viewer has chosen. They are in the address; the dashboard has the defaults.
+import { tokens, useResource } from "../api.ts";
+import * as f from "../format.ts";
+import { plain } from "../json.ts";
+import { setQuery } from "../router.tsx";
+import { serverNow } from "../views.ts";
+import { type Dashboard, ranges, usualRange, type Variable } from "./model.ts";
+import { namesIn, usesRange, type Values } from "./parameters.ts";
+
+const choicesMost = 200;
+
+export interface Chosen {
+  range: string | [fromMs: number, toMs: number];
+  variables: [name: string, value: string][]; // "": all, which is NULL in SQL
+}
+
+export function chosenOf(d: Dashboard, address: URLSearchParams): Chosen {
+  const [from, to] = ["from_ms", "to_ms"].map((name) => f.millis(Number(address.get(name) || NaN)));
+  const asked = address.get("range") ?? "";
+  return {
+    range: from !== undefined && to !== undefined ? [from, to] : /^[1-9]\d{0,3}[smhdw]$/.test(asked) ? asked : (d.range ?? usualRange),
+    variables: (d.variables ?? []).map((v) => [v.name, address.get(`v.${v.name}`) ?? v.default ?? ""]),
+  };
+}
+
+const boundsOf = (range: Chosen["range"]) => (typeof range === "string" ? [serverNow() - (f.durationMs(range) ?? 0), serverNow()] : range);
+
+export function valuesOf({ range, variables }: Chosen): Values {
+  // The page knows the server's clock only to a second or two, and a live tile must not miss the newest event.
+  const [from, to] = boundsOf(range).map((ms, i) => new Date(ms + (i === 1 && typeof range === "string" ? 2000 : 0)).toISOString());
+  return new Map([["from", from!], ["to", to!], ...variables.map(([name, value]) => [name, value || null] as const)]);
+}
+
+// Changes when the tile has to start anew.
+export const keyOf = (sql: string, { range, variables }: Chosen) => JSON.stringify([usesRange(sql) && range, variables.filter(([name]) => namesIn(sql).includes(name))]);
+
+export const rangeLabel = (range: string) => `Last ${f.period(f.durationMs(range) ?? 0).replace(/^1 /, "")}`;
+const minuteOf = (ms: number) => `${f.day(ms)}T${f.clock(ms, { withSeconds: false })}`;
+const hasRange = (d: Dashboard) => d.tiles.some((tile) => usesRange(tile.sql));
+
+// For a wall, where nobody chooses.
+export function ChosenText({ of, chosen: { range, variables } }: { of: Dashboard; chosen: Chosen }) {
+  const span = typeof range === "string" ? rangeLabel(range) : `${range.map((ms) => minuteOf(ms).replace("T", " ")).join(" to ")} ${f.zoneName()}`;
+  return <span class="dim">{[...(hasRange(of) ? [span] : []), ...variables.filter(([, value]) => value).map(([name, value]) => `${name}: ${value}`)].join(" · ")}</span>;
+}
+
+export function Choices({ of, chosen }: { of: Dashboard; chosen: Chosen }) {
+  if (!hasRange(of) && chosen.variables.length === 0) return null;
+  return (
+    <div class="row board-choices" role="group" aria-label="Time range and variables">
+      {hasRange(of) && <Range range={chosen.range} usual={of.range ?? usualRange} />}
+      {of.variables?.map((v, i) => <VariableChoice key={JSON.stringify(v)} of={v} value={chosen.variables[i]![1]} />)}
+    </div>
+  );
+}
+
+function Range({ range, usual }: { range: Chosen["range"]; usual: string }) {
+  const isFixed = typeof range !== "string";
+  const choose = (next: string) => {
+    const [from, to] = next ? [] : boundsOf(range).map((ms) => String(Math.ceil(ms / 60_000) * 60_000));
+    setQuery({ range: next === usual ? undefined : next, from_ms: from, to_ms: to });
+  };
+  const bound = (label: string, name: string, ms: number) => (
+    <label class="row tight"><span class="dim">{label}</span>
+      <input type="datetime-local" defaultValue={minuteOf(ms)} onChange={(e) => {
+        const clock = Date.parse(`${e.currentTarget.value}Z`);
+        if (Number.isFinite(clock)) setQuery({ [name]: String(clock - f.minutesAhead(clock - f.minutesAhead(clock) * 60_000) * 60_000) });
+      }} />
+    </label>
+  );
+  return (
+    <>
+      <select aria-label="Time range" value={isFixed ? "" : range} onChange={(e) => choose(e.currentTarget.value)}>
+        {[...new Set([...ranges, usual, ...(isFixed ? [] : [range])])].map((r) => <option key={r} value={r}>{rangeLabel(r)}</option>)}
+        <option value="">Between two times</option>
+      </select>
+      {isFixed && <>{bound("From", "from_ms", range[0])}{bound("To", "to_ms", range[1])}<span class="dim">{f.zoneName(range[1])}</span></>}
+    </>
+  );
+}
+
+function VariableChoice({ of: { name, sql, default: usual = "" }, value }: { of: Variable; value: string }) {
+  const listed = useResource((signal) => (sql ? tokens(sql, { signal }) : undefined), 60_000);
+  const found = listed.data.value?.rows.filter(([first]) => first !== "null").map(([first]) => plain(first!)) ?? [];
+  // An empty value has to stand in the address too, if the default is another.
+  const set = (next: string) => setQuery({ [`v.${name}`]: next === usual ? undefined : [next] });
+  return (
+    <label class="row tight"><span class="dim">{name}</span>
+      {sql && !listed.error.value && found.length <= choicesMost ? (
+        <select aria-label={name} value={value} onChange={(e) => set(e.currentTarget.value)}>
+          {[...new Set(["", value, ...found])].map((one) => <option key={one} value={one}>{one || "All"}</option>)}
+        </select>
+      ) : <input type="text" key={value} size={14} placeholder="All" defaultValue={value} onChange={(e) => set(e.currentTarget.value)} />}
+      {listed.error.value && <span class="status err">No choices: {listed.error.value.detail}</span>}
+    </label>
+  );
+}

@@ -1,0 +1,36 @@
+// The parameters of a tile's SQL: :from and :to for the dashboard's time range, and :name for each variable.
+export type Values = Map<string, string | null>;
+
+// Comments, strings, quoted names and casts are matched first, so that a colon in them is left alone.
+const skipped = /--[^\n]*|\/\*[^]*?\*\/|'(?:''|[^'])*'|"(?:""|[^"])*"|`[^`]*`|::/.source;
+const replaced = (sql: string, what: RegExp, by: (found: string) => string) =>
+  sql.replace(new RegExp(`${skipped}|${what.source}`, "gi"), (all, found: string | undefined) => (found === undefined ? all : by(found)));
+const eachName = (sql: string, by: (name: string) => string) => replaced(sql, /:(\w+)/, by);
+
+export function namesIn(sql: string): string[] {
+  const names: string[] = [];
+  eachName(sql, (name) => String(names.push(name)));
+  return names;
+}
+export const usesRange = (sql: string) => namesIn(sql).some((name) => name === "from" || name === "to");
+
+// The values travel beside the statement, so they never become SQL.
+export function bound(sql: string, values: Values) {
+  const params: (string | null)[] = [];
+  const query = eachName(sql, (name) => {
+    if (!values.has(name)) throw new Error(`this dashboard has no variable ${name}; add it under Settings`);
+    return `?${params.push(values.get(name)!)}`;
+  });
+  return { query, params };
+}
+
+// For the SQL screen, which has no parameters.
+export const withLiterals = (sql: string, values: Values) =>
+  eachName(sql, (name) => (!values.has(name) ? `:${name}` : values.get(name) === null ? "NULL" : `'${values.get(name)!.replaceAll("'", "''")}'`));
+
+// The statement with the dashboard's range in place of its own `>= ago('1h')`. One with several different spans compares them, and stays as it is.
+export function followingRange(sql: string): { sql: string; span: string } | undefined {
+  const spans = new Set<string>();
+  const next = replaced(sql, /(?<![<>-])>=?\s*ago\('(\d+[smhdw])'\)(?!\s*[-+*/|])/, (span) => (spans.add(span), "BETWEEN :from AND :to"));
+  return spans.size === 1 && replaced(next, /\b(ago|now)\(/, () => "") === next ? { sql: next, span: [...spans][0]! } : undefined;
+}

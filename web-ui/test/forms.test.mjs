@@ -1,0 +1,169 @@
+// The dialogs that write SQL: what they show, and what the server has afterwards.
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import test from "node:test";
+import { accessible, looks, Node, noFaults, tab, until } from "./harness.mjs";
+
+const lake = fs.mkdtempSync(path.join(os.tmpdir(), "weir-lake-"));
+const node = await Node.start({ env: { WEIR_CONNECTIONS: `{ lake = { url = "file://${lake}" } }` } });
+test.after(() => node.end().then(() => fs.rmSync(lake, { recursive: true })));
+const rows = async (statement) => (await node.sql(statement)).rows;
+const settings = async (stream) => JSON.parse((await node.ask(`/v1/streams/${stream}`)).text).settings;
+
+// A tab, and the steps that a person takes in it.
+async function visitor(at, stepsMost = Infinity) {
+  const page = await tab(node.url + at, { expectErrors: true });
+  let steps = 0;
+  const step = (done) => {
+    assert.ok(++steps <= stepsMost, `at most ${stepsMost} steps`);
+    return done;
+  };
+  const field = (label) => page.getByRole("dialog").getByLabel(label, { exact: true });
+  return {
+    page,
+    click: (name, role = "button") => step(page.getByRole(role, { name, exact: true }).first().click()),
+    fill: (label, text) => step(field(label).fill(text)),
+    choose: (label, option) => step(field(label).selectOption({ label: option })),
+    upload: (name, text) => step(page.locator("input[type=file]").setInputFiles({ name, mimeType: "text/csv", buffer: Buffer.from(text) })),
+    shows: (text) => page.getByRole("region", { name: "The statement" }).filter({ hasText: text }).waitFor(),
+    closed: () => page.getByRole("dialog").waitFor({ state: "detached" }),
+    end: () => {
+      noFaults(page);
+      return page.context().close();
+    },
+  };
+}
+
+test("a spreadsheet with dates and money becomes a chart of sums", async () => {
+  const { page, click, choose, upload, shows, end } = await visitor("/streams", 8);
+  const lines = Array.from({ length: 24 }, (_, i) => `${1 + (i >> 1)}/2/2025,${i % 2 ? "North" : "<i>South's</i>"},"$${7 + (i >> 3)},500.25",00${i}`);
+  await click("Upload a file", "link");
+  await upload("Sales 2025.csv", ["Sales in 2025", "", "Sold on,Region,Amount ($),Shop's <b>id</b>", ...lines].join("\r\n"));
+  await page.getByText("does 1/2/2025 begin with the day or the month?").waitFor();
+  assert.ok(await page.getByRole("button", { name: "Send", exact: true }).isDisabled());
+  await choose("Date order", "Month first");
+  await page.getByText("2 Jan 2025 · 2 Jan 2025 · 2 Feb 2025").waitFor();
+  await page.getByText("The rows do not expire.").waitFor();
+  await shows(`shop_s_b_id_b TEXT FROM '$."Shop''s <b>id</b>"'`);
+  await looks(page, "upload-columns");
+  await click("Send");
+  await click("region");
+  await page.getByRole("row", { name: /^North 12/ }).waitFor();
+  await looks(page, "chart-by");
+  await click("Chart sum of amount");
+  await page.getByRole("img", { name: /sum_amount.*<i>South's<\/i> 7.50 k to 9.50 k/ }).waitFor();
+  assert.doesNotMatch(new URL(page.url()).searchParams.get("q"), /ago\(/);
+  await click("Add to dashboard");
+  await click("Add");
+  await page.locator(".board-tile[data-state=fresh]").getByRole("img", { name: /North/ }).waitFor();
+  assert.deepEqual(await rows("SELECT sum(amount), max(sold_on), min(shop_s_b_id_b) FROM sales_2025"), [[204_006, "2025-12-02T00:00:00.000Z", "000"]]);
+  assert.equal((await settings("sales_2025")).retain, "FOREVER");
+  await end();
+});
+
+test("a file whose rows do not fit stores nothing until it is sent again; an existing stream says when rows expire", async () => {
+  const { page, click, fill, choose, upload, shows, closed, end } = await visitor("/s/");
+  await upload("stock.csv", "A-1;1,5\nA-2;2,25\nA-3;none\n");
+  await fill("Name of column2", "order");
+  await choose("Type of column2", "Number");
+  await choose("Keep the rows", "for 30 days");
+  await shows('"order" REAL');
+  await click("Send");
+  await page.getByText("Nothing was stored: 1 of 3 rows would be rejected.").waitFor();
+  assert.equal((await node.ask("/v1/streams/stock")).status, 404);
+  await click("Send");
+  await closed();
+  await click("order");
+  await click("Chart sum of order");
+  await page.getByRole("img", { name: /sum_order 3.75/ }).waitFor();
+  assert.doesNotMatch(new URL(page.url()).searchParams.get("q"), /ago\(/);
+  await page.goto(`${node.url}/s/stock/send`);
+  await upload("more.csv", "column1,order\nB-1,4\n");
+  await page.getByText("The rows are deleted 30 days after this upload").waitFor();
+  await page.getByText("Dry run: 1 event would be stored.").waitFor();
+  await looks(page, "upload");
+  await end();
+});
+
+test("an alert on an error ratio", async () => {
+  await node.send("web", Array.from({ length: 40 }, (_, i) => ({ path: "/it's", status: i % 10 === 0 ? 503 : 200 })));
+  const { page, click, fill, choose, closed, end } = await visitor("/alerts", 8);
+  await click("Alert on a stream");
+  await choose("Stream", "web");
+  await fill("Limit in %", "5");
+  await page.getByText(/this was so in [12] of the/).waitFor();
+  await looks(page, "stream-alert");
+  await click("Create the alert");
+  await closed();
+  await page.getByRole("row", { name: "web_share" }).getByText("percent=10.0, events=40").waitFor();
+
+  const again = await visitor("/s/web");
+  await again.click("New alert");
+  await again.choose("An event matches if", "path");
+  await again.fill("Value", "/it's");
+  await again.choose("Fire if", "their number");
+  await again.fill("Limit", "39");
+  await again.shows("= '/it''s'");
+  await again.click("Create the alert");
+  await again.page.getByRole("row", { name: "web_count" }).getByText("events=40").waitFor();
+  await again.end();
+  await end();
+});
+
+test("the retention changes, and a column is added", async () => {
+  await node.sql('CREATE STREAM "pay.v1" (amount INTEGER)');
+  await node.send("pay.v1", [{ amount: 5, card: { "the type": "visa" } }, { amount: 7 }]);
+  const { page, click, fill, choose, shows, closed, end } = await visitor("/s/pay.v1/settings");
+  await click("Change retention");
+  await choose("Keep events", "for another time");
+  await fill("Duration", "1ms");
+  await page.getByText("This deletes 2 events for good.").waitFor();
+  await looks(page, "retention");
+  await fill("Duration", "45d");
+  await fill("Maximum size", "2 GB");
+  await click("Save");
+  await closed();
+  const { retain, retain_bytes: bytes } = await settings("pay.v1");
+  assert.deepEqual([retain, bytes], ["45d", 2e9]);
+  await click("Schema", "link");
+  await click("Add column");
+  await fill("Name", "amount");
+  await fill("Read from", "card.the type");
+  await fill("Default", "it's cash");
+  await click("Save");
+  await page.getByRole("alert").getByText("there is a column amount already").waitFor();
+  await fill("Name", "paid by");
+  await shows(`ALTER STREAM "pay.v1" ADD COLUMN "paid by" TEXT DEFAULT 'it''s cash' FROM '$.card."the type"'`);
+  await click("Save");
+  await closed();
+  assert.deepEqual(await rows('SELECT "paid by" FROM "pay.v1" ORDER BY amount'), [["visa"], ["it's cash"]]);
+  await click("Edit paid by");
+  await page.getByText("Nothing has been changed yet.").waitFor();
+  await end();
+});
+
+test("a source reads files, and a sink writes them", async () => {
+  await node.sql('CREATE STREAM "in" (id TEXT, total REAL)');
+  fs.mkdirSync(path.join(lake, "in"));
+  fs.writeFileSync(path.join(lake, "in/a.csv"), "id,total\no1,9.5\n");
+  const { page, click, fill, choose, shows, closed, end } = await visitor("/connectors");
+  await click("New source");
+  await fill("Files", "in/*.csv");
+  await shows(`CREATE SOURCE in_from_lake FROM lake('in/*.csv') INTO "in"`);
+  await looks(page, "source");
+  await click("Create");
+  await closed();
+  await until(async () => (await rows("SELECT written FROM sys.sources"))[0]?.[0] === 1, "the file is read");
+  await click("New sink");
+  await choose("Write", "in (stream)");
+  await fill("Folder", "out");
+  await choose("Format", "NDJSON");
+  await shows(`CREATE SINK in_to_lake FROM "in" INTO lake('out') FORMAT NDJSON EVERY 1m`);
+  await looks(page, "sink");
+  await click("Create");
+  await page.getByRole("row", { name: /in_to_lake sink running/ }).waitFor();
+  await accessible(page);
+  await end();
+});
