@@ -8,10 +8,12 @@
 #include "record/json_look_up.h"
 #include "record/time.h"
 
+#include <algorithm>
 #include <bit>
 #include <cmath>
 #include <cstring>
 #include <optional>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -26,6 +28,7 @@ constexpr std::string_view no_item = "n";
 constexpr std::size_t item_head_bytes = 29;
 constexpr std::string_view deletions_queue = "q";  // the other keys of that Timeline begin with deleted_item
 constexpr std::uint64_t ordered_rows_bytes = 32 * limits::mib;  // of rows whose keys order_keys() sorts at once
+constexpr std::size_t prefetched_keys = 32, unsorted_keys_max = 16'384;
 constexpr std::uint64_t key_sign_bit = std::uint64_t{1} << 63;
 
 struct ChangePlace {
@@ -183,15 +186,21 @@ std::string table_row_key(const record::Stream& table, const record::ColumnBatch
     return whole_key(key);
 }
 
+// Into key_. False: it is NULL.
+bool Table::read_key(const record::ColumnBatch& batch, std::uint32_t row) {
+    for (std::size_t part = 0; part < changes_->primary_key.size(); ++part) {
+        const auto c = static_cast<std::size_t>(changes_->primary_key[part]);
+        if (!add_to_key(key_, part, cell_value(changes_->schema.columns[c], batch, c, row, scratch_))) return false;
+    }
+    return true;
+}
+
 // Into key_ and item_. False: its key is NULL.
 bool Table::read_change(const stream::PartitionRows& changes, std::size_t i) {
     const record::ColumnBatch& batch = *changes.columns;
     const std::vector<record::Column>& columns = changes_->schema.columns;
     const std::uint32_t row = changes.rows[i];
-    for (std::size_t part = 0; part < changes_->primary_key.size(); ++part) {
-        const auto c = static_cast<std::size_t>(changes_->primary_key[part]);
-        if (!add_to_key(key_, part, cell_value(columns[c], batch, c, row, scratch_))) return false;
-    }
+    if (!read_key(batch, row)) return false;
     const record::ColumnData& deleted = batch.columns[width()];
     const bool deletes = deleted.present[row] != 0 && deleted.number[row] != 0;
     item_.assign(1, deletes ? deleted_item : row_item);
@@ -227,7 +236,7 @@ bool Table::wins_over(std::string_view old) const {
 }
 
 Status Table::store_change(bool was_deleted, bool has_overlays) {
-    dirty_.insert(whole_key(key_));
+    make_dirty(whole_key(key_));
     if (order_->items() > 0 && item_[0] == row_item) TRY(order_->put_name({}, in_order(key_.bytes), {}));
     if (order_->items() > 0 && item_[0] != row_item && !has_overlays) TRY(order_->erase_name({}, in_order(key_.bytes)));
     if (item_[0] == row_item) {
@@ -247,6 +256,11 @@ Status Table::store_change(bool was_deleted, bool has_overlays) {
 
 Status Table::apply(const stream::PartitionRows& changes, std::span<Timeline* const> overlays) {
     for (std::size_t i = 0; i < changes.rows.size(); ++i) {
+        if (i % prefetched_keys == 0) {
+            for (std::size_t next = i; next < std::min(i + prefetched_keys, changes.rows.size()); ++next)
+                if (read_key(*changes.columns, changes.rows[next])) rows_->expect(key_.bytes);
+            rows_->prefetch();
+        }
         if (!read_change(changes, i)) continue;
         const std::string_view old = TRY(item_of_change());
         for (Timeline* overlay : overlays)
@@ -283,7 +297,7 @@ Status Table::put(std::span<const store::Value> key, const std::vector<store::Va
         }
     }
     TRY(store_change(false, false));
-    dirty_.clear();
+    discard_dirty_rows();
     return {};
 }
 
@@ -410,10 +424,39 @@ Status Table::append_cells(std::string_view cells, record::ColumnBatch& batch, s
     return in.ok() ? Status() : malformed_row();
 }
 
+void Table::make_dirty(std::string_view row_key) {
+    beu64 first;
+    std::memcpy(&first, row_key.data(), sizeof first);
+    dirty_.emplace_back(first, row_key);
+    if (dirty_.size() > 2 * sorted_ + unsorted_keys_max) sort_dirty();
+}
+
+void Table::sort_dirty() {
+    const auto unsorted = dirty_.begin() + static_cast<std::ptrdiff_t>(sorted_);
+    std::sort(unsorted, dirty_.end());
+    std::inplace_merge(dirty_.begin(), unsorted, dirty_.end());
+    dirty_.erase(std::unique(dirty_.begin(), dirty_.end()), dirty_.end());
+    sorted_ = dirty_.size();
+}
+
+void Table::discard_dirty_rows() {
+    dirty_.clear();
+    if (dirty_.capacity() > unsorted_keys_max) dirty_.shrink_to_fit();
+    sorted_ = 0;
+}
+
 Status Table::take_dirty_rows(const stream::OnRow& on_row, const stream::OnGone& on_gone) {
     std::vector<store::Value> values(width());
     std::vector<std::string> texts(width());
-    for (const std::string& whole : dirty_) {
+    sort_dirty();
+    for (std::size_t i = 0; i < dirty_.size(); ++i) {
+        if (i % prefetched_keys == 0) {
+            for (std::size_t next = i; next < std::min(i + prefetched_keys, dirty_.size()); ++next)
+                rows_->expect(
+                    std::string_view(dirty_[next].second).substr(0, dirty_[next].second.size() - sizeof(beu64)));
+            rows_->prefetch();
+        }
+        const std::string& whole = dirty_[i].second;
         const std::string_view cells = TRY(find(split_key(whole), false, nullptr));
         WireReader in(cells);
         for (std::size_t c = 0; c < width() && !cells.empty(); ++c) {
@@ -428,7 +471,7 @@ Status Table::take_dirty_rows(const stream::OnRow& on_row, const stream::OnGone&
         if (!in.ok()) return malformed_row();
         TRY(cells.empty() ? on_gone(whole) : on_row(whole, values));
     }
-    dirty_.clear();
+    discard_dirty_rows();
     return {};
 }
 

@@ -21,10 +21,10 @@
 
 #include <cstdint>
 #include <memory>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::apply {
@@ -67,15 +67,18 @@ class Table {
     // As those of stream::Operator.
     bool has_dirty_rows() const { return !dirty_.empty(); }
     Status take_dirty_rows(const stream::OnRow& on_row, const stream::OnGone& on_gone);
-    void discard_dirty_rows() { dirty_.clear(); }
-    void make_dirty(std::string_view row_key) { dirty_.emplace(row_key); }  // at least 8 bytes
+    void discard_dirty_rows();
+    void make_dirty(std::string_view row_key);  // at least 8 bytes
 
     std::uint64_t rows() const { return rows_->items(); }
     std::vector<stream::Timeline*> timelines() const { return {rows_.get(), deleted_.get(), order_.get()}; }
 
   private:
+    using DirtyKey = std::pair<std::uint64_t, std::string>;  // its first bytes, which mostly decide the order; all
+
     explicit Table(record::StreamPtr changes) : changes_(std::move(changes)) {}
     std::size_t width() const { return changes_->schema.columns.size() - 1; }  // without _deleted
+    bool read_key(const record::ColumnBatch& batch, std::uint32_t row);
     bool read_change(const stream::PartitionRows& changes, std::size_t i);
     Result<std::string_view> item_of_change();
     bool wins_over(std::string_view old) const;
@@ -83,12 +86,15 @@ class Table {
     record::ColumnType last_key_type() const {
         return changes_->schema.columns[static_cast<std::size_t>(changes_->primary_key.back())].type;
     }
+    void sort_dirty();
     std::string in_order(std::string_view key) const;
     Result<std::string_view> find_in_overlay(const TableKey& key, bool is_asof, stream::Timeline& overlay);
 
     record::StreamPtr changes_;
     std::unique_ptr<stream::Timeline> rows_, deleted_, order_;
-    std::set<std::string> dirty_;  // keys of the SQL table: TableKey::bytes, then the time
+    // Keys of the SQL table: TableKey::bytes, then the time. The first `sorted_` are in order, and each is there once.
+    std::vector<DirtyKey> dirty_;
+    std::size_t sorted_ = 0;
     // The change that is being applied.
     TableKey key_;
     std::string item_, scratch_;
