@@ -1,4 +1,4 @@
-// Runs a query on an Iceberg table, which it calls `history`, and prints the rows as CSV. Arguments: FOLDER QUERY
+// Runs a query on the tables of an Iceberg catalog, which it calls `weir`, and prints CSV. Arguments: URL QUERY
 import org.apache.spark.sql.SparkSession;
 
 public class SparkQuery {
@@ -6,11 +6,10 @@ public class SparkQuery {
         var spark = SparkSession.builder().master("local[1]")
             .config("spark.ui.enabled", false)
             .config("spark.sql.shuffle.partitions", 1)
-            .config("spark.sql.catalog.default_iceberg", "org.apache.iceberg.spark.SparkCatalog")
-            .config("spark.sql.catalog.default_iceberg.type", "hadoop")
-            .config("spark.sql.catalog.default_iceberg.warehouse", "warehouse")
+            .config("spark.sql.catalog.weir", "org.apache.iceberg.spark.SparkCatalog")
+            .config("spark.sql.catalog.weir.type", "rest")
+            .config("spark.sql.catalog.weir.uri", arguments[0])
             .getOrCreate();
-        spark.read().format("iceberg").load(arguments[0]).createOrReplaceTempView("history");
         spark.sql(arguments[1]).collectAsList().forEach(row -> System.out.println(row.mkString(",")));
         spark.stop();
     }

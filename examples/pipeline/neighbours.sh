@@ -62,7 +62,7 @@ start_neighbours() {
   done
   command -v mongod > /dev/null || command -v micromamba > /dev/null ||
     fail "mongod is missing, and so is micromamba, which would download it; see $here/README.md"
-  for port in 18000 18017 1808{1..3} 1809{1..3} 18379 1840{1..3} 18432; do
+  for port in 18000 18017 1807{1..3} 1808{1..3} 1809{1..3} 18379 1840{1..3} 18432; do
     ! (: < "/dev/tcp/127.0.0.1/$port") 2> /dev/null || fail "port $port is in use"
   done
   work=$(mktemp -d -t weir-pipeline.XXXXXX)
@@ -108,8 +108,8 @@ redis() {
   done
 }
 
-# spark TABLE QUERY
+# spark QUERY
 spark() {
   SPARK_LOCAL_IP=127.0.0.1 "${java[@]}" --add-opens=java.base/{java.nio,sun.nio.ch,sun.util.calendar}=ALL-UNNAMED \
-    -cp "$downloads/spark/lib/*" "$here/SparkQuery.java" "$PWD/$1" "$2" 2> spark.log
+    -cp "$downloads/spark/lib/*" "$here/SparkQuery.java" http://127.0.0.1:18081/iceberg "$1" 2> spark.log
 }

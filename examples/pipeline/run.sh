@@ -13,7 +13,7 @@ export BROKERS=127.0.0.1:18091,127.0.0.1:18092,127.0.0.1:18093
 start_node() {
   start "$1" weir serve --config weir.toml --node-id "$1" --data "$1" \
     --cluster n1@127.0.0.1:18401,n2@127.0.0.1:18402,n3@127.0.0.1:18403 \
-    --http "127.0.0.1:1808${1#n}" --kafka "127.0.0.1:1809${1#n}"
+    --http "127.0.0.1:1808${1#n}" --kafka "127.0.0.1:1809${1#n}" --postgres "127.0.0.1:1807${1#n}"
 }
 rows() { weir sql -o csv "$1" | tail -n +2 | tr -d '\r'; }
 cluster() { weir status -o json | jq -r ".cluster.$1"; }
@@ -65,14 +65,16 @@ totals() { "$@" | awk -F, '{ a[$1] += $2; b[$1] += $3 } END { for (c in a) print
 books=$(totals cat orders.csv)
 printf 'country,orders,cents\n%s\n' "$books" | tr , '\t'
 expect "Weirhouse" "$books" totals rows 'SELECT country, orders, cents FROM revenue_1m'
+expect "the view over that view, read by psql" "$books" \
+  psql postgresql://analyst@127.0.0.1:18071/weir -XAt -F, -c 'SELECT country, orders, cents FROM revenue ORDER BY 1'
 expect "PostgreSQL" "$books" totals pg 'SELECT country, orders, cents FROM revenue'
 expect "MongoDB" "$books" totals mongodb revenue country orders cents
 expect "Redis" "$books" totals redis revenue country orders cents
 expect "clicks in PostgreSQL" "$(totals cat clicks.csv)" totals pg 'SELECT country, clicks, errors FROM traffic'
 expect "the history is written" 1000 rows "SELECT written FROM sys.sinks WHERE name = 'history'"
-spark lake/sales 'SELECT country, count(*), sum(cents), count(coupon) FROM history GROUP BY 1' > history.csv ||
+spark 'SELECT country, count(*), sum(cents), count(coupon) FROM weir.lake.history GROUP BY 1' > history.csv ||
   fail "Spark cannot read the history: $(tail spark.log)"
-expect "Iceberg, read by Spark" "$books" totals cat history.csv
+expect "Iceberg, read by Spark through the catalog" "$books" totals cat history.csv
 expect "its new column" 100 jq -Rn '[inputs | split(",")[3] | tonumber] | add' history.csv
 fired='[FIRING] checkout_fails: errors='  # an alert whose query fails also fires, but with another text
 expect "the webhook has the alert" "$fired" grep -m1 -oF "$fired" webhook.log

@@ -22,6 +22,10 @@ CREATE MATERIALIZED VIEW traffic_1m AS
   SELECT window_start, c.country, count(*) AS clicks, count(*) FILTER (WHERE k.status >= 500) AS errors
   FROM TUMBLE(clicks, 1m) k LEFT JOIN customers c ON c.id = k.customer_id GROUP BY window_start, c.country;
 
+-- A view over a view: the totals follow every change of the minutes.
+CREATE MATERIALIZED VIEW revenue AS
+  SELECT country, sum(orders) AS orders, sum(cents) AS cents FROM revenue_1m GROUP BY country;
+
 -- Out. The connections are in the server's settings.
 CREATE SINK revenue_to_postgres FROM revenue_1m INTO postgres('revenue');
 CREATE SINK revenue_to_mongodb FROM revenue_1m INTO mongodb('revenue');
