@@ -1,8 +1,21 @@
 """Keys in the catalog, and logins by cookie."""
+import base64
+import contextlib
 import hashlib
+import http.server
 import json
+import os
+import subprocess
+import tempfile
+import threading
+import urllib.parse
 
+import harness
 from harness import Server, wait_for
+from kafka_port import Wire, kafka_address
+from sharded import Sharded
+from test_postgres_port import PostgresServer, connect, driver
+from test_tls import TlsServer
 
 KEYS = {"WEIR_AUTH_KEYS": "ops:admin:" + hashlib.sha256(b"ops").hexdigest()}
 OWN_PAGE = {"Sec-Fetch-Site": "same-origin"}
@@ -16,6 +29,40 @@ def add_key(server, path):
     status, _, body = server.request("POST", "/v1/keys/" + path, headers=bearer("ops"))
     assert status == 200, body
     return json.loads(body)["key"]
+
+
+def log_in(server, key):
+    status, headers, body = server.request("POST", "/login", None, bearer(key))
+    assert status == 200, body
+    return {"Cookie": headers["set-cookie"].split(";")[0]} | OWN_PAGE
+
+
+def status_for(server, headers):
+    """None: the request was under way when its key ended."""
+    with contextlib.suppress(ConnectionError):
+        return server.request("GET", "/v1/streams", None, headers)[0]
+    return None
+
+
+def rows(server, key, statement):
+    status, _, body = server.request("POST", "/v1/sql", json.dumps({"query": statement}),
+                                     bearer(key) | {"Content-Type": "application/json"})
+    assert status == 200, body
+    return json.loads(body)["rows"]
+
+
+def key_command(server, *words):
+    return subprocess.run([harness.WEIR, "key", *words], capture_output=True, text=True, timeout=120,
+                          env=dict(os.environ, WEIR_SERVER=f"http://127.0.0.1:{server.port}", WEIR_API_KEY="ops"))
+
+
+def write_keys(path, **roles):
+    """Each key's secret is its name."""
+    with open(path, "w") as file:
+        file.write("[auth]\nkeys = [\n")
+        for name, role in roles.items():
+            file.write(f'{{ name = "{name}", role = "{role}", sha256 = "{hashlib.sha256(name.encode()).hexdigest()}" }},\n')
+        file.write("]\n")
 
 
 def test_a_stored_key_and_its_login_end_together():
@@ -52,3 +99,149 @@ def test_a_stored_key_and_its_login_end_together():
 def test_a_server_without_keys_stores_none():
     with Server() as server:
         assert server.request("POST", "/v1/keys/first?role=admin")[0] == 409
+
+
+def test_keys_by_command_outlast_a_restart_and_old_secrets_stay_dead():
+    with Server(env=KEYS) as server:
+        def add(*words):
+            done = key_command(server, "add", *words)
+            assert done.returncode == 0, done
+            return done.stdout.splitlines()[0]
+
+        old = add("team", "--role", "reader", "--streams", "shop_*", "--expires", "90d")
+        old_login = log_in(server, old)
+        listed = key_command(server, "ls").stdout
+        assert "team" in listed and "shop_*" in listed and old not in listed, listed
+        assert [key_command(server, "rm", name).returncode == 0 for name in ("team", "team", "ops")] == [True, False, False]
+        new = add("team", "--role", "admin")
+        kept, ended = log_in(server, new), log_in(server, new)
+        assert server.request("DELETE", "/login", None, ended)[0] == 200
+        brief = add("brief", "--role", "reader", "--expires", "1s")
+        wait_for(lambda: status_for(server, bearer(brief)) == 401, "the key expires")
+
+        callers = [bearer(new), kept, bearer(old), old_login, ended, bearer(brief), {}]
+        assert [status_for(server, one) for one in callers] == [200] * 2 + [401] * 5
+        server.kill()
+        server.start()
+        assert [status_for(server, one) for one in callers] == [200] * 2 + [401] * 5
+        for wrong in ("streams=", "streams=,", "groups=", "expires=", "expires=2020-01-01", "stream=shop"):
+            assert server.request("POST", "/v1/keys/x?role=admin&" + wrong, None, bearer("ops"))[0] == 400, wrong
+
+
+def test_the_login_cookie_is_secure_over_tls():
+    with TlsServer(env=KEYS) as server:
+        assert server.request("POST", "/login", None, bearer("ops"))[1]["set-cookie"].endswith("; Secure")
+
+
+def test_a_removed_key_loses_its_kafka_and_postgres_connections():
+    with PostgresServer(["--kafka", "127.0.0.1:0"], env=KEYS) as server, open(server.log.name) as log:
+        for name in ("shop", "payroll"):
+            rows(server, "ops", f"CREATE STREAM {name} (id TEXT)")
+        key = add_key(server, "team?role=reader&streams=shop")
+        with contextlib.closing(Wire(kafka_address(log.read()))) as wire, \
+                contextlib.closing(connect(server.postgres, "team", password=key)) as session:
+            def has_ended():
+                try:
+                    session.execute("SELECT count(*) FROM shop")
+                except driver().OperationalError:
+                    return True
+                return False
+
+            assert wire.log_in("team", key) == 0
+            assert [wire.metadata(name)["codes"][name] == 0 for name in ("shop", "payroll")] == [True, False]
+            assert not has_ended()
+            assert key_command(server, "rm", "team").returncode == 0
+            add_key(server, "team?role=admin")
+            assert wire.is_closed_by_server()
+            wait_for(has_ended, "the end of the session")
+
+
+def test_stored_keys_are_off_while_the_settings_have_no_admin():
+    with tempfile.TemporaryDirectory() as folder:
+        path = os.path.join(folder, "weir.toml")
+        write_keys(path, ops="admin")
+        with Server(extra=["--config", path]) as server:
+            key = add_key(server, "team?role=admin")
+            login = log_in(server, key)
+            write_keys(path)
+            assert server.request("POST", "/v1/config/reload", None, bearer("ops"))[0] != 200
+            assert status_for(server, {}) == 401
+            write_keys(path, guest="reader")
+            assert b"admin" in server.cli("config", "check", "--config", path).stderr
+            server.stop()
+            server.start()
+            assert [status_for(server, one) for one in (bearer("guest"), bearer(key), login, {})] == [200, 401, 401, 401]
+
+
+def test_a_limited_key_lists_only_its_sinks_and_dashboards():
+    with tempfile.TemporaryDirectory() as folder:
+        path = os.path.join(folder, "weir.toml")
+        with open(path, "w") as file:
+            file.write(f'[connections.out]\nurl = "file://{folder}/out"\n')
+        with Server(extra=["--config", path], env=KEYS) as server:
+            for name in ("shop", "payroll"):
+                rows(server, "ops", f"CREATE STREAM {name} (id TEXT)")
+                rows(server, "ops", f"CREATE SINK {name}_out FROM {name} INTO out('{name}')")
+                board = {"title": name, "tiles": [{"title": "n", "sql": f"SELECT count(*) FROM {name}"}]}
+                assert server.request("PUT", "/v1/dashboards/" + name, json.dumps(board), bearer("ops"))[0] == 200
+            key = add_key(server, "team?role=reader&streams=shop")
+            assert rows(server, key, "SELECT name FROM sys.sinks") == [["shop_out"]]
+            boards = server.request("GET", "/v1/dashboards", None, bearer(key))[2]
+            assert b"shop" in boards and b"payroll" not in boards, boards
+
+
+def test_keys_and_logins_count_in_every_shard():
+    with Sharded(env=KEYS, headers=bearer("ops")) as cluster:
+        cluster.start()
+        first, second = cluster.nodes
+        first.headers = second.headers = {}
+
+        def everywhere(headers, status):
+            wait_for(lambda: [status_for(node, headers) for node in cluster.nodes] == [status] * 2, f"{status} on all")
+
+        key = add_key(second, "team?role=reader")
+        kept, ended = log_in(second, key), log_in(first, key)
+        assert second.request("DELETE", "/login", None, ended)[0] == 200
+        assert rows(second, "ops", "SELECT name FROM sys.keys ORDER BY name") == [["ops"], ["team"]]
+        for headers, status in ((bearer(key), 200), (kept, 200), (ended, 401)):
+            everywhere(headers, status)
+        second.kill()
+        second.start()
+        second.wait_for_output("ready in")
+        everywhere(kept, 200)
+        assert key_command(second, "rm", "team").returncode == 0
+        everywhere(bearer(key), 401)
+        everywhere(kept, 401)
+
+
+def test_the_provider_gets_a_client_secret_with_any_characters():
+    secret, seen = "a%b&c+d:e=", []
+
+    class Provider(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_response(200)
+            body = json.dumps({"issuer": issuer, "authorization_endpoint": issuer, "token_endpoint": issuer}).encode()
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        def do_POST(self):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            pair = base64.b64decode(self.headers["Authorization"].removeprefix("Basic ")).decode()
+            seen.append([urllib.parse.unquote_plus(part) for part in pair.split(":")])
+            self.do_GET()
+
+        def log_message(self, *_):
+            pass
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Provider) as provider, tempfile.NamedTemporaryFile("w") as file:
+        threading.Thread(target=provider.serve_forever, args=(0.01,), daemon=True).start()
+        issuer = f"http://127.0.0.1:{provider.server_port}/"
+        print(secret, file=file, flush=True)
+        oidc = {"ISSUER": issuer, "CLIENT_ID": "weir", "CLIENT_SECRET_FILE": file.name, "GROUPS": "ops=admin"}
+        with Server(env=KEYS | {"WEIR_AUTH_OIDC_" + name: value for name, value in oidc.items()}) as server:
+            _, headers, body = server.request("POST", "/sso", None, {"Origin": f"http://127.0.0.1:{server.port}"})
+            state = urllib.parse.parse_qs(json.loads(body)["url"])["state"][0]
+            server.request("GET", "/sso?code=c&state=" + state, None, {"Cookie": headers["set-cookie"].split(";")[0]})
+        provider.shutdown()
+    assert seen == [["weir", secret]]
