@@ -8,7 +8,7 @@ A block's info string says how it runs:
   ```sql                 statements for `weir sql`
 
 Blocks run in one folder a page, which holds examples/ of the repository. `127.0.0.1:8080` stands for the page's server,
-and the ports of three nodes on one machine stand for free ones.
+and PostgreSQL's port and those of three nodes on one machine stand for free ones.
 """
 import functools
 import glob
@@ -50,7 +50,7 @@ class Page:
     def __init__(self, path, folder, server):
         self.path, self.folder = path, folder
         self.address = f"127.0.0.1:{server.port}"
-        usual = ("8081", "8082", "8083", "8084", "7401", "7402", "7403", "7404", "9091", "9092", "9093")
+        usual = ("8081", "8082", "8083", "8084", "7401", "7402", "7403", "7404", "9091", "9092", "9093", "5432")
         ports = dict(zip(usual, free_ports(len(usual))))
         ports["8080"] = server.port
         self.addresses = {written: f"127.0.0.1:{port}" for written, port in ports.items()}
@@ -62,7 +62,7 @@ class Page:
                         PATH=os.path.dirname(harness.WEIR) + os.pathsep + os.environ["PATH"])
 
     def run(self, line, how, text):
-        ports = r"127\.0\.0\.1:(8080|808[1-4]|740[1-4]|909[1-3])"
+        ports = r"127\.0\.0\.1:(8080|808[1-4]|740[1-4]|909[1-3]|5432)"
         text = re.sub(ports, lambda found: self.addresses[found.group(1)], text)
         where = f"{os.path.relpath(self.path, ROOT)}:{line}"
         if how == "sh keeps running":
