@@ -139,8 +139,7 @@ test("the retention changes, and a column is added", async () => {
   await click("Save");
   await closed();
   assert.deepEqual(await rows('SELECT "paid by" FROM "pay.v1" ORDER BY amount'), [["visa"], ["it's cash"]]);
-  await click("Edit paid by");
-  await page.getByText("Nothing has been changed yet.").waitFor();
+  await page.getByRole("row", { name: /^paid by TEXT/ }).waitFor();
   await end();
 });
 
