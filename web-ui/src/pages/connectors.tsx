@@ -141,12 +141,12 @@ function List({ connectors, reload }: { connectors: Connector[]; reload: () => v
                   </td>
                   <td class="right" data-name="lag"><Count of={c.lag} />{!!c.lag_ms && <span class="dim"> ({f.seconds(c.lag_ms / 1000)})</span>}</td>
                   <td data-name="node">{c.node}</td>
-                  <td class="whole">
+                  <td class="whole">{may("operate") && <>
                     <button type="button" class="button small" aria-label={`${verb} ${c.name}`} onClick={() => toggle(verb, c)}>{verb}</button>{" "}
                     {c.dead_letters > 0 && <><button type="button" class="button small" aria-label={`Resend the dead letters of ${c.name}`} onClick={() => toggle("resend", c)}>Resend</button>{" "}</>}
                     {c.error?.endsWith(" SKIP") && <><button type="button" class="button small" aria-label={`Skip the row that ${c.name} waits at`} onClick={() => toggle("skip", c)}>Skip</button>{" "}</>}
                     <button type="button" class="button small" aria-label={`Drop ${c.name}`} onClick={() => (dropping.value = c)}>Drop</button>
-                  </td>
+                  </>}</td>
                 </tr>
               );
             })}
@@ -205,7 +205,7 @@ function ConnectionRow({ of }: { of: Connection }) {
       <td>{of.kind}</td>
       <td class="whole"><code>{of.address}</code></td>
       <td class="connectors-text whole">
-        <button type="button" class="button small" aria-label={`Test ${of.name}`} onClick={() => void test()}>Test</button>{" "}
+        {may("operate") && <button type="button" class="button small" aria-label={`Test ${of.name}`} onClick={() => void test()}>Test</button>}{" "}
         {result.value && <Status tone={result.value.tone}>{result.value.words}</Status>}
       </td>
     </tr>

@@ -3,6 +3,7 @@
 import { useSignal } from "@preact/signals";
 import { ask, get, quote, rows, useResource } from "../api.ts";
 import * as f from "../format.ts";
+import { may } from "../me.ts";
 import type { PageProps } from "../pages.ts";
 import { go, Link, streamPath } from "../router.tsx";
 import { say } from "../say.ts";
@@ -156,8 +157,8 @@ function OneGroup({ name }: { name: string }) {
       <div class="page-head">
         <h1>{name}</h1>
         <span class="spring" />
-        <button type="button" class="button" onClick={() => (dialog.value = "reset")}>Reset offsets</button>
-        <button type="button" class="button" onClick={() => (dialog.value = "delete")}>Delete</button>
+        {may("write") && <button type="button" class="button" onClick={() => (dialog.value = "reset")}>Reset offsets</button>}
+        {may("write") && <button type="button" class="button" onClick={() => (dialog.value = "delete")}>Delete</button>}
         <CopyAs forms={() => ({ curl: curlOf(apiPath(name)), cli: cliOf(`group info ${shell(name)}`), sql })} />
       </div>
       <Shown of={group} what="The group">{(g) => <GroupDetails group={g} />}</Shown>

@@ -6,6 +6,7 @@ import { exportLetters, exportSql, type Filter, type Group, groupsSql, type Lett
 import { Fix } from "../dead/fix.tsx";
 import * as f from "../format.ts";
 import { parse, pretty } from "../json.ts";
+import { may } from "../me.ts";
 import { Link, query, setQuery, streamPath } from "../router.tsx";
 import { say } from "../say.ts";
 import { labelOf } from "../stream/fields.ts";
@@ -258,7 +259,7 @@ function LetterPanel({ p, id }: { p: Picked; id: string }) {
               {fix.value ? <Fix p={p} id={Number(id)} {...fix.value} wrong={pathIn(l.message)} onSent={() => resends.value++} /> : l.bytes === null ? <p class="dim pad">This event is too large to show. The message says how large it is.</p> : (
                 <>
                   <Payload data={l.data} size={size} whole={whole} isJson={l.reason !== "malformed_json"} name={`${p.stream}-dead-letter-${id}`} />
-                  {!l.resent_at && textOf(l.data, size > l.data.length) !== undefined && (
+                  {may("write") && !l.resent_at && textOf(l.data, size > l.data.length) !== undefined && (
                     <div class="fix"><div class="row"><button type="button" class="button primary" onClick={() => void begin()}><Icon name="send" /> Fix and resend</button><span class="dim">Edit the event, do a dry run, then send it.</span></div></div>
                   )}
                 </>

@@ -1,7 +1,7 @@
 // SQL: an editor, what there is to ask, and the answer as it comes.
 import { useSignal } from "@preact/signals";
 import { useEffect, useMemo, useRef } from "preact/hooks";
-import { me } from "../me.ts";
+import { may, me } from "../me.ts";
 import { apiKey, get, usePart, useResource } from "../api.ts";
 import { AddToDashboard } from "../dashboard/add.tsx";
 import { clock, day, durationMs, full, seconds, withUnit, zoneName } from "../format.ts";
@@ -155,7 +155,7 @@ export default function Sql() {
                 <button type="button" class="button primary" onClick={() => go()} title="Ctrl+Enter"><Icon name="play" /> Run</button>
               )}
               <button type="button" class="button" onClick={() => go("EXPLAIN ")} disabled={running} title="Show the query plan">Explain</button>
-              <button type="button" class="button" onClick={() => (saving.value = one())} disabled={text.value.trim() === ""}><Icon name="saved" /> Save</button>
+              {may("save") && <button type="button" class="button" onClick={() => (saving.value = one())} disabled={text.value.trim() === ""}><Icon name="saved" /> Save</button>}
               <span class="spring" />
               <label class="row tight">
                 <span class="dim">refresh</span>

@@ -124,7 +124,7 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
       )}
       {info.data.value && (info.data.value.settings.undeclared || info.data.value.settings["cleanup_policy"]) && <Notices key={made} info={info.data.value} />}
       <nav class="tabs" aria-label={`Parts of ${name}`}>
-        {tabs.map(([id, title]) => <Link key={id} to={streamPath(name, id)} aria-current={tab === id ? "page" : undefined}>{title}</Link>)}
+        {tabs.filter(([id]) => id !== "send" || may("write")).map(([id, title]) => <Link key={id} to={streamPath(name, id)} aria-current={tab === id ? "page" : undefined}>{title}</Link>)}
       </nav>
       {tab === "" && (info.data.value ? <Events key={made} info={info.data.value} fields={fields} declare={declare} chosen={chosen.value} /> : <Loading />)}
       {tab === "schema" && <Shown of={info} what="The stream">{(i) => <Schema info={i} declare={declare} reload={info.reload} />}</Shown>}

@@ -3,6 +3,7 @@ import { useRef } from "preact/hooks";
 import { quote, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { useKeys } from "../keys.ts";
+import { may } from "../me.ts";
 import { Link, query, setQuery, streamPath } from "../router.tsx";
 import { busiestFirst, everyMs, isSilent, lastEvent, lastEventMs, loadStreams, looks, rateOf, ratesOf, type StreamRow } from "../streams.ts";
 import { Choice } from "../ui/choice.tsx";
@@ -52,7 +53,7 @@ export default function Streams() {
         <span class="spring" />
         <input ref={input} type="search" placeholder="Filter by name" aria-label="Filter by name" value={wanted} onInput={(e) => setQuery({ q: e.currentTarget.value })} />
         <CopyAs forms={() => (words.length > 0 ? formsOf(sql) : { curl: curlOf("/v1/streams?limit=10000"), cli: cliOf("stream ls"), sql })} />
-        <Link to="/s/" class="button">Upload a file</Link>
+        {may("write") && <Link to="/s/" class="button">Upload a file</Link>}
       </div>
       <Choice name="Show only" class="streams-only" of={filters.map(([id, label]) => [id, label])} now={only[0]} set={(id) => setQuery({ only: id })} />
       <Shown of={streams} what="The list of streams">

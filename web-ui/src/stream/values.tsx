@@ -4,6 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { ident, type Problem, sql, tokens, useResource } from "../api.ts";
 import * as f from "../format.ts";
+import { may } from "../me.ts";
 import { go, query, sqlPath } from "../router.tsx";
 import { say } from "../say.ts";
 import { Icon } from "../ui/icons.tsx";
@@ -144,7 +145,7 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
               <div class="row popover-foot">
                 {!field.isMeasure && <button type="button" class="button small primary" onClick={() => void chart(split, events)}>Chart by {field.name}</button>}
                 {summed && (["sum", "avg"] as const).map((how) => <button type="button" key={how} class="button small" onClick={() => void chart(split, { of: summed, how })}>Chart {measureLabel({ of: summed, how })}</button>)}
-                {!field.sql.startsWith("_value") && <button type="button" class="button small" onClick={() => onCount(measure?.of?.sql.startsWith("_value") ? events : (measure ?? events))}>Count by {field.name}</button>}
+                {may("admin") && !field.sql.startsWith("_value") && <button type="button" class="button small" onClick={() => onCount(measure?.of?.sql.startsWith("_value") ? events : (measure ?? events))}>Count by {field.name}</button>}
                 <button type="button" class="button small quiet" onClick={() => { toggleColumn(fields, field); onClose(); }}>Hide column</button>
               </div>
             </>

@@ -5,6 +5,7 @@ import { useEffect, useRef } from "preact/hooks";
 import { get } from "../api.ts";
 import { bindings } from "../keys.ts";
 import { loadManual, search, type Section, sectionsOf } from "../manual.ts";
+import { may } from "../me.ts";
 import { pages } from "../pages.ts";
 import { letterKeys } from "../prefs.ts";
 import { go, Link, sqlPath, streamPath, viewPath } from "../router.tsx";
@@ -43,7 +44,7 @@ export function Palette() {
   }, []);
   const shown = useRef(
     computed(() => {
-      const all = [...pages.filter((p) => p.key).map((p) => ({ label: p.title, about: p.about, to: p.path })), upload, ...names.value];
+      const all = [...pages.filter((p) => p.key).map((p) => ({ label: p.title, about: p.about, to: p.path })), ...(may("write") ? [upload] : []), ...names.value];
       const words = text.value.toLowerCase().split(/\s+/).filter(Boolean);
       const named = all.filter((e) => words.every((w) => `${e.label} ${e.about}`.toLowerCase().includes(w)));
       const explained = search(sections.value, words).map((s) => ({ label: s.title, about: `manual: ${s.page}`, to: s.to }));
