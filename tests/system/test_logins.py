@@ -61,7 +61,8 @@ def write_keys(path, **roles):
     with open(path, "w") as file:
         file.write("[auth]\nkeys = [\n")
         for name, role in roles.items():
-            file.write(f'{{ name = "{name}", role = "{role}", sha256 = "{hashlib.sha256(name.encode()).hexdigest()}" }},\n')
+            digest = hashlib.sha256(name.encode()).hexdigest()
+            file.write(f'{{ name = "{name}", role = "{role}", sha256 = "{digest}" }},\n')
         file.write("]\n")
 
 
@@ -112,7 +113,7 @@ def test_keys_by_command_outlast_a_restart_and_old_secrets_stay_dead():
         old_login = log_in(server, old)
         listed = key_command(server, "ls").stdout
         assert "team" in listed and "shop_*" in listed and old not in listed, listed
-        assert [key_command(server, "rm", name).returncode == 0 for name in ("team", "team", "ops")] == [True, False, False]
+        assert [key_command(server, "rm", name).returncode for name in ("team", "team", "ops")] == [0, 1, 1]
         new = add("team", "--role", "admin")
         kept, ended = log_in(server, new), log_in(server, new)
         assert server.request("DELETE", "/login", None, ended)[0] == 200
@@ -167,10 +168,11 @@ def test_stored_keys_are_off_while_the_settings_have_no_admin():
             assert server.request("POST", "/v1/config/reload", None, bearer("ops"))[0] != 200
             assert status_for(server, {}) == 401
             write_keys(path, guest="reader")
-            assert b"admin" in server.cli("config", "check", "--config", path).stderr
+            assert b"has no admin key" in server.cli("config", "check", "--config", path).stderr
             server.stop()
             server.start()
-            assert [status_for(server, one) for one in (bearer("guest"), bearer(key), login, {})] == [200, 401, 401, 401]
+            callers = [bearer("guest"), bearer(key), login, {}]
+            assert [status_for(server, one) for one in callers] == [200, 401, 401, 401]
 
 
 def test_a_limited_key_lists_only_its_sinks_and_dashboards():
