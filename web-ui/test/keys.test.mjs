@@ -4,7 +4,7 @@ import { createHash, generateKeyPairSync, sign } from "node:crypto";
 import http from "node:http";
 import { test } from "node:test";
 import Provider from "oidc-provider";
-import { freePorts, Node, tab } from "./harness.mjs";
+import { freePorts, Node, tab, visit } from "./harness.mjs";
 
 const WEIR_AUTH_KEYS = `ops:admin:${createHash("sha256").update("ops").digest("hex")}`;
 const trusting = (issuer) => ({ WEIR_AUTH_KEYS, WEIR_AUTH_OIDC_ISSUER: issuer, WEIR_AUTH_OIDC_CLIENT_ID: "weir", WEIR_AUTH_OIDC_GROUPS: "ops=admin,shop=reader:shop" });
@@ -38,6 +38,28 @@ test("a colleague gets one stream to read, and loses it", async () => {
   for (const name of ["Done", "Remove colleague", "Remove it"]) await press(admin, name);
   await colleague.getByRole("heading", { name: "This server needs an API key" }).waitFor();
   for (const page of [admin, colleague]) await page.context().close();
+});
+
+test("a reader is offered nothing that changes the server", async () => {
+  const node = await Node.start({ env: { WEIR_AUTH_KEYS }, args: ["--config", "weir.toml"], files: { "weir.toml": '[connections.out]\nurl = "http://127.0.0.1:1"\n' } });
+  const ask = async (target, body, method) => {
+    const answer = await node.ask(target, { key: "ops", body, method });
+    assert.equal(answer.status, 200, answer.text);
+    return answer.text;
+  };
+  for (const statement of ["CREATE STREAM shop (id TEXT)", "CREATE SINK copy FROM shop INTO out"]) await ask("/v1/sql", statement);
+  await ask("/v1/groups/readers/reset?stream=shop&to=beginning", "");
+  await ask("/v1/queries/all", '{"sql":"SELECT 1"}', "PUT");
+  await ask("/v1/dashboards/one", '{"title":"One","tiles":[{"title":"N","sql":"SELECT 1"}]}', "PUT");
+  const page = await logIn(`${node.url}/streams`, JSON.parse(await ask("/v1/keys/guest?role=reader", "")).key);
+  await page.getByRole("button", { name: "Log out" }).waitFor();
+  for (const [path, content] of [["/streams", ".rows-box a"], ["/s/shop/schema", ".table td"], ["/sql?q=SELECT%201", ".grid-table td"], ["/queries", ".queries li"], ["/dashboards/one", ".big-value"], ["/connectors", "td:has-text('copy')"], ["/consumers/readers", "h1:text('readers')"], ["/alerts", ".built-in"]]) {
+    await visit(page, path);
+    await page.locator(content).first().waitFor();
+    const offered = await page.locator("main :is(button, .button, .tabs a)").allTextContents();
+    assert.deepEqual(offered.filter((label) => /^ *(New|Edit|Drop|Delete|Add|Save$|Send|Upload|Reset|Pause|Test)/.test(label)), [], path);
+  }
+  await page.context().close();
 });
 
 test("a login at a real provider gives the mapped role on every node", async (t) => {
