@@ -5,13 +5,13 @@ import test from "node:test";
 import { promisify } from "node:util";
 import { binary, looks, Node, noFaults, tab, until } from "./harness.mjs";
 
-test("the pipeline has the edges of sys.lineage, and the view that lags stands out", async () => {
+test("the pipeline has the edges of sys.lineage, and the view that withholds rows stands out", async () => {
   const node = await Node.start();
   const page = await tab(`${node.url}/pipeline`);
   await page.getByRole("heading", { name: "Nothing flows yet" }).waitFor();
   for (const name of ["even", "uneven"]) {
     await node.sql(`CREATE STREAM ${name} (k INTEGER, ts TIMESTAMP, EVENT TIME ts DELAY 5s) PARTITIONS 2 BY k`);
-    await node.sql(`CREATE MATERIALIZED VIEW ${name}_1m AS SELECT window_start, count(*) AS n FROM TUMBLE(${name}, 1m) GROUP BY 1`);
+    await node.sql(`CREATE MATERIALIZED VIEW ${name}_1m AS SELECT window_start, count(*) AS n FROM TUMBLE(${name}, 1m) GROUP BY 1 EMIT FINAL`);
     await node.send(name, Array.from({ length: 20 }, (_, k) => ({ k, ts: "2025-01-01T10:00:00Z" })));
   }
   await node.send("uneven", [{ k: 1, ts: "2025-01-01T10:10:00Z" }]);

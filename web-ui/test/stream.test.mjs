@@ -307,9 +307,10 @@ test("an undeclared stream says that its events have no id, and how many had no 
   await shot(page, "stream-notices");
   await page.setViewportSize({ ...narrow, height: 640 });
   const rail = await page.getByRole("navigation", { name: "Views" }).boundingBox();
-  const newest = await page.locator(".tail-row[aria-posinset='1']").boundingBox();
+  // The rows are dealt out anew for the new size, and a hidden one keeps its old position.
+  const isInSight = (rows, end) => rows.some((row) => row.offsetParent && row.getBoundingClientRect().bottom <= end);
+  await until(() => page.locator(".tail-row[aria-posinset='1']").evaluateAll(isInSight, rail.y), "on a phone, the newest event is in sight below the notices");
   await shot(page, "stream-notices-narrow");
-  assert.ok(newest.y + newest.height <= rail.y, "on a phone, the newest event is in sight below the notices");
   const counted = page.waitForResponse((r) => r.request().postData()?.includes("AS missing FROM named"));
   await page.goto(`${node.url}/s/named`);
   assert.deepEqual((await (await counted).json()).rows, [[2, 0]]);
@@ -411,9 +412,10 @@ test("the keys of an event and of time: t [ ] x w y Y", async () => {
   await page.keyboard.press("[");
   await page.waitForURL(/from_ms=\d+&to_ms=\d+/);
   await until(async () => (await fact(page, "received")) > 0, "the newest events are in the stretch before now");
-  await page.locator(".bars i:visible").first().waitFor();
-  await page.keyboard.press("]");
-  await page.waitForURL((url) => !url.searchParams.has("from_ms"));
+  await until(async () => {
+    await page.keyboard.press("]"); // half a minute at a time, until it reaches the present
+    return !new URL(page.url()).searchParams.has("from_ms");
+  }, "live again");
   await visit(page, `/s/keys/p/${rows[0][0]}/o/${rows[0][1]}`);
   await page.locator(".tree").waitFor();
   assert.equal(await page.locator(".tree").getByText('"deep"').count(), 0);
@@ -488,7 +490,7 @@ test("an import of a year is spread by event time; the keyboard or a drag narrow
   const page = await tab(`${node.url}/s/year`);
   await page.getByRole("option", { name: /2025-12-26 12:00:00.000\s*d359/ }).and(page.locator("[aria-posinset='1']")).waitFor();
   await page.getByText("up to 3 events in 3 days").waitFor();
-  await page.getByText(/^Newest event .* ago/).waitFor();
+  await page.getByText(/^ ?Newest event .* ago/).waitFor();
   const bars = page.getByRole("slider", { name: /Events by event time/ });
   const box = await bars.boundingBox();
   await page.mouse.move(box.x + 1, box.y + 30);
