@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import test from "node:test";
-import { accessible, looks, Node, noFaults, tab } from "./harness.mjs";
+import { accessible, looks, Node, noFaults, tab, until } from "./harness.mjs";
 
 const node = await Node.start();
 await node.sql("CREATE STREAM orders (country TEXT, total INTEGER)");
@@ -127,7 +127,9 @@ test("tiles get the time range and the variables as parameters, and move by drag
   await page.getByRole("button", { name: "Move visits" }).dragTo(page.getByRole("region", { name: "One", exact: true }));
   await stored("visits,One,Two");
   await page.getByRole("button", { name: "Move visits" }).focus();
-  for (const key of ["ArrowRight", "ArrowRight", "ArrowLeft"]) await page.keyboard.press(key);
+  for (const key of ["ArrowRight", "ArrowDown"]) await page.keyboard.press(key);
+  await stored("One,Two,visits");
+  await page.keyboard.press("ArrowLeft");
   await stored("One,visits,Two");
   await page.getByRole("link", { name: "Wall mode" }).click();
   await page.locator(".wall").getByText("shop: a").waitFor();

@@ -92,11 +92,12 @@ function useNow() {
 
 // With `link`, everything is read through the dashboard's own route, which needs no key.
 function One({ name, link }: { name: string; link: string | null }) {
-  const board = useResource((signal) => get<Dashboard & { views: string[][] }>(link ? sharedApi(name, link) : dashboardApi(name), { signal }), 10_000);
+  const moves = useRef<Promise<unknown>>(Promise.resolve());
+  // An answer from before a move would put the tile back.
+  const board = useResource((signal) => moves.current.then(() => get<Dashboard & { views: string[][] }>(link ? sharedApi(name, link) : dashboardApi(name), { signal })), 10_000);
   const open = useSignal<Tile | "add" | "settings" | "share" | "delete" | undefined>(undefined);
   const now = useNow();
   const wall = isWall();
-  const moves = useRef<Promise<unknown>>(Promise.resolve());
   const chosenNow = [...query.value].filter(([key]) => key !== "wall");
   const here = `${dashboardPath(name)}${chosenNow.length > 0 ? `?${new URLSearchParams(chosenNow)}` : ""}`;
   const onWall = `${here}${chosenNow.length > 0 ? "&" : "?"}wall`;
@@ -128,8 +129,8 @@ function One({ name, link }: { name: string; link: string | null }) {
     const moved = <T,>(all: T[]) => all.flatMap((one, i) => (i === from ? [] : i !== to ? [one] : to < from ? [all[from]!, one] : [one, all[from]!]));
     board.data.value = { ...d, tiles: moved(d.tiles), views: moved(d.views) };
     say(`${d.tiles[from]!.title} is tile ${to + 1} of ${d.tiles.length}`, false);
-    const saving = moves.current.then(() => moveTile(name, d.tiles[from]!, to - from)).catch((e: Error) => say(`The tile was not moved: ${e.message}`));
-    void (moves.current = saving).then(() => moves.current === saving && board.reload());
+    moves.current = moves.current.then(() => moveTile(name, d.tiles[from]!, to - from)).catch((e: Error) => say(`The tile was not moved: ${e.message}`));
+    board.reload();
   };
   const mayEdit = !wall && may("save");
   const texts = d.tiles.map((tile) => JSON.stringify(tile));
