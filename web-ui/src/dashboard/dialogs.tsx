@@ -62,7 +62,7 @@ export function SettingsDialog({ name, of, close }: { name: string; of: Dashboar
           <div key={i}>
             <Field isBare label={`Name of variable ${i + 1}`} name={`name ${i}`} value={of.variables?.[i]?.name} pattern="[a-z0-9_]+" title="Small letters, digits and _" placeholder="country" />
             <Field isBare label={`Default of variable ${i + 1}`} name={`default ${i}`} value={of.variables?.[i]?.default} placeholder="All" />
-            <label><span class="offscreen">Query of variable {i + 1}</span><textarea name={`sql ${i}`} rows={1} spellcheck={false} defaultValue={of.variables?.[i]?.sql} placeholder="SELECT DISTINCT … (optional)" /></label>
+            <label><span class="offscreen">Query of variable {i + 1}</span><textarea name={`sql ${i}`} rows={2} spellcheck={false} defaultValue={of.variables?.[i]?.sql} placeholder="SELECT DISTINCT … (optional)" /></label>
           </div>
         ))}
       </div>
