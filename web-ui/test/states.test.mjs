@@ -34,6 +34,7 @@ const views = [
   ["queries", "/queries", ".queries li"],
   ["query-log", "/query-log", ".query-log td"],
   ["activity", "/activity", ".audit-trail td"],
+  ["keys", "/keys", ".state h2"],
   ["boards", "/boards?span=5m", ".chart-box"],
   ["cluster", "/cluster", ".meter"],
   ["settings", "/settings", ".settings td"],
