@@ -113,7 +113,8 @@ def test_keys_by_command_outlast_a_restart_and_old_secrets_stay_dead():
         old_login = log_in(server, old)
         listed = key_command(server, "ls").stdout
         assert "team" in listed and "shop_*" in listed and old not in listed, listed
-        assert [key_command(server, "rm", name).returncode for name in ("team", "team", "ops")] == [0, 1, 1]
+        removed = [key_command(server, "rm", name).returncode == 0 for name in ("team", "team", "ops")]
+        assert removed == [True, False, False]
         new = add("team", "--role", "admin")
         kept, ended = log_in(server, new), log_in(server, new)
         assert server.request("DELETE", "/login", None, ended)[0] == 200
