@@ -348,7 +348,7 @@ def test_connectors_statements_and_tests_say_what_is_wrong():
                     assert problem(server.sql_answer(statement))[1] == code, statement
 
 
-def test_connectors_a_key_for_some_streams_neither_changes_nor_sees_them():
+def test_connectors_a_key_for_some_streams_changes_none_and_sees_only_its_sinks():
     keys = ",".join(f"{name}:admin:{hashlib.sha256(name.encode()).hexdigest()}{scope}"
                     for name, scope in [("ops", ""), ("shop", ":s")])
     with Folder() as files, Server(env={"WEIR_AUTH_KEYS": keys, **settings(None, out=files.url)}) as server:
@@ -359,7 +359,7 @@ def test_connectors_a_key_for_some_streams_neither_changes_nor_sees_them():
         for statement in "CREATE SINK b FROM s INTO out('b')", "CREATE SOURCE b FROM out('*') INTO s", "DROP SINK a":
             assert ask("shop", statement)[0] == 403
         assert ask("shop", "", "/v1/connections/out/test")[0] == 403
-        assert ask("shop", "SELECT name FROM sys.sinks UNION ALL SELECT name FROM sys.connections") == (200, [])
+        assert ask("shop", "SELECT name FROM sys.sinks UNION ALL SELECT name FROM sys.connections") == (200, [["a"]])
         assert ask("ops", "SELECT name FROM sys.sinks") == (200, [["a"]])
 
 
