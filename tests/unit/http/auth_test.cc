@@ -166,6 +166,11 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
                                               {RouteId::lead, "a"},
                                               {RouteId::scrub, "a"},
                                               {RouteId::backup, "a"},
+                                              {RouteId::add_key, "a"},
+                                              {RouteId::remove_key, "a"},
+                                              {RouteId::login, "r"},
+                                              {RouteId::logout, "cookie"},
+                                              {RouteId::sso, "cookie"},
                                               {RouteId::groups, "r"},
                                               {RouteId::group, "r"},
                                               {RouteId::reset_group, "w"},
@@ -194,6 +199,8 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
         const auto found = from.find(route.id);
         INFO(route.method << " " << target);
         REQUIRE(found != from.end());
+        // No key decides there; tests/system/test_logins.py has their rules.
+        if (found->second == "cookie" || (route.id == RouteId::login && route.method == "GET")) continue;
         for (const std::string secret : {"", "nonsense", "read-me", "write-me", "own-me"}) {
             const std::size_t role = secret == "read-me" ? 0 : secret == "write-me" ? 1 : secret == "own-me" ? 2 : 9;
             const bool is_open = found->second == "all";
@@ -226,11 +233,11 @@ TEST_CASE("a sender and a limited admin get only the routes that are listed for 
     Authenticator auth({key("s", Role::sender, "sender"), limited}, metrics, clock);
     const std::set<RouteId> of_a_stream{RouteId::ingest, RouteId::resend,    RouteId::stream, RouteId::events,
                                         RouteId::event,  RouteId::histogram, RouteId::tail};
-    const std::set<RouteId> filtered{RouteId::sql,         RouteId::streams,   RouteId::views,   RouteId::view_tail,
-                                     RouteId::socket,      RouteId::queries,   RouteId::query,   RouteId::cluster,
-                                     RouteId::dashboards,  RouteId::dashboard, RouteId::get_sql, RouteId::otlp,
-                                     RouteId::elastic,     RouteId::influx,    RouteId::groups,  RouteId::group,
-                                     RouteId::reset_group, RouteId::drop_group};
+    const std::set<RouteId> filtered{RouteId::sql,         RouteId::streams,    RouteId::views,   RouteId::view_tail,
+                                     RouteId::socket,      RouteId::queries,    RouteId::query,   RouteId::cluster,
+                                     RouteId::dashboards,  RouteId::dashboard,  RouteId::get_sql, RouteId::otlp,
+                                     RouteId::elastic,     RouteId::influx,     RouteId::groups,  RouteId::group,
+                                     RouteId::reset_group, RouteId::drop_group, RouteId::login};
     for (const Route& route : routes) {
         if (route.needs == Permission::open || route.needs == Permission::any_key) continue;
         const auto status = [&](const std::string& secret, const char* name) {
@@ -423,6 +430,6 @@ TEST_CASE("a page that only reads changes nothing, whatever its key may; program
             CHECK(door.ask(post("clicks", event, "application/json", own + from)).status == 200);
         }
         CHECK(has(door.ask(request("GET", "/v1/cluster", own)).body,
-                  R"("label":"prod \"1\"","colour":"red","page_reads_only":true})"));
+                  R"("label":"prod \"1\"","colour":"red","page_reads_only":true)"));
     }
 }

@@ -88,7 +88,8 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
     const spansOf = async (scope: string[]) => (await sql(`SELECT max(epoch_ms(${time})) - min(epoch_ms(${time})), max(epoch_ms(_append_time)) - min(epoch_ms(_append_time)) FROM ${from}${whereOf([...chips(), ...scope])}`)).rows[0]!;
     try {
       let scope = rangeSql(info);
-      let [span, arrivingMs] = await spansOf(scope);
+      const [spanInRange, arrivingMs] = await spansOf(scope);
+      let span = spanInRange;
       // A file arrives all at once, and a range that moves with the clock would soon leave its chart empty.
       if (Number(arrivingMs) < 60_000 && /\bago\(/.test(scope.join()) && !query.value.has("range")) [span] = await spansOf((scope = []));
       const rows = found.data.value?.rows ?? [];
