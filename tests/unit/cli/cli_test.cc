@@ -166,7 +166,8 @@ TEST_CASE("help goes to stdout and fits a screen") {
         INFO(topic);
         const std::string text = help_text(topic);
         REQUIRE_FALSE(text.empty());
-        const bool has_many_options = topic == "produce" || topic.starts_with("node") || topic.starts_with("config");
+        const bool has_many_options =
+            topic == "produce" || topic == "serve" || topic.starts_with("node") || topic.starts_with("config");
         CHECK(std::ranges::count(text, '\n') <= (topic.empty() || has_many_options ? 28 : 24));
         std::size_t widest = 0;
         for (std::size_t at = 0; at < text.size(); at = text.find('\n', at) + 1)

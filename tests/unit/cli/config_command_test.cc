@@ -66,6 +66,13 @@ TEST_CASE("print, whole") {
           "auth.mode = \"auto\"\n"
           "# auth.keys = \"ops:admin\" (name:role; digests are not shown)\n"
           "auth.root_key_file = \"\"\n"
+          "auth.oidc.issuer = \"\"\n"
+          "auth.oidc.client_id = \"\"\n"
+          "auth.oidc.client_secret_file = \"\"\n"
+          "auth.oidc.ca_file = \"\"\n"
+          "auth.oidc.scopes = [\"profile\", \"email\"]\n"
+          "auth.oidc.groups_claim = \"groups\"\n"
+          "auth.oidc.groups = []\n"
           "# connections = \"\"\n"
           "alerts.to = \"\"\n"
           "alerts.every = \"10s\"\n"
@@ -99,7 +106,10 @@ TEST_CASE("the schema has every setting, with its type, and nothing else is allo
     CHECK(schema["additionalProperties"] == false);
     for (const server::SettingRecord& record : server::setting_records()) {
         INFO(server::setting_name(record));
-        const Json& table = record.section[0] == '\0' ? schema : schema["properties"][record.section];
+        const std::string section = record.section;
+        const Json& table = section.empty()          ? schema
+                            : section == "auth.oidc" ? schema["properties"]["auth"]["properties"]["oidc"]
+                                                     : schema["properties"][record.section];
         CHECK(table["additionalProperties"] == false);
         REQUIRE(table["properties"].contains(record.key));
         const Json& key = table["properties"][record.key];

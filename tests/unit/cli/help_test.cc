@@ -60,7 +60,8 @@ TEST_CASE("programs read what a command can do, and its options") {
         if (!effect.empty() && effect != "read") beyond_reading += string_of(info["name"]) + ": " + effect + "\n";
     }
     CHECK(beyond_reading ==
-          "serve: write\ndemo: write\nconfig reload: write\nsql: destroy\nproduce: write\n"
+          "serve: write\ndemo: write\nconfig reload: write\nkey add: write\nkey rm: destroy\nsql: destroy\nproduce: "
+          "write\n"
           "dead-letters resend: write\nquery save: write\n"
           "query rm: destroy\nschema register: write\ndashboard import: write\ndashboard rm: destroy\n"
           "connection test: write\nsink verify: write\nsink resend: write\nsink discard: destroy\n"
