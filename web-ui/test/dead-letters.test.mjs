@@ -140,9 +140,9 @@ test("none yet; a reader sees and may not send; a look that fails says so", asyn
   await page.context().close();
   await other.ask("/v1/streams/s/events", { key: "all-of-it", body: '{"event_id":"1"}\nnothing', headers: { "Content-Type": "application/x-ndjson" } });
   page = await unlocked(`${other.url}/dead-letters?in=s&reason=malformed_json`);
-  await page.getByRole("button", { name: "Fix and resend" }).click();
-  await page.getByRole("button", { name: "Dry run", exact: true }).click();
-  await page.locator(".fix").getByText(/this key may not send events/).waitFor();
+  await page.getByRole("button", { name: "Log out" }).waitFor();
+  await page.locator("main pre").filter({ hasText: "nothing" }).first().waitFor();
+  await page.getByRole("button", { name: "Fix and resend" }).waitFor({ state: "detached" });
   await accessible(page);
   await page.route("**/v1/sql", (r) => r.fulfill({ status: 408, contentType: "application/problem+json", body: '{"code":"deadline","detail":"it took longer than 10 s"}' }));
   await page.goto(`${other.url}/dead-letters?range=7d`);

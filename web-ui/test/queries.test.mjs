@@ -82,17 +82,15 @@ test("the list, in every look; it is searched, and the search is in the address"
   await page.context().close();
 });
 
-test("who may only read is told so", async () => {
+test("who may only read can run a query, but not save it", async () => {
   const digest = createHash("sha256").update("read-me").digest("hex");
   const locked = await Node.start({ args: ["--config", "weir.toml"], files: { "weir.toml": `[auth]\nkeys = [{ name = "r", role = "reader", sha256 = "${digest}" }]\n` } });
   const page = await tab(`${locked.url}/sql?q=SELECT%201`, { expectErrors: true });
   await page.getByLabel("API key", { exact: true }).fill("read-me");
   await page.keyboard.press("Enter");
-  await page.getByRole("button", { name: "Save", exact: true }).click();
-  await page.getByRole("dialog", { name: "Save the query" }).waitFor();
-  await page.keyboard.type("mine");
-  await page.keyboard.press("Enter");
-  assert.match(await page.getByRole("dialog").getByRole("alert").textContent(), /writer/);
+  await page.getByRole("button", { name: "Log out" }).waitFor();
+  await page.locator(".grid-table td").first().waitFor();
+  await page.getByRole("button", { name: "Save", exact: true }).waitFor({ state: "detached" });
   noFaults(page);
   await page.context().close();
 });
