@@ -83,7 +83,7 @@ std::optional<RowsUse> only_use_of(const syntax::Tree& tree, const ScannedSelect
     return std::nullopt;
 }
 
-// The highest number that a condition lets pass. Empty: it is no such condition.
+// The largest row number that `test` accepts. Empty if `test` sets no such limit.
 std::string highest_number(ScanNode test, const std::function<bool(ScanNode)>& is_number) {
     using syntax::Op;
     const std::vector<ScanNode> sides = operands_of(test);
