@@ -176,6 +176,33 @@ def test_stored_keys_are_off_while_the_settings_have_no_admin():
             assert [status_for(server, one) for one in callers] == [200, 401, 401, 401]
 
 
+def test_a_server_with_stored_keys_does_not_fall_open():
+    with tempfile.TemporaryDirectory() as folder:
+        path = os.path.join(folder, "weir.toml")
+        write_keys(path, ops="admin")
+        with Server(extra=["--config", path]) as server:
+            add_key(server, "team?role=reader")
+            server.stop()
+            refused = subprocess.run([harness.WEIR, "serve", "--data", server.data + "/d", "--http", "127.0.0.1:0"],
+                                     capture_output=True, text=True, timeout=120)
+            assert refused.returncode != 0 and "has stored API keys" in refused.stderr, refused.stderr
+            with open(path, "w") as file:
+                file.write('[auth]\nmode = "none"\n')
+            server.start()
+            assert status_for(server, {}) == 200
+
+
+def test_a_key_with_a_removed_name_does_not_see_its_queries():
+    seen = "SELECT count(*) FROM sys.query_log WHERE sql = 'SELECT 4711'"
+    with Server(env=KEYS) as server:
+        first = add_key(server, "guest?role=reader")
+        rows(server, first, "SELECT 4711")
+        wait_for(lambda: rows(server, first, seen) == [[1]], "the query in the log")
+        assert server.request("DELETE", "/v1/keys/guest", None, bearer("ops"))[0] == 200
+        assert rows(server, add_key(server, "guest?role=reader"), seen) == [[0]]
+        assert rows(server, "ops", seen) == [[1]]
+
+
 def test_a_limited_key_lists_only_its_sinks_and_dashboards():
     with tempfile.TemporaryDirectory() as folder:
         path = os.path.join(folder, "weir.toml")

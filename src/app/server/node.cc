@@ -108,6 +108,28 @@ http::AccessRules allowing_host(http::AccessRules rules, const std::string& host
     return rules;
 }
 
+// The catalog is read only after the doors have opened, so a file remembers that it has keys.
+std::string stored_keys_file(const Settings& settings) {
+    return settings.data_dir + "/weir.keys-required";
+}
+
+Status check_not_falling_open(os::Disk& disk, const Settings& settings) {
+    if (!settings.door.keys.empty() || settings.auth_mode == AuthMode::none ||
+        !TRY(disk.exists(stored_keys_file(settings))))
+        return {};
+    return Error{Errc::conflict, settings.data_dir +
+                                     " has stored API keys, but the settings have no key, so anybody could read and "
+                                     "drop everything: start with the settings that have your admin key, or set "
+                                     "auth.mode = \"none\" if you want that"};
+}
+
+Status note_stored_keys(os::Disk& disk, const Settings& settings, const login::InForce& now) {
+    if (now.keys.empty() || std::ranges::count(now.listed, "catalog", &login::Listed::origin) == 0 ||
+        TRY(disk.exists(stored_keys_file(settings))))
+        return {};
+    return os::replace_file(disk, stored_keys_file(settings), "");
+}
+
 }  // namespace
 
 // What the steps of start() hand on to each other.
@@ -171,6 +193,7 @@ Status Node::open_directory(Opening& opening) {
     if (TRY(is_half_restored(*disk_, settings.data_dir)))
         return Error{Errc::conflict,
                      "a restore to " + settings.data_dir + " was interrupted: run `weir backup restore` again"};
+    TRY(check_not_falling_open(*disk_, settings));
     opening.identity = TRY(load_identity(*disk_, settings.data_dir, settings.is_clustered() ? settings.node_id : ""));
     catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
     if (settings.is_clustered()) {
@@ -388,7 +411,13 @@ Status Node::open_doors(Opening& opening) {
 }
 
 void Node::change_access(const login::InForce& now) {
-    http::AccessRules rules = allowing_host(settings_.now()->settings.door, shown_host_);
+    const auto loaded = settings_.now();
+    if (const Status noted = note_stored_keys(*disk_, loaded->settings, now); !noted)
+        obs::log(obs::Level::warning, "stored_keys_not_noted", {{"error", noted.error().detail}});
+    for (const auth::ApiKey& key : keys_)
+        if (!auth::is_still_valid(key.name, keys_, now.keys)) queries_->log().disown(key.name);
+    keys_ = now.keys;
+    http::AccessRules rules = allowing_host(loaded->settings.door, shown_host_);
     rules.keys = now.keys;
     rules.logins = now.logins;
     if (tcp_) tcp_->set_certificate(rules.tls);

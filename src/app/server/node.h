@@ -117,6 +117,7 @@ class Node {
     std::shared_ptr<connect::MemoryBudget> sink_memory_;
     std::shared_ptr<connect::Connectors> connectors_;  // sinks and sources, while this node leads
     std::unique_ptr<login::Keyring> keyring_;          // changes the doors' keys
+    std::vector<auth::ApiKey> keys_;                   // those that it told last; of its thread
     std::unique_ptr<auth::Authenticator> auth_;
     std::atomic<bool> stopping_{false};
     std::unique_ptr<statement::Context> statements_;  // for the doors, alerts and other shards

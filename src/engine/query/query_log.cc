@@ -14,7 +14,7 @@ namespace {
 constexpr std::size_t logged_sql_bytes_max = 500;
 
 bool may_see(const Asker& asker, const Asker& owner) {
-    return asker.sees_all || asker.key == owner.key;
+    return asker.sees_all || (asker.key == owner.key && !owner.is_gone);
 }
 
 const char* state_of(const Status& outcome) {
@@ -97,6 +97,15 @@ TableRows QueryLog::table(const Asker& asker, Clock& clock) const {
         for (const Record& record : *ended)
             add(record, record.ended_us, record.rows);
     return table;
+}
+
+void QueryLog::disown(std::string_view key) {
+    const std::lock_guard lock(mutex_);
+    for (Active& active : running_)
+        if (active.record.asker.key == key) active.record.asker.is_gone = true;
+    for (std::deque<Record>* ended : {&quick_, &quick_of_page_, &notable_})
+        for (Record& record : *ended)
+            if (record.asker.key == key) record.asker.is_gone = true;
 }
 
 Status QueryLog::cancel(std::int64_t id, const Asker& asker) {

@@ -25,6 +25,7 @@ struct Asker {
     std::string key;        // its name; "": the server has no keys
     std::string client;     // address and port
     bool sees_all = false;  // otherwise only the queries of the same key
+    bool is_gone = false;   // its key has been removed or changed since
 };
 
 class QueryLog {
@@ -82,6 +83,8 @@ class QueryLog {
     TableRows table(const Asker& asker, Clock& clock) const;
     // The query stops when its thread next looks. Errors: not_found (also for a query that `asker` may not see).
     Status cancel(std::int64_t id, const Asker& asker);
+    // A later key with this name does not see the queries so far.
+    void disown(std::string_view key);
 
   private:
     mutable std::mutex mutex_;
