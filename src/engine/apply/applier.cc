@@ -1,6 +1,7 @@
 #include "apply/applier.h"
 
 #include "apply/detail/decode.h"
+#include "apply/detail/rewrites.h"
 #include "apply/detail/state.h"
 #include "apply/field_sampler.h"
 #include "apply/flows/build.h"
@@ -26,6 +27,7 @@ constexpr std::int64_t rows_pause_us_max = 2'000'000;
 constexpr std::int64_t deferred_rows_us = 2'000'000;
 constexpr std::uint64_t deferred_bytes_max = 64 * limits::kib;
 constexpr std::size_t part_bytes_max = 4 * limits::mib;  // events that are columns at once, where none came with them
+constexpr std::int64_t rewrite_look_us = 20'000;
 constexpr std::uint64_t replay_entries_max = 200;
 constexpr std::int64_t tick_every_ms = 100;  // a stream's ticks are this far apart, at least
 
@@ -44,7 +46,8 @@ Applier::Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::Sta
       state_(state),
       drafts_(state),
       outputs_(std::move(outputs)),
-      flows_(std::make_unique<Flows>(*this)) {
+      flows_(std::make_unique<Flows>(*this)),
+      rewrites_(std::make_unique<Rewrites>(*this)) {
     fields_ = std::make_unique<FieldSampler>();
     view_cache_->bytes_max = options_.views_cache_bytes;
 }
@@ -324,7 +327,7 @@ Status Applier::apply_flush(View& view) {
     Stream& stream = *streams_.at(view.stream);
     std::int64_t highest_ms = INT64_MIN;
     for (const auto& partition : stream.partitions) {
-        for (const log::SegmentState& segment : partition->state().segments)
+        for (const log::SegmentState& segment : partition->state().stated_segments())
             highest_ms = std::max(highest_ms, segment.max_time_ms);
     }
     view.flush(highest_ms);
@@ -362,8 +365,8 @@ Status Applier::apply_retain(const log::Retain& retain) {
         if (retain.bytes_kept >= 0 && p != dead_letter_partition) {
             // Each partition keeps its share; whole segments only, the last one stays.
             const auto share = static_cast<std::uint64_t>(retain.bytes_kept) / stream.partitions.size();
-            std::uint64_t bytes = log.bytes();
-            const auto& segments = log.state().segments;
+            const std::vector<log::SegmentState> segments = log.state().stated_segments();
+            std::uint64_t bytes = log::log_bytes_of(segments);
             for (std::size_t i = 0; i + 1 < segments.size() && bytes > share; i++) {
                 bytes -= std::min(bytes, segments[i].log_bytes);
                 if (segments[i + 1].base_offset <= offset) continue;  // RETAIN takes it anyway
@@ -508,6 +511,7 @@ Result<std::int64_t> Applier::settle(bool force) {
     }
     if (recovered_ && leader_waits_ && applied_ >= *leader_waits_) answer_leader();
     if (!room) return 100'000;
+    if (recovered_) rewrites_->settle();
     const std::int64_t build_due_us = recovered_ && builds_ > 0 && has_room ? TRY(flows_->run_builds()) : INT64_MAX;
     const std::int64_t rows_every_us = defers_rows() ? deferred_rows_us : options_.rows_every_us;
     if (unsettled_ &&
@@ -533,8 +537,9 @@ Result<std::int64_t> Applier::settle(bool force) {
     if (!has_room) return 100'000;
     if (build_due_us != INT64_MAX) return std::max<std::int64_t>(0, build_due_us - clock_.monotonic_us());
     if (unsettled_) return std::max<std::int64_t>(1000, last_rows_us_ + rows_every_us - now_us);
+    if (rewrites_->is_busy()) return rewrite_look_us;
     if (!checkpoint_is_current())
-        return std::max<std::int64_t>(1000, last_checkpoint_us_ + options_.checkpoint_every_us - now_us);
+        return std::clamp<std::int64_t>(last_checkpoint_us_ + options_.checkpoint_every_us - now_us, 1000, 1'000'000);
     return 1'000'000;
 }
 
@@ -565,6 +570,7 @@ void Applier::begin_reads(std::int64_t now_us) {
     outputs_.applied(applied_);
     for (const auto& [id, stream] : streams_)
         if (!stream->ids_told) tell_known_ids(*stream);
+    rewrites_->recover();
     last_checkpoint_us_ = last_rows_us_ = now_us;
     // A long replay must not be repeated by the next crash.
     if (applied_.value > checkpointed_.value + replay_entries_max) checkpoint_wanted_ = true;
@@ -613,8 +619,8 @@ StreamFacts Applier::facts_of(const Stream& stream, bool with_recent) const {
     bool can_cut = false;
     for (const auto& partition : stream.partitions) {
         facts.end_offsets.push_back(partition->end_offset());
-        facts.bytes += static_cast<std::int64_t>(partition->bytes());
-        const auto& segments = partition->state().segments;
+        const std::vector<log::SegmentState> segments = partition->state().stated_segments();
+        facts.bytes += static_cast<std::int64_t>(log::log_bytes_of(segments));
         if (!segments.empty())
             facts.oldest_append_ms = std::min(facts.oldest_append_ms, segments.front().last_append_ms);
         can_cut = can_cut || segments.size() > 1;
@@ -622,7 +628,7 @@ StreamFacts Applier::facts_of(const Stream& stream, bool with_recent) const {
     // MAX keeps the last segment: without another there is nothing to ask for.
     if (!can_cut) facts.bytes = 0;
     facts.dead_end_offset = stream.dead->end_offset();
-    const auto& dead = stream.dead->state().segments;
+    const std::vector<log::SegmentState> dead = stream.dead->state().stated_segments();
     if (!dead.empty()) facts.oldest_append_ms = std::min(facts.oldest_append_ms, dead.front().last_append_ms);
     facts.runs = stream.runs;
     for (const auto& run : stream.runs)

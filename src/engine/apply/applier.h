@@ -106,7 +106,11 @@ struct ApplyCounters {  // read by metrics
     std::atomic<std::uint64_t> late{0}, checkpoint_us{0}, checkpoint_index{0};
     // Events by outcome since recovery ended, whichever node received them.
     std::atomic<std::uint64_t> stored{0}, duplicate{0}, dead_lettered{0}, refused{0};
+    std::atomic<std::uint64_t> rewritten_index{0}, rewritten_segments{0}, removed_records{0}, rewrites_waiting{0};
 };
+
+// Rewrites some segments (detail/rewrites.h). It must be called once, and stops early if `may_go_on` says no.
+using RewriteStep = std::function<void(os::Disk&, const std::function<bool()>& may_go_on)>;
 
 class FieldSampler;
 
@@ -134,6 +138,7 @@ class Applier {
         // its own, else at once. And the first entry of each term, behind all that is told of the terms before.
         std::function<void(const log::Relayed&, LogIndex, const Status&)> relayed = {};
         std::function<void(Term)> term_began = {};
+        std::function<void(RewriteStep&&)> rewrite = {};  // runs it on another thread; null: apply does
     };
 
     // Opens the shard at its checkpoint. Errors: corrupt (says what and what to do), io, disk_full.
@@ -162,6 +167,10 @@ class Applier {
         next_repair_us_ = 0;
     }
     void run_repaired(RepairDone&& done);
+    // What the leader should propose at this append time. Costs a look at each stream.
+    std::vector<log::Compact> due_compactions(std::int64_t now_ms) const;
+    // No segment, index or column file of this node has what a Remove up to this index took out. Any thread.
+    LogIndex rewritten() const { return LogIndex(counters_.rewritten_index.load()); }
     // The node stops: views that are being built go on after the next start, from the last checkpoint, but for those
     // whose entry "view live" may be among what is still applied; a dedup run that is not made again yet begins anew.
     void pause() {
@@ -213,6 +222,7 @@ class Applier {
     struct PendingLate;
     class Build;
     class Flows;
+    class Rewrites;
     class Sections;
 
     Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::StateStore& state, Outputs outputs);
@@ -250,6 +260,8 @@ class Applier {
     Status trim(const log::Trim& trim, std::int64_t append_ms);
     Status trim_staging(std::int64_t append_ms);
     Status add_partitions(Stream& stream, const record::Stream& next);
+    // rewrites.cc
+    Status remove_events(const log::Remove& remove, std::int64_t append_ms);
     // stream_schemas.cc
     Status put_in_registry(const log::ObjectPut& put, std::int64_t append_ms);
     Status bind_schemas(Stream& stream, std::int64_t append_ms);
@@ -348,6 +360,7 @@ class Applier {
     std::map<ObjectId, std::unique_ptr<Stream>> streams_;
     std::map<ObjectId, std::unique_ptr<View>> views_;  // all flows
     std::unique_ptr<Flows> flows_;
+    std::unique_ptr<Rewrites> rewrites_;
     std::map<ObjectId, CatalogRecord> catalog_;
     std::array<std::size_t, 2> catalog_counts_{};  // of catalog_: streams, views
     std::shared_ptr<stream::SharedCache> view_cache_ = std::make_shared<stream::SharedCache>();
@@ -418,7 +431,8 @@ class Applier {
     std::deque<Unlink> unlinks_;
     std::deque<CopyOrder> copy_orders_;
     std::unique_ptr<store::Statement> put_applied_, put_ends_, put_journal_, put_known_ids_, put_counters_,
-        put_bad_times_, put_last_event_, put_view_, put_unmatched_, put_watermark_, put_window_, delete_window_;
+        put_rewrites_, put_bad_times_, put_last_event_, put_view_, put_unmatched_, put_watermark_, put_window_,
+        delete_window_;
 };
 
 }  // namespace weir::apply

@@ -516,8 +516,9 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
             const auto text = std::to_string(id.packed());
             return database_->exec(
                 "DELETE FROM _objects WHERE id = " + text + "; DELETE FROM _ends WHERE stream = " + text +
-                "; DELETE FROM _journals WHERE stream = " + text + "; DELETE FROM _known_ids WHERE stream = " + text +
-                "; DELETE FROM _counters WHERE stream = " + text + "; DELETE FROM _bad_times WHERE stream = " + text +
+                "; DELETE FROM _rewrites WHERE stream = " + text + "; DELETE FROM _journals WHERE stream = " + text +
+                "; DELETE FROM _known_ids WHERE stream = " + text + "; DELETE FROM _counters WHERE stream = " + text +
+                "; DELETE FROM _bad_times WHERE stream = " + text +
                 "; DELETE FROM _last_events WHERE stream = " + text + "; DELETE FROM _resent WHERE stream = " + text +
                 "; DELETE FROM _changes WHERE stream = " + text + "; DELETE FROM _fields WHERE stream = " + text);
         });

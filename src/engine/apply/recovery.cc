@@ -319,6 +319,7 @@ Status Applier::open_database() {
         TRY(database_->prepare("INSERT INTO _applied VALUES (1, ?1, ?2) ON CONFLICT DO UPDATE SET idx = excluded.idx, "
                                "append_time = excluded.append_time"));
     put_ends_ = TRY(database_->prepare("INSERT OR REPLACE INTO _ends VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)"));
+    put_rewrites_ = TRY(database_->prepare("INSERT OR REPLACE INTO _rewrites VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)"));
     put_journal_ = TRY(database_->prepare("INSERT OR REPLACE INTO _journals VALUES (?1, ?2)"));
     put_known_ids_ = TRY(database_->prepare("INSERT OR REPLACE INTO _known_ids VALUES (?1, ?2)"));
     put_last_event_ = TRY(database_->prepare("INSERT OR REPLACE INTO _last_events VALUES (?1, ?2)"));

@@ -196,7 +196,7 @@ Status Applier::begin_repair() {
             job.first_bucket = std::max(oldest_bucket, stream->expired_bucket + 1);
             TRY(flush_logs());
             if (dedup::bucket_of(stream->cut_by_max_ms, within_ms) >= job.first_bucket) {
-                give_up_run(*stream, lost, "MAX has removed events whose ids it may hold");
+                give_up_run(*stream, lost, "MAX, a deletion or compaction has removed events whose ids it may hold");
                 continue;
             }
             // What has expired of it is of use to look-ups alone.

@@ -144,15 +144,24 @@ Status Applier::write_stream_rows(Stream& stream) {
     const auto id = stream.def->id.packed();
     for (const auto p : stream.touched_partitions) {
         auto& log = stream.partition(p);
-        const auto& segments = log.state().segments;
+        const log::ReadBound bound = log::read_bound(log.state());
         put_ends_->bind(1, number(id));
         put_ends_->bind(2, number(std::int64_t{p}));
         put_ends_->bind(3, number(log.start_offset()));
         put_ends_->bind(4, number(log.end_offset()));
-        put_ends_->bind(5, number(segments.empty() ? std::int64_t{0} : segments.back().base_offset));
-        put_ends_->bind(6, number(segments.empty() ? std::uint64_t{0} : segments.back().log_bytes));
+        put_ends_->bind(5, number(log.state().segments.empty() ? std::int64_t{0} : bound.last_segment));
+        put_ends_->bind(6, number(bound.last_bytes));
         put_ends_->bind(7, number(log.bytes()));
         TRY(put_ends_->step());
+        const log::RewriteState& rewrites = log.rewrites();
+        if (rewrites.sealed_below == 0) continue;
+        int column = 0;
+        for (const Value& value :
+             {number(id), number(std::int64_t{p}), number(rewrites.sealed_below), number(log.state().removed()),
+              number(std::uint64_t{rewrites.waiting.size()}), number(rewrites.compacted_below),
+              number(rewrites.expired.offset), number(rewrites.expired.index.value)})
+            put_rewrites_->bind(++column, value);
+        TRY(put_rewrites_->step());
     }
     stream.touched_partitions.clear();
     const std::string journal = stream.journal->state().encode();

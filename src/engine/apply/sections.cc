@@ -2,6 +2,7 @@
 // does not compile.
 #include "apply/activity_tables.h"
 #include "apply/applier.h"
+#include "apply/detail/rewrites.h"
 #include "apply/detail/state.h"
 #include "apply/flows/flows.h"
 #include "apply/registry.h"
@@ -126,6 +127,10 @@ class Applier::Sections {
     Status operator()(const log::NewProducer&) { return answer({}); }
 
     Status operator()(const log::Trim& trim) { return answer(self_.trim(trim, append_ms_)); }
+
+    Status operator()(const log::Remove& remove) { return answer(self_.remove_events(remove, append_ms_)); }
+
+    Status operator()(const log::Compact& compact) { return answer(self_.rewrites_->compact(compact, append_ms_)); }
 
     Status operator()(const log::Tick& tick) {
         // A build writes its own stream's journal, at earlier indexes.

@@ -30,17 +30,15 @@ void add_stored_files(ObjectId id, const StreamRecord& stream, std::vector<Store
         for (std::size_t i = 0; i < state.segments.size(); ++i) {
             const log::SegmentState& segment = state.segments[i];
             const std::string dir = partition_dir("", id, number);
-            StoredFile& file = add(Kind::segment, log::segment_path(dir, segment.base_offset), segment.log_bytes);
+            StoredFile& file = add(Kind::segment, log::segment_path(dir, segment.name()), segment.log_bytes);
             file.partition = number;
-            file.is_sealed = i + 1 < state.segments.size();
-            file.bound = {std::max(state.start_offset, segment.base_offset),
-                          file.is_sealed ? state.segments[i + 1].base_offset : state.end_offset, segment.base_offset,
-                          segment.log_bytes};
+            file.is_sealed = i + 1 < state.segments.size() || !state.has_open_segment();
+            file.bound = log::segment_bound(state, i);
             const bool has_tail = !file.is_sealed && state.open_index.position < segment.log_bytes;
             file.tail = has_tail ? state.open_index : log::OpenIndexRange{0, segment.log_bytes, segment.min_time_ms};
             const log::ReadBound bound = file.bound;
             if (segment.index_bytes > 0)
-                add(Kind::index, log::index_path(dir, segment.base_offset), segment.index_bytes).bound = bound;
+                add(Kind::index, log::index_path(dir, segment.name()), segment.index_bytes).bound = bound;
         }
     }
     for (const log::JournalFileState& one : stream.journal.files)

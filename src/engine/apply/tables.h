@@ -22,6 +22,9 @@ CREATE TABLE IF NOT EXISTS _objects(id INTEGER PRIMARY KEY, kind TEXT NOT NULL, 
 CREATE TABLE IF NOT EXISTS _ends(stream INTEGER NOT NULL, partition INTEGER NOT NULL, start_offset INTEGER NOT NULL,
   end_offset INTEGER NOT NULL, last_segment INTEGER NOT NULL, last_bytes INTEGER NOT NULL, bytes INTEGER NOT NULL,
   PRIMARY KEY (stream, partition)) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS _rewrites(stream INTEGER NOT NULL, partition INTEGER NOT NULL, gaps_below INTEGER NOT NULL,
+  removed INTEGER NOT NULL, waiting INTEGER NOT NULL, compacted_below INTEGER NOT NULL, tombstones_below INTEGER NOT NULL,
+  tombstones_index INTEGER NOT NULL, PRIMARY KEY (stream, partition)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS _journals(stream INTEGER PRIMARY KEY, state BLOB NOT NULL);
 CREATE TABLE IF NOT EXISTS _known_ids(stream INTEGER PRIMARY KEY, state BLOB NOT NULL);
 CREATE TABLE IF NOT EXISTS _counters(stream INTEGER PRIMARY KEY, stored INTEGER NOT NULL, duplicate INTEGER NOT NULL,
@@ -58,6 +61,8 @@ constexpr int right_partitions_from = 1'000'000;
 // _objects.kind: 'stream', 'view' or 'replacement' (see replacement_name()); state: 'live', 'building', 'stopped:
 // <why>'. _watermarks.idle: the append time from which on the partition is idle, unless a record comes; 0: it never is.
 // _windows: those that a view has state of.
+// _rewrites: log::RewriteState, of the partitions that have had a Remove or Compact. `removed` and `waiting` are this
+// node's own, like _ends.bytes there. The last two are RewriteState::expired.
 // _ends.partition -1: dead letters. last_segment, last_bytes: log::ReadBound. bytes: the partition's log in all
 // segments. _journals.state: log::JournalState::encode(). _known_ids.state: dedup::KnownIds::encode(), as of the last
 // checkpoint; no row: nothing is known yet. A view's rows: table view_table(id), columns _k BLOB
@@ -105,6 +110,14 @@ inline std::string stream_dir(const std::string& shard_dir, ObjectId id) {
 }
 inline std::string partition_dir(const std::string& shard_dir, ObjectId id, PartitionNo p) {
     return stream_dir(shard_dir, id) + (p == dead_letter_partition ? "/dead" : "/p" + std::to_string(p));
+}
+
+// Column files (query/scan/column_file.h).
+inline std::string columns_dir(const std::string& shard_dir) {
+    return shard_dir + "/columns";
+}
+inline std::string columns_dir(const std::string& shard_dir, ObjectId stream, PartitionNo partition) {
+    return columns_dir(shard_dir) + "/" + stream.file_text() + "/p" + std::to_string(partition);
 }
 
 // A dead letter is a record of partition -1: value = the bytes as sent, timestamp = when received, headers:

@@ -146,14 +146,14 @@ class Comparison {
                           {}};
         for (const auto& [id, stream] : records_.streams) {
             const auto add = [&table, &id = id](std::int64_t number, const log::PartitionState& state) {
-                const auto& segments = state.segments;
-                std::uint64_t bytes = 0;
-                for (const log::SegmentState& segment : segments)
-                    bytes += segment.log_bytes;
+                const log::ReadBound bound = log::read_bound(state);
+                // A rewrite changes the bytes without an entry.
+                const std::string bytes =
+                    state.rewrites.waiting.empty() ? field(log::log_bytes_of(state.segments)) : std::string(any_value);
                 table.rows[{field(id), field(number)}] = {
                     field(state.start_offset), field(state.end_offset),
-                    field(segments.empty() ? std::int64_t{0} : segments.back().base_offset),
-                    field(segments.empty() ? std::uint64_t{0} : segments.back().log_bytes), field(bytes)};
+                    field(state.segments.empty() ? std::int64_t{0} : bound.last_segment), field(bound.last_bytes),
+                    bytes};
             };
             add(dead_letter_partition, stream.dead);
             for (std::size_t p = 0; p < stream.partitions.size(); ++p)

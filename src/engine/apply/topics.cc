@@ -64,9 +64,10 @@ Status Applier::trim_staging(std::int64_t append_ms) {
     TRY(flush_logs());
     for (PartitionNo p = 0; p < log::staging_lanes; p++) {
         log::PartitionLog& lane = stream.partition(p);
-        const auto& segments = lane.state().segments;
+        const std::vector<log::SegmentState> segments = lane.state().stated_segments();
         if (segments.empty()) continue;
-        if (lane.bytes() < lane_bytes_min && append_ms - segments.front().first_append_ms < lane_kept_ms) continue;
+        if (log::log_bytes_of(segments) < lane_bytes_min && append_ms - segments.front().first_append_ms < lane_kept_ms)
+            continue;
         unlink_later(lane.advance_start(staging().first_needed(p).value_or(lane.end_offset())), false);
         stream.touched_partitions.insert(p);
     }

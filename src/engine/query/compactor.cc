@@ -171,7 +171,8 @@ class ShardCompactor final : public Compactor {
         };
         TRY(in_snapshot([&] {
             return reader_->query_internal(
-                "SELECT o.id, o.name, o.version || ' ' || sum(e.start_offset) || ' ' || sum(e.end_offset) FROM "
+                "SELECT o.id, o.name, o.version || ' ' || sum(e.start_offset) || ' ' || sum(e.end_offset) || ' ' || "
+                "sum(e.bytes) FROM "
                 "main._objects o JOIN main._ends e ON e.stream = o.id WHERE o.kind = 'stream' AND o.state <> "
                 "'building' "
                 "GROUP BY o.id HAVING max(e.end_offset - e.start_offset) >= ?1 OR max(e.bytes - e.last_bytes) >= ?2",
@@ -344,11 +345,11 @@ class ShardCompactor final : public Compactor {
     // One segment at most, of those below the offset `below`.
     Status compress_segments(Visit& present, const std::string& dir, std::int64_t start, std::int64_t below) {
         if (below <= start) return {};
-        const std::vector<std::int64_t> bases = TRY(log::list_segments(disk_, dir));
+        const std::vector<log::SegmentName> names = TRY(log::list_segments(disk_, dir));
         bool has_compressed = false;
-        for (std::size_t i = 0; i + 1 < bases.size() && bases[i] < below; ++i) {
-            if (bases[i + 1] <= start) continue;
-            const std::string path = log::segment_path(dir, bases[i]);
+        for (std::size_t i = 0; i < names.size() && names[i].base_offset < below; ++i) {
+            if ((i + 1 < names.size() ? names[i + 1].base_offset : names[i].end_offset) <= start) continue;
+            const std::string path = log::segment_path(dir, names[i]);
             const std::string compressed = path + std::string(log::compressed_suffix);
             if (!present.stream.differences.contains(compressed) && TRY(disk_.exists(path))) {
                 if (TRY(TRY(disk_.open(path, os::OpenMode::read))->size()) < options_.segment_bytes_min) continue;

@@ -205,6 +205,16 @@ bool uses_append_time(const record::Schema& schema) {
     return schema.topic_config("message.timestamp.type") == "LogAppendTime";
 }
 
+CompactionConfigs compaction_configs(const record::Schema& schema) {
+    const auto number = [&schema](std::string_view name) { return number_of_config(schema, name); };
+    return {number("min.compaction.lag.ms"),
+            number("max.compaction.lag.ms"),
+            number("delete.retention.ms"),
+            number("segment.ms"),
+            number("segment.bytes"),
+            config_number<double>(schema.topic_config("min.cleanable.dirty.ratio")).value_or(0.5)};
+}
+
 Result<std::vector<ConfigChange>> parse_configs(Cursor& cursor) {
     TRY(cursor.expect_op("(", "WITH"));
     std::vector<ConfigChange> changes;

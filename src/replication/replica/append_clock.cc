@@ -84,10 +84,7 @@ void AppendClock::leap(std::int64_t away_us) {
 }
 
 std::int64_t AppendClock::older_than(std::int64_t age_ms, std::int64_t now_ms) const {
-    std::int64_t before_ms = now_ms - age_ms;
-    for (auto leap = leaps_.rbegin(); leap != leaps_.rend() && before_ms < leap->to_ms; ++leap)
-        before_ms -= leap->by_ms;
-    return before_ms;
+    return log::older_than(leaps_, age_ms, now_ms);
 }
 
 std::int64_t AppendClock::published_ms() const {

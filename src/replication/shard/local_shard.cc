@@ -66,6 +66,7 @@ constexpr std::int64_t disk_busy_for_us = 60'000'000;
 constexpr std::int64_t disk_space_log_every_us = 60'000'000;
 constexpr std::int64_t reads_expected_us = 3'000'000;  // after the last one
 constexpr std::chrono::milliseconds drain_max{5'000};
+constexpr std::int64_t compactions_every_us = 1'000'000;
 constexpr std::size_t copy_requests_max = 16;
 constexpr std::chrono::milliseconds final_checkpoint_max{20'000};
 
@@ -208,6 +209,7 @@ class Shard final : public LocalShard {
     Status check_databases();
     void fail(const char* what, const Error& error);
     bool give_room();
+    void propose_compactions();
     void look_for_room(const replica::FlushJob::Item& item);
     bool makes_room() const { return frees_at_ > checkpointed().value; }
     replica::Readers readers_of(ObjectId stream);
@@ -277,7 +279,10 @@ class Shard final : public LocalShard {
     QueryLag query_lag_;
 
     std::jthread threads_[6];
-    std::jthread repair_thread_;  // the apply thread's; there is one while a dedup run is made again
+    std::jthread repair_thread_;   // the apply thread's; there is one while a dedup run is made again
+    std::jthread rewrite_thread_;  // likewise, while segments are rewritten
+    std::int64_t compactions_due_us_ = 0;
+    std::atomic<std::size_t> compactions_proposed_{0};  // and not applied yet
 };
 
 Status Shard::open(obs::Metrics& metrics,
@@ -511,6 +516,12 @@ apply::Applier::Outputs Shard::applier_outputs(
         out.term_began = options_.replication->term_applied;
         out.view_caught_up = options_.replication->view_built;
     }
+    out.rewrite = [this](apply::RewriteStep&& step) {
+        rewrite_thread_ = os::start_thread("weir-rewrite", [this, step = std::move(step)] {
+            step(disk_, [this] { return !finish_; });
+            apply_inbox_.interrupt();
+        });
+    };
     out.repair_run = [this](apply::RepairJob&& job) {
         repair_thread_ = os::start_thread("weir-repair", [this, job = std::move(job)] {
             (void)apply_inbox_.post(apply::repair_run(disk_, job, [this] { return !finish_; }));
@@ -831,6 +842,7 @@ Status Shard::run_apply() {
         }
         if (is_last && entries.empty()) applier_->want_checkpoint();  // the one that was may have come before the end
         wait_us = TRY(settle_rows(entries.empty() && apply_inbox_.bytes() == 0));
+        propose_compactions();
         // A query would get deferred rows at once, so their wait is no lag.
         if (const auto lag =
                 applier_->defers_rows() ? query_lag_.on_visible(applier_->applied(), clock_) : std::nullopt)
@@ -845,6 +857,17 @@ Status Shard::run_apply() {
     // What the last checkpoint tells readers of its runs waits for a row commit.
     if (!applier_->recovered() || !applier_->checkpoint_is_current()) return {};
     return applier_->finish();
+}
+
+void Shard::propose_compactions() {
+    if (!admission_->ready() || compactions_proposed_ > 0 || clock_.monotonic_us() < compactions_due_us_) return;
+    compactions_due_us_ = clock_.monotonic_us() + compactions_every_us;
+    if (disk_full()) return;
+    for (const log::Compact& compact : applier_->due_compactions(append_clock_ms())) {
+        compactions_proposed_++;
+        (void)admission_inbox_.post(replica::message::Control{
+            log::encode_section(compact), [this](LogIndex, const Status&) { compactions_proposed_--; }});
+    }
 }
 
 // For an entry that frees disk space. Column files go after the reserve, because they can be written again.
@@ -963,6 +986,7 @@ void Shard::stop() {
         if (thread.joinable()) thread.join();
     }
     if (repair_thread_.joinable()) repair_thread_.join();
+    if (rewrite_thread_.joinable()) rewrite_thread_.join();
     (void)copies_->clear();
 }
 

@@ -330,8 +330,10 @@ Status Scrubber::fetch(const apply::StoredFile& segment, const AskSender& sender
     return {};
 }
 
+// In a rewritten segment, blanks would also fill the gaps.
 bool Scrubber::can_blank(const apply::StoredFile& segment) const {
-    return !shard_.senders && segment.partition >= 0 && !not_blanked_.contains(segment.path);
+    return !shard_.senders && segment.partition >= 0 && segment.bound.last_name().generation == 0 &&
+           !not_blanked_.contains(segment.path);
 }
 
 // Where blanking fails, the operator is told what a trim deletes, and has to ask again.

@@ -67,6 +67,12 @@ void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
         [&apply] { return apply.row_commits.load(); });
     one("weir_view_rows_written_total", "View rows written.", true, [&apply] { return apply.rows.load(); });
     one("weir_late_events_total", "Late events.", true, [&apply] { return apply.late.load(); });
+    one("weir_rewritten_segments_total", "Segments written again without deleted or compacted events.", true,
+        [&apply] { return apply.rewritten_segments.load(); });
+    one("weir_removed_events_total", "Events that deletion or compaction has removed from this node's segments.", true,
+        [&apply] { return apply.removed_records.load(); });
+    one("weir_rewrites_waiting", "Deletions and compactions of partitions that this node still has to carry out.",
+        false, [&apply] { return apply.rewrites_waiting.load(); });
     one("weir_checkpoints_total", "Checkpoints completed.", true, [&apply] { return apply.checkpoints.load(); });
     one("weir_log_syncs_total", "Syncs of event files between checkpoints, because too many files were open.", true,
         [&apply] { return apply.log_syncs.load(); });

@@ -94,7 +94,7 @@ Result<std::int64_t> blank_damage(os::Disk& disk, const DamagedSegment& segment,
     if (segment.tail.position < bound.last_bytes && (ranges.empty() || ranges.back().position < segment.tail.position))
         ranges.push_back(segment.tail);
     ranges.push_back({bound.end_offset, bound.last_bytes});
-    const auto file = open_segment(disk, segment_path(segment.dir, bound.last_segment));
+    const auto file = open_segment(disk, segment_path(segment.dir, bound.last_name()));
     if (!file && file.error().code == Errc::io) return file.error();
     std::int64_t lost = 0;
     for (std::size_t i = 0; i + 1 < ranges.size(); i++) {

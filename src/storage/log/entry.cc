@@ -43,6 +43,8 @@ enum class SectionType : std::uint8_t {
     trim = 62,
     transaction = 63,
     staging_step = 64,
+    remove = 65,
+    compact = 66,
     claimed_object_put = 20,
     activity = 70,
 };
@@ -81,6 +83,8 @@ SectionType type_of(const Section& section) {
         SectionType operator()(const Produced&) const { return SectionType::produced; }
         SectionType operator()(const NewProducer&) const { return SectionType::new_producer; }
         SectionType operator()(const Trim&) const { return SectionType::trim; }
+        SectionType operator()(const Remove&) const { return SectionType::remove; }
+        SectionType operator()(const Compact&) const { return SectionType::compact; }
         SectionType operator()(const Transaction&) const { return SectionType::transaction; }
         SectionType operator()(const StagingStep&) const { return SectionType::staging_step; }
         SectionType operator()(const GroupGeneration&) const { return SectionType::group_generation; }
@@ -226,6 +230,20 @@ void write_body(WireWriter& out, const Section& section) {
             out.u64(s.stream.packed());
             out.i32(s.partition);
             out.i64(s.offset);
+        }
+        void operator()(const Remove& s) const {
+            out.u64(s.stream.packed());
+            out.i32(s.partition);
+            write_ranges(out, s.offsets);
+        }
+        void operator()(const Compact& s) const {
+            out.u64(s.stream.packed());
+            out.i32(s.partition);
+            for (const Compact::Size& size : s.sizes) {
+                out.i64(size.segment.from);
+                out.i64(size.segment.to);
+                out.u64(size.bytes);
+            }
         }
         void operator()(const Transaction& s) const { out.raw(s.encode()); }
         void operator()(const StagingStep& s) const { out.raw(s.encode()); }
@@ -376,6 +394,14 @@ Result<Section> read_body(SectionType type, std::string_view body) {
             return whole(NewProducer{});
         case SectionType::trim:
             return whole(Trim{ObjectId::from_packed(in.u64()), in.i32(), in.i64()});
+        case SectionType::remove:
+            return whole(Remove{ObjectId::from_packed(in.u64()), in.i32(), read_ranges(in)});
+        case SectionType::compact: {
+            Compact s{ObjectId::from_packed(in.u64()), in.i32()};
+            while (in.ok() && !in.at_end())
+                s.sizes.push_back({{in.i64(), in.i64()}, in.u64()});
+            return whole(std::move(s));
+        }
         case SectionType::transaction:
             return Section(TRY(Transaction::decode(body)));
         case SectionType::staging_step:

@@ -31,6 +31,8 @@
 //   produced:      stream u64 | partition i32 | producer i64 | epoch u16 | first, last sequence i32 | base offset i64
 //   new producer:  nothing; the entry's index becomes its id (log/producers.h)
 //   trim:          stream u64 | partition i32 | offset i64     the partition begins there from now on
+//   remove:        stream u64 | partition i32 | count u32 | {from i64 | to i64}...     see log/rewrite.h
+//   compact:       stream u64 | partition i32 | {from i64 | to i64 | bytes u64}...
 //   group generation, group commit, group drop: see log/groups.h
 //   transaction, staging step: see log/transactions.h
 //   activity:      node | run u64 | number u64 | count u32 | {kind u8 | time i64 | action | key | address | object |
@@ -46,6 +48,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "log/groups.h"
+#include "log/offset_range.h"
 #include "log/transactions.h"
 #include "record/fingerprint.h"
 
@@ -195,6 +198,25 @@ struct Trim {
     std::int64_t offset = 0;
 };
 
+// These records go, and their offsets become gaps. Format 4.
+struct Remove {
+    ObjectId stream;
+    PartitionNo partition = 0;
+    std::vector<OffsetRange> offsets;  // ascending, and apart
+};
+constexpr std::size_t removed_ranges_max = 32'768;  // of one section
+// Of the records that are old enough at the entry's append time, only the last of each key stays. Format 4.
+struct Compact {
+    static constexpr PartitionNo all_partitions = INT32_MAX;
+    struct Size {
+        OffsetRange segment;
+        std::uint64_t bytes = 0;
+    };
+    ObjectId stream;
+    PartitionNo partition = all_partitions;
+    std::vector<Size> sizes = {};  // what earlier rewrites have left of segments on the leader
+};
+
 // What one node adds to sys.audit and sys.usage.
 struct ActivityRows {
     std::string node;
@@ -216,6 +238,13 @@ inline void remember(std::vector<Leap>& leaps, Leap leap) {  // oldest first
     if (leaps.size() == leaps_max) leaps.erase(leaps.begin());
     leaps.push_back(leap);
 }
+// The append time that is `age_ms` before `now_ms`, if leaps do not count.
+inline std::int64_t older_than(const std::vector<Leap>& leaps, std::int64_t age_ms, std::int64_t now_ms) {
+    std::int64_t before_ms = now_ms - age_ms;
+    for (auto leap = leaps.rbegin(); leap != leaps.rend() && before_ms < leap->to_ms; ++leap)
+        before_ms -= leap->by_ms;
+    return before_ms;
+}
 // Those that had been followed by `append_ms`; never null. One list serves all streams.
 using Leaps = std::shared_ptr<const std::vector<Leap>>;
 inline Leaps followed(std::vector<Leap> leaps, std::int64_t append_ms) {
@@ -223,10 +252,10 @@ inline Leaps followed(std::vector<Leap> leaps, std::int64_t append_ms) {
     return std::make_shared<const std::vector<Leap>>(std::move(leaps));
 }
 
-using Section =
-    std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream, DropView,
-                 Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap, Relayed, Produced, NewProducer, Trim,
-                 RaiseFormat, GroupGeneration, GroupCommit, GroupDrop, Transaction, StagingStep, ActivityRows>;
+using Section = std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream,
+                             DropView, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap, Relayed, Produced,
+                             NewProducer, Trim, Remove, Compact, RaiseFormat, GroupGeneration, GroupCommit, GroupDrop,
+                             Transaction, StagingStep, ActivityRows>;
 
 struct Entry {
     std::int64_t append_time_ms = 0;

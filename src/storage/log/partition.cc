@@ -20,7 +20,7 @@
 namespace weir::log {
 namespace {
 
-constexpr std::uint8_t partition_state_version = 1;
+constexpr std::uint8_t partition_state_version = 1, rewritten_state_version = 2;  // the second needs format 4
 constexpr std::size_t segment_state_bytes = 56;
 // Blocks grow from the first size to the second, so that a look-up of one batch does not read a whole block.
 constexpr std::size_t first_block_bytes = 64 * limits::kib;
@@ -41,14 +41,8 @@ static_assert(sizeof(IndexEntry) == 40);
 constexpr std::uint32_t index_interval_max = 64 * limits::mib;
 static_assert(limits::batch_bytes_max + index_interval_max < UINT32_MAX / 2);
 
-std::string log_name(std::int64_t base) {
-    return detail::numbered_name(static_cast<std::uint64_t>(base), ".log");
-}
-std::string index_name(std::int64_t base) {
-    return detail::numbered_name(static_cast<std::uint64_t>(base), ".idx");
-}
+}  // namespace
 
-// The open range ends at `end` of the log: it becomes one more of `entries`.
 void close_index_range(OpenIndexRange& range, std::uint64_t end, std::string& entries) {
     if (range.position == end) return;
     CHECK(range.position < end && end - range.position <= UINT32_MAX);
@@ -63,6 +57,8 @@ void close_index_range(OpenIndexRange& range, std::uint64_t end, std::string& en
     range = OpenIndexRange{};
     range.position = end;
 }
+
+namespace {
 
 // ---- PartitionLog ---------------------------------------------------------------------------------------------------
 
@@ -113,6 +109,9 @@ class SegmentedLog final : public PartitionLog {
 
     std::vector<std::string> advance_start(std::int64_t offset) override;
     std::int64_t offset_before(std::int64_t append_ms) const override;
+    Status seal() override;
+    RewriteState& rewrites() override { return state_.rewrites; }
+    std::vector<std::string> adopt(const SegmentState& rewritten) override;
 
   private:
     struct Queued {
@@ -130,6 +129,7 @@ class SegmentedLog final : public PartitionLog {
     };
 
     Status cut_segment(const SegmentState& segment, bool is_compressed);
+    void give_up(const SegmentState& segment, std::vector<std::string>& paths);
     Result<Tail> open_last();
     static PartitionOptions within_limits(PartitionOptions options) {
         options.index_interval = std::min(options.index_interval, index_interval_max);
@@ -137,7 +137,7 @@ class SegmentedLog final : public PartitionLog {
         return options;
     }
     Result<Tail> make_segment(std::int64_t base_offset);
-    Result<std::shared_ptr<os::File>> open_empty(const std::string& name);
+    Result<std::shared_ptr<os::File>> open_empty(const std::string& path);
     Status write(Tail& tail);
 
     os::Disk& disk_;
@@ -163,7 +163,7 @@ Status restore_plain_segment(os::Disk& disk, const std::string& path, std::uint6
 }
 
 Status SegmentedLog::cut_segment(const SegmentState& segment, bool is_compressed) {
-    const std::string path = segment_path(dir_, segment.base_offset);
+    const std::string path = segment_path(dir_, segment.name());
     if (!is_compressed) return detail::cut_file(disk_, path, segment.log_bytes, unsynced_);
     const std::uint64_t has = TRY(TRY(open_segment(disk_, path))->size());
     if (has == segment.log_bytes) return {};
@@ -176,15 +176,14 @@ Status SegmentedLog::make_real(bool can_heal) {
     // Names first, so that a file that a crash brought back is never taken for one that is listed.
     for (const std::string& name : TRY(detail::names_in(disk_, dir_))) {
         const bool is_index = name.ends_with(".idx"), is_compressed = name.ends_with(compressed_suffix);
-        const auto base = detail::parse_numbered_name(name, is_index ? ".idx" : is_compressed ? ".log.zst" : ".log");
-        if (!base) continue;
-        const auto listed =
-            std::ranges::lower_bound(state_.segments, static_cast<std::int64_t>(*base), {}, &SegmentState::base_offset);
-        if (listed != state_.segments.end() && listed->base_offset == static_cast<std::int64_t>(*base) &&
-            (!is_index || listed->index_bytes > 0)) {
+        const auto found = SegmentName::parse(name, is_index ? ".idx" : is_compressed ? ".log.zst" : ".log");
+        if (!found && name != detail::rewrite_scratch_name) continue;
+        const auto listed = std::ranges::lower_bound(state_.segments, found ? found->base_offset : INT64_MAX, {},
+                                                     &SegmentState::base_offset);
+        if (listed != state_.segments.end() && listed->name() == found && (!is_index || listed->index_bytes > 0)) {
             if (!is_compressed) continue;
             // After a crash, and in a copy, a segment can have both forms. It is compressed again later.
-            if (!TRY(disk_.exists(segment_path(dir_, listed->base_offset)))) {
+            if (!TRY(disk_.exists(segment_path(dir_, listed->name())))) {
                 compressed.insert(listed->base_offset);
                 continue;
             }
@@ -193,17 +192,18 @@ Status SegmentedLog::make_real(bool can_heal) {
         unsynced_.folders.insert(dir_);
     }
     for (SegmentState& segment : state_.segments) {
-        const std::string path = segment_path(dir_, segment.base_offset);
-        if (&segment == &state_.segments.back() && compressed.erase(segment.base_offset) > 0)
+        const std::string path = segment_path(dir_, segment.name());
+        const bool is_open = &segment == &state_.segments.back() && state_.has_open_segment();
+        if (is_open && compressed.erase(segment.base_offset) > 0)
             TRY(restore_plain_segment(disk_, path, segment.log_bytes));
         if (Status whole = cut_segment(segment, compressed.contains(segment.base_offset)); !whole) {
-            if (!can_heal || whole.error().code != Errc::corrupt || &segment == &state_.segments.back()) return whole;
+            if (!can_heal || whole.error().code != Errc::corrupt || is_open) return whole;
             // Readers could pass over a file that is missing. An empty one is an error to them.
             if (!compressed.contains(segment.base_offset)) TRY(disk_.open(path, os::OpenMode::create));
             disk_.report_damage(whole.error());
         }
         if (segment.index_bytes == 0) continue;
-        const std::string index = dir_ + "/" + index_name(segment.base_offset);
+        const std::string index = index_path(dir_, segment.name());
         Status cut = detail::cut_file(disk_, index, segment.index_bytes, unsynced_);
         if (cut) continue;
         if (cut.error().code != Errc::corrupt) return cut;
@@ -215,7 +215,7 @@ Status SegmentedLog::make_real(bool can_heal) {
 Result<SegmentedLog::Tail> SegmentedLog::open_last() {
     const SegmentState& last = state_.segments.back();
     if (!log_) {
-        log_ = TRY(disk_.open(dir_ + "/" + log_name(last.base_offset), os::OpenMode::write));
+        log_ = TRY(disk_.open(segment_path(dir_, last.name()), os::OpenMode::write));
         hinted_bytes_ = last.log_bytes;
     }
     Tail tail;
@@ -233,13 +233,13 @@ Result<SegmentedLog::Tail> SegmentedLog::make_segment(std::int64_t base_offset) 
     tail.open_index.base_offset = base_offset;
     if (!has_folder_) TRY(detail::make_folder(disk_, dir_, unsynced_));
     has_folder_ = true;
-    tail.log = TRY(open_empty(log_name(base_offset)));
+    tail.log = TRY(open_empty(segment_path(dir_, {base_offset})));
     return tail;
 }
 
 // A flush() that failed may have made and filled it before.
-Result<std::shared_ptr<os::File>> SegmentedLog::open_empty(const std::string& name) {
-    std::shared_ptr<os::File> file = TRY(disk_.open(dir_ + "/" + name, os::OpenMode::create));
+Result<std::shared_ptr<os::File>> SegmentedLog::open_empty(const std::string& path) {
+    std::shared_ptr<os::File> file = TRY(disk_.open(path, os::OpenMode::create));
     if (TRY(file->size()) > 0) TRY(file->truncate(0));
     unsynced_.folders.insert(dir_);
     return file;
@@ -258,11 +258,11 @@ Status SegmentedLog::write(Tail& tail) {
         }
     }
     if (tail.entries.empty()) return {};
-    const std::string index = index_name(tail.segment.base_offset);
+    const std::string index = index_path(dir_, tail.segment.name());
     if (tail.segment.index_bytes == 0)
         tail.index = TRY(open_empty(index));
     else if (!tail.index)
-        tail.index = TRY(disk_.open(dir_ + "/" + index, os::OpenMode::create));  // it may have been deleted
+        tail.index = TRY(disk_.open(index, os::OpenMode::create));  // it may have been deleted
     detail::note_written(unsynced_, tail.index);
     std::string_view entries = tail.entries;
     TRY(tail.index->write_at(tail.segment.index_bytes, std::span(&entries, 1)));
@@ -273,9 +273,9 @@ Status SegmentedLog::write(Tail& tail) {
 
 Status SegmentedLog::flush() {
     if (queue_.empty()) return {};
-    std::vector<SegmentState> written;  // [0] replaces the last segment where there is one
+    std::vector<SegmentState> written;  // [0] replaces the last segment where that is open
     std::optional<Tail> tail;
-    if (!state_.segments.empty()) tail = TRY(open_last());
+    if (state_.has_open_segment()) tail = TRY(open_last());
     std::uint64_t added_bytes = 0;
     std::uint64_t tail_bytes = tail ? tail->segment.log_bytes : 0;
     for (const Queued& queued : queue_) {
@@ -307,7 +307,7 @@ Status SegmentedLog::flush() {
     TRY(write(*tail));
     written.push_back(tail->segment);
 
-    if (!state_.segments.empty()) state_.segments.pop_back();
+    if (state_.has_open_segment()) state_.segments.pop_back();
     state_.segments.insert(state_.segments.end(), written.begin(), written.end());
     state_.open_index = tail->open_index;
     state_.end_offset = end_offset_;
@@ -317,6 +317,42 @@ Status SegmentedLog::flush() {
     bytes_ += added_bytes;
     queue_.clear();
     return {};
+}
+
+Status SegmentedLog::seal() {
+    CHECK(queue_.empty());
+    if (state_.has_open_segment()) {
+        Tail tail = TRY(open_last());
+        close_index_range(tail.open_index, tail.segment.log_bytes, tail.entries);
+        TRY(write(tail));
+        state_.segments.back() = tail.segment;
+    }
+    state_.rewrites.stated = state_.stated_segments();
+    state_.rewrites.sealed_below = state_.end_offset;
+    state_.open_index = OpenIndexRange{};
+    log_.reset();
+    index_.reset();
+    return {};
+}
+
+void SegmentedLog::give_up(const SegmentState& segment, std::vector<std::string>& paths) {
+    paths.push_back(segment_path(dir_, segment.name()));
+    if (segment.index_bytes > 0) paths.push_back(index_path(dir_, segment.name()));
+    bytes_ -= segment.log_bytes;
+}
+
+std::vector<std::string> SegmentedLog::adopt(const SegmentState& rewritten) {
+    CHECK(rewritten.end_offset <= state_.rewrites.sealed_below);
+    std::vector<std::string> gone;
+    auto at = std::ranges::lower_bound(state_.segments, rewritten.base_offset, {}, &SegmentState::base_offset);
+    for (; at != state_.segments.end() && at->base_offset < rewritten.end_offset; at = state_.segments.erase(at))
+        give_up(*at, gone);
+    bytes_ += rewritten.log_bytes;
+    if (rewritten.end_offset > state_.start_offset)
+        state_.segments.insert(at, rewritten);
+    else
+        give_up(rewritten, gone);  // retention was faster
+    return gone;
 }
 
 std::vector<std::string> SegmentedLog::advance_start(std::int64_t offset) {
@@ -330,11 +366,15 @@ std::vector<std::string> SegmentedLog::advance_start(std::int64_t offset) {
         if (state_.start_offset < end) break;
         // A name given up is never used again: the next segment begins at the end, behind a record of this one.
         CHECK(segment.base_offset < state_.end_offset);
-        gone.push_back(dir_ + "/" + log_name(segment.base_offset));
-        if (segment.index_bytes > 0) gone.push_back(dir_ + "/" + index_name(segment.base_offset));
-        bytes_ -= segment.log_bytes;
+        give_up(segment, gone);
         count++;
     }
+    std::vector<SegmentState>& stated = state_.rewrites.stated;
+    const auto behind = std::ranges::upper_bound(stated, state_.start_offset, {}, &SegmentState::base_offset);
+    if (state_.start_offset >= state_.rewrites.sealed_below)
+        stated.clear();
+    else if (behind != stated.begin())
+        stated.erase(stated.begin(), behind - 1);
     state_.segments.erase(state_.segments.begin(), state_.segments.begin() + static_cast<std::ptrdiff_t>(count));
     if (count > 0 && state_.segments.empty()) {
         CHECK(state_.start_offset == state_.end_offset);
@@ -348,8 +388,9 @@ std::vector<std::string> SegmentedLog::advance_start(std::int64_t offset) {
 
 std::int64_t SegmentedLog::offset_before(std::int64_t append_ms) const {
     std::int64_t offset = state_.start_offset;
-    for (std::size_t i = 0; i < state_.segments.size() && state_.segments[i].last_append_ms < append_ms; i++)
-        offset = i + 1 < state_.segments.size() ? state_.segments[i + 1].base_offset : state_.end_offset;
+    const std::vector<SegmentState> segments = state_.stated_segments();
+    for (std::size_t i = 0; i < segments.size() && segments[i].last_append_ms < append_ms; i++)
+        offset = i + 1 < segments.size() ? segments[i + 1].base_offset : state_.end_offset;
     return std::max(offset, state_.start_offset);
 }
 
@@ -374,6 +415,7 @@ class SegmentReader final : public PartitionReader {
 
   private:
     Result<std::optional<std::string_view>> step();
+    Result<bool> list_from(std::int64_t offset);
     Error missing(const std::string& what);
     Result<bool> next_range();
     Status open_segment();
@@ -381,9 +423,12 @@ class SegmentReader final : public PartitionReader {
     std::optional<IndexEntry> bisect_index(std::uint64_t log_bytes);
     Status fill(std::size_t wanted);
 
+    const SegmentName& segment() const { return segments_[at_segment_]; }
+    // A rewrite since the bound was taken may have merged later offsets into it.
+    bool may_pass_bound() const { return segment().generation > 0 && !bound_.generation; }
     bool wants_index() const {
         return range_.min_time_ms != INT64_MIN || range_.max_time_ms != INT64_MAX ||
-               range_.from_offset > segments_[at_segment_] || range_.to_offset < bound_.end_offset;
+               range_.from_offset > segment().base_offset || range_.to_offset < bound_.end_offset;
     }
 
     os::Disk& disk_;
@@ -392,7 +437,8 @@ class SegmentReader final : public PartitionReader {
     ReadRange range_;
     const bool check_crc_;
 
-    std::vector<std::int64_t> segments_;  // base offsets, ascending
+    std::vector<SegmentName> segments_;  // ascending
+    std::int64_t resumed_at_ = 0;        // batches that begin below were read from files that a rewrite has replaced
     std::size_t at_segment_ = 0;
     bool done_ = false;
 
@@ -416,16 +462,25 @@ Status SegmentReader::find_segments() {
         return {};
     }
     if (range_.from_offset >= bound_.last_segment) {
-        segments_ = {bound_.last_segment};
+        segments_ = {bound_.last_name()};
         return {};
     }
-    segments_ = TRY(list_segments(disk_, dir_));
-    std::erase_if(segments_, [this](std::int64_t base) { return base > bound_.last_segment; });
-    auto first = std::ranges::upper_bound(segments_, range_.from_offset);
-    if (first == segments_.begin() || segments_.back() != bound_.last_segment)
-        return missing(dir_ + ": the segment of offset " + std::to_string(range_.from_offset));
-    segments_.erase(segments_.begin(), first - 1);
-    return {};
+    if (TRY(list_from(range_.from_offset))) return {};
+    return missing(dir_ + ": the segment of offset " + std::to_string(range_.from_offset));
+}
+
+// False: the first or the last one is missing.
+Result<bool> SegmentReader::list_from(std::int64_t offset) {
+    std::vector<SegmentName> names = TRY(list_segments(disk_, dir_));
+    const std::int64_t last = std::min(bound_.last_segment, bound_.end_offset - 1);
+    std::erase_if(names, [last](const SegmentName& name) { return name.base_offset > last; });
+    const auto first = std::ranges::upper_bound(names, offset, {}, &SegmentName::base_offset);
+    if (first == names.begin()) return false;
+    if (bound_.last_bytes > 0 && names.back().base_offset != last && names.back().end_offset < bound_.end_offset)
+        return false;
+    segments_.assign(first - 1, names.end());
+    at_segment_ = 0;
+    return true;
 }
 
 // Only who has a newer bound can tell whether retention did that.
@@ -446,10 +501,10 @@ Result<std::optional<std::string_view>> SegmentReader::next() {
 }
 
 // The index entries that check, form one run from the start of the log and end within `log_bytes` of it.
-Result<std::vector<IndexEntry>> read_index(os::Disk& disk, const std::string& dir, std::int64_t base_offset,
+Result<std::vector<IndexEntry>> read_index(os::Disk& disk, const std::string& dir, const SegmentName& name,
                                            std::uint64_t log_bytes) {
     std::vector<IndexEntry> entries;
-    auto file = disk.open(dir + "/" + index_name(base_offset), os::OpenMode::read);
+    auto file = disk.open(index_path(dir, name), os::OpenMode::read);
     if (!file) {
         if (file.error().code == Errc::not_found) return entries;
         return file.error();
@@ -461,7 +516,7 @@ Result<std::vector<IndexEntry>> read_index(os::Disk& disk, const std::string& di
         0, std::span(reinterpret_cast<char*>(entries.data()), entries.size() * sizeof(IndexEntry))));
     entries.resize(got / sizeof(IndexEntry));
     std::uint64_t covered = 0;
-    std::int64_t offset = base_offset;
+    std::int64_t offset = name.base_offset;
     std::size_t good = 0;
     for (; good < entries.size(); good++) {
         const IndexEntry& entry = entries[good];
@@ -483,7 +538,7 @@ std::optional<IndexEntry> SegmentReader::bisect_index(std::uint64_t log_bytes) {
         const auto got = file.read_at(position, std::span(reinterpret_cast<char*>(&out), sizeof out));
         return got && got.value() == sizeof out;
     };
-    const auto index = disk_.open(dir_ + "/" + index_name(segments_[at_segment_]), os::OpenMode::read);
+    const auto index = disk_.open(index_path(dir_, segment()), os::OpenMode::read);
     if (!index) return std::nullopt;
     const auto bytes = index.value()->size();
     std::optional<IndexEntry> found;
@@ -506,13 +561,13 @@ std::optional<IndexEntry> SegmentReader::bisect_index(std::uint64_t log_bytes) {
 
 Status SegmentReader::plan_ranges(std::uint64_t log_bytes) {
     const bool reads_on = range_.min_time_ms == INT64_MIN && range_.max_time_ms == INT64_MAX &&
-                          range_.to_offset == bound_.end_offset && range_.from_offset > segments_[at_segment_];
+                          range_.to_offset == bound_.end_offset && range_.from_offset > segment().base_offset;
     if (const auto first = reads_on ? bisect_index(log_bytes) : std::nullopt) {
         ranges_.push_back({first->position, log_bytes, first->base_offset});
         return {};
     }
     std::vector<IndexEntry> entries;
-    if (wants_index()) entries = TRY(read_index(disk_, dir_, segments_[at_segment_], log_bytes));
+    if (wants_index()) entries = TRY(read_index(disk_, dir_, segment(), log_bytes));
     auto add = [&](std::uint64_t begin, std::uint64_t end, std::int64_t base_offset) {
         if (!ranges_.empty() && ranges_.back().end == begin)
             ranges_.back().end = end;
@@ -535,20 +590,27 @@ Status SegmentReader::plan_ranges(std::uint64_t log_bytes) {
         return {};
     }
     // The first offset of the part without an entry is known only when the range before it is read: -1 says so.
-    add(covered, log_bytes, covered == 0 ? segments_[at_segment_] : -1);
+    add(covered, log_bytes, covered == 0 ? segment().base_offset : -1);
     return {};
 }
 
 Status SegmentReader::open_segment() {
-    path_ = dir_ + "/" + log_name(segments_[at_segment_]);
-    auto file = log::open_segment(disk_, path_);
-    if (!file) {
-        if (file.error().code != Errc::not_found) return file.error();
-        return missing(path_);
+    for (file_.reset(); !file_;) {  // ends: each turn needs another rewrite
+        const SegmentName name = segment();
+        path_ = segment_path(dir_, name);
+        auto file = log::open_segment(disk_, path_);
+        if (!file && file.error().code != Errc::not_found) return file.error();
+        if (file) {
+            file_ = std::move(file).value();
+            continue;
+        }
+        if (at_segment_ > 0) range_.from_offset = resumed_at_ = name.base_offset;
+        const Result<bool> listed = bound_.generation ? Result<bool>(false) : list_from(range_.from_offset);
+        if (!listed || !listed.value() || segment() == name || segment().end_offset <= range_.from_offset)
+            return missing(path_);
     }
-    file_ = std::move(file).value();
     std::uint64_t bytes = TRY(file_->size());
-    if (at_segment_ + 1 == segments_.size()) {
+    if (segment().base_offset == bound_.last_segment && !may_pass_bound()) {
         if (bytes < bound_.last_bytes)
             return detail::corrupt_at(path_, bytes,
                                       "the file ends here, expected " + std::to_string(bound_.last_bytes) + " bytes");
@@ -572,15 +634,15 @@ Result<bool> SegmentReader::next_range() {
     while (at_range_ == ranges_.size()) {
         bool dense = reached_end_;
         std::int64_t end = expected_offset_;
-        if (dense && at_segment_ + 1 < segments_.size() && end != segments_[at_segment_ + 1] &&
-            std::min(end, segments_[at_segment_ + 1]) < range_.to_offset)
+        const bool is_last = at_segment_ + 1 == segments_.size();
+        const std::int64_t next = is_last ? bound_.end_offset : segments_[at_segment_ + 1].base_offset;
+        if (dense && !is_last && end != next && std::min(end, next) < range_.to_offset)
             return detail::corrupt_at(path_, position_ + at_,
                                       "the segment ends with offset " + std::to_string(end - 1) +
-                                          ", but the next one begins with " +
-                                          std::to_string(segments_[at_segment_ + 1]));
+                                          ", but the next one begins with " + std::to_string(next));
         // The bound of the scan may lie before the end of the segment.
-        if (at_segment_ + 1 == segments_.size() || segments_[at_segment_ + 1] >= range_.to_offset) {
-            if (dense && at_segment_ + 1 == segments_.size() && end != bound_.end_offset)
+        if (next >= range_.to_offset) {
+            if (dense && is_last && end < next)
                 return detail::corrupt_at(path_, position_ + at_,
                                           "the log ends with offset " + std::to_string(end - 1) + ", expected " +
                                               std::to_string(bound_.end_offset - 1));
@@ -655,14 +717,15 @@ Result<std::optional<std::string_view>> SegmentReader::step() {
                                       "a batch of offset " + std::to_string(header.base_offset) + ", expected " +
                                           std::to_string(expected_offset_));
         const std::int64_t next_offset = view.value().next_offset();
-        if (header.base_offset < segments_[at_segment_] || next_offset <= header.base_offset ||
-            next_offset > bound_.end_offset)
+        if (header.base_offset < segment().base_offset || next_offset <= header.base_offset ||
+            next_offset > (may_pass_bound() ? segment().end_offset : bound_.end_offset))
             return detail::corrupt_at(path_, position,
                                       "a batch of offsets " + std::to_string(header.base_offset) + " to " +
                                           std::to_string(next_offset - 1) + " does not belong here");
         at_ += bytes;
         expected_offset_ = next_offset;
-        if (next_offset <= range_.from_offset || !ranges_[at_range_].is_wanted) continue;
+        if (next_offset <= range_.from_offset || header.base_offset < resumed_at_ || !ranges_[at_range_].is_wanted)
+            continue;
         if (header.base_offset >= range_.to_offset) return std::optional<std::string_view>();
         if (check_crc_) {
             auto good = record::check_crc(view.value());
@@ -672,6 +735,74 @@ Result<std::optional<std::string_view>> SegmentReader::step() {
     }
 }
 
+void write_segments(WireWriter& out, const std::vector<SegmentState>& segments, bool has_rewrites) {
+    out.u32(static_cast<std::uint32_t>(segments.size()));
+    for (const SegmentState& segment : segments) {
+        out.i64(segment.base_offset);
+        out.u64(segment.log_bytes);
+        out.u64(segment.index_bytes);
+        for (const std::int64_t ms :
+             {segment.min_time_ms, segment.max_time_ms, segment.last_append_ms, segment.first_append_ms})
+            out.i64(ms);
+        if (!has_rewrites) continue;
+        out.i64(segment.end_offset);
+        out.u64(segment.generation);
+        out.i64(segment.records);
+    }
+}
+
+// False: they are malformed.
+bool read_segments(WireReader& in, std::int64_t end_offset, bool has_rewrites, std::vector<SegmentState>& segments) {
+    const std::uint32_t count = in.u32();
+    if (!in.ok() || in.left() < std::size_t{count} * segment_state_bytes) return false;
+    segments.resize(count);
+    std::int64_t floor = -1;
+    for (SegmentState& segment : segments) {
+        segment = {in.i64(), in.u64(), in.u64(), in.i64(), in.i64(), in.i64(), in.i64()};
+        if (has_rewrites) {
+            segment.end_offset = in.i64();
+            segment.generation = in.u64();
+            segment.records = in.i64();
+        }
+        if (segment.base_offset <= floor || segment.log_bytes == 0 || segment.log_bytes > INT64_MAX ||
+            segment.index_bytes > INT64_MAX)
+            return false;
+        floor = segment.base_offset;
+    }
+    return floor < end_offset;  // a segment covers an offset
+}
+
+void write_rewrites(WireWriter& out, const RewriteState& state) {
+    out.i64(state.sealed_below);
+    out.u64(state.removals);
+    out.i64(state.compacted_below);
+    for (const RewriteState::Mark& mark : {state.expiring, state.expired}) {
+        out.i64(mark.offset);
+        out.i64(mark.append_ms);
+        out.u64(mark.index.value);
+    }
+    write_segments(out, state.stated, false);
+    for (const Removal& removal : state.waiting) {
+        out.u64(removal.number);
+        out.u64(removal.index.value);
+        write_ranges(out, removal.offsets);
+        out.i64(removal.compacted_below);
+        out.i64(removal.tombstones_below);
+    }
+}
+
+bool read_rewrites(WireReader& in, RewriteState& state) {
+    state.sealed_below = in.i64();
+    state.removals = in.u64();
+    state.compacted_below = in.i64();
+    for (RewriteState::Mark* mark : {&state.expiring, &state.expired})
+        *mark = {in.i64(), in.i64(), LogIndex(in.u64())};
+    if (!read_segments(in, state.sealed_below, false, state.stated)) return false;
+    while (in.ok() && !in.at_end())
+        state.waiting.push_back({in.u64(), LogIndex(in.u64()), read_ranges(in), in.i64(), in.i64()});
+    return state.sealed_below > 0;
+}
+
 }  // namespace
 
 // ---- states ---------------------------------------------------------------------------------------------------------
@@ -679,23 +810,16 @@ Result<std::optional<std::string_view>> SegmentReader::step() {
 std::string PartitionState::encode() const {
     std::string out;
     WireWriter w(out);
-    w.u8(partition_state_version);
+    const bool has_rewrites = rewrites.sealed_below > 0;
+    w.u8(has_rewrites ? rewritten_state_version : partition_state_version);
     w.i64(start_offset);
     w.i64(end_offset);
     w.i64(open_index.base_offset);
     w.u64(open_index.position);
     w.i64(open_index.min_time_ms);
     w.i64(open_index.max_time_ms);
-    w.u32(static_cast<std::uint32_t>(segments.size()));
-    for (const SegmentState& segment : segments) {
-        w.i64(segment.base_offset);
-        w.u64(segment.log_bytes);
-        w.u64(segment.index_bytes);
-        w.i64(segment.min_time_ms);
-        w.i64(segment.max_time_ms);
-        w.i64(segment.last_append_ms);
-        w.i64(segment.first_append_ms);
-    }
+    write_segments(w, segments, has_rewrites);
+    if (has_rewrites) write_rewrites(w, rewrites);
     return out;
 }
 
@@ -703,46 +827,53 @@ Result<PartitionState> PartitionState::decode(std::string_view bytes) {
     const Error bad{Errc::corrupt, "cannot decode the checkpoint's partition state"};
     WireReader r(bytes);
     PartitionState state;
-    if (r.u8() != partition_state_version) return bad;
+    const std::uint8_t version = r.u8();
+    const bool has_rewrites = version == rewritten_state_version;
+    if (version != partition_state_version && !has_rewrites) return bad;
     state.start_offset = r.i64();
     state.end_offset = r.i64();
     state.open_index.base_offset = r.i64();
     state.open_index.position = r.u64();
     state.open_index.min_time_ms = r.i64();
     state.open_index.max_time_ms = r.i64();
-    std::uint32_t count = r.u32();
-    if (!r.ok() || r.left() != std::size_t{count} * segment_state_bytes) return bad;
-    state.segments.resize(count);
-    std::int64_t floor = -1;
-    for (SegmentState& segment : state.segments) {
-        segment.base_offset = r.i64();
-        segment.log_bytes = r.u64();
-        segment.index_bytes = r.u64();
-        segment.min_time_ms = r.i64();
-        segment.max_time_ms = r.i64();
-        segment.last_append_ms = r.i64();
-        segment.first_append_ms = r.i64();
-        if (segment.base_offset <= floor || segment.log_bytes == 0 || segment.log_bytes > INT64_MAX ||
-            segment.index_bytes > INT64_MAX)
-            return bad;
-        floor = segment.base_offset;
-    }
-    // A segment has a record, so its base offset is below the end.
-    if (state.start_offset < 0 || state.start_offset > state.end_offset || floor >= state.end_offset) return bad;
-    if (count == 0 ? state.open_index.position != 0 || state.start_offset != state.end_offset
-                   : state.open_index.position > state.segments.back().log_bytes ||
-                         state.segments.back().log_bytes - state.open_index.position > UINT32_MAX / 2 ||
-                         state.segments.front().base_offset > state.start_offset)
+    if (!read_segments(r, state.end_offset, has_rewrites, state.segments)) return bad;
+    if ((has_rewrites && !read_rewrites(r, state.rewrites)) || !r.ok() || !r.at_end()) return bad;
+    if (state.start_offset < 0 || std::max(state.start_offset, state.rewrites.sealed_below) > state.end_offset)
+        return bad;
+    if (state.segments.empty() ? state.open_index.position != 0 || state.start_offset != state.end_offset
+                               : state.open_index.position > state.segments.back().log_bytes ||
+                                     state.segments.back().log_bytes - state.open_index.position > UINT32_MAX / 2 ||
+                                     state.segments.front().base_offset > state.start_offset)
         return bad;
     return state;
+}
+
+std::vector<SegmentState> PartitionState::stated_segments() const {
+    std::vector<SegmentState> all = rewrites.stated;
+    all.insert(all.end(), std::ranges::lower_bound(segments, rewrites.sealed_below, {}, &SegmentState::base_offset),
+               segments.end());
+    return all;
+}
+
+std::int64_t PartitionState::removed() const {
+    std::int64_t gaps = 0;
+    for (const SegmentState& one : segments)
+        gaps += std::max<std::int64_t>(one.end_offset - std::max(one.base_offset, start_offset) - one.records, 0);
+    return gaps;
+}
+
+ReadBound segment_bound(const PartitionState& state, std::size_t segment) {
+    const SegmentState& one = state.segments[segment];
+    return {std::max(state.start_offset, one.base_offset), state.end_of(segment), one.base_offset, one.log_bytes,
+            one.generation};
 }
 
 ReadBound read_bound(const PartitionState& state) {
     ReadBound bound;
     bound.start_offset = state.start_offset;
     bound.end_offset = state.end_offset;
-    bound.last_segment = state.segments.empty() ? state.end_offset : state.segments.back().base_offset;
-    bound.last_bytes = state.segments.empty() ? 0 : state.segments.back().log_bytes;
+    bound.last_segment = state.has_open_segment() ? state.segments.back().base_offset : state.end_offset;
+    bound.last_bytes = state.has_open_segment() ? state.segments.back().log_bytes : 0;
     return bound;
 }
 
@@ -774,10 +905,6 @@ Result<std::unique_ptr<PartitionReader>> PartitionReader::open(os::Disk& disk, s
     return std::unique_ptr<PartitionReader>(std::move(reader));
 }
 
-std::string index_path(const std::string& partition_dir, std::int64_t base_offset) {
-    return partition_dir + "/" + index_name(base_offset);
-}
-
 Status check_index(os::Disk& disk, const std::string& path, std::uint64_t bytes) {
     const auto file = TRY(disk.open(path, os::OpenMode::read));
     std::string block(1024 * sizeof(IndexEntry), '\0');
@@ -801,7 +928,7 @@ Status check_index(os::Disk& disk, const std::string& path, std::uint64_t bytes)
 
 Result<std::vector<OpenIndexRange>> indexed_ranges(os::Disk& disk, const std::string& dir, const ReadBound& segment) {
     std::vector<OpenIndexRange> ranges;
-    for (const IndexEntry& entry : TRY(read_index(disk, dir, segment.last_segment, segment.last_bytes)))
+    for (const IndexEntry& entry : TRY(read_index(disk, dir, segment.last_name(), segment.last_bytes)))
         ranges.push_back({entry.base_offset, entry.position, entry.min_time_ms, entry.max_time_ms});
     return ranges;
 }
@@ -829,7 +956,7 @@ Status rebuild_index(os::Disk& disk, const std::string& dir, ReadBound segment, 
     empty.crc = empty.computed_crc();
     while (entries.size() < bytes)
         entries.append(bytes_of(empty));
-    const auto file = TRY(disk.open(index_path(dir, segment.last_segment), os::OpenMode::create));
+    const auto file = TRY(disk.open(index_path(dir, segment.last_name()), os::OpenMode::create));
     const std::string_view pieces[] = {std::string_view(entries).substr(0, bytes)};
     TRY(file->write_at(0, pieces));
     TRY(file->sync());

@@ -5,6 +5,8 @@
 //         base_offset i64 | position u64 | min_time i64 | max_time i64 | bytes u32 | crc u32
 //         An entry covers `bytes` of the log from its position, up to the next entry's; min and max are the least and
 //         greatest record timestamp in it (a batch's base time is only its first). crc: CRC-32C of the 36 bytes before.
+// A segment that was rewritten without some records (rewrite.h) has a longer name (segment_file.h). Its batches still
+// cover all offsets, one after the other, but may have fewer records than offsets, or none.
 // The index comes with its first entry, may lag behind the log, and is only an aid: a reader uses the entries that
 // check and scans what they do not cover. The checkpoint decides what exists: open() cuts files to the lengths it names
 // and removes files of these names that it does not know. Log bytes after a cut are the same again, because they are a
@@ -12,8 +14,11 @@
 // themselves (PartitionReader), in any thread or process.
 #pragma once
 
+#include "base/ids.h"
 #include "base/limits.h"
 #include "base/result.h"
+#include "log/offset_range.h"
+#include "log/segment_file.h"
 #include "log/unsynced.h"
 #include "os/disk.h"
 
@@ -34,6 +39,44 @@ struct SegmentState {
     std::int64_t min_time_ms = INT64_MAX, max_time_ms = INT64_MIN;  // over its records
     std::int64_t last_append_ms = 0;                                // latest append time of its batches (retention)
     std::int64_t first_append_ms = 0;                               // append time of its first batch (roll by age)
+    // All 0, unless it was rewritten.
+    std::int64_t end_offset = 0;
+    std::uint64_t generation = 0;
+    std::int64_t records = 0;
+    SegmentName name() const { return {base_offset, end_offset, generation}; }
+};
+
+inline std::uint64_t log_bytes_of(const std::vector<log::SegmentState>& segments) {
+    std::uint64_t bytes = 0;
+    for (const log::SegmentState& segment : segments)
+        bytes += segment.log_bytes;
+    return bytes;
+}
+
+// What one Remove or Compact takes out of a partition.
+struct Removal {
+    std::uint64_t number = 0;  // counts from 1 in each partition
+    LogIndex index;
+    std::vector<OffsetRange> offsets;                        // of a Remove
+    std::int64_t compacted_below = 0, tombstones_below = 0;  // of a Compact
+    bool is_compaction() const { return compacted_below > 0; }
+};
+
+// All but `waiting` follows from the log alone.
+struct RewriteState {
+    std::int64_t sealed_below = 0;  // the end at the last Remove or Compact. Only offsets below it can be gaps
+    // The segments below that, as the log states them. Each node rewrites its files when it has time, so whatever
+    // replicas must agree on goes by these.
+    std::vector<SegmentState> stated;
+    std::uint64_t removals = 0;
+    std::vector<Removal> waiting;  // for this node's rewrite, oldest first
+    // The partition was compacted up to this offset by this entry. Its tombstones expire from then on.
+    struct Mark {
+        std::int64_t offset = 0, append_ms = 0;
+        LogIndex index;
+    };
+    std::int64_t compacted_below = 0;
+    Mark expiring, expired;
 };
 
 // The part of the last segment that has no index entry yet, from `position` to the segment's end.
@@ -52,6 +95,13 @@ struct PartitionState {
     // begins there.
     std::vector<SegmentState> segments;
     OpenIndexRange open_index;
+    RewriteState rewrites = {};
+    bool has_open_segment() const { return !segments.empty() && segments.back().base_offset >= rewrites.sealed_below; }
+    std::int64_t end_of(std::size_t segment) const {
+        return segment + 1 < segments.size() ? segments[segment + 1].base_offset : end_offset;
+    }
+    std::vector<SegmentState> stated_segments() const;  // all of them: the same on every replica
+    std::int64_t removed() const;                       // gaps from the start on; a later Trim makes it too few
     std::string encode() const;
     static Result<PartitionState> decode(std::string_view bytes);  // corrupt
 };
@@ -108,6 +158,11 @@ class PartitionLog {
     // times are all before `append_ms` (end_offset() when that is all of them); start_offset() when there is none. What
     // is queued does not count.
     virtual std::int64_t offset_before(std::int64_t append_ms) const = 0;
+    // The next append begins a new segment. Flush before. Errors: as flush().
+    virtual Status seal() = 0;
+    virtual RewriteState& rewrites() = 0;
+    // A rewritten segment takes the place of those with its offsets. Returns paths, as advance_start() does.
+    virtual std::vector<std::string> adopt(const SegmentState& rewritten) = 0;
 };
 
 // Where a reader may read up to: written with the applied index, so that one read sees one index.
@@ -115,9 +170,13 @@ struct ReadBound {
     std::int64_t start_offset = 0;
     std::int64_t end_offset = 0;
     std::int64_t last_segment = 0;  // base offset of the segment that holds the end
-    std::uint64_t last_bytes = 0;   // its length at that index
+    std::uint64_t last_bytes = 0;   // its length at that index. Without an open segment: end_offset, and 0
+    // Set: exactly this generation of last_segment is read. Else the newest that the folder has of each segment.
+    std::optional<std::uint64_t> generation = std::nullopt;
+    SegmentName last_name() const { return {last_segment, generation > 0U ? end_offset : 0, generation.value_or(0)}; }
 };
 ReadBound read_bound(const PartitionState& state);
+ReadBound segment_bound(const PartitionState& state, std::size_t segment);  // of a partition that has only this one
 
 struct ReadRange {
     std::int64_t from_offset = 0;
@@ -141,7 +200,8 @@ class PartitionReader {
     virtual Result<std::optional<std::string_view>> next() = 0;
 };
 
-std::string index_path(const std::string& partition_dir, std::int64_t base_offset);
+// The open range ends at `end` of the log: it becomes one more of an index's `entries`.
+void close_index_range(OpenIndexRange& range, std::uint64_t end, std::string& entries);
 // Checks the first `bytes` of an index against the checksums of its entries. Errors: corrupt, not_found, io.
 Status check_index(os::Disk& disk, const std::string& path, std::uint64_t bytes);
 // `segment`, here and below, is the bound of a partition that has only that segment. The intact entries of its index.

@@ -7,8 +7,10 @@
 #include "record/zstd_frame.h"
 
 #include <algorithm>
+#include <charconv>
 #include <optional>
 #include <span>
+#include <tuple>
 #include <utility>
 
 namespace weir::log {
@@ -153,24 +155,50 @@ Status write_compressed(os::File& from, os::File& to, const std::function<Status
     return to.sync();
 }
 
-}  // namespace
-
-std::string segment_path(const std::string& partition_dir, std::int64_t base_offset) {
-    return partition_dir + "/" + detail::numbered_name(static_cast<std::uint64_t>(base_offset), ".log");
+std::string file_name_of(const SegmentName& name, std::string_view suffix) {
+    std::string text = detail::numbered_name(static_cast<std::uint64_t>(name.base_offset), "");
+    if (name.generation > 0) text += '_' + std::to_string(name.end_offset) + '_' + std::to_string(name.generation);
+    return text.append(suffix);
 }
 
-Result<std::vector<std::int64_t>> list_segments(os::Disk& disk, const std::string& partition_dir) {
-    std::vector<std::int64_t> bases;
+}  // namespace
+
+std::optional<SegmentName> SegmentName::parse(std::string_view file, std::string_view suffix) {
+    const auto base = detail::parse_numbered_name(file.substr(0, detail::number_digits), "");
+    if (!base) return std::nullopt;
+    SegmentName name{static_cast<std::int64_t>(*base)};
+    const char *at = file.data() + detail::number_digits, *const end = file.data() + file.size();
+    if (at != end && *at == '_') at = std::from_chars(at + 1, end, name.end_offset).ptr;
+    if (at != end && *at == '_') std::from_chars(at + 1, end, name.generation);
+    if (name.generation > 0 && name.end_offset <= name.base_offset) return std::nullopt;
+    return file_name_of(name, suffix) == file ? std::optional(name) : std::nullopt;
+}
+
+std::string segment_path(const std::string& partition_dir, const SegmentName& name) {
+    return partition_dir + "/" + file_name_of(name, ".log");
+}
+
+std::string index_path(const std::string& partition_dir, const SegmentName& name) {
+    return partition_dir + "/" + file_name_of(name, ".idx");
+}
+
+Result<std::vector<SegmentName>> list_segments(os::Disk& disk, const std::string& partition_dir) {
+    std::vector<SegmentName> all, newest;
     // A listing can miss both names of a segment that is compressed while it runs. The next one has the new name.
     for (int listing = 0; listing < 2; ++listing) {
-        for (const std::string& name : TRY(disk.list(partition_dir))) {
-            const auto base = detail::parse_numbered_name(name, name.ends_with(".log") ? ".log" : ".log.zst");
-            if (base) bases.push_back(static_cast<std::int64_t>(*base));
-        }
+        for (const std::string& file : TRY(disk.list(partition_dir)))
+            if (const auto name = SegmentName::parse(file, file.ends_with(".log") ? ".log" : ".log.zst"))
+                all.push_back(*name);
     }
-    std::ranges::sort(bases);
-    bases.erase(std::unique(bases.begin(), bases.end()), bases.end());
-    return bases;
+    // A rewrite replaces whole segments, so it comes before all of them in this order.
+    std::ranges::sort(all, [](const SegmentName& a, const SegmentName& b) {
+        return std::tie(a.base_offset, b.end_offset, b.generation) <
+               std::tie(b.base_offset, a.end_offset, a.generation);
+    });
+    for (const SegmentName& name : all)
+        if (newest.empty() || name.base_offset >= std::max(newest.back().end_offset, newest.back().base_offset + 1))
+            newest.push_back(name);
+    return newest;
 }
 
 Result<std::unique_ptr<os::File>> open_segment(os::Disk& disk, const std::string& path) {

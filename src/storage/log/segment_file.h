@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,10 +24,20 @@ namespace weir::log {
 
 constexpr std::string_view compressed_suffix = ".zst";
 
-std::string segment_path(const std::string& partition_dir, std::int64_t base_offset);  // ends with .log
+// <base>, or <base>_<end>_<generation> once it was rewritten (rewrite.h).
+struct SegmentName {
+    std::int64_t base_offset = 0;
+    std::int64_t end_offset = 0;  // 0, like the generation, unless it was rewritten
+    std::uint64_t generation = 0;
+    bool operator==(const SegmentName&) const = default;
+    // nullopt: `file` is not such a name with this suffix.
+    static std::optional<SegmentName> parse(std::string_view file, std::string_view suffix);
+};
+std::string segment_path(const std::string& partition_dir, const SegmentName& name);  // ends with .log
+std::string index_path(const std::string& partition_dir, const SegmentName& name);
 
-// The base offsets of a partition's segments, ascending. Errors: not_found, io.
-Result<std::vector<std::int64_t>> list_segments(os::Disk& disk, const std::string& partition_dir);
+// A partition's segments, ascending, without those that a rewritten one replaces. Errors: not_found, io.
+Result<std::vector<SegmentName>> list_segments(os::Disk& disk, const std::string& partition_dir);
 
 // The uncompressed bytes of the segment at `path`, which may name either form. For reading by one thread.
 // Errors: not_found, corrupt, io.

@@ -113,6 +113,14 @@ bool walk_headers(std::string_view at, F&& on_header) {
     return at.empty();
 }
 
+// Writes the header, with the length and the CRC of what `batch` holds.
+void put_header(BatchHeader header, std::string& batch) {
+    header.batch_length = static_cast<std::int32_t>(batch.size() - length_prefix_bytes);
+    std::memcpy(batch.data(), &header, sizeof header);
+    header.crc = crc32c(0, std::string_view(batch).substr(crc_begin));
+    std::memcpy(batch.data(), &header, sizeof header);
+}
+
 }  // namespace
 
 void BatchBuilder::reset() {
@@ -202,7 +210,6 @@ std::string_view BatchBuilder::finish(std::int64_t base_offset, std::int32_t lea
     }
     BatchHeader header;
     header.base_offset = base_offset;
-    header.batch_length = static_cast<std::int32_t>(batch.size() - length_prefix_bytes);
     header.leader_epoch = leader_epoch;
     header.magic = magic_v2;
     header.attributes = static_cast<std::int16_t>(static_cast<int>(codec) | static_cast<int>(reader) << 8);
@@ -213,9 +220,7 @@ std::string_view BatchBuilder::finish(std::int64_t base_offset, std::int32_t lea
     header.producer_epoch = -1;
     header.base_sequence = -1;
     header.count = count_;
-    std::memcpy(batch.data(), &header, sizeof header);
-    header.crc = crc32c(0, std::string_view(batch).substr(crc_begin));
-    std::memcpy(batch.data(), &header, sizeof header);
+    put_header(header, batch);
     return batch;
 }
 
@@ -260,9 +265,7 @@ void adopt_batch(std::string& batch, std::int64_t max_timestamp_ms, ReaderVersio
     std::memcpy(&header, batch.data(), sizeof header);
     header.attributes = static_cast<std::int16_t>((header.attributes & 7) | static_cast<int>(reader) << 8);
     header.max_timestamp_ms = max_timestamp_ms;
-    std::memcpy(batch.data(), &header, sizeof header);
-    header.crc = crc32c(0, std::string_view(batch).substr(crc_begin));
-    std::memcpy(batch.data(), &header, sizeof header);
+    put_header(header, batch);
 }
 
 void mark_append_time(std::string& batch) {
@@ -270,9 +273,59 @@ void mark_append_time(std::string& batch) {
     BatchHeader header;
     std::memcpy(&header, batch.data(), sizeof header);
     header.attributes = static_cast<std::int16_t>(header.attributes | log_append_time_bit);
-    std::memcpy(batch.data(), &header, sizeof header);
-    header.crc = crc32c(0, std::string_view(batch).substr(crc_begin));
-    std::memcpy(batch.data(), &header, sizeof header);
+    put_header(header, batch);
+}
+
+Result<std::string> filter_batch(const BatchView& batch, const std::function<bool(const Record&)>& keeps) {
+    RecordIterator records = TRY(RecordIterator::open(batch, limits::batch_bytes_max));
+    std::string kept;
+    std::int32_t count = 0;
+    std::int64_t max_ms = INT64_MIN;
+    const char* begin = records.bytes().data();
+    for (Record record; TRY(records.next(record));) {
+        const char* const end = record.headers.data() + record.headers.size();
+        if (keeps(record)) {
+            kept.append(begin, end);
+            max_ms = std::max(max_ms, record.timestamp_ms);
+            count++;
+        }
+        begin = end;
+    }
+    if (count == 0) return std::string();
+    if (count == batch.header.count) return std::string(batch.bytes);
+    Codec codec = batch.codec();
+    if (codec == Codec::gzip || codec == Codec::snappy)
+        codec = batch_header_bytes + kept.size() > limits::batch_bytes_max ? Codec::zstd : Codec::none;
+    std::string out(batch_header_bytes, '\0');
+    TRY(deflate(codec, kept, out));
+    BatchHeader header = batch.header;
+    header.attributes = static_cast<std::int16_t>((header.attributes & ~7) | static_cast<int>(codec));
+    header.count = count;
+    if ((header.attributes & log_append_time_bit) == 0) header.max_timestamp_ms = max_ms;
+    put_header(header, out);
+    return out;
+}
+
+std::string empty_batch(std::int64_t from, std::int64_t to, std::int32_t leader_epoch) {
+    BatchHeader header{};
+    header.base_offset = from;
+    header.leader_epoch = leader_epoch;
+    header.magic = magic_v2;
+    header.base_timestamp_ms = header.max_timestamp_ms = header.producer_id = -1;
+    header.producer_epoch = -1;
+    header.base_sequence = -1;
+    std::string batch(bytes_of(header));
+    extend_batch(batch, to);
+    return batch;
+}
+
+void extend_batch(std::string& batch, std::int64_t to) {
+    CHECK(batch.size() >= batch_header_bytes);
+    BatchHeader header;
+    std::memcpy(&header, batch.data(), sizeof header);
+    CHECK(to > header.base_offset && to - header.base_offset <= INT32_MAX);
+    header.last_offset_delta = static_cast<std::int32_t>(to - header.base_offset - 1);
+    put_header(header, batch);
 }
 
 void place_batch(std::string& batch, std::int64_t base_offset, std::int32_t leader_epoch) {

@@ -125,6 +125,16 @@ struct Record {
     std::uint8_t follows = 0;
 };
 
+// Gaps, as Kafka's compaction leaves them: a batch keeps its range of offsets, and has fewer records.
+//
+// The batch with only the records that `keeps` wants, which it is asked about in order. Empty: none is left. What was
+// gzip or snappy is no longer compressed. Errors: as RecordIterator.
+Result<std::string> filter_batch(const BatchView& batch, const std::function<bool(const Record&)>& keeps);
+// One without records for the offsets from `from` up to `to`, at most INT32_MAX of them.
+std::string empty_batch(std::int64_t from, std::int64_t to, std::int32_t leader_epoch);
+// Its range of offsets ends before `to` from now on. The CRC follows.
+void extend_batch(std::string& batch, std::int64_t to);
+
 // The headers of a record. Errors: corrupt.
 Result<std::vector<Header>> read_headers(std::string_view raw);
 // The value of the last header of this name; data() == nullptr: there is none, or it is null.

@@ -35,7 +35,7 @@ struct SealedPartition {
         state = partition->state();
         REQUIRE(state.segments.size() == 3);
     }
-    std::string path(std::size_t segment) const { return log::segment_path(dir, state.segments[segment].base_offset); }
+    std::string path(std::size_t segment) const { return log::segment_path(dir, state.segments[segment].name()); }
     Status compress(
         std::size_t segment, const std::function<Status()>& go_on = [] { return Status(); }) {
         return log::compress_segment(disk, path(segment), "/data/scratch", go_on);
@@ -76,7 +76,7 @@ TEST_CASE("a compressed segment reads as it did, also for a reader that began be
 TEST_CASE("a start keeps the plain form of a segment that has both, and removes those that are not listed") {
     SealedPartition p;
     test::ok(os::replace_file(p.disk, p.path(0) + ".zst", "anything"));
-    test::ok(os::replace_file(p.disk, log::segment_path(p.dir, 999) + ".zst", "anything"));
+    test::ok(os::replace_file(p.disk, log::segment_path(p.dir, {999}) + ".zst", "anything"));
     CHECK(test::ok(p.reads_back()));
     p.reopen();
     for (const std::string& name : test::ok(p.disk.list(p.dir)))

@@ -239,12 +239,11 @@ Result<std::string> Doctor::check_segments(ObjectId id, const apply::StreamRecor
                 return corrupt(dir + ": the batch at offset " + std::to_string(base) + " should begin at " +
                                std::to_string(next));
             }
-            const std::int64_t count = batch.next_offset() - base;
-            next += count;
-            (is_dead ? dead : events) += count;
+            next = batch.next_offset();
+            (is_dead ? dead : events) += batch.header.count;
             bytes += static_cast<double>(bytes_of_batch->size());
         }
-        if (state.start_offset < state.end_offset && next != state.end_offset) {
+        if (state.start_offset < state.end_offset && next < state.end_offset) {
             return corrupt(dir + " ends at offset " + std::to_string(std::max<std::int64_t>(next, 0)) +
                            ", the checkpoint says " + std::to_string(state.end_offset));
         }
@@ -260,7 +259,7 @@ Result<std::string> Doctor::check_indexes(ObjectId id, const apply::StreamRecord
     for (PartitionNo number = dead_letter_partition; number < partition_count; ++number) {
         for (const log::SegmentState& segment : partition_of(stream, number).segments) {
             if (segment.index_bytes == 0) continue;
-            const std::string path = log::index_path(apply::partition_dir(shard_dir_, id, number), segment.base_offset);
+            const std::string path = log::index_path(apply::partition_dir(shard_dir_, id, number), segment.name());
             const Status index = log::check_index(disk_, path, segment.index_bytes);
             // Only an aid. Who removed one that was damaged, as the advice says, hears that it was right.
             const bool is_missing = !index && index.error().code == Errc::not_found;

@@ -130,6 +130,11 @@ struct SectionWords {
         return "partition " + std::to_string(s.partition) + " of " + s.stream.file_text() + " starts at " +
                std::to_string(s.offset);
     }
+    std::string operator()(const log::Remove& s) const {
+        return "remove " + people_count_of(std::ssize(s.offsets), "range") + " of offsets from partition " +
+               std::to_string(s.partition) + " of " + s.stream.file_text();
+    }
+    std::string operator()(const log::Compact& s) const { return "compact " + s.stream.file_text(); }
     std::string operator()(const log::Tick& s) const { return "tick of " + s.stream.file_text(); }
     std::string operator()(const log::Flush& s) const { return "flush " + s.view.file_text(); }
     std::string operator()(const log::ObjectPut& s) const {

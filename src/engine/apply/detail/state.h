@@ -118,7 +118,7 @@ struct Applier::Stream {
     // The journal goes as far as every partition went, and at most to `before_ms`. Returns the files to unlink.
     std::vector<std::string> trim_journal(std::int64_t before_ms) {
         for (PartitionNo p = dead_letter_partition; p < static_cast<PartitionNo>(partitions.size()); p++) {
-            const auto& segments = partition(p).state().segments;
+            const std::vector<log::SegmentState> segments = partition(p).state().stated_segments();
             if (!segments.empty()) before_ms = std::min(before_ms, segments.front().first_append_ms);
         }
         return journal->advance_before(before_ms);

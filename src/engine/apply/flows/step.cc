@@ -1,4 +1,5 @@
 #include "apply/detail/decode.h"
+#include "apply/detail/rewrites.h"
 #include "apply/flows/build.h"
 #include "apply/flows/flows.h"
 #include "base/limits.h"
@@ -98,6 +99,7 @@ Status Applier::Flows::read(Stream& stream, Entry& entry, View& reader, bool wan
             if (log.state().end_offset <= batch.place.base_offset) TRY(self_.flush_logs());
             bytes = TRY(entry.stored->at(*stream.def, batch.place.partition, log.state(), batch.place.base_offset));
         }
+        if (bytes.empty()) continue;  // all of its events were removed
         const stream::PartitionRows place{batch.place.partition, batch.place.base_offset, nullptr, {}, entry.append_ms};
         BatchParts parts(place, log.start_offset(), bytes, wants_records, on_rows);
         if (batch.carried != nullptr) {
@@ -331,7 +333,7 @@ Result<std::int64_t> Applier::Flows::run_builds() {
     };
     std::vector<View*> due;
     for (auto& [id, view] : self_.views_) {
-        if (!view->build) continue;
+        if (!view->build || (!view->stopped() && Rewrites::hold_up(*view))) continue;
         if (is_behind(*view) || (is_turn && !view->build->has_caught_up()))
             due.push_back(view.get());
         else if (!is_paused && !view->build->has_caught_up())
@@ -365,7 +367,8 @@ Result<std::int64_t> Applier::Flows::run_builds() {
 
 // Build::feed(). Damage in old events ends the flow that needs them, and not the node: it would end each start, too.
 Result<bool> Applier::Flows::feed_build(View& view, std::int64_t until_us) {
-    auto all = view.build->feed(until_us);
+    const Status rewritten = view.stopped() ? Status() : self_.rewrites_->finish_for(view);
+    auto all = rewritten ? view.build->feed(until_us) : rewritten.error();
     if (all || (all.error().code != Errc::corrupt && all.error().os_errno != EIO)) return all;
     if (self_.options_.can_get_copy) return Error{Errc::corrupt, all.error().detail};
     self_.stop_view(view,

@@ -39,6 +39,9 @@ Result<std::string_view> StoredBatches::at(const record::Stream& stream, Partiti
     if (oversized_) readers_.erase(*oversized_);
     oversized_.reset();
     Reader& reader = readers_[{stream.id, partition}];
+    if (base_offset < state.rewrites.sealed_below && base_offset > reader.last_offset &&
+        base_offset < reader.next_offset)
+        return std::string_view();
     if (base_offset < reader.next_offset) reader.batches.reset();
     for (bool opened = false;;) {
         if (!reader.batches) {
@@ -52,9 +55,12 @@ Result<std::string_view> StoredBatches::at(const record::Stream& stream, Partiti
         if (const auto bytes = TRY(reader.batches->next())) {
             const record::BatchView batch = TRY(record::read_batch(*bytes));
             reader.next_offset = batch.next_offset();
-            if (batch.header.base_offset < base_offset) continue;
+            reader.last_offset = batch.header.base_offset;
+            if (reader.next_offset <= base_offset) continue;
             if (bytes->size() > block_bytes_) oversized_ = Place{stream.id, partition};
-            if (batch.header.base_offset == base_offset) return *bytes;
+            if (reader.last_offset == base_offset) return *bytes;
+            if (reader.last_offset < base_offset && base_offset < state.rewrites.sealed_below)
+                return std::string_view();
         }
         reader.batches.reset();  // at its bound, which may be older than the batch
         if (opened) {
@@ -72,12 +78,26 @@ Status BatchParts::add(const record::ColumnBatch& columns) {
 }
 
 Status BatchParts::add(const record::ColumnBatch& columns, std::span<const std::uint32_t> rows) {
-    if (wants_records_ && !iterator_)
-        iterator_ = TRY(record::RecordIterator::open(TRY(record::read_batch(batch_)), limits::batch_bytes_max));
+    const record::BatchView batch = TRY(record::read_batch(batch_));
+    const bool has_gaps = batch.header.count <= batch.header.last_offset_delta;
+    if ((wants_records_ || has_gaps) && !iterator_)
+        iterator_ = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
     records_.resize(iterator_ ? rows.size() : 0);
     for (record::Record& record : records_)
         if (!iterator_ || !TRY(iterator_->next(record)))
             return Error{Errc::corrupt, "a batch has fewer records than rows"};
+    if (!has_gaps) return hand_on(columns, rows, records_);
+    for (std::size_t first = 0, end = 1; first < rows.size(); first = end++) {
+        while (end < rows.size() && records_[end].offset == records_[end - 1].offset + 1)
+            end++;
+        next_.base_offset = records_[first].offset;
+        TRY(hand_on(columns, rows.subspan(first, end - first), std::span(records_).subspan(first, end - first)));
+    }
+    return {};
+}
+
+Status BatchParts::hand_on(const record::ColumnBatch& columns, std::span<const std::uint32_t> rows,
+                           std::span<const record::Record> records) {
     const auto count = static_cast<std::int64_t>(rows.size());
     const std::int64_t gone = std::clamp<std::int64_t>(start_offset_ - next_.base_offset, 0, count);
     stream::PartitionRows part = next_;
@@ -86,7 +106,7 @@ Status BatchParts::add(const record::ColumnBatch& columns, std::span<const std::
     part.rows = rows.subspan(static_cast<std::size_t>(gone));
     next_.base_offset += count;
     if (part.rows.empty()) return {};
-    return on_rows_(part, std::span(records_).last(std::min(records_.size(), part.rows.size())));
+    return on_rows_(part, records.last(wants_records_ ? part.rows.size() : 0));
 }
 
 }  // namespace weir::apply

@@ -53,7 +53,8 @@ class StoredBatches {
           shard_dir_(std::move(shard_dir)),
           block_bytes_(std::min(limits::mib, 16 * limits::mib / std::max<std::size_t>(partitions, 1))) {}
 
-    // Valid until the next call. Errors: corrupt (there is no such batch), and as log::PartitionReader.
+    // Valid until the next call. Empty: a rewrite has removed all its events.
+    // Errors: corrupt (there is no such batch), and as log::PartitionReader.
     Result<std::string_view> at(const record::Stream& stream, PartitionNo partition, const log::PartitionState& state,
                                 std::int64_t base_offset);
 
@@ -64,7 +65,7 @@ class StoredBatches {
     std::size_t block_bytes_;
     struct Reader {
         std::unique_ptr<log::PartitionReader> batches;
-        std::int64_t next_offset = 0;
+        std::int64_t last_offset = 0, next_offset = 0;  // the range of the batch that was read last
     };
     std::map<Place, Reader> readers_;
     std::optional<Place> oversized_;  // its reader holds a batch above block_bytes_
@@ -73,7 +74,7 @@ class StoredBatches {
 // `records` is empty unless they were asked for.
 using OnRows = std::function<Status(const stream::PartitionRows& rows, std::span<const record::Record> records)>;
 
-// Hands on the parts of one batch in order, without the events below the partition's start.
+// Hands on the parts of one batch in order, each without a gap, and without the events below the partition's start.
 class BatchParts {
   public:
     // `place`: partition, base offset and append time. `batch` and `on_rows` outlive this object.
@@ -86,6 +87,9 @@ class BatchParts {
     Status add(const record::ColumnBatch& columns);  // all of its rows
 
   private:
+    Status hand_on(const record::ColumnBatch& columns, std::span<const std::uint32_t> rows,
+                   std::span<const record::Record> records);
+
     stream::PartitionRows next_;
     std::int64_t start_offset_;
     std::string_view batch_;

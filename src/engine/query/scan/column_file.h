@@ -16,6 +16,7 @@
 //   "payload".*                      every member of "payload" that is not listed is NULL in every row
 #pragma once
 
+#include "apply/tables.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "os/disk.h"
@@ -45,12 +46,7 @@ struct ColumnFileName {
     std::string text() const;
 };
 
-inline std::string columns_dir(const std::string& shard_dir) {
-    return shard_dir + "/columns";
-}
-inline std::string columns_dir(const std::string& shard_dir, ObjectId stream, PartitionNo partition) {
-    return columns_dir(shard_dir) + "/" + stream.file_text() + "/p" + std::to_string(partition);
-}
+using apply::columns_dir;
 
 // By `from`, the longest first. A folder that cannot be read has none.
 std::vector<ColumnFileName> list_column_files(os::Disk& disk, const std::string& dir);

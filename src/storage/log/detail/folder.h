@@ -19,6 +19,8 @@
 namespace weir::log::detail {
 
 constexpr std::size_t number_digits = 20;  // of the greatest u64, so that names sort as their numbers do
+// In a partition's folder. No copy takes a file with a dash in its name.
+constexpr std::string_view rewrite_scratch_name = "being-rewritten";
 
 inline std::string numbered_name(std::uint64_t number, std::string_view suffix) {
     std::string digits = std::to_string(number);

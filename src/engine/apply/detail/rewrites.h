@@ -1,0 +1,70 @@
+// Applies Remove and Compact, and has this node's segments rewritten for them (log/rewrite.h). Private to the room.
+//
+// An entry only seals the partition and notes what goes, which is the same on every replica. Then one rewrite at a time
+// runs beside apply. Its files are adopted, a checkpoint lists them, and the old ones are unlinked.
+//
+// What a flow is built from must not depend on how far that has come. So a build waits for its node's rewrites, and
+// both entries are refused while a flow is being built. Owner: the apply thread.
+#pragma once
+
+#include "apply/applier.h"
+#include "apply/detail/state.h"
+#include "log/rewrite.h"
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::apply {
+
+class Applier::Rewrites {
+  public:
+    explicit Rewrites(Applier& applier) : self_(applier) {}
+
+    // Errors are answers, except io and disk_full: not_found, invalid_argument, conflict, building.
+    Status remove(const log::Remove& remove, std::int64_t append_ms);
+    Status compact(const log::Compact& compact, std::int64_t append_ms);
+    std::vector<log::Compact> due_compactions(std::int64_t now_ms) const;
+
+    void recover();  // when reads begin
+    void settle();   // adopts, unlinks and begins what is due
+    bool is_busy() const { return !due_.empty(); }
+
+    static bool hold_up(const View& view);  // rewrites wait in a stream that it reads
+    // Does those here and now, for the entry "view live". Errors: as log::Rewrite::step().
+    Status finish_for(const View& view);
+
+  private:
+    using Place = std::pair<ObjectId, PartitionNo>;
+    struct Job;
+    struct Compaction;
+    struct Replaced {  // files that wait for a checkpoint
+        std::vector<std::string> paths;
+        std::uint64_t bytes = 0;
+        std::uint64_t checkpoints = 0;  // the count of them that must be done
+        LogIndex removed_at;            // 0: by a compaction
+    };
+
+    Result<Stream*> stream_to_change(ObjectId id) const;
+    log::PartitionLog* find(const Place& place) const;
+    Compaction compaction_of(const Stream& stream, std::int64_t now_ms) const;
+    void add(Stream& stream, PartitionNo partition, log::Removal removal, std::int64_t append_ms);
+    void show(const Place& place);
+    void begin(const Place& place);
+    void begin_next();
+    Status adopt();
+    void unlink_replaced();
+    void publish();
+
+    Applier& self_;
+    std::map<Place, std::int64_t> due_;  // partitions with removals that wait, and from when on they may be tried
+    Place last_;
+    std::shared_ptr<Job> job_;
+    std::deque<Replaced> replaced_;
+};
+
+}  // namespace weir::apply

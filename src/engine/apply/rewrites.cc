@@ -1,0 +1,405 @@
+#include "apply/detail/rewrites.h"
+
+#include "apply/flows/flows.h"
+#include "apply/tables.h"
+#include "obs/log.h"
+#include "sql/topic.h"
+
+#include <algorithm>
+#include <atomic>
+#include <charconv>
+#include <functional>
+#include <optional>
+#include <tuple>
+
+namespace weir::apply {
+namespace {
+
+constexpr std::uint64_t merged_bytes_max = 8 * limits::mib;
+// As in Kafka, a little that was just written is not compacted.
+constexpr std::uint64_t ripe_segment_bytes = limits::mib;
+constexpr std::int64_t rewrite_again_us = 10'000'000;
+
+// Neighbours below the offset `below` become one while they are small. RETAIN cuts whole segments, so none may cover
+// more time than `options` allow.
+void merge_small(std::vector<log::SegmentState>& stated, std::int64_t below, const log::PartitionOptions& options) {
+    std::vector<log::SegmentState> merged;
+    for (const log::SegmentState& next : stated) {
+        if (merged.empty() || next.base_offset >= below ||
+            merged.back().log_bytes + next.log_bytes > std::min(merged_bytes_max, options.segment_bytes) ||
+            next.last_append_ms - merged.back().first_append_ms >= options.segment_ms) {
+            merged.push_back(next);
+            continue;
+        }
+        log::SegmentState& both = merged.back();
+        both.log_bytes += next.log_bytes;
+        both.min_time_ms = std::min(both.min_time_ms, next.min_time_ms);
+        both.max_time_ms = std::max(both.max_time_ms, next.max_time_ms);
+        both.last_append_ms = next.last_append_ms;
+    }
+    stated = std::move(merged);
+}
+
+// Their names begin with <from>-<to> (query/scan/column_file.h).
+Status remove_column_files(os::Disk& disk, const std::string& dir, const std::vector<log::SegmentState>& rewritten) {
+    const auto names = disk.list(dir);
+    if (!names) return names.error().code == Errc::not_found ? Status() : names.error();
+    for (const std::string& name : names.value()) {
+        log::OffsetRange has;
+        const char* const end = name.data() + name.size();
+        const char* const dash = std::from_chars(name.data(), end, has.from).ptr;
+        if (dash != end) std::from_chars(dash + 1, end, has.to);
+        const auto segment = std::ranges::upper_bound(rewritten, has.from, {}, &log::SegmentState::end_offset);
+        if (segment == rewritten.end() || segment->base_offset >= has.to) continue;
+        if (Status gone = disk.remove(dir + "/" + name); !gone && gone.error().code != Errc::not_found) return gone;
+    }
+    Status synced = disk.sync_dir(dir);
+    return synced || synced.error().code == Errc::not_found ? Status() : synced;
+}
+
+}  // namespace
+
+// Whoever runs a step owns it while `is_running`.
+struct Applier::Rewrites::Job {
+    Job(Place of, log::Rewrite&& work, std::string columns)
+        : place(std::move(of)), rewrite(std::move(work)), columns_dir(std::move(columns)) {}
+
+    void step(os::Disk& disk, const std::function<bool()>& may_go_on) {
+        auto stepped = rewrite.step(disk, [&] {
+            return may_go_on() && !is_dropped ? Status() : Error{Errc::cancelled, "the rewrite was interrupted"};
+        });
+        made = stepped ? std::move(stepped).value() : std::vector<log::SegmentState>();
+        status = stepped ? remove_column_files(disk, columns_dir, made) : stepped.error();
+        if (!status && !made.empty()) status = disk.remove_tree(columns_dir);
+        has_stepped = true;
+        is_running = false;
+        is_running.notify_all();
+    }
+
+    const Place place;
+    log::Rewrite rewrite;
+    const std::string columns_dir;
+    std::vector<log::SegmentState> made;
+    Status status;
+    bool has_stepped = false;  // and that was not adopted yet
+    std::atomic<bool> is_running{false}, is_dropped{false};
+};
+
+// A topic's configs at one time: each age as the latest append time that has it.
+struct Applier::Rewrites::Compaction {
+    std::int64_t may_ms = 0, must_ms = 0, ripe_ms = 0, expired_ms = 0;
+    std::uint64_t ripe_bytes = 0;
+    double dirty_ratio = 0;
+
+    bool has_expired(const log::RewriteState& state) const {
+        return state.expiring.offset > state.expired.offset && state.expiring.append_ms <= expired_ms;
+    }
+    bool is_due(const log::PartitionState& state) const {
+        std::uint64_t clean = 0, dirty = 0;
+        bool is_late = false;
+        for (const log::SegmentState& segment : state.segments) {
+            if (segment.base_offset < state.rewrites.compacted_below) {
+                clean += segment.log_bytes;
+                continue;
+            }
+            // The open segment has to be sealed before it can get old enough.
+            const bool is_open = &segment == &state.segments.back() && state.has_open_segment();
+            if ((is_open ? segment.first_append_ms : segment.last_append_ms) > may_ms) break;
+            is_late = is_late || segment.first_append_ms <= must_ms;
+            if (!is_open || segment.log_bytes >= ripe_bytes || segment.first_append_ms <= ripe_ms)
+                dirty += segment.log_bytes;
+        }
+        return is_late || (!state.segments.empty() && has_expired(state.rewrites)) ||
+               (dirty > 0 && static_cast<double>(dirty) >= dirty_ratio * static_cast<double>(clean + dirty));
+    }
+};
+
+Applier::Rewrites::Compaction Applier::Rewrites::compaction_of(const Stream& stream, std::int64_t now_ms) const {
+    const sql::CompactionConfigs configs = sql::compaction_configs(stream.def->schema);
+    const log::Leaps leaps = log::followed(self_.leaps_, now_ms);
+    const auto aged = [&](std::int64_t age_ms) {
+        return log::older_than(*leaps, std::min(age_ms, record::retain_forever_ms), now_ms);
+    };
+    return {aged(configs.lag_ms_min),
+            aged(configs.lag_ms_max),
+            aged(configs.segment_ms),
+            aged(configs.tombstone_ms),
+            std::min(ripe_segment_bytes, static_cast<std::uint64_t>(configs.segment_bytes)),
+            configs.dirty_ratio};
+}
+
+std::vector<log::Compact> Applier::Rewrites::due_compactions(std::int64_t now_ms) const {
+    std::vector<log::Compact> all;
+    for (const auto& [id, stream] : self_.streams_) {
+        if (!stream->def->schema.needs_keys() || Flows::build_that_needs(*stream) != nullptr) continue;
+        const Compaction compaction = compaction_of(*stream, now_ms);
+        for (PartitionNo p = 0; p < std::ssize(stream->partitions); p++) {
+            const log::PartitionState& state = stream->partition(p).state();
+            if (!state.rewrites.waiting.empty() || !compaction.is_due(state)) continue;
+            log::Compact& compact = all.emplace_back(log::Compact{id, p});
+            for (const log::SegmentState& segment : state.segments)
+                if (segment.generation > 0)
+                    compact.sizes.push_back({{segment.base_offset, segment.end_offset}, segment.log_bytes});
+        }
+    }
+    return all;
+}
+
+Result<Applier::Stream*> Applier::Rewrites::stream_to_change(ObjectId id) const {
+    const auto found = self_.streams_.find(id);
+    if (found == self_.streams_.end()) return Error{Errc::not_found, "the stream was dropped"};
+    if (const View* view = Flows::build_that_needs(*found->second))
+        return Error{Errc::building, view->name + " is being built, and needs these events; try again when it is live"};
+    TRY(self_.flush_logs());
+    return found->second.get();
+}
+
+Status Applier::Rewrites::remove(const log::Remove& remove, std::int64_t append_ms) {
+    Stream& stream = *TRY(stream_to_change(remove.stream));
+    log::PartitionLog* const partition = find({remove.stream, remove.partition});
+    std::int64_t end = 0;
+    for (const log::OffsetRange& range : remove.offsets) {
+        if (partition == nullptr || range.from < end || range.to <= range.from || range.to > partition->end_offset())
+            return Error{Errc::invalid_argument, "these are not ascending offsets of " + stream.def->name};
+        end = range.to;
+    }
+    if (partition == nullptr || end <= partition->start_offset()) return {};
+    TRY(partition->seal());
+    add(stream, remove.partition, {0, self_.applied_, remove.offsets}, append_ms);
+    return {};
+}
+
+Status Applier::Rewrites::compact(const log::Compact& compact, std::int64_t append_ms) {
+    Stream& stream = *TRY(stream_to_change(compact.stream));
+    if (!stream.def->schema.needs_keys())
+        return Error{Errc::conflict, stream.def->name +
+                                         " keeps every version of a key. To compact it, first ALTER "
+                                         "STREAM ... SET ('cleanup.policy' = 'compact')"};
+    const Compaction compaction = compaction_of(stream, append_ms);
+    for (PartitionNo p = 0; p < std::ssize(stream.partitions); p++) {
+        log::PartitionLog& partition = stream.partition(p);
+        if (compact.partition != p && compact.partition != log::Compact::all_partitions) continue;
+        if (partition.start_offset() == partition.end_offset()) continue;
+        TRY(partition.seal());
+        show({compact.stream, p});
+        log::RewriteState& state = partition.rewrites();
+        for (const log::Compact::Size& size : compact.sizes) {
+            const auto at =
+                std::ranges::lower_bound(state.stated, size.segment.from, {}, &log::SegmentState::base_offset);
+            if (at == state.stated.end() || at->base_offset != size.segment.from || size.bytes == 0) continue;
+            const std::int64_t end = at + 1 == state.stated.end() ? state.sealed_below : at[1].base_offset;
+            if (end == size.segment.to) at->log_bytes = size.bytes;
+        }
+        const std::int64_t below = std::max(state.compacted_below, partition.offset_before(compaction.may_ms + 1));
+        const bool has_expired = compaction.has_expired(state);
+        if (below == state.compacted_below && !has_expired) continue;
+        if (has_expired) state.expired = state.expiring;
+        if (state.expiring.offset == state.expired.offset) state.expiring = {below, append_ms, self_.applied_};
+        state.compacted_below = below;
+        add(stream, p, {0, self_.applied_, {}, below, state.expired.offset}, append_ms);
+    }
+    return {};
+}
+
+void Applier::Rewrites::add(Stream& stream, PartitionNo partition, log::Removal removal, std::int64_t append_ms) {
+    log::RewriteState& state = stream.partition(partition).rewrites();
+    log::PartitionOptions options = self_.partition_options(*stream.def);
+    if (stream.def->retain_ms == record::retain_forever_ms) options.segment_ms = INT64_MAX;
+    // A segment is compacted as a whole, or not at all.
+    if (removal.is_compaction() || state.compacted_below == 0)
+        merge_small(state.stated, removal.is_compaction() ? state.compacted_below : state.sealed_below, options);
+    removal.number = ++state.removals;
+    state.waiting.push_back(std::move(removal));
+    // As with MAX, their ids are still needed, and can no longer be rebuilt from them.
+    if (partition != dead_letter_partition) stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, append_ms);
+    due_.try_emplace({stream.def->id, partition}, 0);
+    show({stream.def->id, partition});
+}
+
+log::PartitionLog* Applier::Rewrites::find(const Place& place) const {
+    const auto found = self_.streams_.find(place.first);
+    if (found == self_.streams_.end() || place.second < dead_letter_partition ||
+        place.second >= std::ssize(found->second->partitions))
+        return nullptr;
+    return &found->second->partition(place.second);
+}
+
+void Applier::Rewrites::show(const Place& place) {
+    Stream& stream = *self_.streams_.at(place.first);
+    stream.touched_partitions.insert(place.second);
+    self_.touch(stream);
+    self_.unsettled_ = true;
+}
+
+// After a crash, the rows may tell of files that no checkpoint had listed.
+void Applier::Rewrites::recover() {
+    for (const auto& [id, stream] : self_.streams_) {
+        for (PartitionNo p = dead_letter_partition; p < std::ssize(stream->partitions); p++) {
+            const log::RewriteState& state = stream->partition(p).rewrites();
+            if (state.sealed_below > 0) show({id, p});
+            if (!state.waiting.empty()) due_.try_emplace({id, p}, 0);
+        }
+    }
+}
+
+void Applier::Rewrites::begin(const Place& place) {
+    const ApplyOptions& of = self_.options_;
+    log::RewriteOptions options{of.partition.index_interval, std::max(of.dedup_memory / 4, limits::mib),
+                                of.fingerprint_key};
+    options.free_bytes_min = of.disk_min_bytes;
+    job_ = std::make_shared<Job>(
+        place, log::Rewrite(partition_dir(of.dir, place.first, place.second), find(place)->state(), options),
+        columns_dir(of.dir, place.first, place.second));
+    last_ = place;
+}
+
+// Partitions take turns, but a Remove goes before any that only has compactions. Readers must know of the gaps first.
+void Applier::Rewrites::begin_next() {
+    const std::int64_t now_us = self_.clock_.monotonic_us();
+    std::optional<std::tuple<bool, bool, Place>> best;
+    for (const auto& [place, from_us] : due_) {
+        const std::vector<log::Removal>& waiting = find(place)->rewrites().waiting;
+        if (now_us < from_us || waiting.front().index > self_.visible()) continue;
+        const std::tuple rank(std::ranges::all_of(waiting, &log::Removal::is_compaction), place <= last_, place);
+        if (!best || rank < *best) best = rank;
+    }
+    if (best) begin(std::get<Place>(*best));
+}
+
+// What the job's last step has made. Errors: those of that step.
+Status Applier::Rewrites::adopt() {
+    if (!std::exchange(job_->has_stepped, false)) return {};
+    const std::shared_ptr<Job> job = job_;
+    log::PartitionLog* const partition = find(job->place);
+    if (partition == nullptr || !job->status || job->rewrite.is_done()) job_.reset();
+    if (partition == nullptr) return {};  // its folder goes as a whole
+    const log::Removal& removal = job->rewrite.removal();
+    Replaced replaced{{},
+                      partition->bytes(),
+                      self_.counters_.checkpoints + (self_.checkpoint_running_ ? 2 : 1),
+                      removal.is_compaction() ? LogIndex(0) : removal.index};
+    const std::int64_t removed_before = partition->state().removed();
+    for (const log::SegmentState& segment : job->made) {
+        for (std::string& path : partition->adopt(segment))
+            replaced.paths.push_back(std::move(path));
+        replaced.bytes += segment.log_bytes;
+    }
+    replaced.bytes -= partition->bytes();
+    replaced_.push_back(std::move(replaced));
+    self_.counters_.rewritten_segments += job->made.size();
+    self_.counters_.removed_records +=
+        static_cast<std::uint64_t>(std::max<std::int64_t>(partition->state().removed() - removed_before, 0));
+    if (job->status && job->rewrite.is_done())
+        std::erase_if(partition->rewrites().waiting,
+                      [&removal](const log::Removal& one) { return one.number <= removal.number; });
+    show(job->place);
+    self_.changed_beside_log_ = true;
+    return job->status;
+}
+
+// At once: a reader that misses an old file goes on in the new one.
+void Applier::Rewrites::unlink_replaced() {
+    for (; !replaced_.empty() && replaced_.front().checkpoints <= self_.counters_.checkpoints; replaced_.pop_front()) {
+        const std::vector<std::string>& paths = replaced_.front().paths;
+        for (const std::string& path : paths) {
+            const Status gone = log::remove_log_file(self_.disk_, path);
+            if (gone || gone.error().code == Errc::not_found) continue;
+            obs::log(obs::Level::warning, "unlink_failed", {{"path", path}, {"error", gone.error().detail}});
+            replaced_.front().checkpoints = self_.counters_.checkpoints + 1;
+            self_.changed_beside_log_ = true;
+            return;
+        }
+        if (!paths.empty()) (void)self_.disk_.sync_dir(os::parent_of(paths.front()));  // else a start removes them
+    }
+}
+
+void Applier::Rewrites::settle() {
+    unlink_replaced();
+    if (job_ && find(job_->place) == nullptr) job_->is_dropped = true;
+    // At a stop the last checkpoint may be made already. The next start removes the new files.
+    const bool may_work = !self_.paused_ && !(job_ && job_->is_running);
+    if (may_work && job_) {
+        const Place place = job_->place;
+        if (const Status adopted = adopt(); !adopted) {
+            obs::log(obs::Level::error, "rewrite_failed",
+                     {{"stream", self_.streams_.at(place.first)->def->name},
+                      {"error", adopted.error().detail},
+                      {"what", "deleted and compacted events stay on this node until a later try succeeds"}});
+            if (adopted.error().code == Errc::corrupt || adopted.error().code == Errc::not_found)
+                self_.disk_.report_damage(adopted.error());
+            due_[place] = self_.clock_.monotonic_us() + rewrite_again_us;
+        }
+    }
+    std::erase_if(due_, [this](const auto& one) {
+        return find(one.first) == nullptr || find(one.first)->rewrites().waiting.empty();
+    });
+    std::uint64_t replaced_bytes = 0;
+    bool is_awaited = false;
+    for (const Replaced& one : replaced_) {
+        replaced_bytes += one.bytes;
+        is_awaited = is_awaited || one.removed_at != LogIndex(0);
+    }
+    const bool has_room = replaced_bytes < log::RewriteOptions().step_bytes;
+    if ((is_awaited || !has_room) && self_.changed_beside_log_) self_.checkpoint_wanted_ = true;
+    if (may_work && has_room && !job_) begin_next();
+    if (may_work && has_room && job_) {
+        job_->is_running = true;
+        RewriteStep step = [job = job_](os::Disk& disk, const auto& may_go_on) { job->step(disk, may_go_on); };
+        if (self_.outputs_.rewrite)
+            self_.outputs_.rewrite(std::move(step));
+        else
+            step(self_.disk_, [] { return true; });
+    }
+    publish();
+}
+
+void Applier::Rewrites::publish() {
+    std::uint64_t through = self_.applied_.value, waiting = 0;
+    for (const auto& [place, from_us] : due_) {
+        for (const log::Removal& removal : find(place)->rewrites().waiting) {
+            if (!removal.is_compaction()) through = std::min(through, removal.index.value - 1);
+            waiting++;
+        }
+    }
+    for (const Replaced& one : replaced_)
+        if (one.removed_at != LogIndex(0)) through = std::min(through, one.removed_at.value - 1);
+    self_.counters_.rewritten_index = through;
+    self_.counters_.rewrites_waiting = waiting;
+}
+
+bool Applier::Rewrites::hold_up(const View& view) {
+    return std::ranges::any_of(view.sources(), [](const Stream* stream) {
+        return std::ranges::any_of(stream->partitions,
+                                   [](const auto& log) { return !log->rewrites().waiting.empty(); });
+    });
+}
+
+Status Applier::Rewrites::finish_for(const View& view) {
+    if (!hold_up(view)) return {};
+    if (job_) {
+        job_->is_running.wait(true);
+        (void)adopt();  // what has failed is tried again
+        job_.reset();
+    }
+    for (const Stream* stream : view.sources()) {
+        for (PartitionNo p = 0; p < std::ssize(stream->partitions); p++) {
+            while (!find({stream->def->id, p})->rewrites().waiting.empty()) {
+                if (!job_) begin({stream->def->id, p});
+                job_->step(self_.disk_, [] { return true; });
+                TRY(adopt());
+            }
+        }
+    }
+    return {};
+}
+
+Status Applier::remove_events(const log::Remove& remove, std::int64_t append_ms) {
+    return rewrites_->remove(remove, append_ms);
+}
+
+std::vector<log::Compact> Applier::due_compactions(std::int64_t now_ms) const {
+    return recovered_ && !paused_ && format() >= Format::v4 ? rewrites_->due_compactions(now_ms)
+                                                            : std::vector<log::Compact>();
+}
+
+}  // namespace weir::apply

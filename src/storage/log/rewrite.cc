@@ -1,0 +1,252 @@
+#include "log/rewrite.h"
+
+#include "base/check.h"
+#include "log/detail/folder.h"
+#include "log/segment_file.h"
+
+#include <algorithm>
+#include <span>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+
+namespace weir::log {
+namespace {
+
+// Where the last record of each key is, for the keys whose hashes lie in a range. The range shrinks until they fit.
+class LastOfKeys {
+  public:
+    LastOfKeys(std::uint64_t least, std::uint64_t greatest, const RewriteOptions& options)
+        : least_(least), greatest_(greatest), options_(options) {}
+    std::uint64_t greatest() const { return greatest_; }
+
+    // Marks the key's record before this one in `outdated`.
+    void add(std::string_view key, std::size_t record, std::vector<bool>& outdated) {
+        const std::uint64_t hash = record::fingerprint(options_.hash_key, key).hi;
+        if (hash < least_ || hash > greatest_) return;
+        for (auto [at, end] = last_.equal_range(hash); at != end; ++at) {
+            if (at->second.first != key) continue;
+            outdated[std::exchange(at->second.second, record)] = true;
+            return;
+        }
+        last_.emplace(hash, std::pair(std::string(key), record));
+        bytes_ += entry_bytes + key.size();
+        while (bytes_ > options_.key_bytes_max && last_.size() > 1 && least_ < greatest_) {
+            greatest_ = least_ + (greatest_ - least_) / 2;
+            std::erase_if(last_, [this](const auto& entry) {
+                if (entry.first > greatest_) bytes_ -= entry_bytes + entry.second.first.size();
+                return entry.first > greatest_;
+            });
+        }
+    }
+
+  private:
+    static constexpr std::size_t entry_bytes = 96;
+    const std::uint64_t least_;
+    std::uint64_t greatest_;
+    const RewriteOptions& options_;
+    std::unordered_multimap<std::uint64_t, std::pair<std::string, std::size_t>> last_;
+    std::size_t bytes_ = 0;
+};
+
+// Holds each batch back until the next one comes, because gaps may extend it.
+class RewrittenFile {
+  public:
+    RewrittenFile(os::Disk& disk, os::File& file, const std::string& dir, const RewriteOptions& options)
+        : disk_(disk), file_(file), dir_(dir), options_(options) {}
+
+    // `kept` is what is left of `batch`, with its records' times.
+    Status add(const record::BatchView& batch, std::string kept, std::int64_t min_ms, std::int64_t max_ms) {
+        const std::int64_t from = batch.header.base_offset, to = batch.next_offset();
+        if (kept.empty() && !held_.empty() && to - held_from_ <= INT32_MAX) {
+            extended_to_ = to;
+            return {};
+        }
+        TRY(release(limits::mib));
+        held_ = kept.empty() ? record::empty_batch(from, to, batch.header.leader_epoch) : std::move(kept);
+        held_from_ = from;
+        if (range_.position == bytes_) range_.base_offset = from;
+        range_.min_time_ms = std::min(range_.min_time_ms, min_ms);
+        range_.max_time_ms = std::max(range_.max_time_ms, max_ms);
+        bytes_ += held_.size();
+        if (bytes_ - range_.position >= options_.index_interval) close_index_range(range_, bytes_, index_);
+        return {};
+    }
+
+    // Returns the index.
+    Result<std::string> finish() {
+        TRY(release(0));
+        TRY(file_.sync());
+        close_index_range(range_, bytes_, index_);
+        return std::move(index_);
+    }
+    std::uint64_t bytes() const { return bytes_; }
+
+  private:
+    Status release(std::size_t written_bytes_min) {
+        if (extended_to_ > 0) record::extend_batch(held_, std::exchange(extended_to_, 0));
+        unwritten_ += held_;
+        if (unwritten_.size() < written_bytes_min) return {};
+        if (TRY(disk_.free_bytes(dir_)) < options_.free_bytes_min + unwritten_.size())
+            return Error{Errc::disk_full, "the disk has no room to rewrite a segment of " + dir_};
+        const std::string_view piece = unwritten_;
+        TRY(file_.write_at(bytes_ - piece.size(), std::span(&piece, 1)));
+        file_.write_behind(bytes_ - piece.size(), piece.size());
+        unwritten_.clear();
+        return {};
+    }
+
+    os::Disk& disk_;
+    os::File& file_;
+    const std::string& dir_;
+    const RewriteOptions& options_;
+    std::string held_, unwritten_, index_;
+    std::int64_t held_from_ = 0, extended_to_ = 0;
+    std::uint64_t bytes_ = 0;  // with those that are not written yet
+    OpenIndexRange range_;
+};
+
+}  // namespace
+
+Rewrite::Rewrite(std::string dir, PartitionState state, RewriteOptions options)
+    : dir_(std::move(dir)), state_(std::move(state)), options_(options) {
+    CHECK(!state_.rewrites.waiting.empty());
+    const Removal& first = state_.rewrites.waiting.front();
+    std::vector<OffsetRange> ranges;
+    for (const Removal& one : state_.rewrites.waiting) {
+        if (one.is_compaction() != first.is_compaction()) break;
+        removal_ = {one.number, first.index, {}, one.compacted_below, one.tombstones_below};
+        ranges.insert(ranges.end(), one.offsets.begin(), one.offsets.end());
+    }
+    std::ranges::sort(ranges, {}, &OffsetRange::from);
+    for (const OffsetRange& range : ranges) {
+        if (removal_.offsets.empty() || removal_.offsets.back().to < range.from) removal_.offsets.push_back(range);
+        removal_.offsets.back().to = std::max(removal_.offsets.back().to, range.to);
+    }
+    const std::int64_t below = first.is_compaction() ? removal_.compacted_below : state_.rewrites.sealed_below;
+    while (end_ < state_.segments.size() && state_.segments[end_].base_offset < below)
+        end_++;
+}
+
+Status Rewrite::read(os::Disk& disk, std::size_t segment, const GoOn& go_on, const OnBatch& on_batch) const {
+    ReadBound bound = segment_bound(state_, segment);
+    bound.start_offset = bound.last_segment;
+    const auto batches = TRY(PartitionReader::open(disk, dir_, bound, {.aside = true, .reports_damage = false}, true));
+    while (const auto bytes = TRY(batches->next())) {
+        TRY(go_on());
+        TRY(on_batch(TRY(record::read_batch(*bytes))));
+    }
+    return {};
+}
+
+// Each pass takes the next range of hashes, as wide as the last one ended up.
+Status Rewrite::find_outdated(os::Disk& disk, const GoOn& go_on) {
+    for (std::uint64_t least = 0, width = UINT64_MAX;;) {
+        LastOfKeys keys(least, least + std::min(width, UINT64_MAX - least), options_);
+        std::size_t number = 0;
+        first_records_ = {0};
+        for (std::size_t segment = 0; segment < end_; segment++) {
+            TRY(read(disk, segment, go_on, [&](const record::BatchView& batch) -> Status {
+                auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
+                for (record::Record one; TRY(records.next(one)); number++) {
+                    if (number == outdated_.size()) outdated_.push_back(false);
+                    if (!one.has_key || one.offset >= removal_.compacted_below) continue;
+                    keys.add(one.key, number, outdated_);
+                    if (!one.has_value && one.offset < removal_.tombstones_below) outdated_[number] = true;
+                }
+                return {};
+            }));
+            first_records_.push_back(number);
+        }
+        if (keys.greatest() == UINT64_MAX) return {};
+        width = keys.greatest() - least;
+        least = keys.greatest() + 1;
+    }
+}
+
+bool Rewrite::is_removed(std::int64_t from, std::int64_t to) const {
+    const auto range = std::ranges::upper_bound(removal_.offsets, from, {}, &OffsetRange::to);
+    return range != removal_.offsets.end() && range->from < to;
+}
+
+bool Rewrite::loses_records(std::size_t segment) const {
+    if (state_.segments[segment].generation >= removal_.number) return false;  // it was done before a restart
+    if (!removal_.is_compaction()) return is_removed(state_.segments[segment].base_offset, state_.end_of(segment));
+    for (std::size_t number = first_records_[segment]; number < first_records_[segment + 1]; number++)
+        if (outdated_[number]) return true;
+    return false;
+}
+
+// The segments from `first` up to `end` become one. Records below the log's start go as well.
+Result<SegmentState> Rewrite::write(os::Disk& disk, std::size_t first, std::size_t end, const GoOn& go_on) const {
+    SegmentState made;
+    made.base_offset = state_.segments[first].base_offset;
+    made.end_offset = state_.end_of(end - 1);
+    made.generation = removal_.number;
+    made.first_append_ms = state_.segments[first].first_append_ms;
+    made.last_append_ms = state_.segments[end - 1].last_append_ms;
+    const std::string scratch = dir_ + "/" + std::string(detail::rewrite_scratch_name);
+    const auto file = TRY(disk.open(scratch, os::OpenMode::create_new));
+    RewrittenFile out(disk, *file, dir_, options_);
+    std::size_t number = removal_.is_compaction() ? first_records_[first] : 0;
+    const auto copy = [&](const record::BatchView& batch) -> Status {
+        std::int64_t min_ms = INT64_MAX, max_ms = INT64_MIN;
+        std::string kept = TRY(record::filter_batch(batch, [&](const record::Record& one) {
+            const bool goes = removal_.is_compaction() ? outdated_[number++] : is_removed(one.offset, one.offset + 1);
+            if (goes || one.offset < state_.start_offset) return false;
+            min_ms = std::min(min_ms, one.timestamp_ms);
+            max_ms = std::max(max_ms, one.timestamp_ms);
+            made.records++;
+            return true;
+        }));
+        made.min_time_ms = std::min(made.min_time_ms, min_ms);
+        made.max_time_ms = std::max(made.max_time_ms, max_ms);
+        return out.add(batch, std::move(kept), min_ms, max_ms);
+    };
+    for (std::size_t segment = first; segment < end; segment++)
+        TRY(read(disk, segment, go_on, copy));
+    const std::string index = TRY(out.finish());
+    made.log_bytes = out.bytes();
+    made.index_bytes = index.size();
+    const auto index_file = TRY(disk.open(index_path(dir_, made.name()), os::OpenMode::create));
+    const std::string_view piece = index;
+    Status done = index_file->write_at(0, std::span(&piece, 1));
+    if (done) done = index_file->sync();
+    if (done) done = disk.rename(scratch, segment_path(dir_, made.name()));
+    if (!done) (void)disk.remove(index_path(dir_, made.name()));
+    TRY(std::move(done));
+    return made;
+}
+
+Result<std::vector<SegmentState>> Rewrite::step(os::Disk& disk, const GoOn& go_on) {
+    if (removal_.is_compaction() && first_records_.empty()) TRY(find_outdated(disk, go_on));
+    const auto stated_of = [this](std::size_t segment) {
+        return std::ranges::upper_bound(state_.rewrites.stated, state_.segments[segment].base_offset, {},
+                                        &SegmentState::base_offset);
+    };
+    std::vector<SegmentState> made;
+    Status done;
+    for (std::uint64_t replaced_bytes = 0; done && next_ < end_ && replaced_bytes < options_.step_bytes;) {
+        const std::size_t first = next_++;
+        while (next_ < end_ && stated_of(next_) == stated_of(first))
+            next_++;
+        if (next_ == first + 1 && !loses_records(first)) continue;
+        for (std::size_t segment = first; segment < next_; segment++)
+            replaced_bytes += state_.segments[segment].log_bytes;
+        if (const Result<SegmentState> written = write(disk, first, next_, go_on))
+            made.push_back(written.value());
+        else
+            done = written.error();
+    }
+    if (done && !made.empty()) done = disk.sync_dir(dir_);
+    if (done) return made;
+    // Nothing else would remove these before the next start, and they hold what later removals take out.
+    (void)disk.remove(dir_ + "/" + std::string(detail::rewrite_scratch_name));
+    for (const SegmentState& segment : made) {
+        (void)remove_log_file(disk, segment_path(dir_, segment.name()));
+        (void)disk.remove(index_path(dir_, segment.name()));
+    }
+    return done.error();
+}
+
+}  // namespace weir::log
