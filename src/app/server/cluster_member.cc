@@ -205,12 +205,13 @@ Status ClusterMember::connect(bool is_empty, cluster::Listener listener, Clock& 
         .ticked = [this](const cluster::Roster& roster) { shards_->on_tick(roster); },
         .shards = [this] { return *shards_->states(); }};
     controller_ = std::make_unique<cluster::Controller>(std::move(controller), *peers_);
-    leader_proxy_ =
-        cluster::LeaderProxy::make({.start = hello_.start,
-                                    .stream = [this](std::string_view name) { return names_.snapshot()->stream(name); },
-                                    .answer = http::kept_answer,
-                                    .memory_bytes = settings_.watched_memory_bytes()},
-                                   *peers_, *controller_);
+    leader_proxy_ = cluster::LeaderProxy::make(
+        {.start = hello_.start,
+         .stream = [this](std::string_view name,
+                          ObjectId id) { return catalog::find_stream(*names_.snapshot(), name, id); },
+         .answer = http::kept_answer,
+         .memory_bytes = settings_.watched_memory_bytes()},
+        *peers_, *controller_);
     peers_->start();
     return {};
 }

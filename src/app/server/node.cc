@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "connect/connectors.h"
 #include "http/starting_server.h"
+#include "intake/lines.h"
 #include "login/keyring.h"
 #include "obs/log.h"
 #include "os/address.h"
@@ -360,6 +361,9 @@ void Node::make_services(const Opening& opening) {
         [this](const sql::ChangeConnector& change) { return connectors_->change(change); },
         [this](const sql::ChangeAlert& change, const auth::Caller& caller) { return alerts_->change(change, caller); },
         shards(), disk_.get()});
+    statements_->insert = [this](const record::StreamPtr& stream, std::string body, std::optional<PartitionNo> from) {
+        return intake::insert({*catalog_, *metrics_, clock()}, stream, std::move(body), from);
+    };
 }
 
 Status Node::open_doors(Opening& opening) {

@@ -246,6 +246,7 @@ class Applier {
     Status check_awaited(ObjectId id, const std::string& name) const;
     Status define_stream(const log::DefineStream& define, std::int64_t append_ms);
     Status alter_stream(Stream& stream, const log::DefineStream& define);
+    Status rename_stream(const log::RenameStream& rename, std::int64_t append_ms);
     void change_within(Stream& stream, std::int64_t from_ms, std::int64_t to_ms);
     // claims.cc
     Status check_new_name(const std::string& kind, const std::string& name, std::uint64_t claim_epoch) const;

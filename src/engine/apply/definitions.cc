@@ -216,7 +216,8 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
     }
     auto create = TRY(stream_statement(define));
     create.schema.registered = TRY(schemas_of_stream(find_in(objects_.snapshot()), old.id));
-    TRY(sql::check_change(TRY(stream_statement({old.id, old.version, old.name, old.statement})), create));
+    TRY(sql::check_change(TRY(stream_statement({old.id, old.version, old.name, old.statement})), create,
+                          format() >= Format::v4));
     const record::Schema& schema = create.schema;
     const bool times_change =
         schema.delay_ms != old.schema.delay_ms || schema.idle_after_ms != old.schema.idle_after_ms;
@@ -260,10 +261,12 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
     touch(stream);
     if (writes_rows()) {
         row_changes_.push_back([this, def]() -> Status {
-            auto update = TRY(database_->prepare("UPDATE _objects SET version = ?2, statement = ?3 WHERE id = ?1"));
+            auto update =
+                TRY(database_->prepare("UPDATE _objects SET version = ?2, statement = ?3, name = ?4 WHERE id = ?1"));
             update->bind(1, store::Value::of(static_cast<std::int64_t>(def->id.packed())));
             update->bind(2, store::Value::of(static_cast<std::int64_t>(def->version)));
             update->bind(3, store::Value::of(std::string_view(def->statement)));
+            update->bind(4, store::Value::of(std::string_view(def->name)));
             TRY(update->step());
             return {};
         });
@@ -271,6 +274,64 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
     record_change(def->id, def->name, define.author);
     tell_stream(def);
     if (recovered_ && outputs_.stream_altered) outputs_.stream_altered(facts_of(stream, false));
+    return {};
+}
+
+// RENAME TO and SWAP WITH. Files, offsets and ids go by the stream's id, so only names change.
+Status Applier::rename_stream(const log::RenameStream& rename, std::int64_t append_ms) {
+    const auto first = streams_.find(rename.id), second = streams_.find(rename.other);
+    const bool is_swap = !rename.other.is_null();
+    if (first == streams_.end() || first->second->def->version != rename.version ||
+        (is_swap && (second == streams_.end() || second->second->def->name != rename.name)))
+        return Error{Errc::conflict,
+                     "the stream was changed concurrently: check it, then repeat the statement if needed"};
+    std::vector<log::DefineStream> defines{{rename.id, 0, rename.name, {}, rename.author}};
+    if (is_swap) defines.push_back({rename.other, 0, first->second->def->name, {}, rename.author});
+    std::size_t bytes = 0;
+    for (log::DefineStream& define : defines) {
+        const Stream& stream = *streams_.at(define.id);
+        const record::Stream& old = *stream.def;
+        if (stream.flow != nullptr)
+            return Error{Errc::conflict, old.name + " is a table or a derived stream, and those cannot be renamed"};
+        std::string readers;
+        for (const View* view : stream.views)
+            readers += (readers.empty() ? "" : ", ") + view->name;
+        if (!readers.empty())
+            return Error{Errc::conflict, old.name + " is read by " + readers +
+                                             ": drop what reads it, and create that again afterwards"};
+        sql::CreateStream create = TRY(stream_statement({old.id, old.version, old.name, old.statement}));
+        create.name = define.name;
+        define.version = old.version + 1;
+        define.statement = sql::definition(std::move(create));
+        TRY(sql::check_length(define.statement, "with the new name"));
+        bytes += define.statement.size() - std::min(define.statement.size(), old.statement.size());
+    }
+    TRY(check_definition_bytes(bytes, 0));
+    if (const auto named = names_.find(rename.name); named == names_.end()) {
+        TRY(check_new_definition({log::ObjectKind::stream, rename.name, defines[0].statement, rename.claim_epoch}));
+    } else if (!is_swap && named->second.back() != rename.id) {
+        const CatalogRecord& taken = catalog_.at(named->second.back());
+        return name_taken(taken.kind, taken.name, rename.name);
+    }
+    for (const log::DefineStream& define : defines) {
+        const std::string& name = catalog_.at(define.id).name;
+        names_.erase(name);
+        present_.streams.erase(name);
+        if (!writes_rows()) continue;
+        row_changes_.emplace_back([this, id = std::to_string(define.id.packed())] {  // names are UNIQUE
+            return database_->exec("UPDATE _objects SET name = '(" + id + ")' WHERE id = " + id);
+        });
+    }
+    for (const log::DefineStream& define : defines) {
+        CatalogRecord& record = catalog_.at(define.id);
+        record.name = define.name;
+        record.statement = define.statement;
+        names_[define.name].push_back(define.id);
+        catalog_changed_.push_back(define.id);
+        TRY(alter_stream(*streams_.at(define.id), define));
+    }
+    for (const log::DefineStream& define : defines)  // the default subject follows the name
+        TRY(bind_schemas(*streams_.at(define.id), append_ms));
     return {};
 }
 

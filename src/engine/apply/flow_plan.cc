@@ -352,6 +352,8 @@ void take_whole_schema(record::Schema& schema, const record::Schema& source) {
     schema = source;
     schema.subject.clear();
     schema.registered.reset();
+    schema.masks.clear();
+    schema.revision = 0;
     schema.dedup_key.clear();
     schema.dedup_within_ms = 0;
     for (record::Column& column : schema.columns) {

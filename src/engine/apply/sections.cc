@@ -101,6 +101,8 @@ class Applier::Sections {
         return answer(defined && stream != nullptr ? self_.bind_schemas(*stream, append_ms_) : std::move(defined));
     }
 
+    Status operator()(const log::RenameStream& rename) { return answer(self_.rename_stream(rename, append_ms_)); }
+
     Status operator()(const log::DefineView& define) { return answer(self_.define_view(define, append_ms_)); }
 
     Status operator()(const log::DropStream& drop) { return answer(self_.drop_stream(drop.id, drop.with_views)); }

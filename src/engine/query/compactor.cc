@@ -260,7 +260,7 @@ class ShardCompactor final : public Compactor {
         std::erase_if(files, [&](const ColumnFileName& file) { return file.from < of.bound.start_offset; });
         if (present.stream.wants_check) TRY(remove_damaged(dir, files));
         const std::int64_t end = of.bound.end_offset;
-        const std::size_t columns = parts.stream->schema.columns.size();
+        const std::size_t columns = columns_in_name(parts.stream->schema);
         std::vector<ColumnFileName> kept;
         std::size_t written = 0;
         auto next = files.begin();
@@ -326,7 +326,7 @@ class ShardCompactor final : public Compactor {
                                              const std::string& scratch) {
         TRY(may_write());
         const BuiltColumnFile built = TRY(build_column_file(parts, range, [this] { return go_on(); }));
-        const ColumnFileName name{range.from, built.to, parts.stream->schema.columns.size(), is_tail};
+        const ColumnFileName name{range.from, built.to, columns_in_name(parts.stream->schema), is_tail};
         TRY(replace_unsynced(columns_dir(options_.shard_dir, parts.stream->id, range.partition) + "/" + name.text(),
                              built.bytes, scratch));
         ++counters_.column_files;

@@ -301,6 +301,7 @@ class QueryWorker {
         reader_ = std::move(reader).value();
         TRY(reader_->begin_snapshot());
         reader_->end_snapshot();
+        mask_secret_ = hello.fingerprint_seed;
         catalog_ = std::make_unique<CatalogReader>(*reader_, *disk_, shard_dir_,
                                                    record::FingerprintKey{hello.fingerprint_seed});
         const std::uint64_t memory = os::memory_of_this_machine();
@@ -353,7 +354,7 @@ class QueryWorker {
         const std::int64_t deadline_us = clock_.monotonic_us() + request.timeout_ms * 1000;
         TRY(os::allow_cpu_seconds(static_cast<std::uint64_t>(request.timeout_ms / 1000 + cpu_slack_s) *
                                   (1 + scan_threads_max)));
-        reader_->set_clock({request.now_ms, request.append_ms});
+        reader_->set_clock({request.now_ms, request.append_ms, mask_secret_});
         TRY(reader_->begin_snapshot());
         auto result = run_in_snapshot(request, deadline_us);
         const bool lacks_segment =
@@ -503,6 +504,7 @@ class QueryWorker {
     store::SpillSpace spill_{nullptr, 0};
     std::unique_ptr<store::Reader> reader_;
     std::unique_ptr<CatalogReader> catalog_;  // refers to reader_
+    std::uint64_t mask_secret_ = 0;
 };
 
 }  // namespace

@@ -12,26 +12,10 @@
 #include "sql/topic.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 namespace weir::sql {
 namespace {
-
-struct NotAltered {
-    std::string_view word;
-    std::string_view why;
-};
-constexpr std::array<NotAltered, 4> not_altered = {{
-    {"DROP", "DROP COLUMN is not supported, because stored events never change; leave the column out of your queries"},
-    {"RENAME", "RENAME is not supported, because views and clients use the name; create another stream"},
-    {"ALTER",
-     "ALTER COLUMN is not supported, because stored events were checked against this column; add a column with another "
-     "name that reads the same path"},
-    {"MODIFY",
-     "MODIFY is not supported, because stored events were checked against this column; add a column with another name "
-     "that reads the same path"},
-}};
 
 class AlterParser {
   public:
@@ -41,6 +25,12 @@ class AlterParser {
         alter_.if_exists = cursor_.accept({"IF", "EXISTS"});
         if (!alter_.if_exists && cursor_.accept({"IF"})) return cursor_.unexpected({"EXISTS"});
         alter_.name = TRY(cursor_.name("a stream after ALTER STREAM"));
+        alter_.is_swap = cursor_.accept({"SWAP", "WITH"});
+        if (alter_.is_swap || cursor_.accept({"RENAME", "TO"})) {
+            bool if_not_exists = false;
+            TRY(parse_new_name(cursor_, alter_.is_swap ? "SWAP WITH" : "RENAME TO", alter_.new_name, if_not_exists));
+            return std::move(alter_);
+        }
         do {
             TRY(action());
         } while (cursor_.accept_op(","));
@@ -51,8 +41,13 @@ class AlterParser {
     Status action() {
         const Token& where = cursor_.peek();
         if (cursor_.accept({"ADD"})) return add_column();
-        for (const NotAltered& refused : not_altered)
-            if (where.is_word(refused.word)) return cursor_.unsupported(where, refused.why);
+        if (cursor_.sees({"RENAME", "TO"}) || where.is_word("SWAP"))
+            return cursor_.error(where, "RENAME TO and SWAP WITH need a statement of their own");
+        if (where.is_word("MODIFY")) return cursor_.unsupported(where, "MODIFY: write ALTER COLUMN name TYPE ...");
+        if (where.is_word("ALTER") || where.is_word("RENAME") || where.is_word("DROP")) {
+            alter_.changes.push_back(TRY(parse_column_change(cursor_)));
+            return {};
+        }
         (void)cursor_.accept({"SET"});
         return setting();
     }
@@ -101,6 +96,11 @@ class AlterParser {
             cursor_.advance();
             return {};
         }
+        if (cursor_.accept({"MASK"})) {
+            if (alter_.masks) return cursor_.error(where, "MASK is given twice");
+            alter_.masks = cursor_.accept({"NONE"}) ? std::vector<record::Mask>() : TRY(parse_masks(cursor_));
+            return {};
+        }
         if (cursor_.accept({"ZONE", "VERSION"})) {
             alter_.zone_table = record::TimeRule::newest_table();
             if (cursor_.accept({"LATEST"})) return {};
@@ -121,7 +121,8 @@ class AlterParser {
             if (cursor_.sees({"KEY"}))
                 return cursor_.unsupported(cursor_.peek(),
                                            "DEDUP KEY cannot be changed, because stored events were deduplicated by "
-                                           "the current key; create another stream. DEDUP WITHIN can be changed");
+                                           "the current key; create another stream and SWAP them. DEDUP WITHIN can be "
+                                           "changed");
             TRY(cursor_.expect({"WITHIN"}));
             TRY(set_duration(alter_.dedup_within_ms, where, "DEDUP WITHIN"));
             if (alter_.dedup_within_ms->value == 0)
@@ -130,12 +131,13 @@ class AlterParser {
         }
         for (const std::string_view fixed : {"EVENT", "ON", "KEY"}) {
             if (!where.is_word(fixed)) continue;
-            return cursor_.unsupported(
-                where, std::string(fixed) +
-                           " cannot be changed, because it decides how events are stored; create another stream");
+            return cursor_.unsupported(where, std::string(fixed) +
+                                                  " cannot be changed, because it decides how events are stored; "
+                                                  "create another stream and SWAP them");
         }
         if (where.is_word("ADD")) return cursor_.error(where, "write ADD COLUMN without SET");
-        return cursor_.unexpected({"ADD", "RETAIN", "MAX", "DELAY", "MAX FUTURE", "IDLE AFTER", "DEDUP"});
+        return cursor_.unexpected(
+            {"ADD", "ALTER", "RENAME", "DROP", "RETAIN", "MAX", "DELAY", "MAX FUTURE", "IDLE AFTER", "DEDUP", "MASK"});
     }
 
     Status max_size() {
@@ -216,11 +218,8 @@ std::string partitions_fault(const record::Schema& schema, std::int32_t count) {
 }
 
 bool same_column(const record::Column& a, const record::Column& b) {
-    return a.name == b.name && a.declared_type() == b.declared_type() && a.path == b.path && a.source == b.source &&
-           a.header == b.header && a.not_null == b.not_null && a.check_sql == b.check_sql &&
-           a.check_semantics == b.check_semantics && a.default_sql == b.default_sql &&
-           a.number_format == b.number_format &&
-           (a.time_rule == b.time_rule || (a.time_rule && b.time_rule && b.time_rule->continues(*a.time_rule)));
+    return a.name == b.name && a.not_null == b.not_null && a.check_sql == b.check_sql &&
+           a.check_semantics == b.check_semantics && reads_alike(a, b);
 }
 
 // `before`: the column's rule so far, or null. A column keeps its table of time zones until it is told otherwise.
@@ -290,6 +289,8 @@ Status check_retain(std::int64_t retain_ms, Format in_force) {
 Status settle_stream(CreateStream& statement, const record::Schema* present, Format in_force) {
     if (statement.is_table || statement.query)
         TRY(require_format(in_force, Format::v3, statement.is_table ? "a table" : "a derived stream"));
+    statement.schema.revision = present != nullptr ? present->revision : 0;
+    if (!statement.schema.masks.empty()) TRY(require_format(in_force, Format::v4, "MASK"));
     std::vector<std::size_t> restated;
     for (std::size_t c = 0; c < statement.schema.columns.size(); ++c) {
         const bool was_there = present != nullptr && c < present->columns.size();
@@ -321,6 +322,13 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
 }
 
 Status settle_stream(AlterStream& statement, Format in_force) {
+    if (statement.masks) TRY(require_format(in_force, Format::v4, "MASK"));
+    if (!statement.new_name.empty()) TRY(require_format(in_force, Format::v4, "renaming a stream"));
+    for (AlterStream::ColumnChange& change : statement.changes) {
+        TRY(require_format(in_force, Format::v4, "changing a column"));
+        TRY(settle_time_rule(change.to.column, nullptr, in_force));
+        TRY(settle_check(change.to.column, in_force));
+    }
     for (AlterStream::NewColumn& added : statement.columns) {
         TRY(settle_time_rule(added.column, nullptr, in_force));
         TRY(check_source(added.column, in_force));
@@ -351,8 +359,9 @@ Result<AlterStream> parse_alter_stream(Cursor& cursor) {
 Result<CreateStream> altered(CreateStream stream, const AlterStream& statement) {
     record::Schema& schema = stream.schema;
     stream.if_not_exists = stream.or_replace = false;
-    if (!statement.columns.empty() && (stream.is_table || stream.query)) {
-        return at(statement.columns[0].position,
+    const bool changes_columns = !statement.changes.empty();
+    if ((changes_columns || !statement.columns.empty()) && (stream.is_table || stream.query)) {
+        return at(changes_columns ? statement.changes[0].to.position : statement.columns[0].position,
                   stream.is_table ? stream.name + " is a table, whose columns cannot be changed: create another"
                                   : stream.name + " has the columns of its SELECT: use CREATE OR REPLACE STREAM");
     }
@@ -360,9 +369,18 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& statement) 
     stream.check_places.assign(columns_before, {});
     stream.written_check_places.clear();
     stream.default_places.assign(columns_before, {});
+    const record::Schema before = changes_columns ? schema : record::Schema();
+    for (const auto& change : statement.changes)
+        TRY(change_column(stream, change));
     for (const auto& added : statement.columns)
         TRY(add(stream, added));
-    TRY(bind_checks(stream, columns_before));
+    const auto stays = [](const record::Column& a, const record::Column& b) {
+        return a.name == b.name && reads_alike(a, b);
+    };
+    if (std::ranges::mismatch(before.columns, schema.columns, stays).in1 != before.columns.end()) ++schema.revision;
+    if (statement.masks) TRY(set_masks(stream, *statement.masks));
+    TRY(check_masks(stream));
+    TRY(bind_checks(stream, changes_columns ? 0 : columns_before));
     for (record::Column& column : schema.columns) {
         const std::shared_ptr<const record::TimeRule> rule = column.time_rule;
         if (statement.zone_table.empty() || rule == nullptr || rule->zone().empty()) continue;
@@ -412,10 +430,13 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& statement) 
     if (canonical(stream).size() > limits::sql_bytes_max)
         return Error{Errc::too_large,
                      "the stream's statement would have more than " + std::to_string(limits::sql_bytes_max) + " bytes"};
+    // The parser has the rules of how a column's parts go together.
+    if (const auto again = changes_columns ? parse(canonical(stream)) : Statement(); !again)
+        return Error{again.error().code, again.error().detail};
     return stream;
 }
 
-Status check_change(const CreateStream& from, const CreateStream& to) {
+Status check_change(const CreateStream& from, const CreateStream& to, bool changes_columns) {
     const record::Schema& old = from.schema;
     const record::Schema& now = to.schema;
     const auto refuse = [&](const std::string& why) {
@@ -431,26 +452,37 @@ Status check_change(const CreateStream& from, const CreateStream& to) {
     if (from.is_table && (old.columns.size() != now.columns.size() || from.primary_key != to.primary_key ||
                           query_of(from) != query_of(to)))
         return refuse("a table keeps its columns, its key and its SELECT");
-    for (std::size_t c = 0; c < old.columns.size(); ++c) {
+    const auto needs_alter = [&](const std::string& why, const std::string& clause) {
+        return Error{Errc::conflict, "stream " + from.name + " cannot be changed this way: " + why +
+                                         ". If that is intended, use ALTER STREAM " + quoted_if_needed(from.name) +
+                                         clause};
+    };
+    if (!changes_columns && old.masks != now.masks) return needs_alter("its MASK would change", " SET MASK");
+    for (std::size_t c = 0; !changes_columns && c < old.columns.size(); ++c) {
         const std::string& name = old.columns[c].name;
-        if (now.column(name) < 0) return refuse("column " + name + " is missing, and columns cannot be removed");
+        if (now.column(name) < 0) return needs_alter("column " + name + " is missing", " DROP COLUMN");
         if (c >= now.columns.size() || !same_column(old.columns[c], now.columns[c]))
-            return refuse("column " + name + " must keep its definition and position; new columns go at the end");
+            return needs_alter("column " + name + " must keep its definition and position; new columns go at the end",
+                               " ALTER COLUMN");
     }
-    for (std::size_t c = old.columns.size(); c < now.columns.size(); ++c) {
+    const auto is_same = [&](int a, int b) {
+        if (!changes_columns || a < 0 || b < 0) return a == b;
+        return reads_alike(old.columns[static_cast<std::size_t>(a)], now.columns[static_cast<std::size_t>(b)]);
+    };
+    for (std::size_t c = old.columns.size(); !changes_columns && c < now.columns.size(); ++c) {
         if (now.columns[c].not_null && now.columns[c].default_sql.empty())
             return refuse("column " + now.columns[c].name +
                           " is new and NOT NULL without a DEFAULT, so stored events would have no value");
     }
-    if (old.event_time != now.event_time)
+    if (!is_same(old.event_time, now.event_time))
         return refuse("EVENT TIME must remain " + name_of(old, old.event_time) + ", because windows depend on it");
-    if (old.dedup_key != now.dedup_key)
+    if (!std::ranges::equal(old.dedup_key, now.dedup_key, is_same))
         return refuse("DEDUP KEY must remain " + keys_of(old) + ", because stored events were deduplicated by it");
     if (!old.dedup_key.empty() && now.dedup_within_ms < old.dedup_within_ms)
         return refuse("DEDUP WITHIN must be at least " + record::format_duration(old.dedup_within_ms) +
                       ", because clients that resend events rely on it");
     if (const std::string why = partitions_fault(old, now.partitions); !why.empty()) return refuse(why);
-    if (old.partition_by != now.partition_by)
+    if (!is_same(old.partition_by, now.partition_by))
         return refuse("PARTITIONS " + std::to_string(old.partitions) +
                       (old.partition_by < 0 ? "" : " BY " + name_of(old, old.partition_by)) +
                       " cannot be changed, because offsets and the order of events depend on it");

@@ -133,7 +133,9 @@ std::string canonical(const CreateStream& statement) {
     for (const auto& [name, value] : schema.topic_configs)
         out += std::exchange(before, ", ") + quote_string(name) + " = " + quote_string(value);
     if (!schema.topic_configs.empty()) out += ")";
+    out += masks_text(schema.masks);
     if (schema.lenient) out += " LENIENT";
+    if (schema.revision > 0) out += " REVISION " + std::to_string(schema.revision);
     // Derived events keep their time, whether a column shows it or not.
     if (statement.query && schema.event_time < 0) out += times;
     return out + query;

@@ -23,9 +23,8 @@ struct Refused {
     std::string_view word;
     std::string_view why;
 };
-constexpr std::array<Refused, 17> refused = {{
-    {"INSERT", "INSERT: send events with POST /v1/streams/{stream}/events"},
-    {"REPLACE", "REPLACE: send events with POST /v1/streams/{stream}/events"},
+constexpr std::array<Refused, 16> refused = {{
+    {"REPLACE", "REPLACE: use INSERT, which replaces a table's row of the same key"},
     {"UPDATE",
      "UPDATE: streams are append-only, and views are computed from them; to change a table's row, send it again"},
     {"DELETE", R"(DELETE: only RETAIN removes events; to delete a table's row, send its key with "_deleted": true)"},
@@ -214,6 +213,7 @@ Result<Statement> parse_first(Cursor& cursor, std::string_view text) {
     if (cursor.accept({"CREATE"})) return parse_create(cursor, text);
     if (cursor.accept({"ALTER"})) return parse_alter(cursor);
     if (cursor.accept({"DROP"})) return parse_drop(cursor);
+    if (cursor.accept({"INSERT"})) return Statement(TRY(parse_insert(cursor, text)));
     if (cursor.accept({"SHOW"})) return parse_show(cursor);
     if (cursor.accept({"CANCEL"})) return parse_cancel(cursor);
     if (cursor.accept({"FLUSH"})) return Statement(FlushView{TRY(cursor.name("a view after FLUSH"))});
@@ -247,6 +247,7 @@ struct IsRead {
     bool operator()(const CreateView&) const { return false; }
     bool operator()(const CreatePlainView&) const { return false; }
     bool operator()(const AlterStream&) const { return false; }
+    bool operator()(const Insert&) const { return false; }
     bool operator()(const DropObject&) const { return false; }
     bool operator()(const FlushView&) const { return false; }
     bool operator()(const CancelQuery&) const { return false; }

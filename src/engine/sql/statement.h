@@ -206,6 +206,13 @@ struct AlterStream {
         std::int64_t position = -1;
         Places check_places, default_places;
     };
+    struct ColumnChange {
+        // A CHECK or DEFAULT is dropped by setting an empty one.
+        enum class Kind : std::uint8_t { type, source, default_value, check, nullable, name, drop } kind = Kind::drop;
+        std::string name;
+        NewColumn to = {};  // has the part that `kind` names, and the position
+        bool if_exists = false;
+    };
     struct Setting {
         std::int64_t value = 0;
         std::int64_t position = -1;
@@ -224,6 +231,19 @@ struct AlterStream {
     std::optional<Setting> partitions = std::nullopt;
     std::vector<ConfigChange> configs = {};
     std::optional<std::string> subject = {};  // of SET SCHEMA; "": NONE
+    std::vector<ColumnChange> changes = {};   // in this order, and before `columns` are added
+    std::optional<std::vector<record::Mask>> masks = {};
+    std::string new_name = {};  // of RENAME TO or SWAP WITH, which stand alone
+    bool is_swap = false;
+};
+
+struct Insert {
+    std::string name;
+    std::vector<std::string> columns;  // empty: all
+    std::string query;
+    std::int64_t query_position = 0;  // in the statement that was parsed
+    // Set if it names no columns, and the query is no more than SELECT * FROM source [WHERE condition].
+    std::string source, condition;
 };
 
 struct FlushView {
@@ -285,8 +305,8 @@ struct Select {
     std::string text;  // SELECT, WITH, VALUES; EXPLAIN and EXPLAIN QUERY PLAN before one; EXPLAIN VIEW; DESCRIBE
 };
 
-using Statement = std::variant<CreateStream, CreateView, AlterStream, DropObject, FlushView, Show, Select, CancelQuery,
-                               CreatePlainView, ChangeConnector, ChangeAlert>;
+using Statement = std::variant<CreateStream, CreateView, AlterStream, Insert, DropObject, FlushView, Show, Select,
+                               CancelQuery, CreatePlainView, ChangeConnector, ChangeAlert>;
 
 // One statement, a trailing ';' allowed. Errors: invalid_argument with position and what was expected; unsupported for
 // statements that are understood and not built, named.
@@ -325,9 +345,13 @@ Result<CreateView> stored_view(std::string_view text);
 // default_places are of the ALTER's text. Errors: invalid_argument with position, too_large.
 Result<CreateStream> altered(CreateStream present, const AlterStream& statement);
 
-// Whether a stream of the one definition may have the other from an entry on: its events are read through both alike,
-// its identity (keys, event time) stays. Errors: conflict, says which part may not change and why.
-Status check_change(const CreateStream& from, const CreateStream& to);
+// Whether a stream of the one definition may have the other from an entry on. Its identity (keys, event time) stays.
+// Without `changes_columns`, so do its columns and its MASK. Errors: conflict, says which part may not change and why.
+Status check_change(const CreateStream& from, const CreateStream& to, bool changes_columns = false);
+// The columns of `from` that `to` lacks, or reads in another way.
+std::vector<std::string> changed_columns(const record::Schema& from, const record::Schema& to);
+// Whether SQL may read this column. It goes by the words, so a column of the same name elsewhere counts too.
+bool may_read(std::string_view text, std::string_view column);
 // Why the other definition would lose events that the one keeps (a shorter RETAIN, a lower MAX); empty: it does not.
 std::string loss_text(const CreateStream& from, const CreateStream& to);
 

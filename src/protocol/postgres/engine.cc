@@ -44,6 +44,7 @@ class JobSink final : public query::ResultSink {
 
     std::function<void(const Columns&)> on_columns;
     std::optional<Problem> problem;
+    std::int64_t rows = 0;  // of the summary
 
   private:
     const Job& job_;
@@ -114,10 +115,8 @@ Checked<std::vector<std::string>> run_request(const statement::Context& context,
     bool is_behind = false;
     request.on_read = [&](const statement::Freshness& freshness, std::int64_t) { is_behind = !freshness.is_current(); };
     statement::Outcome outcome = statement::execute(context, job.caller, request, sink);
-    if (outcome.elsewhere) {
-        const Status done = statement::change_in_shard(*context.shards, *outcome.elsewhere, job.caller, request.text);
-        outcome.summary = done ? Result<query::QuerySummary>(query::QuerySummary()) : done.error();
-    }
+    if (outcome.elsewhere)
+        outcome.summary = statement::change_in_shard(*context.shards, *outcome.elsewhere, job.caller, request.text);
     if (sink.problem) return *sink.problem;
     if (!outcome.summary) {
         const Error& error = outcome.summary.error();
@@ -129,6 +128,7 @@ Checked<std::vector<std::string>> run_request(const statement::Context& context,
                        error.detail};
     }
     query::QuerySummary& summary = outcome.summary.value();
+    sink.rows = summary.rows;
     if (summary.truncated) return Problem{"54000", "the result has too many rows; add a condition or a LIMIT"};
     if (is_behind) summary.warnings.emplace_back("this node is behind, so the result may lack the newest events");
     return std::move(summary.warnings);
@@ -234,6 +234,7 @@ Checked<Answer> Engine::run_own(const Job& job, const Command& command) {
     statement::Request request = request_for(context_, job, command.text);
     request.may_pass = command.kind == Command::Kind::own_change;
     answer.warnings = TRY(run_request(context_, job, std::move(request), sink, false));
+    answer.changed = sink.rows;
     if (answer.rows) TRY(answer.rows->end_block());
     return answer;
 }

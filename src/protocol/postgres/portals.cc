@@ -137,7 +137,7 @@ Checked<> Session::run(Portal& portal, std::string& tag) {
             return run_query(portal);
         case Verb::own_read:
         case Verb::own_change:
-            return run_own(portal);
+            return run_own(portal, tag);
         case Verb::fetch:
         case Verb::move:
             return run_fetch(portal);
@@ -205,7 +205,7 @@ Checked<> Session::run_query(Portal& portal) {
     return {};
 }
 
-Checked<> Session::run_own(Portal& portal) {
+Checked<> Session::run_own(Portal& portal, std::string& tag) {
     const Command& command = portal.prepared->command;
     const bool is_change = command.kind == Verb::own_change && command.tag != "CANCEL";
     if (is_change && variables_.value("transaction_read_only") == "on")
@@ -226,6 +226,7 @@ Checked<> Session::run_own(Portal& portal) {
         notify("NOTICE", "00000", "the SELECT in this statement has Weirhouse's meaning, not PostgreSQL's");
     for (std::string& warning : answer.warnings)
         notify("NOTICE", "00000", std::move(warning));
+    if (tag.starts_with("INSERT")) tag += ' ' + std::to_string(answer.changed);
     if (command.kind != Verb::own_read) return {};
     if (portal.columns && !have_same_types(*portal.columns, answer.columns)) return changed_columns();
     portal.columns = std::move(answer.columns);

@@ -121,7 +121,7 @@ class Session {
     Checked<> execute(const std::shared_ptr<Portal>& portal, std::int64_t rows_max);
     Checked<> run(Portal& portal, std::string& tag);
     Checked<> run_query(Portal& portal);
-    Checked<> run_own(Portal& portal);
+    Checked<> run_own(Portal& portal, std::string& tag);
     Checked<> run_show(Portal& portal);
     Checked<> run_fetch(Portal& portal);
     Checked<> run_transaction(const Command& command, std::string& tag);

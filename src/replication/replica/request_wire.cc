@@ -152,17 +152,23 @@ Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& 
     is_sound = is_sound && events->reader <= record::reader_version;
     if (!in.ok() || !is_sound || !in.at_end()) return broken;
 
-    request.stream = stream_named(name);
+    request.stream = stream_named(name, id);
     if (request.stream == nullptr || request.stream->id != id || request.stream->version < version)
         return Error{Errc::not_found, "stream " + name + " was dropped; nothing was stored"};
     const record::Schema& schema = request.stream->schema;
+    const bool is_outdated = request.stream->version != version;
+    if (is_outdated && !schema.masks.empty())  // perhaps masked by an earlier list, or not at all
+        return Error{Errc::overloaded, "stream " + name + " has just been altered; nothing was stored, send it again"};
+    if (is_outdated && schema.revision > 0)  // the columns may have moved
+        for (record::Rejection& rejection : events->rejected)
+            rejection.column = -1;
     is_sound =
         std::ranges::all_of(events->partition, [&](std::int32_t p) { return p >= -1 && p < schema.partitions; }) &&
         std::ranges::all_of(events->rejected, [&](const record::Rejection& rejection) {
             return rejection.column < static_cast<std::int32_t>(schema.columns.size());
         });
     if (!is_sound) return broken;
-    if (request.stream->version != version) {  // validated before an ALTER
+    if (is_outdated) {  // validated before an ALTER
         auto then = std::make_shared<record::Stream>(*request.stream);
         then->version = version;
         request.stream = std::move(then);

@@ -29,7 +29,7 @@ namespace weir::replica {
 std::string encode_request(const IngestRequest& request);
 // `stream_named`: null where there is none. `done`, `relay` and the key's `answer` are the caller's to set.
 // Errors: corrupt; not_found (the stream is not known here, or only by an older definition).
-using StreamNamed = std::function<record::StreamPtr(std::string_view)>;
+using StreamNamed = std::function<record::StreamPtr(std::string_view, ObjectId)>;  // the id, if it was renamed
 Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& stream_named);
 
 std::string encode_outcome(const IngestOutcome& outcome);

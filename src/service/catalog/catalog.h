@@ -83,6 +83,9 @@ Result<record::StreamPtr> stream_to_be(const CatalogSnapshot& present, std::stri
 std::shared_ptr<const CatalogSnapshot> within(std::shared_ptr<const CatalogSnapshot> all,
                                               const sql::StreamScope& scope);
 
+// The stream of this id, which had `name` a moment ago; null: it was dropped.
+record::StreamPtr find_stream(const CatalogSnapshot& present, std::string_view name, ObjectId id);
+
 // not_found, for an address that names no stream (no view): says what does have the name.
 Error no_stream(const CatalogSnapshot& present, std::string_view name);
 Error no_view(const CatalogSnapshot& present, std::string_view name);

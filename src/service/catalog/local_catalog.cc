@@ -283,6 +283,7 @@ class Local final : public LocalCatalog {
     Result<Changed> change(const log::Section& section);
     Result<Changed> replace(const record::Stream& stream, const sql::CreateStream& statement);
     Result<Changed> redefine(const record::Stream& stream, sql::CreateStream next, const sql::Sent& sent);
+    Result<Changed> rename(const record::Stream& stream, const sql::AlterStream& statement);
     Result<Changed> create_object(log::CatalogPut put, ObjectId stream, const sql::Sent& sent);
     Result<Changed> wait(const Promise& promise);
     Status wait_settled(std::string_view name) const;
@@ -563,8 +564,9 @@ Result<Changed> Local::create(const sql::CreateStream& as_written) {
 Result<Changed> Local::redefine(const record::Stream& stream, sql::CreateStream next, const sql::Sent& sent) {
     // Without such a column SQLite reads these as something else, and so do the views and CHECKs that are there.
     constexpr std::array<std::string_view, 5> known = {"true", "false", "rowid", "oid", "_rowid_"};
-    for (std::size_t c = stream.schema.columns.size(); c < next.schema.columns.size(); ++c) {
-        const std::string& name = next.schema.columns[c].name;
+    for (const record::Column& column : next.schema.columns) {
+        const std::string& name = column.name;
+        if (stream.schema.column(name) >= 0) continue;
         if (std::ranges::any_of(known, [&](std::string_view word) { return sql::same_word(name, word); }))
             return Error{Errc::invalid_argument, "a new column cannot be called " + name +
                                                      ", because existing views and CHECKs may use that word in its SQL "
@@ -593,6 +595,32 @@ Result<Changed> Local::replace(const record::Stream& stream, const sql::CreateSt
     return redefine(stream, statement, statement.sent);
 }
 
+Result<Changed> Local::rename(const record::Stream& stream, const sql::AlterStream& statement) {
+    const auto before = snapshot();
+    log::RenameStream entry{stream.id, stream.version, statement.new_name};
+    entry.author = author_of(statement.sent, "");
+    if (statement.is_swap) {
+        const record::StreamPtr other = before->stream(before->declared_name(entry.name));
+        if (other == nullptr)
+            return Error{Errc::not_found, "there is no stream named " + entry.name + " in the shard of " + stream.name +
+                                              "; create it with SHARD OF " + stream.name};
+        if (other->id == stream.id) return Error{Errc::invalid_argument, "SWAP WITH needs two different streams"};
+        entry.name = other->name;
+        entry.other = other->id;
+        return change(entry);
+    }
+    if (entry.name == stream.name) return Changed{false, stream.id, shard_->visible()};
+    for (;;) {  // again after each DROP that comes between
+        const bool is_present =
+            before->streams.find(entry.name) != nullptr || before->views.find(entry.name) != nullptr;
+        entry.claim_epoch = TRY(claim({{}, entry.name, apply::NameType::stream}, is_present, false));
+        Result<Changed> renamed = change(entry);
+        if (has_lapsed(renamed, entry.claim_epoch) && !is_present) continue;
+        if (renamed) release_dropped(*before);
+        return renamed;
+    }
+}
+
 Result<Changed> Local::alter(const sql::AlterStream& as_written) {
     TRY(may_change());
     const auto present = snapshot();
@@ -604,6 +632,7 @@ Result<Changed> Local::alter(const sql::AlterStream& as_written) {
                      "there is no stream named " + as_written.name +
                          (is_view ? "; it is a view, so use CREATE OR REPLACE MATERIALIZED VIEW" : "")};
     }
+    if (!as_written.new_name.empty()) return rename(*stream, as_written);
     auto next = TRY(sql::altered(TRY(stream_of(*stream)), as_written));
     TRY(settle_defaults(next));
     TRY(check_checks(next));
@@ -875,6 +904,13 @@ std::shared_ptr<const CatalogSnapshot> within(std::shared_ptr<const CatalogSnaps
     visible->streams = NameMap<record::StreamPtr>(std::move(streams));
     visible->views = NameMap<ViewPtr>(std::move(views));
     return visible;
+}
+
+record::StreamPtr find_stream(const CatalogSnapshot& present, std::string_view name, ObjectId id) {
+    if (record::StreamPtr named = present.stream(name); named != nullptr && named->id == id) return named;
+    for (const auto& stream : present.streams)
+        if (stream.value->id == id) return stream.value;
+    return nullptr;
 }
 
 Error no_stream(const CatalogSnapshot& present, std::string_view name) {

@@ -1,8 +1,15 @@
 #include "intake/lines.h"
 
 #include "intake/detail/decoder.h"
+#include "intake/detail/masker.h"
 
+#include <algorithm>
+#include <chrono>
+#include <future>
+#include <map>
+#include <memory>
 #include <utility>
+#include <vector>
 
 namespace weir::intake {
 namespace {
@@ -15,6 +22,90 @@ Result<std::optional<replica::IngestRequest>> decode_here(const Parts& parts, co
     Decoder(Options{}, parts, SIZE_MAX).with_stream(work, stream);
     TRY(work.outcome.status);
     return std::move(work.request);
+}
+
+// A stream with BY or DEDUP KEY gives each record its own key and partition. Any other keeps the key, and the
+// partition if it can.
+Result<std::vector<replica::IngestRequest>> spread(const Parts& parts, const record::StreamPtr& stream,
+                                                   std::string batch, PartitionNo from) {
+    const record::Schema& schema = stream->schema;
+    const shard::Handle& shard = parts.catalog.shard_of(*stream);
+    const auto open = [&batch] {
+        return record::RecordIterator::open(record::read_batch(batch).value(), batch.size());
+    };
+    if (!schema.masks.empty()) {  // keys are made of masked values
+        record::RecordIterator plain = TRY(open());
+        batch =
+            TRY(Masker(schema, shard.fingerprint_key().seed).batch(record::read_batch(batch).value().header, plain));
+    }
+    batch.reserve(batch.size() + record::JsonDecoder::padding_bytes);
+    record::RecordIterator reader = TRY(open());
+    std::vector<record::Record> records;
+    for (record::Record one; TRY(reader.next(one));)
+        records.push_back(one);
+    std::vector<PartitionNo> partitions;
+    partitions.reserve(records.size());
+    for (const record::Record& one : records) {
+        const auto hash = static_cast<PartitionNo>(one.has_key ? record::murmur2(one.key) & 0x7fffffff : 0);
+        partitions.push_back((one.has_key ? hash : from) % schema.partitions);
+    }
+    record::DecodedEvents events;
+    if (schema.partition_by >= 0 || !schema.dedup_key.empty())
+        record::JsonDecoder().decode_records(schema, records, batch,
+                                             std::max(shard.append_clock_ms(), parts.clock.wall_ms()),
+                                             shard.fingerprint_key(), nullptr, events);
+    const bool reads_key = std::ranges::count(schema.columns, record::ColumnSource::key, &record::Column::source) > 0;
+    for (std::size_t row = 0; row < events.raw.size(); ++row) {
+        if (events.partition[row] < 0) continue;
+        partitions[events.index[row]] = events.partition[row];
+        if (reads_key) continue;
+        records[events.index[row]].has_key = true;
+        records[events.index[row]].key =
+            std::string_view(events.columns.bytes).substr(events.key[row].offset, events.key[row].size);
+    }
+    std::map<PartitionNo, record::BatchBuilder> builders;
+    for (std::size_t i = 0; i < records.size(); ++i)
+        builders[partitions[i]].add_record(records[i], records[i].timestamp_ms);
+    std::vector<replica::IngestRequest> requests;
+    for (auto& [partition, builder] : builders)
+        if (auto request = TRY(decode_copied_batch(parts, stream, partition, std::string(builder.finish(0, 0)))))
+            requests.push_back(std::move(*request));
+    return requests;
+}
+
+Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::string body,
+                   std::optional<PartitionNo> partition, replica::IngestOutcome& all) {
+    constexpr std::chrono::seconds patience{30};
+    std::vector<replica::IngestRequest> requests;
+    if (partition)
+        requests = TRY(spread(parts, stream, std::move(body), *partition));
+    else if (auto request = TRY(decode_lines(parts, stream, std::move(body))))
+        requests.push_back(std::move(*request));
+    Status status;
+    std::vector<std::future<replica::IngestOutcome>> sent;
+    for (replica::IngestRequest& request : requests) {
+        const auto promise = std::make_shared<std::promise<replica::IngestOutcome>>();
+        std::future<replica::IngestOutcome> future = promise->get_future();
+        request.done = [promise](replica::IngestOutcome&& outcome) { promise->set_value(std::move(outcome)); };
+        if (!parts.catalog.shard_of(*stream).submit(std::move(request))) {
+            status = Error{Errc::overloaded, "the ingest queue is full"};
+            break;
+        }
+        sent.push_back(std::move(future));
+    }
+    for (auto& future : sent) {
+        if (future.wait_for(patience) != std::future_status::ready)
+            return Error{Errc::timed_out, "some events were not committed within 30 s, and may still be stored"};
+        replica::IngestOutcome one = future.get();
+        if (!one.status && (status || one.status.error().code == Errc::timed_out)) status = one.status;
+        if (!one.status) continue;
+        all.accepted += one.accepted;
+        all.duplicates += one.duplicates;
+        all.rejected += one.rejected;
+        all.applied_index = std::max(all.applied_index, one.applied_index);
+        if (all.errors.empty()) all.errors = std::move(one.errors);
+    }
+    return status;
 }
 
 }  // namespace
@@ -33,6 +124,13 @@ Result<std::optional<replica::IngestRequest>> decode_copied_batch(const Parts& p
     work.plan.partition = partition;
     work.is_copied = true;
     return decode_here(parts, stream, work, std::move(batch));
+}
+
+replica::IngestOutcome insert(const Parts& parts, const record::StreamPtr& stream, std::string body,
+                              std::optional<PartitionNo> partition) {
+    replica::IngestOutcome all;
+    all.status = insert_into(parts, stream, std::move(body), partition, all);
+    return all;
 }
 
 }  // namespace weir::intake

@@ -17,4 +17,9 @@ Result<std::optional<replica::IngestRequest>> decode_lines(const Parts& parts, c
 Result<std::optional<replica::IngestRequest>> decode_copied_batch(const Parts& parts, const record::StreamPtr& stream,
                                                                   std::int32_t partition, std::string batch);
 
+// For INSERT: stores NDJSON, or the batch of records that another stream has in `partition`, and blocks until that is
+// committed. Only the leader takes a batch. The outcome has counts, errors, a status and an index.
+replica::IngestOutcome insert(const Parts& parts, const record::StreamPtr& stream, std::string body,
+                              std::optional<PartitionNo> partition);
+
 }  // namespace weir::intake

@@ -10,6 +10,7 @@
 
 #include <atomic>
 #include <functional>
+#include <optional>
 #include <string>
 
 namespace weir::cluster {
@@ -32,6 +33,9 @@ struct Context {
     std::function<Result<catalog::Changed>(const sql::ChangeAlert&, const auth::Caller&)> change_alert = {};
     cluster::Shards* shards = nullptr;  // null: this node is alone
     os::Disk* disk = nullptr;           // needed with `shards`, and by groups.h
+    // intake::insert(); empty: this server has no INSERT.
+    std::function<replica::IngestOutcome(const record::StreamPtr&, std::string, std::optional<PartitionNo>)> insert =
+        {};
 };
 
 }  // namespace weir::statement

@@ -38,7 +38,9 @@ std::optional<Outcome> check_role(const Run& run, const sql::Statement& statemen
     if (!sql::is_read(statement)) {
         constexpr std::string_view what = "a statement that makes, changes or drops something";
         if (auto refused = refusal(keys.check_changes(run.caller, what), Cause::access)) return refused;
-        return as_admin(what);
+        if (!std::holds_alternative<sql::Insert>(statement)) return as_admin(what);
+        if (auto refused = refusal(keys.check_role(run.caller, auth::Role::writer, "INSERT"), Cause::role))
+            return refused;
     }
     for (const query::StoredTable& table : query::stored_tables()) {
         if (table.access != query::StoredTable::Access::admin || !query::mentions_table(run.request.text, table.name))

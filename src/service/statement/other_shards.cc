@@ -1,5 +1,6 @@
 #include "statement/other_shards.h"
 
+#include "sql/tokens.h"
 #include "statement/detail/run.h"
 #include "statement/groups.h"
 #include "statement/schemas.h"
@@ -13,6 +14,7 @@ namespace weir::statement {
 namespace {
 
 constexpr std::chrono::seconds change_patience{40};  // longer than the catalog's own
+constexpr std::chrono::seconds insert_patience{3600};
 
 class NoRows final : public query::ResultSink {
   public:
@@ -28,8 +30,14 @@ Result<std::string> answer_change(const Context& context, std::string_view bytes
     request.arrived_us = context.clock.monotonic_us();
     request.committed = context.catalog.home().committed();
     NoRows sink;
-    TRY(execute(context, caller, request, sink).summary);
-    return std::string();
+    const query::QuerySummary summary = TRY(execute(context, caller, request, sink).summary);
+    std::string answer;  // version 0.2 sends and reads none
+    WireWriter out(answer);
+    out.i64(summary.rows);
+    out.u64(summary.applied_index.value);
+    for (const std::string& warning : summary.warnings)
+        out.bytes(warning);
+    return answer;
 }
 
 }  // namespace
@@ -74,15 +82,30 @@ Result<auth::Caller> read_caller(WireReader& in) {
     return caller;
 }
 
-Status change_in_shard(cluster::Shards& shards, ShardId shard, const auth::Caller& caller, std::string_view text,
-                       std::string_view owner) {
+Result<query::QuerySummary> change_on_node(cluster::Shards& shards, std::string_view node, const auth::Caller& caller,
+                                           std::string_view text, std::string_view owner) {
     std::string bytes;
     WireWriter out(bytes);
     write_caller(out, caller);
     out.bytes(text);
     if (!owner.empty()) out.bytes(owner);  // version 0.2 does not read so far
-    const Result<std::string> answer = shards.ask(shard, cluster::ShardCall::statement, bytes, change_patience);
-    if (answer) return {};
+    const bool is_insert = sql::next_token(text, 0).is_word("INSERT");
+    const std::string answer =
+        TRY(shards.ask(node, cluster::ShardCall::statement, bytes, is_insert ? insert_patience : change_patience));
+    WireReader in(answer);
+    query::QuerySummary summary;
+    summary.rows = in.i64();
+    summary.applied_index = LogIndex(in.u64());
+    while (in.ok() && !in.at_end())
+        summary.warnings.emplace_back(in.bytes());
+    return summary;
+}
+
+Result<query::QuerySummary> change_in_shard(cluster::Shards& shards, ShardId shard, const auth::Caller& caller,
+                                            std::string_view text, std::string_view owner) {
+    const Result<std::string> node = shards.node_of(shard);
+    auto answer = node ? change_on_node(shards, node.value(), caller, text, owner) : node.error();
+    if (answer) return answer;
     return answer.error().code == Errc::timed_out ? answer.error() : cluster::failed_in(shard, answer.error());
 }
 

@@ -31,8 +31,12 @@ Result<sql::StreamScope> read_scope(WireReader& in);
 Error malformed_call();  // corrupt
 
 // Runs a statement without rows in another shard. Blocks. Errors: as execute(); timed_out.
-Status change_in_shard(cluster::Shards& shards, ShardId shard, const auth::Caller& caller, std::string_view text,
-                       std::string_view owner = {});
+Result<query::QuerySummary> change_in_shard(cluster::Shards& shards, ShardId shard, const auth::Caller& caller,
+                                            std::string_view text, std::string_view owner = {});
+
+// The same on one node, of any shard. An INSERT has an hour, and its summary has rows and warnings.
+Result<query::QuerySummary> change_on_node(cluster::Shards& shards, std::string_view node, const auth::Caller& caller,
+                                           std::string_view text, std::string_view owner = {});
 
 // Answers other shards: their queries and statements, and what groups.h and schemas.h ask. `context` outlives
 // `threads`.

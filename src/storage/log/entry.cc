@@ -35,6 +35,7 @@ enum class SectionType : std::uint8_t {
     raise_format = 17,
     object_put = 18,
     object_drop = 19,
+    rename_stream = 30,
     group_generation = 50,
     group_commit = 51,
     group_drop = 52,
@@ -65,6 +66,7 @@ SectionType type_of(const Section& section) {
         SectionType operator()(const CountsSection&) const { return SectionType::counts; }
         SectionType operator()(const CatalogPut&) const { return SectionType::catalog_put; }
         SectionType operator()(const CatalogDrop&) const { return SectionType::catalog_drop; }
+        SectionType operator()(const RenameStream&) const { return SectionType::rename_stream; }
         SectionType operator()(const DefineStream&) const { return SectionType::define_stream; }
         SectionType operator()(const DefineView&) const { return SectionType::define_view; }
         SectionType operator()(const DropStream&) const { return SectionType::drop_stream; }
@@ -177,6 +179,14 @@ void write_body(WireWriter& out, const Section& section) {
             out.u32(s.version);
             out.bytes(s.name);
             out.bytes(s.statement);
+            write_author(out, s.author);
+        }
+        void operator()(const RenameStream& s) const {
+            out.u64(s.id.packed());
+            out.u32(s.version);
+            out.bytes(s.name);
+            out.u64(s.other.packed());
+            out.u64(s.claim_epoch);
             write_author(out, s.author);
         }
         void operator()(const DefineView& s) const {
@@ -334,6 +344,16 @@ Result<Section> read_body(SectionType type, std::string_view body) {
             s.version = in.u32();
             s.name = std::string(in.bytes());
             s.statement = std::string(in.bytes());
+            s.author = TRY(read_author(in));
+            return whole(std::move(s));
+        }
+        case SectionType::rename_stream: {
+            RenameStream s;
+            s.id = ObjectId::from_packed(in.u64());
+            s.version = in.u32();
+            s.name = std::string(in.bytes());
+            s.other = ObjectId::from_packed(in.u64());
+            s.claim_epoch = in.u64();
             s.author = TRY(read_author(in));
             return whole(std::move(s));
         }

@@ -12,6 +12,7 @@
 //                  | claim epoch u64 (none where it is 0)
 //   catalog drop:  id u64
 //   define stream: id u64 | version u32 | name | statement | author
+//   rename stream: id u64 | version u32 | name | swapped with u64 | claim epoch u64 | author
 //   define view:   id u64 | stream u64 | name | statement | author
 //   drop stream: id u64 | with its views: u8 1      drop view: id u64 | author
 //   author:        key | text     absent in entries of before it was recorded
@@ -113,6 +114,15 @@ struct DefineStream {
     std::uint32_t version = 1;
     std::string name;
     std::string statement;
+    Author author = {};
+};
+// Needs format 4.
+struct RenameStream {
+    ObjectId id;
+    std::uint32_t version = 1;  // that the stream must still have
+    std::string name;
+    ObjectId other = {};            // SWAP: it has that name, and gets the stream's
+    std::uint64_t claim_epoch = 0;  // as that of CatalogPut
     Author author = {};
 };
 struct DefineView {
@@ -253,9 +263,9 @@ inline Leaps followed(std::vector<Leap> leaps, std::int64_t append_ms) {
 }
 
 using Section = std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream,
-                             DropView, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap, Relayed, Produced,
-                             NewProducer, Trim, Remove, Compact, RaiseFormat, GroupGeneration, GroupCommit, GroupDrop,
-                             Transaction, StagingStep, ActivityRows>;
+                             DropView, RenameStream, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap,
+                             Relayed, Produced, NewProducer, Trim, Remove, Compact, RaiseFormat, GroupGeneration,
+                             GroupCommit, GroupDrop, Transaction, StagingStep, ActivityRows>;
 
 struct Entry {
     std::int64_t append_time_ms = 0;

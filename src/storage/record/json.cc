@@ -786,6 +786,7 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
             if (read != Read::null && !call.forgives()) {
                 reject(begin, end, index, Reject::wrong_type, static_cast<std::int32_t>(c),
                        detail::wrong_type_message(schema.columns[c], token(c)));
+                call.out->rejected.back().fitting_type = detail::fitting_type(schema.columns[c], token(c));
                 return false;
             }
             put_absent(batch, schema, c, row, planned_column, takes_default(schema.columns[c], read));

@@ -63,9 +63,10 @@ std::string_view reject_name(Reject reason);  // "malformed_json"
 struct Rejection {
     std::uint32_t index = 0;  // position in the request, blank lines counted
     Reject reason = Reject::none;
-    std::int32_t column = -1;  // which column, -1: none
-    std::string message;       // for people, at most limits::dead_letter_message_bytes_max
-    Slice raw;                 // the event's bytes in the body
+    std::int32_t column = -1;       // which column, -1: none
+    std::string message;            // for people, at most limits::dead_letter_message_bytes_max
+    Slice raw;                      // the event's bytes in the body
+    std::string fitting_type = {};  // of wrong_type: a type that would read the value
 };
 
 // The good events of one request. Row i of everything is the i-th good event.

@@ -13,7 +13,7 @@ namespace {
 
 class PathParser {
   public:
-    explicit PathParser(std::string_view text) : text_(text) {}
+    PathParser(std::string_view text, bool takes_any_index) : text_(text), takes_any_index_(takes_any_index) {}
 
     Result<std::vector<PathStep>> parse() {
         if (text_.empty() || text_[0] != '$') return fail("a path begins with '$'");
@@ -71,6 +71,10 @@ class PathParser {
     }
 
     Result<PathStep> element() {
+        if (takes_any_index_ && text_.substr(at_).starts_with("[*]")) {
+            at_ += 3;
+            return PathStep{"", PathStep::any_index};
+        }
         const std::size_t begin = ++at_;
         std::int64_t index = 0;
         for (; at_ < text_.size() && text_[at_] >= '0' && text_[at_] <= '9'; ++at_) {
@@ -88,13 +92,14 @@ class PathParser {
     }
 
     std::string_view text_;
+    bool takes_any_index_;
     std::size_t at_ = 0;
 };
 
 }  // namespace
 
-Result<std::vector<PathStep>> parse_path(std::string_view text) {
-    return PathParser(text).parse();
+Result<std::vector<PathStep>> parse_path(std::string_view text, bool takes_any_index) {
+    return PathParser(text, takes_any_index).parse();
 }
 
 }  // namespace weir::record

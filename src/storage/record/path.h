@@ -10,6 +10,6 @@
 namespace weir::record {
 
 // Errors: invalid_argument with the byte position. At most limits::path_steps_max steps.
-Result<std::vector<PathStep>> parse_path(std::string_view text);
+Result<std::vector<PathStep>> parse_path(std::string_view text, bool takes_any_index = false);
 
 }  // namespace weir::record

@@ -38,6 +38,18 @@ struct PathStep {
     std::string name;         // decoded member name; empty when this is an array step
     std::int32_t index = -1;  // array element, -1 when this is a member step
     bool operator==(const PathStep&) const = default;
+
+    static constexpr std::int32_t any_index = -2;  // [*], only in a MASK
+};
+
+// What takes the place of the values at a path, before an event is stored (intake/detail/masker.h).
+struct Mask {
+    enum class Kind : std::uint8_t { null, hash, last };
+    std::vector<PathStep> path;
+    std::string path_text;
+    Kind kind = Kind::null;
+    std::size_t characters = 0;  // of LAST
+    bool operator==(const Mask&) const = default;
 };
 
 class RegisteredSchemas;
@@ -111,6 +123,9 @@ struct Schema {
     std::map<std::string, std::string, std::less<>> topic_configs = {};  // of WITH (...), see sql/topic.h
     std::string subject = {};                                            // of SCHEMA; empty: nothing is validated
     std::shared_ptr<const RegisteredSchemas> registered = {};            // null: its subject has no versions
+    std::vector<Mask> masks = {};
+    // How often ALTER has changed or dropped columns. What was derived under another revision is outdated.
+    std::uint32_t revision = 0;
 
     bool keeps_all() const { return on_error == OnError::keep; }
     bool reads_only_value() const;

@@ -2,7 +2,9 @@
 // libmd's, because OpenSSL reads files when it is first used, and a query's process may not.
 #include "base/ascii.h"
 #include "base/encodings.h"
+#include "base/wire.h"
 #include "store/detail/function_table.h"
+#include "store/functions.h"
 
 #include <arpa/inet.h>
 #include <cstdint>
@@ -21,6 +23,20 @@ std::string hash_of(std::string_view bytes) {
     add(&state, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
     finish(reinterpret_cast<std::uint8_t*>(hash.data()), &state);
     return hash;
+}
+
+// RFC 2104, in hex.
+std::string hmac_of(std::uint64_t secret, char purpose, std::string_view text, std::size_t bytes) {
+    std::string key(1, purpose);
+    WireWriter(key).u64(secret);
+    key.resize(SHA256_BLOCK_LENGTH);
+    const auto pass = [&key](char pad, std::string_view rest) {
+        std::string block = key;
+        for (char& c : block)
+            c = static_cast<char>(c ^ pad);
+        return hash_of<SHA2_CTX, SHA256_DIGEST_LENGTH, SHA256Init, SHA256Update, SHA256Final>(block.append(rest));
+    };
+    return to_hex(pass('\x5c', pass('\x36', text)).substr(0, bytes));
 }
 
 void md5_in_hex(sqlite3_context* context, int count, sqlite3_value** arguments) {
@@ -69,3 +85,10 @@ Status register_byte_functions(sqlite3* db) {
 }
 
 }  // namespace weir::store::detail
+
+std::string weir::store::mask_hash(std::uint64_t secret, std::string_view text) {
+    const auto sealed = [secret](const std::string& hash) { return hash + detail::hmac_of(secret, 's', hash, 4); };
+    if (text.empty() || (text.size() == 40 && sealed(std::string(text.substr(0, 32))) == text))
+        return std::string(text);
+    return sealed(detail::hmac_of(secret, 'h', text, 16));
+}

@@ -147,6 +147,14 @@ void append_time(sqlite3_context* context, int, sqlite3_value**) {
     sqlite3_result_int64(context, clock_of(context).append_ms);
 }
 
+void hash_as_masked(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const auto* text = reinterpret_cast<const char*>(sqlite3_value_text(arguments[0]));
+    if (text == nullptr) return;
+    const auto size = static_cast<std::size_t>(sqlite3_value_bytes(arguments[0]));
+    const std::string hash = mask_hash(clock_of(context).mask_secret, {text, size});
+    sqlite3_result_text(context, hash.c_str(), -1, SQLITE_TRANSIENT);
+}
+
 void ago(sqlite3_context* context, int, sqlite3_value** arguments) {
     if (sqlite3_value_type(arguments[0]) == SQLITE_NULL) return;
     const auto ms = duration_of(context, arguments[0], 0);
@@ -193,6 +201,7 @@ Status register_functions(sqlite3* db, const QueryClock* clock, bool bad_time_is
         {"weir_number", 1, weir_number},
         {"now", 0, now, true},
         {"ago", 1, ago, true},
+        {"mask_hash", 1, hash_as_masked, true},
         {"weir_append_time", 0, append_time, true},
     };
     // now() and ago() stand still during a statement, which is all that DETERMINISTIC claims: SQLite calls them once.

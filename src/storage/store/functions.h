@@ -19,6 +19,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <string_view>
 
 struct sqlite3;
 
@@ -35,8 +37,13 @@ constexpr Semantics present_semantics = Semantics::third;
 // What now() and ago() answer. The owner of the connection sets it between statements.
 struct QueryClock {
     std::int64_t now_ms = 0;
-    std::int64_t append_ms = 0;  // the append clock's: weir_append_time()
+    std::int64_t append_ms = 0;     // the append clock's: weir_append_time()
+    std::uint64_t mask_secret = 0;  // for mask_hash()
 };
+
+// What MASK ... AS HASH stores, and mask_hash() answers: 40 hex digits. The first 32 are an HMAC-SHA-256 of the text,
+// and the others an HMAC of those. So a hash is recognised, and is returned as it is. So is empty text.
+std::string mask_hash(std::uint64_t secret, std::string_view text);
 
 // What bucket() answers, for `size_ms` above 0; nullopt: it begins before the least time that there is.
 std::optional<std::int64_t> bucket_start(std::int64_t ms, std::int64_t size_ms);

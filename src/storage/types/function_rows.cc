@@ -99,6 +99,7 @@ constexpr Function all[] = {
     {"lower", of(text), to_text, since_1, "text", "in lower case"},
     {"lpad", at_least(2, of(text, integer, text)), to_text, since_3, "text, length [, fill]", "filled on the left"},
     {"ltrim", at_least(1, of(text, text)), to_text, since_1, "text [, characters]", "trimmed on the left"},
+    {"mask_hash", of(text), to_text, never, "text", "what MASK ... AS HASH stores for this text"},
     {"md5", of(text), to_text, since_4, "text", "the MD5 hash in hexadecimal"},
     {"printf", many(0, of(format, formatted)), to_text, since_1, "format, ...", "formatted as in C: '%05d', '%s'"},
     {"randomblob", of(size), to_blob, chance, "n", "n random bytes"},

@@ -11,7 +11,7 @@ namespace {
 constexpr const char* mixed_body = "{\"id\":\"a\"}\n[1]\n{\"id\":\"b\"}\n{\"id\":\"a\"}\n";
 
 Result<IngestRequest> arrived(std::string_view bytes, const record::StreamPtr& known) {
-    return decode_request(bytes, [&](std::string_view) { return known; });
+    return decode_request(bytes, [&](std::string_view, ObjectId) { return known; });
 }
 
 Errc refusal_of(const IngestRequest& request, const record::StreamPtr& known) {

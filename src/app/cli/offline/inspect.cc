@@ -112,6 +112,10 @@ struct SectionWords {
         return "stream " + s.id.file_text() + " " + printable(s.name) + " version " + std::to_string(s.version) + ": " +
                out.shown(s.statement);
     }
+    std::string operator()(const log::RenameStream& s) const {
+        return "stream " + s.id.file_text() + (s.other.is_null() ? " is renamed to " : " swaps with ") +
+               printable(s.name);
+    }
     std::string operator()(const log::DefineView& s) const {
         return "view " + s.id.file_text() + " " + printable(s.name) + ": " + out.shown(s.statement);
     }

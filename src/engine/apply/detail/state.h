@@ -143,6 +143,8 @@ struct Applier::View {
     ViewPlan plan;
     std::unique_ptr<stream::Operator> op;  // of a view
     std::vector<Stream*> inputs, tables;
+    // By input: the columns that it was planned with, if ALTER has since moved or changed some that it does not read.
+    std::map<ObjectId, record::Schema> planned_columns;
     Stream* output = nullptr;                        // null for a view
     std::unique_ptr<Joins> joins;                    // null: it has none
     std::unique_ptr<stream::EventOperator> waiting;  // of a derived stream whose events wait, else null

@@ -24,6 +24,28 @@ Result<sql::CreateStream> stored_stream(const record::Stream& def) {
     return std::move(*create);
 }
 
+// Errors: conflict.
+Status check_unchanged(const std::string& flow, const std::string& statement, const std::vector<std::string>& changed) {
+    const sql::Statement parsed = TRY(sql::parse(statement));
+    const auto* derived = std::get_if<sql::CreateStream>(&parsed);
+    const std::string text = derived != nullptr && derived->query ? sql::query_text(*derived->query) : statement;
+    for (const std::string& column : changed)
+        if (sql::may_read(text, column))
+            return Error{Errc::conflict, flow + " reads the column " + column + ": drop " + flow +
+                                             " first, and create it again afterwards"};
+    return {};
+}
+
+// The columns that a flow still reads may get a newer table of time zones, and the stream more versions of its subject.
+record::Schema kept_current(record::Schema planned, const record::Schema& now) {
+    planned.registered = now.registered;
+    const std::vector<std::string> changed = sql::changed_columns(planned, now);
+    for (record::Column& column : planned.columns)
+        if (std::ranges::count(changed, column.name) == 0)
+            column = now.columns[static_cast<std::size_t>(now.column(column.name))];
+    return planned;
+}
+
 }  // namespace
 
 sql::FindStream Applier::Flows::find_by_name() const {
@@ -115,6 +137,7 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
     view.joins = std::move(joins);
     view.plan = std::move(plan.view);
     view.inputs.clear();
+    view.planned_columns.clear();
     view.tables.clear();
     for (const record::StreamPtr& input : plan.inputs)
         view.inputs.push_back(self_.streams_.at(input->id).get());
@@ -244,12 +267,22 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
     if (own != nullptr && def->schema.partitions != stream.def->schema.partitions)
         return Error{Errc::conflict, "the partitions of a derived stream or a table cannot be changed"};
     const sql::FindStream find = [&](std::string_view name) { return name == def->name ? def : find_by_name()(name); };
+    const record::Schema& old = stream.def->schema;
+    const bool is_revised = def->schema.revision != old.revision;
     for (const View* reader : stream.views) {
-        if (reader->is_plain_view() || def->schema.columns.size() == stream.def->schema.columns.size()) continue;
+        if (is_revised)
+            TRY(check_unchanged(reader->name, reader->statement, sql::changed_columns(old, def->schema)));
+        else if (reader->is_plain_view() || def->schema.columns.size() == old.columns.size())
+            continue;
         const Result<FlowPlan> plan = reader->output != nullptr
                                           ? plan_flow(TRY(stored_stream(*reader->output->def)), find)
                                           : plan_flow(*def, TRY(sql::stored_view(reader->statement)), find);
         if (!plan) return Error{Errc::conflict, reader->name + " would no longer work: " + plan.error().detail};
+    }
+    for (View* reader : stream.views) {
+        if (is_revised) reader->planned_columns.try_emplace(def->id, old);
+        if (const auto planned = reader->planned_columns.find(def->id); planned != reader->planned_columns.end())
+            planned->second = kept_current(planned->second, def->schema);
     }
     for (const View* reader : stream.views)
         for (std::size_t input = 0; reader->deriver && input < reader->inputs.size(); input++)

@@ -102,7 +102,10 @@ Status Applier::Flows::read(Stream& stream, Entry& entry, View& reader, bool wan
         if (bytes.empty()) continue;  // all of its events were removed
         const stream::PartitionRows place{batch.place.partition, batch.place.base_offset, nullptr, {}, entry.append_ms};
         BatchParts parts(place, log.start_offset(), bytes, wants_records, on_rows);
-        if (batch.carried != nullptr) {
+        if (const auto planned = reader.planned_columns.find(stream.def->id); planned != reader.planned_columns.end()) {
+            const auto take = [&](std::size_t) { return parts.add(columns_); };
+            TRY(decode_stored_batch(stream.decoder, planned->second, bytes, columns_, take, batch.place.partition));
+        } else if (batch.carried != nullptr) {
             for (const log::CarriedRows& carried : *batch.carried)
                 TRY(parts.add(carried.events->columns, carried.rows));
         } else if (batch.decoded) {

@@ -80,6 +80,7 @@ std::deque<Stretch> BlockReader::stretches() const {
         if (reads_events) {
             const std::string dir = columns_dir(parts_.shard_dir, parts_.stream->id, of.partition);
             for (const ColumnFileName& file : list_column_files(*parts_.disk, dir)) {
+                if (file.columns / columns_per_revision != parts_.stream->schema.revision) continue;
                 add(file.from, std::nullopt);
                 add(file.to, file);
             }

@@ -3,9 +3,10 @@
 //
 //   <shard>/columns/<stream id>/p<partition>/<from>-<to>-<columns>[.tail].parquet
 //
-// A file is one row group: the events from offset `from` up to `to`, when the stream had so many columns. ALTER only
-// appends columns, so an older file is still right. Files end at multiples of parquet::group_rows_max, or earlier if
-// they get large. A tail holds events from before that end was reached, and is replaced once it is.
+// A file is one row group: the events from offset `from` up to `to`, when the stream had so many columns, plus 1000 for
+// each revision of its schema. Within a revision, ALTER only appends columns, so an older file is still right. Files
+// end at multiples of parquet::group_rows_max, or earlier if they get large. A tail holds events from before that end
+// was reached, and is replaced once it is.
 //
 // The metadata says where each input is. A key is a quoted column, with the quoted names of a member's path:
 //
@@ -45,6 +46,11 @@ struct ColumnFileName {
     bool is_tail = false;
     std::string text() const;
 };
+
+inline constexpr std::size_t columns_per_revision = 1000;
+inline std::size_t columns_in_name(const record::Schema& schema) {
+    return schema.revision * columns_per_revision + schema.columns.size();
+}
 
 using apply::columns_dir;
 

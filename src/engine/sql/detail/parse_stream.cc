@@ -49,6 +49,7 @@ class StreamParser {
         if (cursor_.accept({"AS"})) stream_.query = TRY(parse_flow_query(cursor_, is_table));
         TRY(resolve());
         if (is_table) TRY(resolve_table());
+        TRY(check_masks(stream_));
         return std::move(stream_);
     }
 
@@ -58,6 +59,21 @@ class StreamParser {
         made.column = std::move(schema().columns.back());
         made.default_places = std::move(stream_.default_places.back());
         made.check_places = std::move(stream_.check_places.back());
+        return made;
+    }
+
+    Result<AlterStream::NewColumn> one_part(AlterStream::ColumnChange::Kind kind, const std::string& name) {
+        using Kind = AlterStream::ColumnChange::Kind;
+        AlterStream::NewColumn made;
+        record::Column& column = made.column;
+        column.name = name;
+        if (kind == Kind::type) TRY(type(column));
+        if (kind == Kind::source) {
+            column.type = record::ColumnType::timestamp;  // FROM TIMESTAMP is checked against the real type later
+            TRY(source(column));
+        }
+        if (kind == Kind::default_value) made.default_places = TRY(default_of(column));
+        if (kind == Kind::check) made.check_places = TRY(check_of(column, cursor_.peek()));
         return made;
     }
 
@@ -86,13 +102,10 @@ class StreamParser {
         column.name = TRY(cursor_.name("a column, EVENT TIME or DEDUP KEY"));
         TRY(check_column_name(where, column.name));
         const std::size_t name_token = cursor_.at() - 1;
-        column.is_untyped = cursor_.accept({"ANY"});
+        TRY(type(column));
         if (column.is_untyped) untyped_token_ = name_token + 1;
-        column.type = record::ColumnType::json;
-        if (!column.is_untyped) TRY(parse_column_type(cursor_, column));
         bool has_path = false;
         Places check_places, default_places;
-        TRY(time_rule(column));
         while (true) {
             const Token& at = cursor_.peek();
             if (cursor_.accept({"FROM"})) {
@@ -106,20 +119,11 @@ class StreamParser {
             } else if (cursor_.accept({"CHECK"})) {
                 if (!check_places.empty())
                     return cursor_.error(at, "column " + column.name + " has a second CHECK; join them with AND");
-                const TokenSpan span = TRY(cursor_.parenthesised("CHECK"));
-                if (span.empty()) return cursor_.error(at, "CHECK () needs an expression");
-                column.check_sql = cursor_.text(span);
-                check_places = cursor_.places(span);
-                if (cursor_.accept({"SEMANTICS"}))
-                    column.check_semantics = static_cast<int>(TRY(cursor_.integer("SEMANTICS", 3, view_semantics)));
-                if (column.check_semantics >= 4 && cursor_.accept({"PRINTED"}))
-                    column.check_as_written = std::exchange(column.check_sql, TRY(parse_printed_text(cursor_)));
+                check_places = TRY(check_of(column, at));
             } else if (cursor_.accept({"DEFAULT"})) {
                 if (!default_places.empty())
                     return cursor_.error(at, "column " + column.name + " has a second DEFAULT");
-                const TokenSpan span = TRY(default_value());
-                column.default_sql = cursor_.text(span);
-                default_places = cursor_.places(span);
+                default_places = TRY(default_of(column));
             } else if (stream_.is_table && cursor_.accept({"PRIMARY", "KEY"})) {
                 TRY(once(at, has_primary_key_, "PRIMARY KEY"));
                 primary_key_.push_back({column.name, name_token});
@@ -143,6 +147,30 @@ class StreamParser {
         stream_.check_places.push_back(std::move(check_places));
         stream_.default_places.push_back(std::move(default_places));
         return {};
+    }
+
+    Status type(record::Column& column) {
+        column.is_untyped = cursor_.accept({"ANY"});
+        column.type = record::ColumnType::json;
+        if (!column.is_untyped) TRY(parse_column_type(cursor_, column));
+        return time_rule(column);
+    }
+
+    Result<Places> check_of(record::Column& column, const Token& at) {
+        const TokenSpan span = TRY(cursor_.parenthesised("CHECK"));
+        if (span.empty()) return cursor_.error(at, "CHECK () needs an expression");
+        column.check_sql = cursor_.text(span);
+        if (cursor_.accept({"SEMANTICS"}))
+            column.check_semantics = static_cast<int>(TRY(cursor_.integer("SEMANTICS", 3, view_semantics)));
+        if (column.check_semantics >= 4 && cursor_.accept({"PRINTED"}))
+            column.check_as_written = std::exchange(column.check_sql, TRY(parse_printed_text(cursor_)));
+        return cursor_.places(span);
+    }
+
+    Result<Places> default_of(record::Column& column) {
+        const TokenSpan span = TRY(default_value());
+        column.default_sql = cursor_.text(span);
+        return cursor_.places(span);
     }
 
     // TIMESTAMP FORMAT 'x' ZONE 'y'. Stored definitions say VERSION behind a zone, of the table that it is looked up
@@ -278,13 +306,18 @@ class StreamParser {
         if (cursor_.accept({"WITH"})) return done(once(where, has_with_, "WITH"), &StreamParser::with);
         if (cursor_.accept({"SCHEMA"})) return done(once(where, has_subject_, "SCHEMA"), &StreamParser::subject);
         if (cursor_.accept({"SHARD"})) return done(once(where, has_shard_, "SHARD"), &StreamParser::shard);
+        if (cursor_.accept({"MASK"})) return done(once(where, has_masks_, "MASK"), &StreamParser::masks);
+        if (cursor_.accept({"REVISION"})) {
+            schema().revision = static_cast<std::uint32_t>(TRY(cursor_.integer("REVISION", 1, UINT32_MAX)));
+            return true;
+        }
         if (cursor_.accept({"LENIENT"})) {
             schema().lenient = true;
             return true;
         }
         if (where.kind == TokenKind::end || where.is(";") || where.is_word("AS")) return false;
         return cursor_.unexpected({"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON ERROR", "SCHEMA", "WITH",
-                                   "or the end of the statement"});
+                                   "MASK", "or the end of the statement"});
     }
 
     Status once(const Token& where, bool& has, std::string_view name) {
@@ -341,7 +374,7 @@ class StreamParser {
         const Token& token = cursor_.peek();
         if (token.kind != TokenKind::word) return {};
         for (const std::string_view word : {"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON", "SCHEMA", "WITH",
-                                            "LENIENT", "DELAY", "IDLE", "AS", "SHARD"}) {
+                                            "LENIENT", "DELAY", "IDLE", "AS", "SHARD", "MASK"}) {
             if (token.is_word(word)) return {};
         }
         const std::string_view near = nearest_word(token.text, optional);
@@ -413,6 +446,11 @@ class StreamParser {
 
     Status subject() {
         schema().subject = TRY(text_behind("SCHEMA", "'orders-value'"));
+        return {};
+    }
+
+    Status masks() {
+        schema().masks = TRY(parse_masks(cursor_));
         return {};
     }
 
@@ -560,7 +598,7 @@ class StreamParser {
          has_on_error_ = false;
     bool has_delay_ = false, has_future_ = false, has_idle_ = false;
     std::size_t time_option_token_ = 0;  // of the last of these three
-    bool has_partition_by_ = false, has_with_ = false, has_subject_ = false, has_shard_ = false;
+    bool has_partition_by_ = false, has_with_ = false, has_subject_ = false, has_shard_ = false, has_masks_ = false;
     std::vector<ConfigChange> configs_;
     std::size_t with_token_ = 0;
     ColumnReference event_time_, partition_by_;
@@ -588,6 +626,11 @@ record::Column member_column(const std::string& name, std::optional<record::Colu
 
 Result<AlterStream::NewColumn> parse_column(Cursor& cursor) {
     return StreamParser(cursor).one_column();
+}
+
+Result<AlterStream::NewColumn> parse_column_part(Cursor& cursor, AlterStream::ColumnChange::Kind kind,
+                                                 const std::string& name) {
+    return StreamParser(cursor).one_part(kind, name);
 }
 
 Result<std::int64_t> parse_size(Cursor& cursor) {

@@ -13,6 +13,21 @@ Result<CreateStream> parse_create_stream(Cursor& cursor, bool is_table);
 Result<AlterStream> parse_alter_stream(Cursor& cursor);
 // A column as CREATE STREAM has it; `if_not_exists` and `position` are the caller's.
 Result<AlterStream::NewColumn> parse_column(Cursor& cursor);
+// The cursor stands behind the words that say `kind`, one of the first four.
+Result<AlterStream::NewColumn> parse_column_part(Cursor& cursor, AlterStream::ColumnChange::Kind kind,
+                                                 const std::string& name);
+// alter_columns.cc. The cursor stands at ALTER, RENAME or DROP.
+Result<AlterStream::ColumnChange> parse_column_change(Cursor& cursor);
+Status change_column(CreateStream& stream, const AlterStream::ColumnChange& change);
+bool reads_alike(const record::Column& a, const record::Column& b);  // whatever their names and CHECKs are
+// masks.cc. ('$.path' AS HASH, ...)
+Result<std::vector<record::Mask>> parse_masks(Cursor& cursor);
+std::string masks_text(const std::vector<record::Mask>& masks);  // " MASK (...)", or nothing
+// Whether the columns can read what the masks leave. Errors: invalid_argument.
+Status check_masks(const CreateStream& stream);
+Status set_masks(CreateStream& stream, std::vector<record::Mask> masks);  // errors: conflict
+// parse_insert.cc. The cursor stands behind INSERT.
+Result<Insert> parse_insert(Cursor& cursor, std::string_view text);
 // '50GB' behind MAX.
 Result<std::int64_t> parse_size(Cursor& cursor);
 // ('name' = 'value', 'other' = DEFAULT)

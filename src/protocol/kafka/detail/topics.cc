@@ -88,7 +88,8 @@ Refusal config_refusal(const Status& status) {
 Status change_elsewhere(const Call& call, ShardId shard, std::string_view text) {
     auth::Caller caller = call.client->caller;
     caller.role = auth::Role::admin;  // as SQL needs; the request has checked what it needs itself
-    return statement::change_in_shard(*call.broker.options.shards, shard, caller, text, call.client->caller.owner());
+    TRY(statement::change_in_shard(*call.broker.options.shards, shard, caller, text, call.client->caller.owner()));
+    return {};
 }
 
 Refusal refusal_of(const Error& error) {

@@ -32,7 +32,7 @@ void members_of_progress(P& p, const Visit& visit) {
     visit("epoch", p.epoch), visit("until", p.until), visit("lag", p.lag), visit("offsets", p.offsets);
     visit("are_numbers", p.are_numbers), visit("followed", p.followed);
     visit("warning", p.warning), visit("refused_in_a_row", p.refused_in_a_row), visit("skip_revision", p.skip_revision);
-    visit("has_begun", p.has_begun);
+    visit("has_begun", p.has_begun), visit("types", p.types), visit("types_revision", p.types_revision);
 }
 
 template <class S, class Visit>

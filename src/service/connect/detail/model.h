@@ -101,6 +101,9 @@ struct Progress {
     std::string warning;                      // of a sink's target, or of a source's columns
     std::int64_t refused_in_a_row = 0;
     std::int64_t skip_revision = 0;  // of the last SKIP that was used, or was not needed
+    // The types of a stream's columns, by name, as the sink has written them since the definition's `types_revision`.
+    std::map<std::string, std::string> types;
+    std::int64_t types_revision = 0;
     bool operator==(const Progress&) const = default;
 };
 std::string encode_progress(const Progress& progress);

@@ -65,6 +65,7 @@ class StreamReader final : public RowReader {
                 return Error{Errc::unsupported, "the stream no longer has the column " + name + " of the sink's KEY"};
             relation_.key.push_back(static_cast<std::size_t>(column - schema.columns.begin()));
         }
+        if (reads_columns_ && job_.format >= Format::v4) TRY(check_types());
         exact_.emplace(schema);
         if (schema.event_time >= 0) relation_.time_column = static_cast<std::size_t>(schema.event_time);
         next_.shard_dir = job_.shard_dir;
@@ -136,6 +137,25 @@ class StreamReader final : public RowReader {
     std::string cursor_after(std::size_t row) const override { return cursors_.at(row).text(); }
 
   private:
+    // A target's column may round the values of another type, so somebody has to look. RESUME raises the revision.
+    Status check_types() {
+        Progress& progress = job_.progress;
+        const bool is_resumed = progress.types_revision != job_.definition.revision;
+        std::map<std::string, std::string> types = is_resumed ? decltype(types)() : progress.types;
+        for (const record::Column& column : stream_->schema.columns) {
+            const std::string& written = types.try_emplace(column.name, column.declared_type()).first->second;
+            if (written != column.declared_type())
+                return Error{Errc::unsupported, "column " + column.name + " has changed from " + written + " to " +
+                                                    column.declared_type() +
+                                                    ". Change the target to match, then use RESUME SINK " +
+                                                    job_.definition.said.name};
+        }
+        if (!is_resumed && types == progress.types) return {};
+        progress.types = std::move(types);
+        progress.types_revision = job_.definition.revision;
+        return progress.start ? job_.save_progress() : Status();  // otherwise it is saved with the start
+    }
+
     Result<query::LogSnapshot> snapshot() {
         return job_.in_snapshot([this]() -> Result<query::LogSnapshot> {
             if (TRY(job_.stream())->version != stream_->version)

@@ -2,6 +2,7 @@
 // time needs no look at the values. Any other stream checks them as it does events that come over HTTP.
 #include "base/format.h"
 #include "intake/detail/decoder.h"
+#include "intake/detail/masker.h"
 #include "log/transactions.h"
 #include "record/batch.h"
 #include "record/registered_schemas.h"
@@ -85,12 +86,14 @@ Step Decoder::decode_batch(Work& work) {
     // A commit cannot be refused, even if the topic's limits have changed since the batch was staged.
     const bool is_released = work.plan.transaction && work.plan.transaction->is_released();
     work.is_copied = work.is_copied || is_released;
-    if (const std::size_t limit = sql::max_message_bytes(schema); work.body.size() > limit && !work.is_copied)
+    if (const std::size_t limit = sql::max_message_bytes(schema);
+        work.body.size() > limit && !work.is_copied && !work.is_masked)
         return refuse_size(work, "the batch has", limit, " bytes (max.message.bytes)");
     const auto read = record::read_batch(work.body);
     if (!read) return refuse_records(work, read.error().detail);
     record::BatchView view = read.value();
-    const bool is_staged = work.plan.transaction && (view.header.attributes & record::transactional_bit) != 0;
+    const bool is_staged =
+        work.was_staged || (work.plan.transaction && (view.header.attributes & record::transactional_bit) != 0);
     if (is_staged)
         view.header.attributes = static_cast<std::int16_t>(view.header.attributes & ~record::transactional_bit);
     if (const char* fault = header_fault(view, work.body.size())) return refuse_records(work, fault);
@@ -128,7 +131,20 @@ Step Decoder::decode_batch(Work& work) {
     if (schema.keeps_all() && value_bytes > limits::event_bytes_max)
         return refuse_size(work, "a value has", limits::event_bytes_max, " bytes");
     batch->reader = std::move(valid).value();
-    return check_records(work, std::move(batch), has_null);
+    if (schema.masks.empty() || work.is_masked) return check_records(work, std::move(batch), has_null);
+    if (bytes_max_ < inflated_bytes_max &&
+        value_bytes * static_cast<std::size_t>(batch->count) > masked_on_loop_bytes_max)
+        return Step::wants_thread;
+    if (schema.registered && !schema.registered->takes_plain_json() && !is_released)
+        return refuse_records(work, "the stream has a MASK, which cannot be applied to Avro or Protobuf");
+    auto masked =
+        Masker(schema, parts_.catalog.home().fingerprint_key().seed, is_released).batch(view.header, batch->reader);
+    if (!masked && masked.error().code == Errc::too_large) return refuse_batch(work, masked.error());
+    if (!masked) return refuse_records(work, masked.error().detail);
+    work.body = std::move(masked).value();
+    work.is_masked = true;
+    work.was_staged = is_staged;
+    return decode_batch(work);
 }
 
 Step Decoder::check_records(Work& work, std::unique_ptr<replica::ClientBatch> batch, bool has_null) {
@@ -165,6 +181,13 @@ Step Decoder::check_records(Work& work, std::unique_ptr<replica::ClientBatch> ba
         if (events->too_many) return refuse_batch(work, {Errc::too_large, events->rejected[0].message});
         if (!events->rejected.empty() && !work.has_waited_for_schemas && has_unknown_id(schema, batch->records))
             return wait_for_schemas(work, shard);
+        add_advice(work, *events);
+        for (record::Rejection& rejection : events->rejected) {
+            std::string_view& value = batch->records[rejection.index].value;
+            if (!work.is_masked || value != Masker::unmaskable) continue;
+            value = "";
+            Masker::forget_bytes(rejection);
+        }
         // Views must see what a replay would read from the stored batch.
         if (has_null || !schema.reads_only_value() || events->memory_bytes() > replica::carried_bytes_max)
             events->drop_columns();

@@ -5,9 +5,11 @@
 #include "base/limits.h"
 #include "base/wire.h"
 #include "cluster/shard_calls.h"
+#include "intake/detail/masker.h"
 #include "record/csv.h"
 #include "record/registered_schemas.h"
 #include "replica/dry_run.h"
+#include "sql/tokens.h"
 #include "store/expression.h"
 
 #include <algorithm>
@@ -236,6 +238,38 @@ Status Decoder::make_lines(Work& work) const {
     return {};
 }
 
+// Errors: as Masker::body().
+Status Decoder::mask(Work& work, const shard::Handle& shard) const {
+    const bool is_refused = work.refused != record::Reject::none;
+    Masker masker(work.stream->schema, shard.fingerprint_key().seed);
+    work.body = TRY(masker.body(work.shape, is_refused ? Masker::unmaskable : work.json()));
+    work.held_bytes = work.body.capacity();
+    work.is_masked = true;
+    if (!work.translated) return {};
+    work.translated->lines_bytes = work.body.size();
+    for (record::Rejection& rejection : work.translated->unreadable)
+        Masker::forget_bytes(rejection);
+    return {};
+}
+
+// Names the statement after which a value of the wrong type is accepted.
+void Decoder::add_advice(const Work& work, record::DecodedEvents& events) const {
+    const record::Schema& schema = work.stream->schema;
+    const bool can_alter =
+        !events.rejected.empty() && !work.stream->is_table() && parts_.catalog.snapshot()->format >= Format::v4;
+    for (record::Rejection& rejection : events.rejected) {
+        if (!can_alter || rejection.fitting_type.empty() || rejection.column == schema.partition_by ||
+            rejection.column == schema.event_time || std::ranges::count(schema.dedup_key, rejection.column) > 0)
+            continue;
+        const std::string advice =
+            "; if such values are right, run ALTER STREAM " + sql::quoted_if_needed(work.stream->name) +
+            " ALTER COLUMN " + sql::quoted_if_needed(schema.columns[static_cast<std::size_t>(rejection.column)].name) +
+            " TYPE " + rejection.fitting_type;
+        if (rejection.message.size() + advice.size() <= limits::dead_letter_message_bytes_max)
+            rejection.message += advice;
+    }
+}
+
 // The append clock follows a jump of the wall clock only after a while, but senders have the new time at once. In a
 // cluster, this node's clock does not count: it may be wrong alone.
 std::int64_t Decoder::now_ms(const shard::Handle& shard) const {
@@ -262,6 +296,10 @@ Step Decoder::decode(Work& work) {
     const record::Stream& stream = *work.stream;
     shard::Handle& shard = parts_.catalog.shard_of(stream);
     if (work.body.empty()) return end_without_events(work, shard);
+    if (!stream.schema.masks.empty() && !work.is_masked) {
+        if (bytes_max_ <= loop_body_bytes_max && work.body.size() > masked_on_loop_bytes_max) return Step::wants_thread;
+        if (Status masked = mask(work, shard); !masked) return end_with(work, std::move(masked).error());
+    }
     const auto check = checks_of(work.stream);
     // CREATE STREAM accepted it, so this is not the sender's fault.
     if (!check)
@@ -284,8 +322,11 @@ Step Decoder::decode(Work& work) {
             events->rejected.empty() ? "too many events in one request" : events->rejected[0].message;
         return end_with(work, {Errc::too_large, why + "; nothing was stored"});
     }
+    add_advice(work, *events);
     for (record::Rejection& rejection : events->rejected) {
-        if (const auto fault = work.table_faults.find(rejection.index); fault != work.table_faults.end())
+        if (work.is_masked && work.json().substr(rejection.raw.offset, rejection.raw.size) == Masker::unmaskable)
+            Masker::forget_bytes(rejection);
+        else if (const auto fault = work.table_faults.find(rejection.index); fault != work.table_faults.end())
             rejection.message = fault->second;
     }
     add_unreadable(work, *events);
@@ -299,7 +340,7 @@ Step Decoder::decode(Work& work) {
 
 Step Decoder::make_request(Work& work, record::EventsPtr events, shard::Handle& shard) const {
     if (work.shape == record::BodyShape::json && events->raw.empty() && events->rejected.size() == 1 &&
-        events->rejected[0].reason == record::Reject::malformed_json) {
+        events->rejected[0].reason == record::Reject::malformed_json && !work.is_masked) {
         std::string& message = events->rejected[0].message;
         const std::string_view hint = json_hint(work.body);
         message.resize(std::min(message.size(), limits::dead_letter_message_bytes_max - hint.size()));

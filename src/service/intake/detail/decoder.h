@@ -40,7 +40,9 @@ struct Work {
     bool has_slow_checks = false;  // that is why it needs another thread
     bool is_large = false;         // it needs weir-large
     bool has_waited_for_schemas = false;
-    bool is_copied = false;  // decode_copied_batch(), or a batch that a transaction releases
+    bool is_masked = false;
+    bool was_staged = false;  // its batch was transactional before it was masked
+    bool is_copied = false;   // decode_copied_batch(), or a batch that a transaction releases
     std::optional<replica::IngestRequest> request;
     replica::IngestOutcome outcome;
 
@@ -84,6 +86,8 @@ class Decoder {
     Step decode_batch(Work& work);
     Step check_records(Work& work, std::unique_ptr<replica::ClientBatch> batch, bool has_null);
     Step wait_for_schemas(Work& work, shard::Handle& shard);
+    Status mask(Work& work, const shard::Handle& shard) const;
+    void add_advice(const Work& work, record::DecodedEvents& events) const;
     Status make_lines(Work& work) const;
     std::unique_ptr<replica::RequestKey> key_of(Work& work, shard::Handle& shard) const;
     Result<record::ColumnCheck*> checks_of(const record::StreamPtr& stream);

@@ -55,8 +55,10 @@ void account(const Run& run, const sql::Statement& statement, const Outcome& out
         if constexpr (requires { one.name; }) return one.name;
         return {};
     };
+    const auto* insert = std::get_if<sql::Insert>(&statement);
+    const std::string text = insert != nullptr ? without_values(*insert) : run.request.text;
     activity.note_change(run.caller, "statement", std::visit(name_of, statement),
-                         (is_unknown ? "outcome unknown: " : "") + run.request.text);
+                         (is_unknown ? "outcome unknown: " : "") + text);
     if (!is_unknown) activity.store();
 }
 

@@ -110,7 +110,7 @@ Status check_shard_of(const Run& run, const sql::CreateStream& create) {
 }
 
 // CASCADE would drop flows that the key does not see, with their events and rows, and the refusal would name them.
-std::optional<Outcome> check_dependents(const Run& run, const std::string& name) {
+std::optional<Outcome> check_dependents(const Run& run, const std::string& name, const char* doing = "dropping ") {
     if (!run.caller.streams.is_limited()) return std::nullopt;
     const Snapshot all = run.context.catalog.snapshot();
     const Snapshot visible = catalog::within(all, run.caller.streams);
@@ -121,7 +121,7 @@ std::optional<Outcome> check_dependents(const Run& run, const std::string& name)
         for (const auto& flow : all->views) {
             if (std::ranges::count(flow.value->sources, dropped[i]) == 0) continue;
             if (visible->views.find(flow.name) == nullptr) {
-                const std::string what = "dropping " + name + " with flows that the key does not see";
+                const std::string what = doing + name + " with flows that the key does not see";
                 return Outcome{run.context.auth.check_unlimited(run.caller, what).error(), Cause::access};
             }
             if (std::ranges::count(dropped, flow.value->id) == 0) dropped.push_back(flow.value->id);
@@ -141,6 +141,66 @@ Status check_subject(const Run& run, const std::string& name) {
     if (!has_versions()) TRY(copy_schemas(run.context));
     if (has_versions() && run.caller.streams.has(apply::stream_of_subject(name))) return {};
     return Error{Errc::not_found, "there is no subject '" + name + "'; register a schema first: weir schema register"};
+}
+
+Status check_maskable(const Run& run, const std::string& stream, const std::string& subject) {
+    record::Schema schema;
+    schema.subject = subject;
+    const Snapshot present = run.context.catalog.snapshot();
+    const apply::FindObject find = apply::find_in(present->objects);
+    const std::string name = apply::subject_of(stream, schema);
+    const apply::Subject versions = apply::Subject::of(TRY(find({apply::subject_kind_name, name})).get());
+    if (versions.latest() == nullptr ||
+        TRY(apply::StoredSchema::load(find, versions.latest()->id)).type == schemas::Type::json)
+        return {};
+    return Error{Errc::invalid_argument, "MASK only applies to JSON, and subject '" + name + "' is Avro or Protobuf"};
+}
+
+class FirstColumn final : public query::ResultSink {
+  public:
+    bool columns(const std::vector<query::QueryColumn>&) override { return true; }
+    bool row(const std::vector<store::Value>& values) override {
+        list.append(list.empty() ? "" : ", ").append(values.at(0).text);
+        return true;
+    }
+    std::string list;
+};
+
+// Sinks, sources and groups know a stream by its name and by its id, which would part. Apply asks about flows.
+Status check_unused(const Run& run, const std::string& name) {
+    auth::Caller all = run.caller;
+    all.streams = all.groups = {};
+    const std::string is = " = " + sql::quote_string(name);
+    FirstColumn users;
+    const std::string text = "SELECT 'sink ' || name FROM sys.sinks WHERE relation" + is +
+                             " UNION SELECT 'source ' || name FROM sys.sources WHERE relation" + is +
+                             " UNION SELECT 'consumer group ' || group_name FROM sys.group_offsets WHERE stream" + is +
+                             " LIMIT 10";
+    const Request request{
+        .text = text, .arrived_us = run.context.clock.monotonic_us(), .committed = run.request.committed};
+    TRY(read_rows({run.context, all, request, users}, run.context.own_queries, text, users));
+    if (users.list.empty()) return {};
+    const bool sees_all = !run.caller.streams.is_limited() && !run.caller.groups.is_limited();
+    return Error{Errc::conflict, name + " is used by " +
+                                     (sees_all ? users.list : "a sink, a source or a consumer group") +
+                                     ": drop what uses it, and create that again afterwards"};
+}
+
+// Scopes go by names, so a key can move a stream only between two names that it has.
+std::optional<Outcome> check_rename(const Run& run, const sql::AlterStream& alter) {
+    const Snapshot present = run.context.catalog.snapshot();
+    if (present->stream(alter.name) == nullptr) return std::nullopt;  // the catalog says so
+    std::vector<std::string> names{alter.name};
+    if (alter.is_swap) {
+        if (auto absent = check_visible(run, "stream", names.emplace_back(alter.new_name), false)) return absent;
+    } else if (auto refused = check_new_name(run, alter.new_name, false)) {
+        return refused;
+    }
+    for (const std::string& name : names) {
+        if (auto refused = check_dependents(run, name, "renaming ")) return refused;
+        if (const Status unused = check_unused(run, name); !unused) return Outcome{unused.error()};
+    }
+    return std::nullopt;
 }
 
 // A name is absent only if nothing is on its way either: a CREATE whose sender has given up waiting could otherwise
@@ -187,6 +247,8 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     const Status allowed = sql::settle_stream(create, stream ? &stream->schema : nullptr, present->format);
     if (!allowed) return {allowed.error()};
     if (const Status known = check_subject(run, create.schema.subject); writes && !known) return {known.error()};
+    if (!create.schema.masks.empty())
+        if (const Status can = check_maskable(run, create.name, create.schema.subject); !can) return {can.error()};
     Outcome outcome = changed(run, catalog.create(create));
     if (!as_written.query) return outcome;
     if (outcome.summary && create.is_table && !as_written.query->where.sql.empty()) {
@@ -234,6 +296,15 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     const Status allowed = sql::settle_stream(alter, run.context.catalog.snapshot()->format);
     if (!allowed) return {allowed.error()};
     if (const Status known = check_subject(run, alter.subject.value_or("")); !known) return {known.error()};
+    if (const record::StreamPtr stream = run.context.catalog.snapshot()->stream(alter.name);
+        stream != nullptr && (alter.masks || alter.subject) && !alter.masks.value_or(stream->schema.masks).empty()) {
+        const Status can = check_maskable(run, alter.name, alter.subject.value_or(stream->schema.subject));
+        if (!can) return {can.error()};
+    }
+    if (auto refused = alter.new_name.empty() ? std::nullopt : check_rename(run, alter)) return std::move(*refused);
+    if (auto refused =
+            alter.changes.empty() ? std::nullopt : check_dependents(run, alter.name, "changing the columns of "))
+        return std::move(*refused);
     return changed(run, run.context.catalog.alter(alter));
 }
 

@@ -50,6 +50,10 @@ Outcome perform(const Run& run, const sql::AlterStream& alter);
 Outcome perform(const Run& run, const sql::DropObject& drop);
 Outcome perform(const Run& run, const sql::FlushView& flush);
 
+// insert.cc. The caller is a writer. The result is one row: how many events were stored.
+Outcome perform(const Run& run, const sql::Insert& insert);
+std::string without_values(const sql::Insert& insert);  // for logs, which no MASK or DELETE covers
+
 // plain_views.cc
 Outcome perform(const Run& run, const sql::CreatePlainView& create);
 

@@ -5,6 +5,7 @@
 #include "base/utf8.h"
 #include "record/detail/number_format.h"
 #include "record/detail/time_advice.h"
+#include "record/json_look_up.h"
 #include "record/time.h"
 #include "record/time_rule.h"
 
@@ -174,6 +175,28 @@ std::string wrong_type_message(const Column& column, const Token& token) {
             message += number_advice(column, text);
     }
     return cut(std::move(message));
+}
+
+std::string fitting_type(const Column& column, const Token& token) {
+    if (token.kind == Kind::object || token.kind == Kind::array) return "JSON";
+    if (token.kind != Kind::text && token.kind != Kind::integer && token.kind != Kind::real) return "TEXT";
+    std::string scratch;
+    const std::string_view text = text_of(token, scratch);
+    if (column.type == ColumnType::timestamp) {
+        const std::vector<std::string> formats = formats_that_read(text);
+        if (formats.empty()) return "TEXT";
+        const bool has_zone = column.time_rule != nullptr && !column.time_rule->zone().empty();
+        return "TIMESTAMP FORMAT '" + (formats.size() == 1 ? formats[0] : "...") + "'" +
+               (has_zone ? " ZONE '" + column.time_rule->zone() + "'" : "");
+    }
+    if (column.type != ColumnType::integer && column.type != ColumnType::real) return "TEXT";
+    // A REAL would round an integer that is too long.
+    if (column.type == ColumnType::integer && text.find('.') != text.npos && number_of_text(text)) return "REAL";
+    for (const NumberFormat format : {NumberFormat::money, NumberFormat::percent})
+        if (format != column.number_format && !digits_of_formatted(text).empty() && !number_of_text(text) &&
+            formatted_number(format, text, '.'))
+            return "REAL FORMAT '" + std::string(number_format_name(format)) + "'";
+    return "TEXT";
 }
 
 std::string not_null_message(const Column& column, const Token& token) {

@@ -26,6 +26,7 @@ std::string event_time_message(const Column& column, const Token& token, Read re
 std::string future_message(const Column& column, std::int64_t time_ms, std::int64_t now_ms, std::int64_t max_future_ms);
 // "$.properties.status: expected INTEGER, got \"abc\""
 std::string wrong_type_message(const Column& column, const Token& token);
+std::string fitting_type(const Column& column, const Token& token);  // as SQL writes it
 std::string not_null_message(const Column& column, const Token& token);
 // `value` is the column's value as text.
 std::string check_message(const Column& column, std::string_view value);

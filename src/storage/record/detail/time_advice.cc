@@ -34,6 +34,8 @@ std::string format_like(std::string_view text, std::string_view date) {
     return format;
 }
 
+}  // namespace
+
 std::vector<std::string> formats_that_read(std::string_view text) {
     std::vector<std::string> formats;
     if (text.size() > advised_bytes_max || text.find('\'') != text.npos) return formats;
@@ -49,8 +51,6 @@ std::vector<std::string> formats_that_read(std::string_view text) {
     });
     return formats;
 }
-
-}  // namespace
 
 std::string time_fault(std::string_view text) {
     std::string declare;

@@ -1,0 +1,187 @@
+// ALTER COLUMN, RENAME COLUMN and DROP COLUMN. A column is only a way to read events, so no stored byte changes.
+#include "record/time_rule.h"
+#include "sql/detail/parse_stream.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::sql {
+namespace {
+
+using ChangeKind = AlterStream::ColumnChange::Kind;
+
+// The tokens of `text` that may name this column.
+std::vector<Token> mentions(std::string_view text, std::string_view column) {
+    std::vector<Token> found;
+    bool is_alias = false;
+    for (Token token = next_token(text, 0); token.kind != TokenKind::end;) {
+        const Token next = next_token(text, token.end());
+        if (token.is_name() && !is_alias && !next.is("(") && same_word(token_value(token), column))
+            found.push_back(token);
+        is_alias = token.is_word("AS");
+        token = next;
+    }
+    return found;
+}
+
+void rename_in(std::string& text, const std::string& from, const std::string& to) {
+    const std::string before = text;
+    const std::vector<Token> tokens = mentions(before, from);
+    for (auto token = tokens.rbegin(); token != tokens.rend(); ++token)
+        text.replace(token->position, token->text.size(), quoted_if_needed(to));
+}
+
+// Empty: the column does not decide where an event is stored.
+std::string role_of(const record::Schema& schema, int column) {
+    if (column == schema.event_time) return "the EVENT TIME";
+    if (std::ranges::count(schema.dedup_key, column) > 0) return "in the DEDUP KEY";
+    return column == schema.partition_by ? "the column of PARTITIONS ... BY" : "";
+}
+
+Status drop_column(CreateStream& stream, int index, std::int64_t position) {
+    record::Schema& schema = stream.schema;
+    const std::string name = schema.columns[static_cast<std::size_t>(index)].name;
+    if (schema.columns.size() == 1)
+        return Error{Errc::invalid_argument, "a stream needs at least one column", 0, position};
+    schema.columns.erase(schema.columns.begin() + index);
+    stream.check_places.erase(stream.check_places.begin() + index);
+    stream.default_places.erase(stream.default_places.begin() + index);
+    for (const record::Column& other : schema.columns)
+        if (!mentions(other.stated_check(), name).empty())
+            return Error{Errc::conflict,
+                         "the CHECK of column " + other.name + " reads " + name + ": drop or change that CHECK first",
+                         0, position};
+    for (int* later : {&schema.event_time, &schema.partition_by})
+        if (*later > index) --*later;
+    for (int& later : schema.dedup_key)
+        if (later > index) --later;
+    return {};
+}
+
+Result<ChangeKind> parse_change_kind(Cursor& cursor, bool& has_value) {
+    has_value = true;
+    if (cursor.accept({"TYPE"}) || cursor.accept({"SET", "DATA", "TYPE"})) return ChangeKind::type;
+    if (cursor.accept({"SET", "FROM"})) return ChangeKind::source;
+    if (cursor.accept({"SET", "DEFAULT"})) return ChangeKind::default_value;
+    if (cursor.accept({"SET", "CHECK"})) return ChangeKind::check;
+    has_value = false;
+    if (cursor.accept({"DROP", "DEFAULT"})) return ChangeKind::default_value;
+    if (cursor.accept({"DROP", "CHECK"})) return ChangeKind::check;
+    if (cursor.accept({"DROP", "NOT", "NULL"})) return ChangeKind::nullable;
+    if (cursor.sees({"SET", "NOT", "NULL"}))
+        return cursor.unsupported(cursor.peek(),
+                                  "SET NOT NULL is not supported, because stored events may have no value; for new "
+                                  "events, use SET CHECK (column IS NOT NULL)");
+    return cursor.unexpected(
+        {"TYPE", "SET FROM", "SET DEFAULT", "SET CHECK", "DROP DEFAULT", "DROP CHECK", "DROP NOT NULL"});
+}
+
+}  // namespace
+
+Result<AlterStream::ColumnChange> parse_column_change(Cursor& cursor) {
+    const Token& verb = cursor.peek();
+    cursor.advance();
+    (void)cursor.accept({"COLUMN"});
+    AlterStream::ColumnChange change;
+    change.if_exists = verb.is_word("DROP") && cursor.accept({"IF", "EXISTS"});
+    const auto position = static_cast<std::int64_t>(cursor.peek().position);
+    change.name = TRY(cursor.name("a column"));
+    if (verb.is_word("RENAME")) {
+        TRY(cursor.expect({"TO"}));
+        change.kind = ChangeKind::name;
+        change.to.column.name = TRY(cursor.name("the column's new name"));
+    } else if (verb.is_word("ALTER")) {
+        bool has_value = false;
+        change.kind = TRY(parse_change_kind(cursor, has_value));
+        if (has_value) change.to = TRY(parse_column_part(cursor, change.kind, change.name));
+    }
+    change.to.position = position;
+    return change;
+}
+
+Status change_column(CreateStream& stream, const AlterStream::ColumnChange& change) {
+    record::Schema& schema = stream.schema;
+    const int index = schema.column(change.name);
+    const auto refuse = [&](Errc code, const std::string& why) { return Error{code, why, 0, change.to.position}; };
+    if (index < 0 && change.if_exists) return {};
+    if (index < 0) return refuse(Errc::invalid_argument, stream.name + " has no column " + change.name);
+    const auto c = static_cast<std::size_t>(index);
+    record::Column& column = schema.columns[c];
+    const record::Column before = column;
+    const record::Column& to = change.to.column;
+    switch (change.kind) {
+        case ChangeKind::type:
+            column.type = to.type;
+            column.subtype = to.subtype;
+            column.precision = to.precision;
+            column.scale = to.scale;
+            column.is_untyped = to.is_untyped;
+            column.time_rule = to.time_rule;
+            column.number_format = to.number_format;
+            break;
+        case ChangeKind::source:
+            column.source = to.source;
+            column.path = to.path;
+            column.path_text = to.path_text;
+            column.header = to.header;
+            break;
+        case ChangeKind::default_value:
+            column.default_sql = to.default_sql;
+            stream.default_places[c] = change.to.default_places;
+            break;
+        case ChangeKind::check:
+            column.check_sql = to.check_sql;
+            column.check_as_written = to.check_as_written;
+            column.check_semantics = to.check_semantics;
+            stream.check_places[c] = change.to.check_places;
+            return {};
+        case ChangeKind::nullable:
+            column.not_null = false;
+            break;
+        case ChangeKind::name:
+            if (const int other = schema.column(to.name); other >= 0 && other != index)
+                return refuse(Errc::invalid_argument, "there is a column " + to.name + " already");
+            column.name = to.name;
+            for (record::Column& any : schema.columns)
+                for (std::string* check : {&any.check_sql, &any.check_as_written})
+                    rename_in(*check, before.name, to.name);
+            return {};
+        case ChangeKind::drop:
+            break;
+    }
+    const std::string role = role_of(schema, index);
+    if (!role.empty() && (change.kind == ChangeKind::drop || !reads_alike(before, column)))
+        return refuse(Errc::conflict, "column " + before.name + " is " + role +
+                                          ", which decides how events are stored. To change it, create a second "
+                                          "stream, SWAP the two, and INSERT the old events");
+    return change.kind == ChangeKind::drop ? drop_column(stream, index, change.to.position) : Status();
+}
+
+bool reads_alike(const record::Column& a, const record::Column& b) {
+    // With NOT NULL, the DEFAULT also stands in for what cannot be read.
+    return a.declared_type() == b.declared_type() && a.path == b.path && a.source == b.source && a.header == b.header &&
+           a.default_sql == b.default_sql && (a.not_null == b.not_null || a.default_sql.empty()) &&
+           a.number_format == b.number_format &&
+           (a.time_rule == b.time_rule || (a.time_rule && b.time_rule && b.time_rule->continues(*a.time_rule)));
+}
+
+std::vector<std::string> changed_columns(const record::Schema& from, const record::Schema& to) {
+    std::vector<std::string> names;
+    for (const record::Column& column : from.columns) {
+        const auto now = std::ranges::find(to.columns, column.name, &record::Column::name);
+        if (now == to.columns.end() || !reads_alike(column, *now)) names.push_back(column.name);
+    }
+    return names;
+}
+
+bool may_read(std::string_view text, std::string_view column) {
+    bool begins_item = false;
+    for (Token token = next_token(text, 0); token.kind != TokenKind::end; token = next_token(text, token.end())) {
+        if ((token.is("*") && begins_item) || token.is_word("NATURAL")) return true;
+        begins_item = token.is_word("SELECT") || token.is_word("DISTINCT") || token.is_word("ALL") || token.is(",") ||
+                      token.is(".");
+    }
+    return !mentions(text, column).empty();
+}
+
+}  // namespace weir::sql
