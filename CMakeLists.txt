@@ -14,7 +14,10 @@ option(WEIR_TESTS "build the tests" ON)
 set(WEIR_TEST_CASES "" CACHE STRING "which of them ctest runs, in Catch2's words; empty = all")
 set(WEIR_QUICK_ROOMS "" CACHE STRING "rooms that are not optimised: compiled in a third of the time, for tests that seldom run through them")
 set(WEIR_LIBRARY_SOURCES "" CACHE PATH "for packages: where packaging/build.sh has unpacked libraries; links archives (packaging/archives.cmake)")
-set(WEIR_ARCH "x86-64-v2" CACHE STRING "-march of the build (SSE4.2 gives the CRC32C instruction); empty = compiler's default")
+# The oldest processors that have a CRC32C instruction.
+set(march_x86_64 x86-64-v2)
+set(march_aarch64 armv8-a+crc)
+set(WEIR_ARCH "${march_${CMAKE_SYSTEM_PROCESSOR}}" CACHE STRING "-march of the build; empty = compiler's default")
 
 find_program(CCACHE ccache)
 if(CCACHE)
@@ -81,6 +84,10 @@ target_compile_options(weir_flags INTERFACE
   -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 if(WEIR_ARCH)
   target_compile_options(weir_flags INTERFACE -march=${WEIR_ARCH})
+endif()
+# Bytes must compare, hash and convert as they do on x86-64, where char is signed.
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  target_compile_options(weir_flags INTERFACE -fsigned-char)
 endif()
 # TRY() is a statement expression, an extension that -Wpedantic reports in g++ unless marked; it is marked.
 target_compile_definitions(weir_flags INTERFACE WEIR_VERSION="${PROJECT_VERSION}")

@@ -37,7 +37,7 @@ if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
     get_filename_component(folder ${file} DIRECTORY)
     install(CODE "
       file(MAKE_DIRECTORY \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${folder}\")
-      execute_process(COMMAND \"${CMAKE_BINARY_DIR}/weir\" \"${words}\"
+      execute_process(COMMAND ${CMAKE_CROSSCOMPILING_EMULATOR} \"${CMAKE_BINARY_DIR}/weir\" \"${words}\"
                       OUTPUT_FILE \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${file}\" COMMAND_ERROR_IS_FATAL ANY)")
   endforeach()
 endif()

@@ -4,8 +4,10 @@
 #include <cstddef>
 #include <cstring>
 
-#ifdef __SSE4_2__
+#if defined(__SSE4_2__)
 #include <nmmintrin.h>
+#elif defined(__ARM_FEATURE_CRC32)
+#include <arm_acle.h>
 #endif
 
 namespace weir {
@@ -13,7 +15,7 @@ namespace {
 
 constexpr std::uint32_t polynomial = 0x82F63B78u;  // reflected
 
-#ifdef __SSE4_2__
+#if defined(__SSE4_2__) || defined(__ARM_FEATURE_CRC32)
 
 // The instruction takes three cycles and starts one a cycle, so three blocks are summed side by side. Joining them
 // needs "the CRC register after block_bytes zero bytes", a linear map: four tables of 256 words.
@@ -42,10 +44,22 @@ struct ShiftTables {
     }
 };
 
-std::uint64_t load(const char* p) {
-    std::uint64_t v;
-    std::memcpy(&v, p, sizeof v);
-    return v;
+std::uint64_t after_word(std::uint64_t crc, const char* p) {
+    std::uint64_t word;
+    std::memcpy(&word, p, sizeof word);
+#if defined(__SSE4_2__)
+    return _mm_crc32_u64(crc, word);
+#else
+    return __crc32cd(static_cast<std::uint32_t>(crc), word);
+#endif
+}
+
+std::uint64_t after_byte(std::uint64_t crc, const char* p) {
+#if defined(__SSE4_2__)
+    return _mm_crc32_u8(static_cast<std::uint32_t>(crc), static_cast<unsigned char>(*p));
+#else
+    return __crc32cb(static_cast<std::uint32_t>(crc), static_cast<unsigned char>(*p));
+#endif
 }
 
 #else
@@ -69,16 +83,16 @@ struct ByteTable {
 std::uint32_t crc32c(std::uint32_t crc, std::string_view bytes) {
     const char* p = bytes.data();
     std::size_t n = bytes.size();
-#ifdef __SSE4_2__
+#if defined(__SSE4_2__) || defined(__ARM_FEATURE_CRC32)
     std::uint64_t c = ~crc & 0xffffffffu;
     if (n >= 3 * block_bytes) {
         static const ShiftTables tables;
         do {
             std::uint64_t a = c, b = 0, d = 0;
             for (std::size_t i = 0; i < block_bytes; i += 8) {
-                a = _mm_crc32_u64(a, load(p + i));
-                b = _mm_crc32_u64(b, load(p + block_bytes + i));
-                d = _mm_crc32_u64(d, load(p + 2 * block_bytes + i));
+                a = after_word(a, p + i);
+                b = after_word(b, p + block_bytes + i);
+                d = after_word(d, p + 2 * block_bytes + i);
             }
             c = tables.shift(tables.shift(static_cast<std::uint32_t>(a)) ^ static_cast<std::uint32_t>(b)) ^
                 static_cast<std::uint32_t>(d);
@@ -87,9 +101,9 @@ std::uint32_t crc32c(std::uint32_t crc, std::string_view bytes) {
         } while (n >= 3 * block_bytes);
     }
     for (; n >= 8; p += 8, n -= 8)
-        c = _mm_crc32_u64(c, load(p));
+        c = after_word(c, p);
     for (; n > 0; p++, n--)
-        c = _mm_crc32_u8(static_cast<std::uint32_t>(c), static_cast<unsigned char>(*p));
+        c = after_byte(c, p);
     return ~static_cast<std::uint32_t>(c);
 #else
     static const ByteTable table;

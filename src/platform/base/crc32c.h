@@ -7,8 +7,8 @@
 namespace weir {
 
 // CRC of `bytes` continued from `crc` (0 to begin). crc32c(crc32c(0, a), b) == crc32c(0, a + b).
-// Cost: three interleaved streams of the SSE4.2 instruction where the build has it, about 0.05 ns a byte; a table
-// otherwise.
+// Cost: three interleaved streams of the processor's instruction (SSE4.2, or arm64's CRC extension), about 0.05 ns a
+// byte; a table where the build has neither.
 std::uint32_t crc32c(std::uint32_t crc, std::string_view bytes);
 
 }  // namespace weir
