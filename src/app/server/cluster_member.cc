@@ -21,7 +21,7 @@ namespace {
 
 using Phase = cluster::Report::Phase;
 
-constexpr std::uint32_t expression_version = 1;
+constexpr std::uint16_t expression_version = 1;
 constexpr int member_look_every_ms = 10;
 constexpr int copy_again_after_ms = 1'000;
 constexpr int look_up_again_after_ms = 500;

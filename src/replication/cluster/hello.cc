@@ -17,6 +17,11 @@ std::string versions_differ(const char* of_what, std::uint32_t own, const std::s
            std::to_string(own) + ": run the same release of Weirhouse on all nodes";
 }
 
+std::string architecture_name(Architecture architecture) {
+    if (architecture == Architecture::x86_64) return "x86-64";
+    return architecture == Architecture::arm64 ? "arm64" : "another architecture";
+}
+
 std::string too_old(const Hello& node, Format in_force) {
     return "the cluster uses data " + format_text(in_force) + ", and " + node.node + " reads only up to " +
            format_text(node.format_max) + ": upgrade Weirhouse on " + node.node;
@@ -49,7 +54,8 @@ std::string Hello::encode() const {
     wire.bytes(directory_id);
     wire.u64(start);
     wire.u32(entry_version);
-    wire.u32(expression_version);
+    wire.u16(expression_version);
+    wire.u16(static_cast<std::uint16_t>(architecture));
     wire.u64(dedup_memory_bytes);
     wire.u8(is_empty ? 1 : 0);
     wire.u32(static_cast<std::uint32_t>(membership.size()));
@@ -77,7 +83,8 @@ Result<Hello> Hello::decode(std::string_view bytes) {
     hello.directory_id = wire.bytes();
     hello.start = wire.u64();
     hello.entry_version = wire.u32();
-    hello.expression_version = wire.u32();
+    hello.expression_version = wire.u16();
+    hello.architecture = static_cast<Architecture>(wire.u16());
     hello.dedup_memory_bytes = wire.u64();
     hello.is_empty = wire.u8() != 0;
     const std::uint32_t count = wire.u32();
@@ -127,6 +134,10 @@ std::string conflict(const Hello& own, const Hello& theirs) {
                "): check the addresses; to move a node to this cluster, stop it, move its data directory away and "
                "start "
                "it with an empty one";
+    if (theirs.architecture != own.architecture)
+        return them + " runs on " + architecture_name(theirs.architecture) + " and this node on " +
+               architecture_name(own.architecture) +
+               ", so their floating-point results could differ: run all nodes on the same architecture";
     if (theirs.format_max < own.format) return too_old(theirs, own.format);
     if (own.format_max < theirs.format) return too_old(own, theirs.format);
     if (theirs.entry_version != own.entry_version)

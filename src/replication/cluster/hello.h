@@ -1,10 +1,12 @@
 // A node's description of itself. Two nodes exchange it first, to decide whether they can work together.
 //
 // Bytes (little-endian, base/wire.h; texts have a u32 length in front):
-//   node | members | cluster id | directory id | start u64 | entry version u32 | expression version u32 |
-//   dedup memory u64 | is empty u8 | member count u32, {raft id u64, name, directory id} |
+//   node | members | cluster id | directory id | start u64 | entry version u32 | expression version u16 |
+//   architecture u16 | dedup memory u64 | is empty u8 | member count u32, {raft id u64, name, directory id} |
 //   format u32 | newest format u32 | advertise | shard u16 | home id    absent from programs that read up to format 2
 //   Later versions may add fields at the end; this version ignores them.
+//   Version 0.2 ran only on x86-64, which is 0. It reads the architecture as the upper half of the expression version,
+//   so it also refuses the others.
 #pragma once
 
 #include "base/format.h"
@@ -37,6 +39,17 @@ struct KnownMember {
 bool is_random_id(std::string_view id);
 std::string new_random_id();
 
+// Every node computes its views itself, and floating-point results differ between architectures: long double has 64
+// significant bits on x86-64 and 113 on arm64. So all nodes of a cluster must have the same one.
+enum class Architecture : std::uint16_t { x86_64, arm64, other };
+#if defined(__x86_64__)
+constexpr Architecture this_architecture = Architecture::x86_64;
+#elif defined(__aarch64__)
+constexpr Architecture this_architecture = Architecture::arm64;
+#else
+constexpr Architecture this_architecture = Architecture::other;
+#endif
+
 struct Hello {
     std::string node;          // the node's name
     Members members;           // the list of nodes it was started with
@@ -44,7 +57,8 @@ struct Hello {
     std::string directory_id;  // random id of its data directory
     std::uint64_t start = 0;   // random number, new at each start of the process
     std::uint32_t entry_version = 0;
-    std::uint32_t expression_version = 0;
+    std::uint16_t expression_version = 0;
+    Architecture architecture = this_architecture;
     std::uint64_t dedup_memory_bytes = 0;
     bool is_empty = true;                 // no stream, view or saved query was ever created on it
     std::vector<KnownMember> membership;  // of its cluster, according to its log; empty before the founding

@@ -1,5 +1,6 @@
 #include "cluster/hello.h"
 
+#include "base/wire.h"
 #include "hellos.h"
 
 #include <catch2/catch_test_macros.hpp>
@@ -28,6 +29,28 @@ TEST_CASE("a hello is read as it was written, and no shorter one is") {
     for (std::size_t i = 0; i < bytes.size(); ++i)
         CHECK(Hello::decode(bytes.substr(0, i)).has_value() == (i == old_size));
     CHECK_FALSE(Hello::decode(std::string(hello_bytes_max + 1, 'x')));
+}
+
+TEST_CASE("a node of another architecture is refused, also by version 0.2, whose nodes are x86-64") {
+    const Members members = Members::parse(hello_list).value();
+    Hello x86 = hello_of("n1", members), arm = hello_of("n2", members);
+    x86.expression_version = arm.expression_version = 1;
+    x86.architecture = Architecture::x86_64;
+    arm.architecture = Architecture::arm64;
+    CHECK(conflict(x86, Hello::decode(arm.encode()).value()).starts_with("n2 runs on arm64 and this node on x86-64"));
+    CHECK(conflict(arm, Hello::decode(x86.encode()).value()).starts_with("n1 runs on x86-64 and this node on arm64"));
+
+    const auto expression_version_in_0_2 = [](const Hello& hello) {
+        const std::string bytes = hello.encode();
+        WireReader wire(bytes);
+        for (int text = 0; text < 4; ++text)
+            (void)wire.bytes();
+        (void)wire.u64();
+        (void)wire.u32();
+        return wire.u32();
+    };
+    CHECK(expression_version_in_0_2(x86) == 1);
+    CHECK(expression_version_in_0_2(arm) != 1);
 }
 
 TEST_CASE("a hello with values that no node says is refused") {
