@@ -101,6 +101,7 @@ class Recompute {
         if (recorded_.flow.rows) return recompute_rows(disk_, view_db_, input_, recorded_.flow, *drafts_);
         if (recorded_.own != nullptr) return recompute_derived(disk_, view_db_, input_, recorded_, *drafts_);
         found_.why_not = replay_.emplace(disk_, input_, *drafts_).missing(recorded_.flow.tables);
+        if (found_.why_not.empty()) found_.why_not = removed_since(input_.stream, input_.view);
         if (!found_.why_not.empty()) return std::move(found_);
         TRY(replay_->open(recorded_.flow));
         op_ = TRY(stream::open_aggregation(recorded_.flow.joins.schema, plan_.aggregation, *drafts_, "o"));
@@ -129,14 +130,12 @@ class Recompute {
     Status feed_all();
     Status feed_record(const log::JournalRecord& record);
     Status feed_batch(const log::JournalBatch& batch, std::int64_t append_ms);
-    Result<std::string_view> batch_at(PartitionNo partition, std::int64_t base_offset);
     void fit();
     Status take_rows(const std::string& table);
     Status remove_old_rows();
     Status spill();
     Status compare();
-    Status feed_columns(PartitionNo partition, std::int64_t base_offset, std::int64_t start, std::int64_t append_ms,
-                        std::vector<stream::LateRow>& late);
+    Status feed_rows(const stream::PartitionRows& part, std::vector<stream::LateRow>& late);
     Status look_up_late(const std::vector<stream::LateRow>& late, std::string_view batch);
     Status take_windows();
     Status compare_beside();
@@ -169,8 +168,7 @@ class Recompute {
     std::int64_t cut_append_ms_ = INT64_MIN;  // no event that retention removed was appended after
     record::JsonDecoder decoder_;
     record::ColumnBatch columns_;
-    std::vector<std::uint32_t> batch_rows_;
-    std::vector<std::unique_ptr<log::PartitionReader>> readers_;
+    StoredBatches batches_{disk_, input_.shard_dir, input_.stream.partitions.size()};
     RecomputedView found_;
 };
 
@@ -195,7 +193,6 @@ Status Recompute::plan() {
     }
     arrivals_.last_ms.assign(input_.stream.partitions.size(), INT64_MIN);
     arrivals_.leaps = input_.leaps;
-    readers_.resize(input_.stream.partitions.size());
     return {};
 }
 
@@ -262,7 +259,7 @@ Status Recompute::feed_record(const log::JournalRecord& record) {
     }
     for (const log::JournalBatch& batch : record.batches) {
         if (batch.partition < 0) continue;
-        if (static_cast<std::size_t>(batch.partition) >= readers_.size())
+        if (static_cast<std::size_t>(batch.partition) >= input_.stream.partitions.size())
             return Error{Errc::corrupt, "the journal of " + input_.stream.name + " names partition " +
                                             std::to_string(batch.partition)};
         TRY(feed_batch(batch, record.append_time_ms));
@@ -271,58 +268,29 @@ Status Recompute::feed_record(const log::JournalRecord& record) {
     return {};
 }
 
-Result<std::string_view> Recompute::batch_at(PartitionNo partition, std::int64_t base_offset) {
-    const auto number = static_cast<std::size_t>(partition);
-    auto& reader = readers_[number];
-    const std::string dir = partition_dir(input_.shard_dir, stream_id_, partition);
-    if (!reader) {
-        log::ReadRange range;
-        range.from_offset = base_offset;
-        range.aside = true;
-        reader =
-            TRY(log::PartitionReader::open(disk_, dir, log::read_bound(input_.stream.partitions[number]), range, true));
-    }
-    for (;;) {
-        const auto bytes = TRY(reader->next());
-        std::int64_t base = INT64_MAX;
-        if (bytes) base = std::int64_t{TRY(record::read_batch(*bytes)).header.base_offset};
-        if (base == base_offset) return *bytes;
-        if (base > base_offset)
-            return Error{Errc::corrupt, dir + " has no batch at offset " + std::to_string(base_offset) +
-                                            ", although the journal lists one"};
-    }
-}
-
 Status Recompute::feed_batch(const log::JournalBatch& batch, std::int64_t append_ms) {
-    const std::int64_t start = input_.stream.partitions[static_cast<std::size_t>(batch.partition)].start_offset;
+    const log::PartitionState& state = input_.stream.partitions[static_cast<std::size_t>(batch.partition)];
+    const std::int64_t start = state.start_offset;
     if (batch.base_offset < start) cut_append_ms_ = std::max(cut_append_ms_, append_ms);
     if (batch.base_offset + batch.count <= start) return {};
-    const std::string_view bytes = TRY(batch_at(batch.partition, batch.base_offset));
+    const std::string_view bytes =
+        TRY(batches_.at(*recorded_.flow.inputs[0], batch.partition, state, batch.base_offset));
+    if (bytes.empty()) return {};
     std::vector<stream::LateRow> late;
-    const auto feed = [&](std::size_t before) -> Status {
-        const std::int64_t base_offset = batch.base_offset + static_cast<std::int64_t>(before);
-        return feed_columns(batch.partition, base_offset, start, append_ms, late);
-    };
+    const OnRows on_rows = [&](const stream::PartitionRows& part, auto) { return feed_rows(part, late); };
+    BatchParts parts({batch.partition, batch.base_offset, nullptr, {}, append_ms}, start, bytes, false, on_rows);
+    const auto feed = [&](std::size_t) { return parts.add(columns_); };
     TRY(decode_stored_batch(decoder_, schema_, bytes, columns_, feed, batch.partition));
     return late.empty() || is_cut() ? Status() : look_up_late(late, bytes);
 }
 
-// What stands in `columns_`; what lies below `start` is gone.
-Status Recompute::feed_columns(PartitionNo partition, std::int64_t base_offset, std::int64_t start,
-                               std::int64_t append_ms, std::vector<stream::LateRow>& late) {
-    batch_rows_.clear();
-    const auto first = static_cast<std::uint32_t>(std::max<std::int64_t>(0, start - base_offset));
-    for (std::uint32_t row = first; row < columns_.rows; ++row)
-        batch_rows_.push_back(row);
-    found_.events += batch_rows_.size();
-    stream::PartitionRows input;
-    input.partition = partition;
-    input.append_time_ms = append_ms;
+Status Recompute::feed_rows(const stream::PartitionRows& part, std::vector<stream::LateRow>& late) {
+    found_.events += part.rows.size();
     auto rows_a_step = static_cast<std::size_t>(groups_a_step / plan_.aggregation.windows.per_event_max());
-    for (std::size_t from = 0; from < batch_rows_.size();) {
-        input.base_offset = base_offset + first + static_cast<std::int64_t>(from);
-        input.rows = std::span(batch_rows_).subspan(from, std::min(rows_a_step, batch_rows_.size() - from));
-        input.columns = &columns_;
+    for (std::size_t from = 0; from < part.rows.size();) {
+        stream::PartitionRows input = part;
+        input.base_offset += static_cast<std::int64_t>(from);
+        input.rows = part.rows.subspan(from, std::min(rows_a_step, part.rows.size() - from));
         if (Joins* joins = replay_->joins()) {
             TRY(joins->join(columns_, input.rows));
             input.columns = &joins->batch();

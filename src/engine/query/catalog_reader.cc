@@ -5,6 +5,7 @@
 #include "query/compactor.h"
 #include "query/dead_letter_table.h"
 #include "query/explain.h"
+#include "query/log_snapshot.h"
 #include "query/pushed_table.h"
 #include "query/row_source.h"
 #include "query/schema_tables.h"
@@ -454,13 +455,15 @@ Result<StreamTableParts> CatalogReader::parts_of(const Table& table) {
     parts.aside = aside_;
     parts.counters = counters_;
     const std::vector<Value> id{id_value(table.object.id)};
+    std::map<PartitionNo, Gaps> gaps = TRY(read_gaps(reader_, table.object.id));
     TRY(reader_.query_internal(
         "SELECT partition, start_offset, end_offset, last_segment, last_bytes FROM main._ends WHERE stream = ?1 AND "
         "partition >= 0 ORDER BY partition",
         [&](const Row& row) {
             const log::ReadBound bound{row[1].integer, row[2].integer, row[3].integer,
                                        static_cast<std::uint64_t>(row[4].integer)};
-            parts.partitions.push_back({static_cast<PartitionNo>(row[0].integer), bound});
+            const auto partition = static_cast<PartitionNo>(row[0].integer);
+            parts.partitions.push_back({partition, bound, gaps[partition].below, gaps[partition].count});
         },
         id));
     std::string journal;
@@ -498,9 +501,11 @@ Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::Rewritt
     };
     const auto grouping = static_cast<std::size_t>(std::ranges::count_if(pushed->scans, has_groups));
     for (const sql::PushedScan& scan : pushed->scans) {
+        StreamTableParts parts = TRY(parts_of_stream(scan.stream));
+        if (parts.is_mostly_gaps() && scan.join_keys.empty()) return std::optional<sql::Pushdown>();
         const PushedContext context{&reader_, parameters, scan_options_.threads,
                                     scan_options_.group_bytes_max / std::max<std::size_t>(grouping, 1), &met_damage_};
-        const auto table = make_pushed_table(TRY(parts_of_stream(scan.stream)), scan, context);
+        const auto table = make_pushed_table(std::move(parts), scan, context);
         // A stream may have a column with one of the names that were made up.
         if (!table || !add_source(scan.name, scan.stream, table.value())) return std::optional<sql::Pushdown>();
     }

@@ -217,8 +217,10 @@ class ShardCompactor final : public Compactor {
             stream.sealed_at = applied;
         }
         Visit present{stream, columns_dir(options_.shard_dir) + "/compressing"};
-        if (stream.is_scanned || !is_plain_topic(parts.stream->schema) ||
-            TRY(disk_.exists(columns_dir(options_.shard_dir) + "/" + id.file_text())))
+        const std::string columns = columns_dir(options_.shard_dir) + "/" + id.file_text();
+        if (parts.is_mostly_gaps())
+            TRY(disk_.remove_tree(columns));
+        else if (stream.is_scanned || !is_plain_topic(parts.stream->schema) || TRY(disk_.exists(columns)))
             TRY(update_partitions(stream, parts, present));
         stream.wants_check = false;
         for (const auto& [partition, below] : stream.durable)
@@ -254,10 +256,16 @@ class ShardCompactor final : public Compactor {
     Status update_column_files(Visit& present, const StreamTableParts& parts, const PartitionBound& of) {
         const std::string dir = columns_dir(options_.shard_dir, parts.stream->id, of.partition);
         std::vector<ColumnFileName> files = list_column_files(disk_, dir);
+        std::vector<log::SegmentName> rewritten;
+        if (!files.empty() && of.bound.start_offset < of.bound.end_offset)
+            rewritten = TRY(list_rewritten(parts, of.partition));
+        const auto is_stale = [&](const ColumnFileName& file) {
+            return file.from < of.bound.start_offset || file.stamp != stamp_of(rewritten, file.from, file.to);
+        };
         // First, because what follows waits while the disk is nearly full.
         for (const ColumnFileName& file : files)
-            if (file.from < of.bound.start_offset) TRY(disk_.remove(dir + "/" + file.text()));
-        std::erase_if(files, [&](const ColumnFileName& file) { return file.from < of.bound.start_offset; });
+            if (is_stale(file)) TRY(disk_.remove(dir + "/" + file.text()));
+        std::erase_if(files, is_stale);
         if (present.stream.wants_check) TRY(remove_damaged(dir, files));
         const std::int64_t end = of.bound.end_offset;
         const std::size_t columns = columns_in_name(parts.stream->schema);
@@ -325,10 +333,24 @@ class ShardCompactor final : public Compactor {
     Result<ColumnFileName> write_column_file(const StreamTableParts& parts, const LogRange& range, bool is_tail,
                                              const std::string& scratch) {
         TRY(may_write());
+        const std::vector<log::SegmentName> before = TRY(list_rewritten(parts, range.partition));
         const BuiltColumnFile built = TRY(build_column_file(parts, range, [this] { return go_on(); }));
-        const ColumnFileName name{range.from, built.to, columns_in_name(parts.stream->schema), is_tail};
-        TRY(replace_unsynced(columns_dir(options_.shard_dir, parts.stream->id, range.partition) + "/" + name.text(),
-                             built.bytes, scratch));
+        const ColumnFileName name{range.from, built.to, columns_in_name(parts.stream->schema), is_tail,
+                                  stamp_of(before, range.from, built.to)};
+        const std::string path = columns_dir(options_.shard_dir, parts.stream->id, range.partition) + "/" + name.text();
+        const auto check_stamp = [&]() -> Status {
+            if (stamp_of(TRY(list_rewritten(parts, range.partition)), name.from, name.to) == name.stamp) return {};
+            return Error{Errc::cancelled, "a segment was rewritten meanwhile"};
+        };
+        TRY(check_stamp());
+        // A rewrite removes the files that it finds, and one that ends just now may not find this one.
+        Status written = replace_unsynced(path, built.bytes, scratch);
+        if (written) written = check_stamp();
+        if (!written) {
+            (void)disk_.remove(scratch);
+            (void)disk_.remove(path);
+            return written.error();
+        }
         ++counters_.column_files;
         return name;
     }
@@ -360,7 +382,10 @@ class ShardCompactor final : public Compactor {
                 TRY(may_write());
                 TRY(disk_.make_dirs(columns_dir(options_.shard_dir)));
                 (void)disk_.remove(present.scratch);
-                TRY(log::compress_segment(disk_, path, present.scratch, [this] { return go_on(); }));
+                TRY(log::compress_segment(disk_, path, present.scratch, [&]() -> Status {
+                    // The scratch file must not keep what a rewrite has removed.
+                    return TRY(disk_.exists(path)) ? go_on() : Error{Errc::not_found, path + " is gone"};
+                }));
                 ++counters_.compressed_segments;
             }
             TRY(note_size(present, compressed));

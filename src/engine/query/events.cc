@@ -6,6 +6,7 @@
 #include "log/partition.h"
 #include "query/append_times.h"
 #include "query/log_snapshot.h"
+#include "query/partition_reads.h"
 #include "record/batch.h"
 #include "store/reader.h"
 
@@ -25,50 +26,6 @@ constexpr std::uint32_t events_max = 10'000;       // of one page, whatever the 
 constexpr std::uint32_t plan_events_max = 65'536;  // of one plan
 constexpr std::uint32_t records_max = 65'536;      // journal records of one page: entries may hold no event at all
 
-// One partition, read forwards.
-class PartitionEvents {
-  public:
-    static Result<PartitionEvents> open(os::Disk& disk, const std::string& dir, const log::ReadBound& bound,
-                                        std::int64_t from) {
-        log::ReadRange range;
-        range.from_offset = from;
-        PartitionEvents events;
-        events.reader_ = TRY(log::PartitionReader::open(disk, dir, bound, range, true));
-        return events;
-    }
-
-    // The value of the record at `offset`; offsets rise from call to call. Errors: corrupt (it is not there).
-    Result<std::string_view> at(std::int64_t offset) { return TRY(record_at(offset)).value; }
-
-    Result<record::Record> record_at(std::int64_t offset) {
-        while (true) {
-            if (!iterator_) {
-                const auto bytes = TRY(reader_->next());
-                if (!bytes)
-                    return Error{Errc::corrupt,
-                                 "the log ends before offset " + std::to_string(offset) + ", which the journal knows"};
-                batch_ = TRY(record::read_batch(*bytes));
-                if (batch_.next_offset() <= offset) continue;
-                iterator_ = TRY(record::RecordIterator::open(batch_, limits::batch_bytes_max));
-            }
-            record::Record record;
-            if (!TRY(iterator_->next(record))) {
-                iterator_.reset();
-                continue;
-            }
-            if (record.offset < offset) continue;
-            if (record.offset > offset)
-                return Error{Errc::corrupt, "the log has no record at offset " + std::to_string(offset)};
-            return record;
-        }
-    }
-
-  private:
-    std::unique_ptr<log::PartitionReader> reader_;
-    record::BatchView batch_;
-    std::optional<record::RecordIterator> iterator_;
-};
-
 // One page or plan, in one snapshot.
 class PageReader {
   public:
@@ -79,16 +36,21 @@ class PageReader {
         const std::uint32_t limit = std::min(query_.limit, events_max);
         std::uint64_t bytes = 0;
         TRY(walk(start, [&](const PlannedBatch& batch) -> Result<std::uint64_t> {
-            const log::ReadBound& bound = snapshot_.bounds.at(batch.partition);
+            const std::int64_t gaps_below = snapshot_.gaps_of(batch.partition).below;
             for (std::int64_t offset = batch.from_offset; offset < batch.to_offset; ++offset) {
+                const bool is_full =
+                    page_.events.size() >= limit || (!page_.events.empty() && bytes >= query_.bytes_max);
+                if (is_full && offset >= gaps_below) return static_cast<std::uint64_t>(offset - batch.from_offset);
+                const record::Record* const record = TRY(first_in(batch.partition, offset, batch.to_offset));
+                if (record == nullptr) break;
+                offset = record->offset;
                 const auto taken = static_cast<std::uint64_t>(offset - batch.from_offset);
-                if (page_.events.size() >= limit || (!page_.events.empty() && bytes >= query_.bytes_max)) return taken;
-                const std::string_view value = TRY(value_at(batch.partition, bound, offset));
-                bytes += value.size();
+                if (is_full) return taken;
+                bytes += record->value.size();
                 const Cursor cursor{page_.next.shard, batch.index, batch.ordinal + static_cast<std::uint32_t>(taken),
                                     page_.next.log};
-                page_.events.push_back({cursor, batch.partition, offset, batch.append_time_ms, std::string(value),
-                                        value.data() == nullptr});
+                page_.events.push_back({cursor, batch.partition, offset, batch.append_time_ms,
+                                        std::string(record->value), !record->has_value});
             }
             return static_cast<std::uint64_t>(batch.to_offset - batch.from_offset);
         }));
@@ -137,10 +99,11 @@ class PageReader {
                 ++gone;
                 continue;
             }
-            const std::string_view value = TRY(value_at(batch->partition, bound->second, offset));
-            bytes += value.size();
-            page.events.push_back(
-                {cursor, batch->partition, offset, batch->append_time_ms, std::string(value), value.data() == nullptr});
+            const record::Record* const record = TRY(first_in(batch->partition, offset, offset + 1));
+            if (record == nullptr) continue;
+            bytes += record->value.size();
+            page.events.push_back({cursor, batch->partition, offset, batch->append_time_ms, std::string(record->value),
+                                   !record->has_value});
         }
         page.skipped.events += gone;
         return page;
@@ -150,6 +113,7 @@ class PageReader {
     // stream are gigabytes: so many more are read each time as were not enough.
     Result<Cursor> before_last(std::uint64_t count, Cursor start) {
         const std::vector<log::JournalFileState>& files = snapshot_.journal.files;
+        TRY(find_last_offsets(count));
         std::deque<log::JournalRecord> tail;
         std::uint64_t kept = 0;
         for (std::size_t newest = 1; kept < count; newest *= 2) {
@@ -158,12 +122,12 @@ class PageReader {
             tail.clear();
             kept = 0;
             while (auto record = TRY(journal->next())) {
-                const std::uint64_t events = kept_events_of(*record, snapshot_);
+                const std::uint64_t events = events_of(*record);
                 if (events == 0) continue;
                 kept += events;
                 tail.push_back(std::move(*record));
-                while (kept - kept_events_of(tail.front(), snapshot_) >= count && tail.size() > 1) {
-                    kept -= kept_events_of(tail.front(), snapshot_);
+                while (kept - events_of(tail.front()) >= count && tail.size() > 1) {
+                    kept -= events_of(tail.front());
                     tail.pop_front();
                 }
             }
@@ -174,9 +138,14 @@ class PageReader {
             return start;
         }
         start.index = tail.front().index;
-        // Events of the first entry that are one too many, and those that retention took in front of them.
-        const std::uint64_t gone = events_of(tail.front()) - kept_events_of(tail.front(), snapshot_);
-        start.ordinal = static_cast<std::uint32_t>((kept > count ? kept - count : 0) + gone);
+        std::uint64_t extra = kept > count ? kept - count : 0;  // events of the first entry
+        for (const log::JournalBatch& batch : tail.front().batches) {
+            if (batch.partition < 0) continue;
+            const auto [events, offset] = events_of(batch, extra);
+            start.ordinal += extra < events ? static_cast<std::uint32_t>(offset - batch.base_offset) : batch.count;
+            if (extra < events) break;
+            extra -= events;
+        }
         return start;
     }
 
@@ -184,16 +153,21 @@ class PageReader {
     // last ones in the order of their arrival. An entry that does not tell that order stays as it is.
     Status order_by_arrival(EventPage& page) {
         if (page.events.empty()) return {};
+        std::set<LogIndex> indexes;
+        for (const Event& event : page.events)
+            indexes.insert(event.cursor.index);
         std::vector<std::vector<PlannedBatch>> entries;
         TRY(walk({page.next.shard, page.events.front().cursor.index, 0},
                  [&](const PlannedBatch& batch) -> Result<std::uint64_t> {
+                     const auto whole = static_cast<std::uint64_t>(batch.to_offset - batch.from_offset);
+                     if (!indexes.contains(batch.index)) return whole;
                      if (entries.empty() || entries.back().front().index != batch.index) entries.emplace_back();
                      std::vector<PlannedBatch>& entry = entries.back();
                      if (!entry.empty() && entry.back().partition == batch.partition)
                          entry.back().to_offset = batch.to_offset;  // a partition's batches are neighbours
                      else
                          entry.push_back(batch);
-                     return static_cast<std::uint64_t>(batch.to_offset - batch.from_offset);
+                     return whole;
                  }));
         std::map<std::pair<PartitionNo, std::int64_t>, std::size_t> places;  // in the order in which the log is read
         std::vector<Event> events;                                           // the latest first
@@ -205,9 +179,10 @@ class PageReader {
         open_.clear();
         std::uint64_t bytes = 0;
         for (const auto& [place, i] : places) {
-            const std::string_view value = TRY(value_at(place.first, snapshot_.bounds.at(place.first), place.second));
-            events[i].value = value;
-            events[i].is_null = value.data() == nullptr;
+            const record::Record* const record = TRY(first_in(place.first, place.second, place.second + 1));
+            if (record == nullptr) return {};  // it was removed meanwhile
+            events[i].value = record->value;
+            events[i].is_null = !record->has_value;
             bytes += events[i].value.size();
             if (bytes > query_.bytes_max) return {};
         }
@@ -216,22 +191,70 @@ class PageReader {
     }
 
   private:
-    // Adds the entry's events without their values, the latest first, until there are `wanted`.
-    Status add_backwards(const std::vector<PlannedBatch>& entry, std::size_t wanted, std::vector<Event>& events) {
-        std::vector<std::vector<std::uint8_t>> follows(entry.size());
-        std::array<std::size_t, 257> followers{};  // by Record::follows
-        for (std::size_t b = 0; b < entry.size(); ++b) {
-            const PlannedBatch& batch = entry[b];
-            follows[b].resize(static_cast<std::size_t>(batch.to_offset - batch.from_offset));
-            if (entry.size() == 1) break;
-            const std::string dir = apply::partition_dir(query_.shard_dir, query_.stream, batch.partition);
-            auto log = TRY(PartitionEvents::open(disk_, dir, snapshot_.bounds.at(batch.partition), batch.from_offset));
-            std::int64_t offset = batch.from_offset;
-            for (std::uint8_t& link : follows[b]) {
-                link = TRY(log.record_at(offset++)).follows;
-                ++followers[link];
+    Result<PartitionRecords> open(PartitionNo partition, std::int64_t from) const {
+        return PartitionRecords::open(disk_, apply::partition_dir(query_.shard_dir, query_.stream, partition),
+                                      snapshot_.bounds.at(partition), {.from_offset = from});
+    }
+
+    // Where gaps may be among the last `count` offsets, only the log knows which are the last events.
+    Status find_last_offsets(std::uint64_t count) {
+        for (const auto& [partition, gaps] : snapshot_.gaps) {
+            const log::ReadBound& bound = snapshot_.bounds.at(partition);
+            auto back = static_cast<std::int64_t>(std::min<std::uint64_t>(count, events_max));
+            if (gaps.below <= std::max(bound.start_offset, bound.end_offset - back)) continue;
+            std::deque<std::int64_t>& last = last_offsets_[partition];
+            for (std::int64_t from = bound.end_offset; last.size() < count && from > bound.start_offset; back *= 4) {
+                from = std::max(bound.start_offset, bound.end_offset - back);
+                PartitionRecords log = TRY(open(partition, from));
+                last.clear();
+                while (const auto* record =
+                           TRY(log.first_in(last.empty() ? from : last.back() + 1, bound.end_offset))) {
+                    last.push_back(record->offset);
+                    if (last.size() > count) last.pop_front();
+                }
             }
         }
+        return {};
+    }
+
+    // How many of the last events the batch may have, and the offset of the one with this number among them.
+    std::pair<std::uint64_t, std::int64_t> events_of(const log::JournalBatch& batch, std::uint64_t number) const {
+        const log::OffsetRange kept = kept_offsets(batch, snapshot_);
+        const auto skipped = static_cast<std::int64_t>(number);
+        const auto last = last_offsets_.find(batch.partition);
+        if (last == last_offsets_.end()) return {static_cast<std::uint64_t>(kept.to - kept.from), kept.from + skipped};
+        const auto first = std::ranges::lower_bound(last->second, kept.from);
+        const std::int64_t events = std::ranges::lower_bound(last->second, kept.to) - first;
+        return {static_cast<std::uint64_t>(events), skipped < events ? first[skipped] : kept.to};
+    }
+    std::uint64_t events_of(const log::JournalRecord& record) const {
+        std::uint64_t events = 0;
+        for (const log::JournalBatch& batch : record.batches)
+            events += events_of(batch, 0).first;
+        return events;
+    }
+
+    // Adds the entry's events without their values, the latest first, until there are `wanted`.
+    Status add_backwards(const std::vector<PlannedBatch>& entry, std::size_t wanted, std::vector<Event>& events) {
+        // Of each event: its number in its batch, and Record::follows.
+        std::vector<std::vector<std::pair<std::uint32_t, std::uint8_t>>> follows(entry.size());
+        std::array<std::size_t, 257> followers{};  // by Record::follows
+        bool has_gaps = false;                     // they break the chain
+        for (std::size_t b = 0; b < entry.size(); ++b) {
+            const PlannedBatch& batch = entry[b];
+            std::optional<PartitionRecords> log;
+            if (entry.size() > 1 || batch.from_offset < snapshot_.gaps_of(batch.partition).below)
+                log = TRY(open(batch.partition, batch.from_offset));
+            for (std::int64_t offset = batch.from_offset; offset < batch.to_offset; ++offset) {
+                const record::Record* const record = log ? TRY(log->first_in(offset, batch.to_offset)) : nullptr;
+                if (log && record == nullptr) break;
+                if (log) offset = record->offset;
+                follows[b].emplace_back(offset - batch.from_offset, log ? record->follows : 0);
+                ++followers[follows[b].back().second];
+            }
+            has_gaps = has_gaps || std::ssize(follows[b]) < batch.to_offset - batch.from_offset;
+        }
+        if (has_gaps) followers = {};
         // The last event is the one that no other follows.
         std::size_t at = entry.size() - 1;
         for (std::size_t b = 0; b < entry.size(); ++b)
@@ -243,9 +266,9 @@ class PageReader {
                 if (follows[at].empty()) break;
             }
             const PlannedBatch& batch = entry[at];
-            const int before = follows[at].back() - 1;
+            const int before = has_gaps ? -1 : follows[at].back().second - 1;
+            const std::uint32_t number = follows[at].back().first;
             follows[at].pop_back();
-            const auto number = static_cast<std::uint32_t>(follows[at].size());
             const Cursor cursor{query_.stream.shard, batch.index, batch.ordinal + number};
             events.push_back({cursor, batch.partition, batch.from_offset + number, batch.append_time_ms, {}});
             const auto next = std::ranges::find(entry, before, &PlannedBatch::partition);
@@ -270,7 +293,7 @@ class PageReader {
         std::uint32_t records = 0;
         while (true) {
             page_.at = journal->place();
-            if (++records > records_max) return {};
+            if (++records > records_max && query_.last < 0) return {};
             const auto record = TRY(journal->next());
             if (!record) break;
             if (query_.from == EventQuery::From::append_time && record->append_time_ms < query_.append_time_ms)
@@ -348,14 +371,17 @@ class PageReader {
         return LogIndex(snapshot_.applied.value + 1);
     }
 
-    Result<std::string_view> value_at(PartitionNo partition, const log::ReadBound& bound, std::int64_t offset) {
-        auto open = open_.find(partition);
-        if (open == open_.end()) {
+    // As PartitionRecords::first_in().
+    Result<const record::Record*> first_in(PartitionNo partition, std::int64_t from, std::int64_t to) {
+        if (!gap_ends_.empty() && to <= gap_ends_[partition]) return static_cast<const record::Record*>(nullptr);
+        auto log = open_.find(partition);
+        if (log == open_.end()) {
             if (open_.size() >= open_partitions_max) open_.clear();
-            const std::string dir = apply::partition_dir(query_.shard_dir, query_.stream, partition);
-            open = open_.emplace(partition, TRY(PartitionEvents::open(disk_, dir, bound, offset))).first;
+            log = open_.emplace(partition, TRY(open(partition, from))).first;
         }
-        return open->second.at(offset);
+        const record::Record* const found = TRY(log->second.first_in(from, to));
+        if (found == nullptr) gap_ends_[partition] = log->second.gap_end();
+        return found;
     }
 
     os::Disk& disk_;
@@ -363,7 +389,9 @@ class PageReader {
     const LogSnapshot& snapshot_;
     EventPage page_;
     std::set<PartitionNo> untold_;  // retention cut them, and the journal may have lost what it knew of it
-    std::map<PartitionNo, PartitionEvents> open_;
+    std::map<PartitionNo, PartitionRecords> open_;
+    std::map<PartitionNo, std::int64_t> gap_ends_;  // so that a long gap does not open its partition again and again
+    std::map<PartitionNo, std::deque<std::int64_t>> last_offsets_;
 };
 
 class ShardEventReader final : public EventReader {
@@ -472,8 +500,10 @@ Result<PlacedEvent> read_event(os::Disk& disk, const EventPlace& place, std::uin
     if (place.offset < bound->second.start_offset)
         return Error{Errc::not_found, "event " + name + " was removed by RETAIN"};
     const std::string partition = apply::partition_dir(place.shard_dir, place.stream, place.partition);
-    auto events = TRY(PartitionEvents::open(disk, partition, bound->second, place.offset));
-    const std::string_view value = TRY(events.at(place.offset));
+    auto records = TRY(PartitionRecords::open(disk, partition, bound->second, {.from_offset = place.offset}));
+    const record::Record* const record = TRY(records.first_in(place.offset, place.offset + 1));
+    if (record == nullptr) return Error{Errc::not_found, "event " + name + " was deleted, or removed by compaction"};
+    const std::string_view value = record->value;
     const std::string journal = apply::stream_dir(place.shard_dir, place.stream) + "/journal";
     auto times = TRY(AppendTimes::open(disk, journal, snapshot.journal, place.partition, place.offset));
     return PlacedEvent{TRY(times.at(place.offset)), value.size(), std::string(value.substr(0, bytes_max))};

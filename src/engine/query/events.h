@@ -17,6 +17,7 @@
 namespace weir::query {
 
 // A place in all partitions of a stream: the index of an entry of its shard and the ordinal of a record in that entry.
+// Ordinals count offsets, so a cursor keeps its place when events are deleted.
 // Text: "shard:index:ordinal", or "shard.log:index:ordinal" if the log's number is not 0. The event at the cursor is
 // the next one to read.
 struct Cursor {
@@ -80,8 +81,8 @@ struct PlannedBatch {
 };
 struct EventPlan {
     std::vector<PlannedBatch> batches;  // in log order
-    std::uint64_t events = 0;
-    EventPage page;  // without events: where it ends and what was skipped
+    std::uint64_t events = 0;           // with gaps: it is made without reading the log
+    EventPage page;                     // without events: where it ends and what was skipped
 };
 
 // Reads pages of the streams of one shard. Owner: one thread.
@@ -114,7 +115,7 @@ struct PlacedEvent {
     std::uint64_t bytes = 0;                     // of the whole event
     std::string value;                           // the first `bytes_max` of them
 };
-// Errors: not_found (no such stream or place, or retention took it; or a file was unlinked while it was read: once more
+// Errors: not_found (no such stream or place, or its event is gone; or a file was unlinked while it was read: once more
 // tells which), corrupt, io.
 Result<PlacedEvent> read_event(os::Disk& disk, const EventPlace& place, std::uint64_t bytes_max);
 

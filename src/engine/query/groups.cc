@@ -3,6 +3,7 @@
 #include "apply/tables.h"
 #include "query/append_times.h"
 #include "query/log_snapshot.h"
+#include "query/partition_reads.h"
 
 #include <algorithm>
 #include <map>
@@ -157,8 +158,21 @@ Status add_lag_times(store::Reader& reader, os::Disk& disk, const std::string& s
     }
     for (const auto& [next, same] : lagging) {
         if (clock.has_time && !clock.has_time()) break;
-        const auto& [at, offset] = next;
-        const log::JournalState journal = TRY(read_log_snapshot(reader, at.stream)).journal;
+        auto [at, offset] = next;
+        const LogSnapshot stored = TRY(read_log_snapshot(reader, at.stream));
+        const log::JournalState& journal = stored.journal;
+        // A consumer commits the offset after its last record, so it never passes a gap at the end.
+        if (offset < stored.gaps_of(at.partition).below) {
+            const StoredPartition partition{apply::partition_dir(shard_dir, at.stream, at.partition),
+                                            stored.bounds.at(at.partition)};
+            auto log = PartitionRecords::open(disk, partition.dir, partition.bound, {.from_offset = offset});
+            const auto first = log ? log.value().first_in(offset, partition.bound.end_offset) : log.error();
+            if (first) offset = first.value() == nullptr ? partition.bound.end_offset : first.value()->offset;
+            for (GroupPosition* position : same) {
+                position->lag = partition.bound.end_offset - offset;
+                if (position->lag == 0) position->lag_ms = 0;
+            }
+        }
         const std::string dir = apply::stream_dir(shard_dir, at.stream) + "/journal";
         Result<AppendTimes> times = AppendTimes::open(disk, dir, journal, at.partition, offset);
         const Result<std::optional<std::int64_t>> arrived = times ? times.value().at(offset) : times.error();

@@ -3,6 +3,7 @@
 #include "apply/tables.h"
 #include "base/check.h"
 #include "query/log_snapshot.h"
+#include "query/partition_reads.h"
 
 #include <algorithm>
 #include <map>
@@ -70,13 +71,20 @@ class Counting {
         }
     }
 
+    bool has_offsets(const log::JournalRecord& record) const {
+        return std::ranges::any_of(record.batches, [this](const log::JournalBatch& batch) {
+            const log::OffsetRange kept = kept_offsets(batch, snapshot_);
+            return kept.from < kept.to;
+        });
+    }
+
     // The first and the last event are looked for where they are not asked for: files begin and end with ticks, and
     // with what retention took, too.
     Status set_range() {
         std::optional<std::int64_t> first, last;
         if (!query_.from_ms) {
             TRY(read_from(files_.begin(), [&](const log::JournalRecord& record) {
-                if (kept_events_of(record, snapshot_) > 0) first = record.append_time_ms;
+                if (has_offsets(record)) first = record.append_time_ms;
                 return !first;
             }));
         }
@@ -85,7 +93,7 @@ class Counting {
                 const File behind = file--;
                 TRY(read_from(file, [&](const log::JournalRecord& record) {
                     if (behind != files_.end() && record.index >= behind->first_index) return false;
-                    if (kept_events_of(record, snapshot_) > 0) last = record.append_time_ms;
+                    if (has_offsets(record)) last = record.append_time_ms;
                     return true;
                 }));
             }
@@ -103,11 +111,40 @@ class Counting {
 
     Status count_records(File first, File end) {
         if (first == end) return {};
-        return read_from(first, [&](const log::JournalRecord& record) {
+        std::int64_t among_gaps = 0;
+        for (const auto& [partition, gaps] : snapshot_.gaps)
+            if (gaps.count > 0) among_gaps += gaps.below - snapshot_.bounds.at(partition).start_offset - gaps.count;
+        out_.exact = among_gaps <= query_.read_events_max;
+        Status counted;
+        TRY(read_from(first, [&](const log::JournalRecord& record) {
             if (record.append_time_ms >= out_.to_ms) return false;
-            add(record.append_time_ms, kept_events_of(record, snapshot_));
-            return true;
-        });
+            for (const log::JournalBatch& batch : record.batches)
+                if (counted && record.append_time_ms >= out_.from_ms)
+                    counted = count_batch(batch, record.append_time_ms);
+            return counted.has_value();
+        }));
+        return counted;
+    }
+
+    Status count_batch(const log::JournalBatch& batch, std::int64_t append_ms) {
+        log::OffsetRange kept = kept_offsets(batch, snapshot_);
+        const Gaps gaps = snapshot_.gaps_of(batch.partition);
+        if (!out_.exact || gaps.count == 0 || kept.from >= gaps.below) {
+            add(append_ms, events_between(kept.from, kept.to));
+            return {};
+        }
+        auto log = logs_.find(batch.partition);
+        if (log == logs_.end()) {
+            const std::string dir = apply::partition_dir(query_.shard_dir, query_.stream, batch.partition);
+            const log::ReadRange range{.from_offset = kept.from, .block_bytes = 64 * limits::kib};
+            auto opened = TRY(PartitionRecords::open(disk_, dir, snapshot_.bounds.at(batch.partition), range));
+            log = logs_.emplace(batch.partition, std::move(opened)).first;
+        }
+        while (const record::Record* record = TRY(log->second.first_in(kept.from, kept.to))) {
+            add(append_ms, 1);
+            kept.from = record->offset + 1;
+        }
+        return {};
     }
 
     // Where a partition stood at an append time, at some places of the journal; between two of them its events are
@@ -190,6 +227,7 @@ class Counting {
     const LogSnapshot& snapshot_;
     const std::vector<log::JournalFileState>& files_;
     const std::string dir_;
+    std::map<PartitionNo, PartitionRecords> logs_;
     Histogram out_;
 };
 

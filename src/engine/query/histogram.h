@@ -1,5 +1,5 @@
-// How many events a stream holds per slice of append time: GET /v1/streams/{s}/histogram. From the journal alone, which
-// says which entry brought how many events when: no event is read, and no segment opened.
+// How many events a stream holds per slice of append time: GET /v1/streams/{s}/histogram. From the journal, which
+// says which entry brought how many events when. Segments are read only where offsets may have gaps.
 #pragma once
 
 #include "base/ids.h"
@@ -21,6 +21,8 @@ struct HistogramQuery {
     std::uint32_t buckets = 100;  // at most; > 0
     // A journal that is longer in this range is not read whole. 1.2 million entries.
     std::uint64_t read_bytes_max = 64ull << 20;
+    // With more events among gaps the log is not read, so removed events count too, and the result is not exact.
+    std::int64_t read_events_max = 500'000;
 };
 
 struct Histogram {

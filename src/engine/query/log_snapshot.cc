@@ -6,6 +6,19 @@
 
 namespace weir::query {
 
+Result<std::map<PartitionNo, Gaps>> read_gaps(store::Reader& reader, ObjectId stream) {
+    std::map<PartitionNo, Gaps> all;
+    TRY(reader.query_internal(
+        "SELECT partition, gaps_below, removed, tombstones_below, tombstones_index FROM main._rewrites WHERE "
+        "stream = ?1 AND partition >= 0",
+        [&](const std::vector<store::Value>& row) {
+            all[static_cast<PartitionNo>(row[0].integer)] = {row[1].integer, row[2].integer, row[3].integer,
+                                                             LogIndex(static_cast<std::uint64_t>(row[4].integer))};
+        },
+        {store::Value::of(static_cast<std::int64_t>(stream.packed()))}));
+    return all;
+}
+
 Result<LogSnapshot> read_log_snapshot(store::Reader& reader, ObjectId stream) {
     LogSnapshot snapshot;
     const std::vector<store::Value> id = {store::Value::of(static_cast<std::int64_t>(stream.packed()))};
@@ -36,26 +49,15 @@ Result<LogSnapshot> read_log_snapshot(store::Reader& reader, ObjectId stream) {
         [&](const std::vector<store::Value>& row) { journal = row[0].text; }, id));
     if (!exists) return Error{Errc::not_found, "there is no stream " + stream.text()};
     if (!journal.empty()) snapshot.journal = TRY(log::JournalState::decode(journal));
+    snapshot.gaps = TRY(read_gaps(reader, stream));
     return snapshot;
 }
 
-std::uint64_t events_of(const log::JournalRecord& record) {
-    std::uint64_t events = 0;
-    for (const log::JournalBatch& batch : record.batches)
-        events += batch.partition >= 0 ? batch.count : 0;
-    return events;
-}
-
-std::uint64_t kept_events_of(const log::JournalRecord& record, const LogSnapshot& snapshot) {
-    std::uint64_t events = 0;
-    for (const log::JournalBatch& batch : record.batches) {
-        const auto bound = snapshot.bounds.find(batch.partition);
-        if (bound == snapshot.bounds.end()) continue;
-        const std::int64_t from = std::max(batch.base_offset, bound->second.start_offset);
-        const std::int64_t to = std::min<std::int64_t>(batch.base_offset + batch.count, bound->second.end_offset);
-        events += to > from ? static_cast<std::uint64_t>(to - from) : 0;
-    }
-    return events;
+log::OffsetRange kept_offsets(const log::JournalBatch& batch, const LogSnapshot& snapshot) {
+    const auto bound = snapshot.bounds.find(batch.partition);
+    if (bound == snapshot.bounds.end()) return {};
+    const std::int64_t from = std::max(batch.base_offset, bound->second.start_offset);
+    return {from, std::max(from, std::min<std::int64_t>(batch.base_offset + batch.count, bound->second.end_offset))};
 }
 
 }  // namespace weir::query

@@ -12,19 +12,29 @@
 
 namespace weir::query {
 
+// What deletion and compaction have taken out of a partition (log/rewrite.h). A rewrite does not wait for readers, so
+// one with an older snapshot may still meet gaps anywhere.
+struct Gaps {
+    std::int64_t below = 0;             // offsets from here on are dense
+    std::int64_t count = 0;             // from the start on
+    std::int64_t tombstones_below = 0;  // these may have been tombstones that expired ...
+    LogIndex tombstones_index = {};     // ... after this entry had removed the older versions of their keys
+};
+// Of the partitions that have had a Remove or a Compact. Inside of the reader's snapshot. Errors: corrupt, io.
+Result<std::map<PartitionNo, Gaps>> read_gaps(store::Reader& reader, ObjectId stream);
+
 struct LogSnapshot {
     LogIndex applied;
     std::map<PartitionNo, log::ReadBound> bounds;  // of the events; the dead letters are not among them
     log::JournalState journal;
+    std::map<PartitionNo, Gaps> gaps = {};
+    Gaps gaps_of(PartitionNo partition) const { return gaps.contains(partition) ? gaps.at(partition) : Gaps(); }
 };
 
 // Inside of the reader's snapshot. Errors: not_found (no such stream), corrupt, io.
 Result<LogSnapshot> read_log_snapshot(store::Reader& reader, ObjectId stream);
 
-// Events of an entry that a cursor counts: the dead letters of the entry are not among them.
-std::uint64_t events_of(const log::JournalRecord& record);
-// Those of them that are still there: retention moves the start of a partition. (Of the end nothing is cut: journal and
-// bounds are of one applied index.)
-std::uint64_t kept_events_of(const log::JournalRecord& record, const LogSnapshot& snapshot);
+// The offsets of a batch that retention has left; none of dead letters. Gaps are among them.
+log::OffsetRange kept_offsets(const log::JournalBatch& batch, const LogSnapshot& snapshot);
 
 }  // namespace weir::query

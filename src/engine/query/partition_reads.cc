@@ -46,6 +46,28 @@ Result<std::vector<StoredPartition>> read_partitions(store::Reader& reader, cons
     return all;
 }
 
+Result<PartitionRecords> PartitionRecords::open(os::Disk& disk, const std::string& dir, const log::ReadBound& bound,
+                                                const log::ReadRange& range) {
+    PartitionRecords records;
+    records.batches_ = TRY(log::PartitionReader::open(disk, dir, bound, range, true));
+    return records;
+}
+
+Result<const record::Record*> PartitionRecords::first_in(std::int64_t from, std::int64_t to) {
+    while (!has_record_ || record_.offset < from) {
+        has_record_ = records_ && TRY(records_->next(record_));
+        if (has_record_) continue;
+        records_.reset();
+        const auto bytes = batch_end_ < to ? TRY(batches_->next()) : std::nullopt;
+        if (!bytes) break;
+        const record::BatchView batch = TRY(record::read_batch(*bytes));
+        batch_end_ = batch.next_offset();
+        if (batch_end_ > from) records_ = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
+    }
+    const record::Record* const found = has_record_ && record_.offset < to ? &record_ : nullptr;
+    return found;
+}
+
 Result<FoundRecord> first_record_since(os::Disk& disk, const StoredPartition& partition, std::int64_t time_ms) {
     FoundRecord first;
     TRY(for_records_since(disk, partition, time_ms, [&first](const FoundRecord& one) {
@@ -63,7 +85,8 @@ Result<FoundRecord> latest_record(os::Disk& disk, const StoredPartition& partiti
         return true;
     };
     const FoundRecord last = TRY(batch_at(disk, partition, partition.bound.end_offset - 1));
-    const bool is_whole = last.offset >= partition.bound.start_offset;  // else its latest record may be deleted
+    // Otherwise its latest record may be deleted. An empty batch has the time -1.
+    const bool is_whole = last.offset >= partition.bound.start_offset && last.timestamp_ms != -1;
     TRY(for_records_since(disk, partition, is_whole ? last.timestamp_ms : INT64_MIN, take));
     return latest;
 }

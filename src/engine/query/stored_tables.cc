@@ -38,8 +38,9 @@ std::vector<StoredTable> make_stored_tables() {
          "AS leader, coalesce(e.partitions, 0) AS partitions, coalesce(e.events, 0) AS events, coalesce(e.bytes, 0) AS "
          "bytes, o.created_at AS created_at, o.id AS stored_bytes "
          "FROM main._objects o LEFT JOIN (SELECT stream, sum(partition >= 0) AS "
-         "partitions, sum(CASE WHEN partition >= 0 THEN end_offset - start_offset ELSE 0 END) AS events, sum(bytes) AS "
-         "bytes FROM main._ends GROUP BY stream) e ON e.stream = o.id WHERE o.kind = 'stream'"},
+         "partitions, sum(CASE WHEN partition >= 0 THEN end_offset - start_offset - coalesce(removed, 0) ELSE 0 END) "
+         "AS events, sum(bytes) AS bytes FROM main._ends LEFT JOIN main._rewrites USING (stream, partition) "
+         "GROUP BY stream) e ON e.stream = o.id WHERE o.kind = 'stream'"},
         {"sys.counters", RowsFrom::every_shard, Access::by_object,
          typed_columns("stream TEXT, received INTEGER, stored INTEGER, duplicate INTEGER, dead_lettered INTEGER, "
                        "refused INTEGER"),

@@ -46,6 +46,7 @@ constexpr std::size_t block_rows_first = 16;
 constexpr std::size_t block_rows_max = 256;
 constexpr std::int64_t block_numbers_max = 65'536;        // of rows that are only counted
 constexpr std::size_t block_bytes_max = 4 * limits::mib;  // closes a block of large events early
+constexpr std::int64_t gaps_per_event_max = 32;
 
 // Which parts of the log, and the times beyond which batches are skipped.
 struct ScanPlan {
@@ -129,7 +130,7 @@ class StreamScan final : public store::Scan {
     }
 
     std::int64_t offset(std::size_t row) const {
-        return uses_.records() ? offsets_[row] : first_offset_ + static_cast<std::int64_t>(row);
+        return reads_log_ ? offsets_[row] : first_offset_ + static_cast<std::int64_t>(row);
     }
 
     // Bytes that outlive their batch, which the next one of the block may replace.
@@ -149,7 +150,7 @@ class StreamScan final : public store::Scan {
     Result<bool> fill() {
         rows_ = row_ = 0;
         while (true) {
-            const bool any = TRY(uses_.records() ? fill_records() : Result<bool>(fill_numbers()));
+            const bool any = TRY(reads_log_ ? fill_records() : Result<bool>(fill_numbers()));
             if (any) {
                 if (uses_.append_time) TRY(read_append_times());
                 return true;
@@ -164,13 +165,14 @@ class StreamScan final : public store::Scan {
         while (next_piece_ < plan_.pieces.size() && plan_.pieces[next_piece_].from >= plan_.pieces[next_piece_].to)
             ++next_piece_;
         if (next_piece_ == plan_.pieces.size()) return false;
-        const Piece& next = plan_.pieces[next_piece_++];
+        Piece& next = plan_.pieces[next_piece_];
         const bool same_partition = append_cursor_ && next.partition.partition == partition_;
         from_ = next.from;
-        to_ = next.to;
+        reads_log_ = uses_.records() || from_ < next.partition.gaps_below;
+        to_ = next.from = reads_log_ && !uses_.records() ? std::min(next.to, next.partition.gaps_below) : next.to;
         partition_ = next.partition.partition;
         const ObjectId id = parts_->stream->id;
-        if (uses_.records()) {
+        if (reads_log_) {
             const log::ReadRange range{from_, to_, plan_.times.least, plan_.times.greatest, plan_.aside};
             reader_ =
                 TRY(log::PartitionReader::open(*parts_->disk, apply::partition_dir(parts_->shard_dir, id, partition_),
@@ -198,7 +200,7 @@ class StreamScan final : public store::Scan {
         return false;
     }
 
-    // Rows that nobody looks into: a piece's offsets are dense between the bounds, so they need no file.
+    // Rows that nobody looks into: where offsets are dense, they need no file.
     bool fill_numbers() {
         first_offset_ = from_;
         rows_ = static_cast<std::size_t>(std::min<std::int64_t>(to_ - from_, block_numbers_max));
@@ -268,6 +270,7 @@ class StreamScan final : public store::Scan {
     std::size_t next_piece_ = 0;
     PartitionNo partition_ = 0;
     std::int64_t from_ = 0, to_ = 0;  // offsets wanted of the present piece
+    bool reads_log_ = false;
     std::unique_ptr<log::PartitionReader> reader_;
     std::optional<AppendTimes> append_cursor_;
     record::BatchView batch_;
@@ -344,7 +347,9 @@ class StreamTable final : public store::TableSource {
         const auto ids = ids_of(plan, constraints);
         const std::string by_id = ids ? look_up_.describe(ids->size(), plan.pieces) : "";
         out += ": " + (by_id.empty() ? "at most " + std::to_string(events) + " events" : by_id);
-        if (!uses.records()) return out + ", counted by their offsets without reading the log";
+        const auto has_gaps = [](const Piece& piece) { return piece.from < piece.partition.gaps_below; };
+        if (!uses.records() && std::ranges::none_of(plan.pieces, has_gaps))
+            return out + ", counted by their offsets without reading the log";
         if (!uses.decode) return out + ", whose JSON is not decoded";
         out += "; decodes";
         for (std::size_t c = 0, told = 0; c < uses.columns.size(); ++c) {
@@ -354,12 +359,7 @@ class StreamTable final : public store::TableSource {
         return out + (parts_->aside && by_id.empty() ? "; past the page cache" : "");
     }
 
-    std::int64_t estimated_rows() const override {
-        std::int64_t rows = 0;
-        for (const PartitionBound& partition : parts_->partitions)
-            rows += partition.bound.end_offset - partition.bound.start_offset;
-        return rows;
-    }
+    std::int64_t estimated_rows() const override { return parts_->events(); }
 
   private:
     ScanPlan plan_of(const std::vector<store::Constraint>& constraints) const {
@@ -409,6 +409,20 @@ class StreamTable final : public store::TableSource {
 };
 
 }  // namespace
+
+std::int64_t StreamTableParts::events() const {
+    std::int64_t all = 0;
+    for (const PartitionBound& of : partitions)
+        all += of.bound.end_offset - of.bound.start_offset - of.gaps;
+    return all;
+}
+
+bool StreamTableParts::is_mostly_gaps() const {
+    std::int64_t gaps = 0;
+    for (const PartitionBound& of : partitions)
+        gaps += of.gaps;
+    return gaps / gaps_per_event_max > events();
+}
 
 std::shared_ptr<store::TableSource> make_stream_table(StreamTableParts parts) {
     return std::make_shared<StreamTable>(std::move(parts));

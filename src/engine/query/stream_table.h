@@ -3,7 +3,7 @@
 // Columns: those of CREATE STREAM, then hidden _partition, _offset, _append_time, _key, _headers, _value. Pruned by
 // _partition, _offset and the EVENT TIME column; where the whole DEDUP KEY is bound, its events are found by the runs
 // of the dedup index. What a query does not use is not decoded; a bare count(*), and one by _partition or _offset,
-// reads no segment at all: offsets are dense between the bounds. _append_time reads the journal too, and only then.
+// reads segments only where offsets may have gaps. _append_time reads the journal too, and only then.
 #pragma once
 
 #include "base/ids.h"
@@ -26,6 +26,7 @@ namespace weir::query {
 struct PartitionBound {
     PartitionNo partition = 0;
     log::ReadBound bound;
+    std::int64_t gaps_below = 0, gaps = 0;  // see Gaps (log_snapshot.h)
 };
 
 // What scans did, for tests and EXPLAIN.
@@ -45,6 +46,10 @@ struct StreamTableParts {
     record::FingerprintKey fingerprint_key;
     bool aside = false;                      // leaves the page cache as it is
     std::shared_ptr<ScanCounters> counters;  // may be null
+
+    std::int64_t events() const;  // too many after a trim within a rewritten segment
+    // Blocks and column files have a row for each offset, so they are of no use then.
+    bool is_mostly_gaps() const;
 };
 
 std::shared_ptr<store::TableSource> make_stream_table(StreamTableParts parts);

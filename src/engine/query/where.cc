@@ -109,7 +109,7 @@ Result<EventPage> read_where(EventReader& reader, Pool& pool, const WhereQuery& 
     EventQuery scan = query.events;
     scan.limit = query.scan_max;
     const EventPlan plan = TRY(reader.plan(scan));
-    // Offsets are dense, so what the plan holds of a partition is one range.
+    // A plan counts offsets, gaps too, so what it holds of a partition is one range.
     std::map<PartitionNo, Range> ranges;
     for (const PlannedBatch& batch : plan.batches) {
         auto [range, is_new] = ranges.try_emplace(batch.partition, Range{batch.from_offset, batch.to_offset});

@@ -72,7 +72,7 @@ struct Row {
 
 struct Position {
     std::string cursor;       // opaque; "": nothing was read yet
-    std::int64_t passed = 0;  // events of the stream before the cursor, whoever wrote them
+    std::int64_t passed = 0;  // offsets of the stream before the cursor, whoever wrote them, and gaps too
     std::int64_t written = 0, refused = 0;
     std::int64_t resent = 0;  // the number of the last dead letter that was sent again; needs format 4
 

@@ -218,7 +218,7 @@ class TailRun {
         if (got.is_skipped) say_skipped(source, got.skipped);
         const auto count = static_cast<std::int64_t>(got.events.size());
         if (is_bounded_) source.left -= std::min(source.left, count);
-        const bool at_end = options_.where.empty() ? count == 0 : got.at_end;
+        const bool at_end = got.at_end && (count == 0 || !options_.where.empty());
         source.has_ended = once || at_end || got.next == source.from || (is_bounded_ && source.left == 0);
         if (!got.next.empty()) source.from = got.next;
         source.asks_last = false;

@@ -20,6 +20,10 @@ void note_difference(RecomputedView& found, const std::string& what) {
     if (found.differences++ < differences_told_max) found.told.push_back(what);
 }
 
+bool has_removals(const log::PartitionState& partition) {
+    return partition.rewrites.removals > 0;
+}
+
 // A stream that a derived stream reads.
 struct ReplayedInput {
     const record::Stream* stream = nullptr;
@@ -155,8 +159,14 @@ Status compare_rows(store::Database& view_db, ObjectId id, Table& table, Recompu
 
 }  // namespace
 
+std::string removed_since(const StreamRecord& source, const ViewRecord& flow) {
+    if (std::ranges::none_of(source.partitions, has_removals) || source.cut_by_max_ms < flow.created_at_ms) return {};
+    return "events of " + source.name + " were deleted or compacted after it had read them";
+}
+
 std::string Replay::missing(const std::vector<record::StreamPtr>& sources) const {
     for (const record::StreamPtr& source : sources) {
+        if (std::string why = removed_since(input_.streams->at(source->id), input_.view); !why.empty()) return why;
         const auto& partitions = input_.streams->at(source->id).partitions;
         if (std::ranges::any_of(partitions, [](const auto& partition) { return partition.start_offset > 0; }))
             return "retention has removed " + std::string(source->is_table() ? "changes of " : "events of ") +
@@ -190,6 +200,7 @@ Status Replay::read(const record::Stream& stream, const log::JournalRecord& reco
                          "the journal of " + stream.name + " names partition " + std::to_string(batch.partition)};
         const log::PartitionState& state = stored.partitions[static_cast<std::size_t>(batch.partition)];
         const std::string_view bytes = TRY(batches_.at(stream, batch.partition, state, batch.base_offset));
+        if (bytes.empty()) continue;
         BatchParts parts({batch.partition, batch.base_offset, nullptr, {}, record.append_time_ms}, 0, bytes,
                          wants_records, on_rows);
         TRY(decode_stored_batch(
@@ -241,6 +252,9 @@ Result<RecomputedView> recompute_derived(os::Disk& disk, store::Database& view_d
     if (plan.events_wait() && !input.view.has_one_delay)
         found.why_not = "one of its streams was altered: the DELAY that applied to each event is unknown";
     if (plan.over && input.view.history.stopped.value != 0) found.why_not = "it has stopped";
+    const StreamRecord& own = input.streams->at(input.view_id);
+    if (has_removals(own.dead) || std::ranges::any_of(own.partitions, has_removals))
+        found.why_not = "some of its events were deleted or compacted";
     if (!found.why_not.empty()) return found;
     TRY(replay.open(plan));
     if (!plan.inputs.empty()) TRY(compare_events(disk, input, recorded, replay, drafts, found));

@@ -16,6 +16,9 @@
 
 namespace weir::apply {
 
+// Why a flow cannot be computed again, if it is older than the source's last Remove or Compact. Otherwise "".
+std::string removed_since(const StreamRecord& source, const ViewRecord& flow);
+
 class Replay {
   public:
     // All outlive it.

@@ -52,6 +52,13 @@ BlockReader::BlockReader(StreamTableParts parts, std::vector<store::SourceColumn
       offset_(static_cast<std::size_t>(column_named(columns_, "_offset"))),
       append_time_(static_cast<std::size_t>(column_named(columns_, "_append_time"))) {
     parts_.known_ids = {};
+    for (const PartitionBound& of : parts_.partitions) {
+        rewritten_.resize(static_cast<std::size_t>(of.partition) + 1);
+        if (of.gaps_below <= of.bound.start_offset) continue;
+        auto listed = list_rewritten(parts_, of.partition);
+        // Without a list, no file there has the right stamp, and reading the log reports the error.
+        rewritten_.back() = listed ? std::move(listed).value() : std::vector<log::SegmentName>{{0, of.gaps_below}};
+    }
     for (const store::SourceColumn& column : columns_)
         keys_.emplace_back(column.name, std::vector<std::string>());
     for (const sql::PushedScan::Member& member : members_)
@@ -77,10 +84,13 @@ std::deque<Stretch> BlockReader::stretches() const {
             to = std::min(to, of.bound.end_offset);
             if (at < to) all.push_back({of.partition, std::exchange(at, to), to, file});
         };
-        if (reads_events) {
+        const std::vector<log::SegmentName>& rewritten = rewritten_[static_cast<std::size_t>(of.partition)];
+        if (reads_events || !rewritten.empty()) {
             const std::string dir = columns_dir(parts_.shard_dir, parts_.stream->id, of.partition);
             for (const ColumnFileName& file : list_column_files(*parts_.disk, dir)) {
                 if (file.columns / columns_per_revision != parts_.stream->schema.revision) continue;
+                if (file.stamp != stamp_of(rewritten, file.from, file.to) || (!reads_events && file.stamp == 0))
+                    continue;
                 add(file.from, std::nullopt);
                 add(file.to, file);
             }
@@ -90,7 +100,7 @@ std::deque<Stretch> BlockReader::stretches() const {
     return all;
 }
 
-void BlockReader::open(Block& block) const {
+Status BlockReader::open(Block& block, const std::function<Status()>& go_on) const {
     const Stretch& stretch = block.stretch;
     block.inputs.resize(keys_.size());
     if (stretch.file) {
@@ -101,8 +111,21 @@ void BlockReader::open(Block& block) const {
         else
             block.met_damage = file.error().code != Errc::not_found;
     }
-    if (std::ranges::all_of(bounds_, [&](const Bound& bound) { return may_pass(block, bound); }))
-        block.rows.assign(every_row().begin(), every_row().begin() + static_cast<std::ptrdiff_t>(stretch.rows()));
+    if (!std::ranges::all_of(bounds_, [&](const Bound& bound) { return may_pass(block, bound); })) return {};
+    block.rows.assign(every_row().begin(), every_row().begin() + static_cast<std::ptrdiff_t>(stretch.rows()));
+    if (block.file && stretch.file) {
+        if (!block.file->has_gaps()) return {};
+        if (const auto offsets = block.file->read_offsets()) {
+            const Code* const codes = offsets.value().codes.data() + (stretch.from - stretch.file->from);
+            std::erase_if(block.rows, [codes](Code row) { return codes[row] == 0; });
+            return {};
+        }
+        block.met_damage = true;
+        block.file.reset();
+    }
+    const bool is_dense =
+        stamp_of(rewritten_[static_cast<std::size_t>(stretch.partition)], stretch.from, stretch.to) == 0;
+    return is_dense ? Status() : load_from_log(block, go_on);
 }
 
 bool BlockReader::may_pass(const Block& block, const Bound& bound) const {
@@ -169,7 +192,10 @@ Status BlockReader::load_from_log(Block& block, const std::function<Status()>& g
         targets.back().first->codes.resize(block.stretch.rows());
     }
     std::string padded, scratch;
+    Selection found;
+    found.reserve(block.rows.size());
     const auto add_row = [&](store::Scan& scan, Code row) -> Status {
+        found.push_back(row);
         for (auto& [vector, reader] : targets) {
             store::Value value = scan.column(static_cast<int>(reader.column));
             if (reader.look_up && value.type != store::ValueType::null) {
@@ -201,6 +227,7 @@ Status BlockReader::load_from_log(Block& block, const std::function<Status()>& g
             if (rows[next] == row) TRY(add_row(*scan, rows[next]));
         }
     }
+    block.rows = std::move(found);
     return {};
 }
 
@@ -260,10 +287,9 @@ Result<bool> BlockQueue::next(Block& block, const std::vector<std::size_t>& inpu
         if (ahead_.size() == 1) continue;
         threads_->post([ahead, reader = reader_, inputs] {
             if (ahead->is_taken.exchange(true)) return;
-            reader->open(ahead->block);
-            ahead->status = reader->load(ahead->block, inputs, [&ahead] {
-                return ahead->is_cancelled ? Status(Error{Errc::cancelled, ""}) : Status();
-            });
+            const auto go_on = [&ahead] { return ahead->is_cancelled ? Status(Error{Errc::cancelled, ""}) : Status(); };
+            ahead->status = reader->open(ahead->block, go_on);
+            if (ahead->status) ahead->status = reader->load(ahead->block, inputs, go_on);
             ahead->done.set_value();
         });
     }
@@ -273,7 +299,7 @@ Result<bool> BlockQueue::next(Block& block, const std::vector<std::size_t>& inpu
         while (first->when_done.wait_for(std::chrono::milliseconds(20)) != std::future_status::ready)
             TRY(go_on_());
     } else {
-        reader_->open(first->block);
+        first->status = reader_->open(first->block, go_on_);
     }
     ahead_.pop_front();
     block = std::move(first->block);

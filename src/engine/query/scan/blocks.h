@@ -72,11 +72,12 @@ class BlockReader {
     std::size_t append_time() const { return append_time_; }
     std::deque<Stretch> stretches() const;  // all rows of the snapshot, in order
 
-    // Opens the file, and selects all rows, or none if its statistics rule them out.
-    void open(Block& block) const;
+    // Opens the file, and selects the rows that are no gaps, or none if its statistics rule them out. Errors: as
+    // load().
+    Status open(Block& block, const std::function<Status()>& go_on) const;
     bool may_pass(const Block& block, const Bound& bound) const;
     // Reads those of `inputs` that it lacks, except _append_time. Errors: overloaded; unsupported (JSON is malformed);
-    // those of the log and of `go_on`.
+    // those of the log and of `go_on`. Rows that the log lacks leave the selection.
     Status load(Block& block, std::span<const std::size_t> inputs, const std::function<Status()>& go_on) const;
 
   private:
@@ -95,6 +96,7 @@ class BlockReader {
     std::vector<InputKey> keys_;  // by input
     std::size_t partition_, offset_, append_time_;
     IntegerRange times_;
+    std::vector<std::vector<log::SegmentName>> rewritten_;  // by partition
 };
 
 // Hands out a reader's blocks in order, while scan threads read the next ones. Owner: the worker's main thread.

@@ -141,6 +141,7 @@ class ColumnFileBuilder {
 
     const std::vector<bool>& used() const { return used_; }
     std::size_t rows() const { return rows_; }
+    void skip_to(std::size_t row) { rows_ = row; }  // over a gap
 
     // False: the file is full.
     bool add_row(store::Scan& scan) {
@@ -157,7 +158,7 @@ class ColumnFileBuilder {
         }
         if (whole_event_ != SIZE_MAX && cell(whole_event_).text != event.text) whole_event_ = SIZE_MAX;
         unmeasured_bytes_ += event.text.size() + 64;
-        ++rows_;
+        events_.push_back(static_cast<Code>(rows_++));
         if (unmeasured_bytes_ < 64 * limits::kib) return true;
         unmeasured_bytes_ = 0;
         std::size_t bytes = 0;
@@ -173,8 +174,9 @@ class ColumnFileBuilder {
         for (BuiltInput& member : members_)
             member.leave_twin();
         parquet::Chunk offsets;
-        for (std::size_t row = 0; row < rows_; ++row)
-            offsets.codes.push_back(offsets.append_number(from + static_cast<std::int64_t>(row)));
+        offsets.codes.resize(rows_);
+        for (const Code row : events_)
+            offsets.codes[row] = offsets.append_number(from + row);
         fields_.push_back({"_offset", parquet::Type::int64});
         chunks_.push_back(std::move(offsets));
         for (BuiltInput& input : plain_)
@@ -307,6 +309,7 @@ class ColumnFileBuilder {
     std::size_t whole_event_ = SIZE_MAX;  // a JSON column that has been equal to _value so far
     std::deque<BuiltInput> plain_, roots_, members_;
     std::size_t rows_ = 0, unmeasured_bytes_ = 0;
+    Selection events_;  // the rows that are no gaps
     std::string padded_, scratch_;
     std::vector<std::pair<BuiltInput*, std::string_view>> objects_;  // still to be walked
 
@@ -322,11 +325,14 @@ Result<BuiltColumnFile> build_column_file(const StreamTableParts& parts, const L
     const auto table = make_stream_table(parts);
     ColumnFileBuilder builder(parts.stream->schema, table->columns());
     const auto scan = TRY(scan_log(*table, -1, builder.used(), range));
-    for (bool has_room = true; has_room && TRY(scan->next());) {
-        if (builder.rows() % 256 == 0) TRY(go_on());
+    const int offset = column_named(table->columns(), "_offset");
+    bool has_room = true;
+    for (std::size_t read = 0; has_room && TRY(scan->next()); ++read) {
+        if (read % 256 == 0) TRY(go_on());
+        builder.skip_to(static_cast<std::size_t>(scan->column(offset).integer - range.from));
         has_room = builder.add_row(*scan);
     }
-    if (builder.rows() == 0) return Error{Errc::not_found, "the log has no events for a column file"};
+    if (has_room) builder.skip_to(static_cast<std::size_t>(range.to - range.from));
     return BuiltColumnFile{builder.finish(range.from), range.from + static_cast<std::int64_t>(builder.rows())};
 }
 

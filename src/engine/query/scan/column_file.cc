@@ -1,5 +1,6 @@
 #include "query/scan/column_file.h"
 
+#include "base/crc32c.h"
 #include "base/wire.h"
 #include "sql/tokens.h"
 
@@ -35,7 +36,22 @@ store::Value bound_of(parquet::Physical type, const std::string& plain) {
 
 std::string ColumnFileName::text() const {
     return std::to_string(from) + "-" + std::to_string(to) + "-" + std::to_string(columns) +
-           (is_tail ? ".tail.parquet" : ".parquet");
+           (stamp == 0 ? "" : "-" + std::to_string(stamp)) + (is_tail ? ".tail.parquet" : ".parquet");
+}
+
+Result<std::vector<log::SegmentName>> list_rewritten(const StreamTableParts& parts, PartitionNo partition) {
+    const std::string dir = apply::partition_dir(parts.shard_dir, parts.stream->id, partition);
+    std::vector<log::SegmentName> names = TRY(log::list_segments(*parts.disk, dir));
+    std::erase_if(names, [](const log::SegmentName& name) { return name.generation == 0; });
+    return names;
+}
+
+std::uint32_t stamp_of(const std::vector<log::SegmentName>& rewritten, std::int64_t from, std::int64_t to) {
+    std::string names;
+    for (auto at = std::ranges::upper_bound(rewritten, from, {}, &log::SegmentName::end_offset);
+         at != rewritten.end() && at->base_offset < to; ++at)
+        names += log::segment_path("", *at);
+    return names.empty() ? 0 : std::max(crc32c(0, names), 1U);
 }
 
 std::vector<ColumnFileName> list_column_files(os::Disk& disk, const std::string& dir) {
@@ -45,7 +61,8 @@ std::vector<ColumnFileName> list_column_files(os::Disk& disk, const std::string&
     for (const std::string& name : names.value()) {
         std::string_view rest = name;
         const ColumnFileName file{take_leading<std::int64_t>(rest), take_leading<std::int64_t>(rest),
-                                  take_leading<std::size_t>(rest), rest.starts_with("tail")};
+                                  take_leading<std::size_t>(rest), name.ends_with(".tail.parquet"),
+                                  take_leading<std::uint32_t>(rest)};
         if (file.from >= 0 && file.from < file.to && file.text() == name) files.push_back(file);
     }
     std::ranges::sort(files, [](const ColumnFileName& a, const ColumnFileName& b) {
@@ -69,7 +86,7 @@ Result<ColumnFile> ColumnFile::open(os::Disk& disk, const std::string& dir, cons
     out.footer_ = TRY(parquet::read_footer(out.source_));
     const parquet::Footer& footer = out.footer_;
     if (footer.row_groups.size() != 1 || static_cast<std::int64_t>(footer.row_groups[0].rows) != name.to - name.from ||
-        footer.metadata.empty() || footer.metadata[0].first != column_file_kind ||
+        footer.columns.empty() || footer.metadata.empty() || footer.metadata[0].first != column_file_kind ||
         footer.metadata[0].second != column_file_version)
         return Error{Errc::corrupt, dir + "/" + name.text() + " is not a column file of this version"};
     return out;

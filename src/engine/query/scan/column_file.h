@@ -1,12 +1,15 @@
 // Column files: Parquet copies of a stream's columns and JSON members. They only make queries faster. No checkpoint or
 // copy has them, and the log is read wherever one is missing or damaged. Private to query/.
 //
-//   <shard>/columns/<stream id>/p<partition>/<from>-<to>-<columns>[.tail].parquet
+//   <shard>/columns/<stream id>/p<partition>/<from>-<to>-<columns>[-<stamp>][.tail].parquet
 //
 // A file is one row group: the events from offset `from` up to `to`, when the stream had so many columns, plus 1000 for
 // each revision of its schema. Within a revision, ALTER only appends columns, so an older file is still right. Files
 // end at multiples of parquet::group_rows_max, or earlier if they get large. A tail holds events from before that end
 // was reached, and is replaced once it is.
+//
+// A file has a row for each offset. In a gap all is NULL, also the first column, _offset. The stamp stands for the
+// rewritten segments that the file was made from. A file with another stamp than the log has now is never read.
 //
 // The metadata says where each input is. A key is a quoted column, with the quoted names of a member's path:
 //
@@ -44,6 +47,7 @@ struct ColumnFileName {
     std::int64_t from = 0, to = 0;
     std::size_t columns = 0;
     bool is_tail = false;
+    std::uint32_t stamp = 0;
     std::string text() const;
 };
 
@@ -53,6 +57,11 @@ inline std::size_t columns_in_name(const record::Schema& schema) {
 }
 
 using apply::columns_dir;
+
+// The rewritten segments of a partition, as its folder has them now. Errors: not_found, io.
+Result<std::vector<log::SegmentName>> list_rewritten(const StreamTableParts& parts, PartitionNo partition);
+// Of the offsets from `from` up to `to`. 0: none of them is in a rewritten segment.
+std::uint32_t stamp_of(const std::vector<log::SegmentName>& rewritten, std::int64_t from, std::int64_t to);
 
 // By `from`, the longest first. A folder that cannot be read has none.
 std::vector<ColumnFileName> list_column_files(os::Disk& disk, const std::string& dir);
@@ -71,6 +80,8 @@ class ColumnFile {
     bool has(const InputKey& key) const { return columns_of(key).has_value(); }
     Result<Vector> read(const InputKey& key) const;  // one that it has
     Status verify() const;                           // reads everything
+    bool has_gaps() const { return footer_.row_groups[0].chunks[0].statistics.nulls > 0; }
+    Result<parquet::Chunk> read_offsets() const { return parquet::read_chunk(source_, footer_, 0, 0); }
 
     // Of the values that are not NULL, for each type that has some. Text points into this object. nullopt: unknown.
     struct Bounds {

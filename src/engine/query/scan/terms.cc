@@ -176,6 +176,7 @@ Result<const Vector*> TermEvaluator::evaluate(std::size_t term, Block& block, Bl
     std::optional<Vector>& result = block.terms[term];
     if (result) return &*result;
     TRY(blocks.load(block, scan_.terms[term].inputs));
+    if (block.rows.empty()) return &result.emplace();  // the log has none of them
     Operand values = TRY(compute(term, block.rows, block));
     return values.borrowed != nullptr ? values.borrowed : &result.emplace(std::move(values.own));
 }

@@ -59,10 +59,10 @@ class ObjectSink : public query::ResultSink {
 };
 
 struct StreamState {
-    std::vector<std::pair<std::int64_t, std::int64_t>> offsets;  // a partition: start, end
-    std::array<std::int64_t, 4> counters{};                      // stored, duplicate, dead_lettered, refused
-    std::int64_t bad_times = 0;                                  // of the stored
-    std::string changes;                                         // JSON objects with commas between them, oldest first
+    std::vector<std::array<std::int64_t, 3>> offsets;  // a partition: start, end, gaps
+    std::array<std::int64_t, 4> counters{};            // stored, duplicate, dead_lettered, refused
+    std::int64_t bad_times = 0;                        // of the stored
+    std::string changes;                               // JSON objects with commas between them, oldest first
     LogIndex applied;
 };
 
@@ -86,10 +86,12 @@ Result<StreamState> read_stream_state(const RouteContext& context, const record:
     TRY(reader->begin_snapshot());
     const std::string id = std::to_string(static_cast<std::int64_t>(stream.id.packed()));
     TRY(reader->query_internal(
-        "SELECT partition, start_offset, end_offset FROM _ends WHERE partition >= 0 AND stream = " + id,
+        "SELECT partition, start_offset, end_offset, coalesce(removed, 0) FROM _ends LEFT JOIN _rewrites "
+        "USING (stream, partition) WHERE partition >= 0 AND stream = " +
+            id,
         [&](const std::vector<store::Value>& row) {
             const auto p = static_cast<std::size_t>(row[0].integer);
-            if (p < state.offsets.size()) state.offsets[p] = {row[1].integer, row[2].integer};
+            if (p < state.offsets.size()) state.offsets[p] = {row[1].integer, row[2].integer, row[3].integer};
         }));
     TRY(reader->query_internal("SELECT stored, duplicate, dead_lettered, refused FROM _counters WHERE stream = " + id,
                                [&](const std::vector<store::Value>& row) {
@@ -201,7 +203,9 @@ Result<std::vector<Listed>> read_streams(const RouteContext& context, const sql:
     };
     const auto reader = TRY(open_tables(context, context.parts.catalog.home()));
     TRY(reader->begin_snapshot());
-    TRY(reader->query_internal("SELECT stream, partition, end_offset - start_offset, bytes FROM _ends",
+    TRY(
+        reader->query_internal("SELECT stream, partition, end_offset - start_offset - coalesce(removed, 0), bytes "
+                               "FROM _ends LEFT JOIN _rewrites USING (stream, partition)",
                                each([](Listed& listed, const std::vector<store::Value>& row) {
                                    if (row[1].integer >= 0) listed.events += row[2].integer;
                                    listed.bytes += row[3].integer;
@@ -494,8 +498,9 @@ Answer handle_stream(const RouteContext& context, const Call& call, const Parame
         out += '{';
         append_member(out, "partition", static_cast<std::int64_t>(p));
         append_member(out, "leader", node);
-        append_member(out, "start_offset", state.offsets[p].first);
-        append_member(out, "end_offset", state.offsets[p].second);
+        append_member(out, "start_offset", state.offsets[p][0]);
+        append_member(out, "end_offset", state.offsets[p][1]);
+        if (state.offsets[p][2] > 0) append_member(out, "removed", state.offsets[p][2]);
         out += '}';
     }
     out += ']';

@@ -18,15 +18,23 @@ constexpr std::size_t copied_records_bytes_max = 64 * limits::kib;  // more get 
 // Earlier versions stored a whole HTTP request as one batch, which can be more than a client takes.
 Result<std::string> slice_of(const record::BatchView& batch, std::int64_t from_offset, std::size_t bytes) {
     auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
-    record::BatchBuilder slice;
-    for (record::Record one; (slice.empty() || slice.bytes() < bytes) && TRY(records.next(one));) {
+    record::BatchBuilder slice;  // its offsets are dense, so a gap ends it
+    std::string slices;
+    std::int64_t next = from_offset;
+    const auto end_slice = [&] {
+        if (!slice.empty()) slices += slice.finish(next - slice.count(), batch.header.leader_epoch);
+        slice.reset();
+    };
+    for (record::Record one; (slice.empty() || slices.size() + slice.bytes() < bytes) && TRY(records.next(one));) {
         if (one.offset < from_offset) continue;
+        if (one.offset != next) end_slice();
         slice.add(one.timestamp_ms, one.has_key ? std::optional(one.key) : std::nullopt,
                   one.has_value ? one.value : std::string_view(), TRY(record::read_headers(one.headers)));
+        next = one.offset + 1;
     }
-    if (slice.empty()) return Error{Errc::corrupt, "a batch has fewer records than its header says"};
-    slice.finish(std::max<std::int64_t>(from_offset, batch.header.base_offset), batch.header.leader_epoch);
-    return slice.take();
+    end_slice();
+    if (slices.empty()) return record::empty_batch(from_offset, batch.next_offset(), batch.header.leader_epoch);
+    return slices;
 }
 
 struct BatchLimit {

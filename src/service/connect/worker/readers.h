@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -22,6 +23,11 @@ struct Rows {
     bool is_last = false;         // there are no more for now
     std::int64_t arrived_ms = 0;  // of the first one
     std::string index;            // of the log, at which rows of a view were read
+    // Of a stream, whose positions count gaps too.
+    std::vector<std::int64_t> passed;               // Position::passed after each row
+    target::Position end;                           // its cursor and `passed` after the gaps behind the last row
+    std::map<std::int32_t, std::int64_t> gap_ends;  // by partition: the offset after its last gap
+    bool may_lack_tombstones = false;               // of keys that the sink has written
 
     std::string_view keep(std::string_view text);  // a copy that lasts until clear()
     void point_rows_at_cells();
@@ -40,6 +46,7 @@ class RowReader {
     // Goes on where the last call ended. Takes fewer than `rows_max` only at the end, or once it has `bytes_max`.
     // Errors: unsupported (rows were missed, or the relation is gone), recovering (its columns have changed), io.
     virtual Status read(std::size_t rows_max, std::size_t bytes_max, Rows& out) = 0;
+    virtual void stop_at(std::int64_t /*passed*/) {}  // a read of a stream that begins before this ends there
     virtual std::string cursor_after(std::size_t row) const = 0;  // of the last read
 };
 

@@ -31,6 +31,8 @@ constexpr std::int64_t refused_in_a_row_max = 100;  // then the target is more l
 // moment in any case.
 constexpr std::int64_t curable_ms = 60'000, curable_after_start_ms = 5'000;
 constexpr std::int64_t quiet_wait_ms = 2'000;  // a shorter wait for such a row does not change the state
+constexpr std::string_view tombstones_warning =
+    "the sink was behind for longer than delete.retention.ms, so the target may still have keys that were deleted";
 
 bool is_bad_data(Errc code) {
     return code == Errc::invalid_argument || code == Errc::too_large || code == Errc::not_found;
@@ -101,10 +103,17 @@ class SinkRun {
         const std::optional<Position> stored = TRY(target_->begin());
         if (traits_.stores_position) progress_.position = stored.value_or(*progress_.start);
         position_ = progress_.position;
-        progress_.warning = job_.shown(target_->warning());
+        may_lack_tombstones_ = progress_.warning.starts_with(tombstones_warning);
+        show_warning();
         started_ms_ = job_.clock.wall_ms();
         if (traits_.stores_position && !std::exchange(progress_.has_begun, true)) TRY(job_.save_progress());
         return letters_.load();
+    }
+
+    void show_warning() {
+        progress_.warning = job_.shown(target_->warning());
+        if (!may_lack_tombstones_) return;
+        progress_.warning.insert(0, std::string(tombstones_warning) + (progress_.warning.empty() ? "" : "; "));
     }
 
     bool is_single() const { return !job_.connection.batches; }  // each row is a request
@@ -126,14 +135,17 @@ class SinkRun {
                 repeated > 0 ? std::min(static_cast<std::size_t>(repeated), traits_.rows_max) : traits_.rows_max;
             const bool is_one_message = repeated > 0 && !traits_.collects_files;
             const std::size_t bytes_max = TRY(batch_bytes());
+            reader_->stop_at(progress_.until);
             TRY(reader_->read(rows_max, is_one_message ? SIZE_MAX : bytes_max, rows_));
             if (position_ == progress_.position) {
                 began_ms_ = job_.clock.monotonic_us() / 1000;
                 arrived_ms_ = rows_.arrived_ms;
             }
+            if (rows_.may_lack_tombstones && position_.written > 0) may_lack_tombstones_ = true;
             if (!rows_.rows.empty() && !traits_.collects_files)
-                TRY(log_range(position_.passed + std::ssize(rows_.rows)));
+                TRY(log_range(std::max(position_.passed + std::ssize(rows_.rows), rows_.end.passed)));
             TRY(write());
+            TRY(pass_gaps());
             use_up_skip();
             const bool is_collecting = traits_.collects_files && position_ != progress_.position;
             const bool verifies = traits_.stores_position && TRY(verifier_.is_asked());
@@ -147,6 +159,17 @@ class SinkRun {
             if (!rows_.is_last) continue;
             TRY(is_collecting ? job_.wait(std::min(idle_wait_ms_min, job_.definition.said.every_ms)) : wait_for_news());
         }
+    }
+
+    // Those that no row has taken with it.
+    Status pass_gaps() {
+        if (rows_.end.passed <= position_.passed) return {};
+        target::Batch batch{{}, "", position_};
+        batch.after.cursor = rows_.end.cursor;
+        batch.after.passed = rows_.end.passed;
+        TRY(target_->write(batch));
+        position_ = batch.after;
+        return {};
     }
 
     // News end the wait. Its limit is for what comes without any, such as a DROP, and grows with the silence.
@@ -217,7 +240,7 @@ class SinkRun {
         progress_.position = position_;
         if (!is_snapshot_) job_.mark_healthy();  // a pass may be on its way to the row that ended the last one
         TRY(target_->maintain());
-        progress_.warning = job_.shown(target_->warning());
+        show_warning();
         if (!letters_.has_settled()) return job_.report();
         TRY(job_.save_progress());  // first, or a later resend could use the name of these rows' file
         return letters_.drop_settled();
@@ -421,9 +444,15 @@ class SinkRun {
             batch.id = sink_.origin + '-' + sink_.epoch + '-' + pass_ + '-' + std::to_string(++messages_);
             return batch;
         }
-        batch.after.passed += std::ssize(batch.rows);
+        batch.after.passed = rows_.passed.empty() ? position_.passed + std::ssize(batch.rows) : rows_.passed[end - 1];
         batch.after.cursor = reader_->cursor_after(end - 1);
-        batch.id = range_id(position_.passed, batch.after.passed);
+        // An id must not change if events are removed before a retry. So a range ends where it was logged to end, and a
+        // single event's id leaves out the gaps around it.
+        if (!is_single() && end == rows_.rows.size() && rows_.end.passed > batch.after.passed) {
+            batch.after.cursor = rows_.end.cursor;
+            batch.after.passed = rows_.end.passed;
+        }
+        batch.id = range_id(is_single() ? batch.after.passed - 1 : position_.passed, batch.after.passed);
         return batch;
     }
 
@@ -442,7 +471,7 @@ class SinkRun {
     Position position_;                           // after the rows that the target was given
     std::int64_t began_ms_ = 0, arrived_ms_ = 0;  // of the first row that waits for a commit: when read, when stored
     std::string pass_;                            // "": rows are not keyed
-    bool is_snapshot_ = false;
+    bool is_snapshot_ = false, may_lack_tombstones_ = false;
     std::uint64_t messages_ = 0;
     std::size_t allowed_bytes_ = 0;  // by the budget of all connectors
 };
@@ -465,7 +494,10 @@ void Rows::clear() {
     rows.clear();
     cells.clear();
     bytes = 0;
-    is_last = false;
+    passed.clear();
+    end = {};
+    gap_ends.clear();
+    is_last = may_lack_tombstones = false;
     if (blocks_.empty()) return;
     blocks_.resize(1);
     blocks_.front().clear();

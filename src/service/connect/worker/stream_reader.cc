@@ -8,6 +8,7 @@
 #include "log/partition.h"
 #include "query/events.h"
 #include "query/log_snapshot.h"
+#include "query/partition_reads.h"
 #include "record/batch.h"
 #include "record/json.h"
 #include "record/json_string.h"
@@ -25,22 +26,6 @@ namespace {
 
 using query::Cursor;
 using query::EventQuery;
-
-// One partition, read forwards.
-struct OpenPartition {
-    Result<record::Record> at(std::int64_t offset) {
-        for (record::Record record;;) {
-            while (records && TRY(records->next(record)))
-                if (record.offset == offset) return record;
-            const auto bytes = TRY(reader->next());
-            if (!bytes) return Error{Errc::io, "the log has no record at offset " + std::to_string(offset)};
-            records = TRY(record::RecordIterator::open(TRY(record::read_batch(*bytes)), limits::batch_bytes_max));
-        }
-    }
-
-    std::unique_ptr<log::PartitionReader> reader;
-    std::optional<record::RecordIterator> records;
-};
 
 class StreamReader final : public RowReader {
   public:
@@ -116,14 +101,19 @@ class StreamReader final : public RowReader {
         columns_.reset(stream_->schema);
         exact_->clear();
         unread_payloads_.clear();
-        while (!out.is_last && out.rows.size() < rows_max && out.bytes < bytes_max) {
-            next_.limit = static_cast<std::uint32_t>(rows_max - out.rows.size());
+        const std::int64_t until = stop_ > passed_ ? stop_ : INT64_MAX;
+        while (!out.is_last && out.rows.size() < rows_max && out.bytes < bytes_max && passed_ < until) {
+            // A plan counts offsets, so among gaps it takes more of them.
+            const auto wanted =
+                static_cast<std::int64_t>(out.gap_ends.empty() ? rows_max - out.rows.size() : UINT32_MAX);
+            next_.limit = static_cast<std::uint32_t>(std::min(wanted, until - passed_));
             const auto plan = events_->plan(next_);
             const query::LogSnapshot log = TRY(snapshot());  // first, because it knows why a stream is gone
             if (!plan) return plan.error();
             if (plan.value().page.skipped.any()) TRY(check_missed());
-            TRY(read_planned(plan.value(), log, bytes_max, out));
+            TRY(read_planned(plan.value(), log, rows_max, bytes_max, out));
         }
+        out.end = {next_.cursor.text(), passed_};
         if (reads_columns_) add_cells(out);
         if (reads_columns_) exact_->finish(out);
         for (std::size_t at = 0; reads_columns_ && !relation_.key.empty() && at < out.rows.size(); at++) {
@@ -134,6 +124,7 @@ class StreamReader final : public RowReader {
         return {};
     }
 
+    void stop_at(std::int64_t passed) override { stop_ = passed; }
     std::string cursor_after(std::size_t row) const override { return cursors_.at(row).text(); }
 
   private:
@@ -164,7 +155,7 @@ class StreamReader final : public RowReader {
         });
     }
 
-    // All events before the first one that is still there from `cursor` on. Offsets have no holes.
+    // All offsets before the first one that retention has left from `cursor` on.
     Result<std::int64_t> count_before(const Cursor& cursor) {
         const query::LogSnapshot before = TRY(snapshot());
         std::map<PartitionNo, std::int64_t> next_offsets;
@@ -196,38 +187,53 @@ class StreamReader final : public RowReader {
                 job_.definition.said.name + " FROM BEGINNING"};
     }
 
-    Status read_planned(const query::EventPlan& plan, const query::LogSnapshot& log, std::size_t bytes_max, Rows& out) {
+    Status read_planned(const query::EventPlan& plan, const query::LogSnapshot& log, std::size_t rows_max,
+                        std::size_t bytes_max, Rows& out) {
         std::map<PartitionNo, std::int64_t> ends;
         for (const query::PlannedBatch& batch : plan.batches)
             ends[batch.partition] = batch.to_offset;
-        std::map<PartitionNo, OpenPartition> open;
+        std::map<PartitionNo, query::PartitionRecords> open;
         for (const query::PlannedBatch& batch : plan.batches) {
-            OpenPartition& partition = open[batch.partition];
-            if (!partition.reader) {
+            const auto [partition, is_new] = open.try_emplace(batch.partition);
+            if (is_new) {
                 const log::ReadRange range{.from_offset = batch.from_offset,
                                            .to_offset = ends[batch.partition],
                                            .block_bytes = 256 * limits::kib};
-                partition.reader = TRY(log::PartitionReader::open(
+                partition->second = TRY(query::PartitionRecords::open(
                     *job_.disk, apply::partition_dir(job_.shard_dir, stream_->id, batch.partition),
-                    log.bounds.at(batch.partition), range, true));
+                    log.bounds.at(batch.partition), range));
             }
             if (out.rows.empty()) out.arrived_ms = batch.append_time_ms;
             next_.at = batch.at;
             next_.cursor.index = batch.index;
             next_.cursor.ordinal = batch.ordinal;
             for (std::int64_t offset = batch.from_offset; offset < batch.to_offset; offset++) {
-                if (out.bytes >= bytes_max) return {};
-                add_row(TRY(partition.at(offset)), batch.partition, out);
+                if (out.bytes >= bytes_max || out.rows.size() >= rows_max) return {};
+                const record::Record* const event = TRY(partition->second.first_in(offset, batch.to_offset));
+                const std::int64_t found = event == nullptr ? batch.to_offset : event->offset;
+                if (found > offset) pass_gap(log.gaps_of(batch.partition), batch.partition, {offset, found}, out);
+                if (event == nullptr) break;
+                offset = found;
+                add_row(*event, batch.partition, out);
                 out.rows.back().arrived_ms = batch.append_time_ms;
                 next_.cursor.ordinal++;
                 cursors_.push_back(next_.cursor);
-                passed_++;
+                out.passed.push_back(++passed_);
             }
         }
         next_.cursor = plan.page.next;
         next_.at = plan.page.at;
         out.is_last = plan.page.at_end;
         return {};
+    }
+
+    // A sink that began after a compaction has never seen what that removed, so it needs none of its tombstones.
+    void pass_gap(const query::Gaps& gaps, PartitionNo partition, log::OffsetRange gap, Rows& out) {
+        next_.cursor.ordinal += static_cast<std::uint32_t>(gap.to - gap.from);
+        passed_ += gap.to - gap.from;
+        out.gap_ends[partition] = gap.to;
+        if (gap.from < gaps.tombstones_below && job_.definition.index < gaps.tombstones_index.value)
+            out.may_lack_tombstones = true;
     }
 
     void add_row(const record::Record& event, PartitionNo partition, Rows& out) {
@@ -311,7 +317,8 @@ class StreamReader final : public RowReader {
     target::Relation relation_;
     std::unique_ptr<query::EventReader> events_;
     EventQuery next_;
-    std::int64_t passed_ = 0;  // events before next_
+    std::int64_t passed_ = 0;  // offsets before next_
+    std::int64_t stop_ = 0;
     record::JsonDecoder decoder_;
     std::optional<ExactValues> exact_;
     // Of the last read.

@@ -36,14 +36,18 @@ class VerifyRun {
         const target::Position start = TRY(reader->start());
         TRY(reader->seek(start));
         const std::int64_t trimmed = sink_.max_length > 0 ? end.passed - sink_.max_length : 0;
-        for (std::int64_t passed = start.passed; passed < end.passed; passed += std::ssize(rows_.rows)) {
-            TRY(reader->read(std::min(verified_rows_max, static_cast<std::size_t>(end.passed - passed)),
-                             verified_bytes_max, rows_));
-            if (rows_.rows.empty()) break;
+        reader->stop_at(end.passed);
+        bool has_gaps = false;
+        for (std::int64_t passed = start.passed; passed < end.passed; passed = rows_.end.passed) {
+            TRY(reader->read(verified_rows_max, verified_bytes_max, rows_));
+            if (rows_.end.passed == passed) break;
             for (const target::Row& row : rows_.rows)
                 first_offsets_.try_emplace(row.partition, row.offset);
+            for (const auto& [partition, offset] : rows_.gap_ends)
+                first_offsets_[partition] = offset;
+            has_gaps = has_gaps || !rows_.gap_ends.empty();
             const auto skipped =
-                static_cast<std::size_t>(std::clamp<std::int64_t>(trimmed - passed, 0, std::ssize(rows_.rows)));
+                static_cast<std::size_t>(std::ranges::upper_bound(rows_.passed, trimmed) - rows_.passed.begin());
             const auto kept = std::span<const target::Row>(rows_.rows).subspan(skipped);
             if (sink_.relation.key.empty())
                 TRY(expect(kept, Side::relation, rows_.arrived_ms));
@@ -51,7 +55,8 @@ class VerifyRun {
                 TRY(expect(target::last_of_each_key(kept), Side::relation, 0));
         }
         // The target may still have the events before the first one: they have expired, or are before the sink's FROM.
-        if (start.passed > std::max<std::int64_t>(trimmed, 0))
+        // Likewise those that were removed after the sink had written them.
+        if (has_gaps || start.passed > std::max<std::int64_t>(trimmed, 0))
             rules_.may_be_extra = [this](std::string_view key) { return is_before_first(key); };
         TRY(scan(INT64_MIN));
         if (sink_.ttl_ms > 0) rules_.missing_before = job_.clock.wall_ms() - sink_.ttl_ms + 1;
@@ -131,7 +136,7 @@ class VerifyRun {
     Comparison comparison_;
     Comparison::Rules rules_;
     Rows rows_;
-    std::map<std::int32_t, std::int64_t> first_offsets_;  // by partition
+    std::map<std::int32_t, std::int64_t> first_offsets_;  // by partition: from here on, no event is gone
 };
 
 }  // namespace
