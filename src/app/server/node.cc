@@ -277,6 +277,8 @@ void Node::make_pools(const Opening& opening) {
         pool.server_tables.push_back(std::move(table));
     pool.server_tables.push_back(alert::Alerts::table([this]() -> const auto& { return *alerts_; }));
     pool.server_tables.push_back(postgres::sessions_table([this] { return postgres_server(); }));
+    pool.server_tables.push_back(
+        deletions_table([this] { return catalog_->snapshot()->objects; }, [this] { return cluster_state(); }));
     pool.server_tables.push_back(list_table(pool.server_tables));
     pool.on_damaged_column_file = [this] { compactor_->check_column_files(); };
     pool.on_scan = [this](ObjectId stream) { compactor_->want_column_files(stream); };
@@ -364,6 +366,8 @@ void Node::make_services(const Opening& opening) {
     statements_->insert = [this](const record::StreamPtr& stream, std::string body, std::optional<PartitionNo> from) {
         return intake::insert({*catalog_, *metrics_, clock()}, stream, std::move(body), from);
     };
+    statements_->connectors_of = [this](ObjectId id) { return connect::copies_in_connectors(*catalog_, id); };
+    statements_->cluster_state = [this] { return cluster_state(); };
 }
 
 Status Node::open_doors(Opening& opening) {

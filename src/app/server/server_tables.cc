@@ -1,5 +1,7 @@
 #include "server/server_tables.h"
 
+#include "apply/tables.h"
+#include "base/number_text.h"
 #include "login/stored.h"
 #include "query/stored_tables.h"
 
@@ -121,6 +123,32 @@ query::ServerTable shards_table(cluster::ReadShards shards) {
                                 text_or_null(shard.cluster.leader), number_value(std::ssize(nodes)), number_value(up),
                                 number_value(shard.cluster.spare_voters), number_value(shard.streams, up > 0),
                                 number_value(shard.views, up > 0), text_or_null(shard.problem)});
+            }
+            return rows;
+        }};
+}
+
+query::ServerTable deletions_table(std::function<std::shared_ptr<const apply::ObjectMap>()> objects,
+                                   cluster::ReadState state) {
+    return {
+        "sys.deletions", query::RowsFrom::every_shard,
+        query::typed_columns("id TEXT, time TIMESTAMP, key TEXT, relation TEXT, statement TEXT, deleted INTEGER, "
+                             "node TEXT, done BOOLEAN, to_do TEXT"),
+        [objects = std::move(objects), state = std::move(state)] {
+            const auto all = objects();
+            const std::vector<cluster::NodeState> nodes = state().nodes;
+            Rows rows;
+            for (const auto& [name, record] :
+                 apply::objects_of(*all, *apply::find_catalog_kind(apply::deletion_kind_name))) {
+                const auto index = leading_number<std::uint64_t>(name);
+                for (const cluster::NodeState& node : nodes) {
+                    const bool is_done = node.scrub.erased >= index;
+                    rows.push_back({text_value(std::to_string(node.shard.value) + ':' + std::to_string(index)),
+                                    number_value(record->created_at_ms), text_or_null(record->body[0]),
+                                    text_value(record->body[1]), text_value(record->body[2]),
+                                    number_value(leading_number<std::int64_t>(record->body[3])), text_value(node.name),
+                                    number_value(is_done ? 1 : 0), text_or_null(is_done ? "" : node.erasure_left())});
+                }
             }
             return rows;
         }};

@@ -1,6 +1,7 @@
 // System tables whose rows only this process knows: settings, nodes, metrics. query/ sends them to its workers.
 #pragma once
 
+#include "apply/catalog_kind.h"
 #include "base/clock.h"
 #include "cluster/state.h"
 #include "obs/history.h"
@@ -48,5 +49,9 @@ query::ServerTable history_table(const obs::History& history, Clock& clock, cons
 
 // sys.tables(name): itself, `others`, and the `sys` tables that query/ has. Every key sees all of the names.
 query::ServerTable list_table(const std::vector<query::ServerTable>& others);
+
+// sys.deletions: a row for each of the last DELETE statements and each node of their shard.
+query::ServerTable deletions_table(std::function<std::shared_ptr<const apply::ObjectMap>()> objects,
+                                   cluster::ReadState state);
 
 }  // namespace weir::server

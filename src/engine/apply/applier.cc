@@ -5,6 +5,7 @@
 #include "apply/detail/state.h"
 #include "apply/field_sampler.h"
 #include "apply/flows/build.h"
+#include "apply/purge.h"
 #include "apply/tables.h"
 #include "base/check.h"
 #include "base/limits.h"
@@ -47,7 +48,8 @@ Applier::Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::Sta
       drafts_(state),
       outputs_(std::move(outputs)),
       flows_(std::make_unique<Flows>(*this)),
-      rewrites_(std::make_unique<Rewrites>(*this)) {
+      rewrites_(std::make_unique<Rewrites>(*this)),
+      purge_(std::make_unique<Purge>(*this)) {
     fields_ = std::make_unique<FieldSampler>();
     view_cache_->bytes_max = options_.views_cache_bytes;
 }
@@ -525,6 +527,7 @@ Result<std::int64_t> Applier::settle(bool force) {
             before_us + took_us + std::clamp<std::int64_t>(took_us * 2 - options_.rows_every_us, 0, rows_pause_us_max);
     }
     TRY(begin_repair());
+    const bool is_purging = recovered_ && has_room && TRY(purge_->step(now_us));
     if (recovered_ && !checkpoint_running_ && (!checkpoint_is_current() || is_copy_due())) {
         if (checkpoint_wanted_ || is_copy_due() || recent_ids_ >= recent_ids_max() ||
             dirty_bytes() >= options_.checkpoint_dirty_bytes || log_bytes_ >= options_.checkpoint_log_bytes ||
@@ -537,7 +540,7 @@ Result<std::int64_t> Applier::settle(bool force) {
     if (!has_room) return 100'000;
     if (build_due_us != INT64_MAX) return std::max<std::int64_t>(0, build_due_us - clock_.monotonic_us());
     if (unsettled_) return std::max<std::int64_t>(1000, last_rows_us_ + rows_every_us - now_us);
-    if (rewrites_->is_busy()) return rewrite_look_us;
+    if (rewrites_->is_busy() || is_purging) return rewrite_look_us;
     if (!checkpoint_is_current())
         return std::clamp<std::int64_t>(last_checkpoint_us_ + options_.checkpoint_every_us - now_us, 1000, 1'000'000);
     return 1'000'000;

@@ -104,6 +104,8 @@ struct ApplyCounters {  // read by metrics
     std::atomic<std::uint64_t> entries{0}, records{0}, decoded_again{0}, from_wal{0}, row_commits{0}, rows{0},
         checkpoints{0}, log_syncs{0}, spills{0};
     std::atomic<std::uint64_t> late{0}, checkpoint_us{0}, checkpoint_index{0};
+    std::atomic<std::uint64_t> deletions{0}, erased_index{0};  // purge.h
+    std::atomic<const char*> erasing{""};                      // its next step; "": it has none
     // Events by outcome since recovery ended, whichever node received them.
     std::atomic<std::uint64_t> stored{0}, duplicate{0}, dead_lettered{0}, refused{0};
     std::atomic<std::uint64_t> rewritten_index{0}, rewritten_segments{0}, removed_records{0}, rewrites_waiting{0};
@@ -139,6 +141,8 @@ class Applier {
         std::function<void(const log::Relayed&, LogIndex, const Status&)> relayed = {};
         std::function<void(Term)> term_began = {};
         std::function<void(RewriteStep&&)> rewrite = {};  // runs it on another thread; null: apply does
+        // Asked until the write-ahead log has no file left that it had at the first call for this deletion.
+        std::function<bool(LogIndex deletion)> clear_log = {};
     };
 
     // Opens the shard at its checkpoint. Errors: corrupt (says what and what to do), io, disk_full.
@@ -223,6 +227,7 @@ class Applier {
     class Build;
     class Flows;
     class Rewrites;
+    class Purge;
     class Sections;
 
     Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::StateStore& state, Outputs outputs);
@@ -259,10 +264,8 @@ class Applier {
     // topics.cc
     Status recover_producers();
     Status trim(const log::Trim& trim, std::int64_t append_ms);
-    Status trim_staging(std::int64_t append_ms);
+    Status trim_staging(std::int64_t append_ms, bool at_once = false);
     Status add_partitions(Stream& stream, const record::Stream& next);
-    // rewrites.cc
-    Status remove_events(const log::Remove& remove, std::int64_t append_ms);
     // stream_schemas.cc
     Status put_in_registry(const log::ObjectPut& put, std::int64_t append_ms);
     Status bind_schemas(Stream& stream, std::int64_t append_ms);
@@ -362,6 +365,7 @@ class Applier {
     std::map<ObjectId, std::unique_ptr<View>> views_;  // all flows
     std::unique_ptr<Flows> flows_;
     std::unique_ptr<Rewrites> rewrites_;
+    std::unique_ptr<Purge> purge_;
     std::map<ObjectId, CatalogRecord> catalog_;
     std::array<std::size_t, 2> catalog_counts_{};  // of catalog_: streams, views
     std::shared_ptr<stream::SharedCache> view_cache_ = std::make_shared<stream::SharedCache>();

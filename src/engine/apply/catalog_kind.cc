@@ -12,24 +12,11 @@
 namespace weir::apply {
 
 std::span<const CatalogKind> catalog_kinds() {
-    static const std::vector<CatalogKind> kinds = {saved_query_kind(),
-                                                   dashboard_kind(),
-                                                   dashboard_link_kind(),
-                                                   schema_kind(),
-                                                   subject_kind(),
-                                                   stream_schemas_kind(),
-                                                   connector_kind(),
-                                                   connector_state_kind(),
-                                                   claim_kind(),
-                                                   claim_epoch_kind(),
-                                                   shard_kind(),
-                                                   alert_kind(),
-                                                   alert_state_kind(),
-                                                   alert_silence_kind(),
-                                                   sink_dead_letter_kind(),
-                                                   plain_view_kind(),
-                                                   key_kind(),
-                                                   login_kind()};
+    static const std::vector<CatalogKind> kinds = {
+        saved_query_kind(),    dashboard_kind(), dashboard_link_kind(),  schema_kind(),        subject_kind(),
+        stream_schemas_kind(), connector_kind(), connector_state_kind(), claim_kind(),         claim_epoch_kind(),
+        shard_kind(),          alert_kind(),     alert_state_kind(),     alert_silence_kind(), sink_dead_letter_kind(),
+        plain_view_kind(),     key_kind(),       login_kind(),           deletion_kind()};
     return kinds;
 }
 

@@ -347,6 +347,11 @@ Result<CheckpointDone> run_checkpoint(os::Disk& disk, stream::StateStore& state,
     }
     job.changes.push_back({std::string(applied_key), job.applied.encode()});
     TRY(state.commit_after(job.drafts, job.changes));
+    if (job.rewrites_state) {
+        const Status rewritten = state.rewrite();
+        if (!rewritten && rewritten.error().code != Errc::disk_full) return rewritten.error();
+        done.has_rewritten_state = rewritten.has_value();
+    }
     if (const auto afterwards = std::exchange(job.afterwards, nullptr)) afterwards();
     return done;
 }

@@ -158,6 +158,7 @@ struct CheckpointJob {
     std::size_t run_bytes_held = 0;              // fences and filters of all streams' runs, now
     std::function<void()> afterwards = nullptr;  // once it is durable: see copy.h
     std::size_t run_bytes_max = SIZE_MAX;        // what loading filters may bring that to
+    bool rewrites_state = false;                 // see stream::StateStore::rewrite()
 };
 
 struct CheckpointDone {
@@ -174,6 +175,7 @@ struct CheckpointDone {
     };
     std::vector<Stream> streams;
     std::vector<std::shared_ptr<const dedup::Run>> replaced_runs;  // whose files nothing lists any more
+    bool has_rewritten_state = false;
 };
 
 // Runs the whole act; on the checkpoint thread. An error means that the process must end: durable state is unknown.

@@ -2,6 +2,7 @@
 #include "apply/applier.h"
 #include "apply/detail/state.h"
 #include "apply/flows/build.h"
+#include "apply/purge.h"
 #include "base/check.h"
 #include "base/limits.h"
 
@@ -134,6 +135,7 @@ Status Applier::begin_checkpoint() {
     removed_.clear();
     job.changes = changes.take_rest();
     job.drafts = drafts_.seal();
+    job.rewrites_state = purge_->take_state_turn();
     if (is_copy_due()) begin_copy(job);
     outputs_.run_checkpoint(std::move(job));
     return {};
@@ -204,6 +206,7 @@ void Applier::checkpoint_done(CheckpointDone&& done) {
     }
     adopt_repaired();
     flows_->drop_seeds();
+    purge_->checkpoint_done(done.has_rewritten_state);
     outputs_.checkpointed(done.applied.index, done.applied.term);
     copy_log();
 }

@@ -531,8 +531,8 @@ Status Applier::drop_view(ObjectId id) {
                 store::quote_name(late_table(id)) + "; DELETE FROM _objects WHERE id = " + text +
                 "; DELETE FROM _views WHERE view = " + text + "; DELETE FROM _watermarks WHERE view = " + text +
                 "; DELETE FROM _windows WHERE view = " + text + "; DELETE FROM _view_windows WHERE view = " + text +
-                "; DELETE FROM _removed_rows WHERE view = " + text + "; DELETE FROM _flows WHERE id = " + text +
-                "; DELETE FROM _sources WHERE flow = " + text);
+                "; DELETE FROM _erased_rows WHERE view = " + text + "; DELETE FROM _removed_rows WHERE view = " + text +
+                "; DELETE FROM _flows WHERE id = " + text + "; DELETE FROM _sources WHERE flow = " + text);
         });
     }
     tell_gone(id, view.name);

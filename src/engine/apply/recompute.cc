@@ -180,8 +180,13 @@ Status Recompute::plan() {
                           input_.views != nullptr ? *input_.views : ViewRecords(), &view_db_));
     if (recorded_.own == nullptr && !recorded_.flow.rows) schema_ = recorded_.flow.inputs[0]->schema;
     plan_ = recorded_.flow.view;
+    // A view.db of version 0.2 does not have the table.
+    const auto erased =
+        view_db_.prepare("SELECT 1 FROM _erased_rows WHERE view = " + std::to_string(input_.view_id.packed()));
     if (input_.view.state != "live") {
         found_.why_not = "it is " + input_.view.state;
+    } else if (erased && TRY(erased.value()->step())) {
+        found_.why_not = "DELETE has removed some of its rows";
     } else if (recorded_.flow.rows) {
         return {};
     } else if (!recorded_.flow.followed.empty()) {

@@ -4,6 +4,7 @@
 #include "apply/detail/state.h"
 #include "apply/field_sampler.h"
 #include "apply/flows/build.h"
+#include "apply/purge.h"
 #include "apply/registry.h"
 #include "apply/resent.h"
 #include "apply/tables.h"
@@ -91,6 +92,7 @@ Status Applier::recover() {
         engine = record.engine;
     }
     TRY(objects_.recover(state_, present_.format));
+    purge_->recover();
     TRY(recover_streams());
     TRY(recover_views(engine));
     TRY(recover_catalog());
@@ -328,7 +330,8 @@ Status Applier::open_database() {
     // No number of rows: triggers of the view's table count them (tables.h).
     put_view_ = TRY(database_->prepare(
         "INSERT INTO _views VALUES (?1, coalesce(?2, 0), ?3, ?4, ?5, ?6, ?7) ON CONFLICT DO UPDATE SET "
-        "row_count = coalesce(?2, row_count), seen = excluded.seen, filtered = excluded.filtered, "
+        "row_count = coalesce(?2 - coalesce((SELECT rows FROM _erased_rows WHERE view = ?1), 0), row_count), "
+        "seen = excluded.seen, filtered = excluded.filtered, "
         "windowed = excluded.windowed, late = excluded.late, open_groups = excluded.open_groups"));
     put_unmatched_ = TRY(database_->prepare("UPDATE _flows SET unmatched = ?2 WHERE id = ?1"));
     put_watermark_ = TRY(database_->prepare("INSERT OR REPLACE INTO _watermarks VALUES (?1, ?2, ?3, ?4, ?5)"));

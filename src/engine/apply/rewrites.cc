@@ -169,6 +169,18 @@ Status Applier::Rewrites::remove(const log::Remove& remove, std::int64_t append_
     return {};
 }
 
+Status Applier::Rewrites::remove_hidden(ObjectId stream, std::int64_t append_ms) {
+    for (PartitionNo p = dead_letter_partition; log::PartitionLog* const partition = find({stream, p}); p++) {
+        const std::vector<log::SegmentState> segments = partition->state().stated_segments();
+        const std::int64_t start = partition->start_offset();
+        if (segments.empty() || segments.front().base_offset >= start) continue;
+        Stream& changed = *TRY(stream_to_change(stream));
+        TRY(partition->seal());
+        add(changed, p, {0, self_.applied_, {{segments.front().base_offset, start}}}, append_ms);
+    }
+    return {};
+}
+
 Status Applier::Rewrites::compact(const log::Compact& compact, std::int64_t append_ms) {
     Stream& stream = *TRY(stream_to_change(compact.stream));
     if (!stream.def->schema.needs_keys())
@@ -391,10 +403,6 @@ Status Applier::Rewrites::finish_for(const View& view) {
         }
     }
     return {};
-}
-
-Status Applier::remove_events(const log::Remove& remove, std::int64_t append_ms) {
-    return rewrites_->remove(remove, append_ms);
 }
 
 std::vector<log::Compact> Applier::due_compactions(std::int64_t now_ms) const {

@@ -83,7 +83,7 @@ Status Applier::commit_rows(bool durable) {
 Status Applier::add_checksums() {
     if (present_.format < Format::v4 || database_->has_checksums() || std::exchange(tried_checksums_, true)) return {};
     const std::uint64_t free_bytes = TRY(disk_.free_bytes(options_.dir));
-    Status added = database_->add_checksums(free_bytes - std::min(free_bytes, limits::disk_reserve_bytes));
+    Status added = database_->rewrite(free_bytes - std::min(free_bytes, limits::disk_reserve_bytes));
     if (added || added.error().code == Errc::corrupt) return added;
     obs::log(obs::Level::warning, "views_without_checksums", {{"error", added.error().detail}});
     return {};

@@ -5,6 +5,7 @@
 #include "apply/detail/rewrites.h"
 #include "apply/detail/state.h"
 #include "apply/flows/flows.h"
+#include "apply/purge.h"
 #include "apply/registry.h"
 #include "apply/resent.h"
 #include "apply/tables.h"
@@ -130,7 +131,11 @@ class Applier::Sections {
 
     Status operator()(const log::Trim& trim) { return answer(self_.trim(trim, append_ms_)); }
 
-    Status operator()(const log::Remove& remove) { return answer(self_.remove_events(remove, append_ms_)); }
+    Status operator()(const log::Remove& remove) {
+        Status removed = self_.rewrites_->remove(remove, append_ms_);
+        if (removed) TRY(self_.flows_->forget_events(remove));
+        return answer(std::move(removed));
+    }
 
     Status operator()(const log::Compact& compact) { return answer(self_.rewrites_->compact(compact, append_ms_)); }
 
@@ -157,12 +162,30 @@ class Applier::Sections {
         return answer(std::move(flushed));
     }
 
+    Status operator()(const log::Erase& erase) {
+        if (erase.step == log::Erase::Step::hidden_events) {
+            TRY(self_.flush_logs());
+            if (erase.flow == log::staging_stream) TRY(self_.trim_staging(append_ms_, true));
+            return answer(self_.rewrites_->remove_hidden(erase.flow, append_ms_));
+        }
+        View* view = find_view(erase.flow);
+        if (view == nullptr) return answer(Error{Errc::not_found, "the flow was dropped or replaced"});
+        // A build reads tables and views as they were earlier, and how far it is differs between replicas.
+        if (self_.builds_ > 0) return answer(Error{Errc::building, "a flow is being built"});
+        TRY(self_.flows_->erase(*view, erase));
+        return answer({});
+    }
+
     Status operator()(const log::ViewLive& live) {
         if (View* view = find_view(live.view)) TRY(self_.flows_->make_live(*view));
         return answer({});
     }
 
     Status operator()(const log::ObjectPut& put) {
+        if (put.kind == deletion_kind_name) {
+            TRY(self_.purge_->add(put, append_ms_));
+            return answer({});
+        }
         if (put.kind == schema_kind_name || put.kind == subject_kind_name)
             return answer_or_stop(self_.put_in_registry(put, append_ms_));
         return answer_or_stop(self_.put_object(put, append_ms_));

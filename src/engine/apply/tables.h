@@ -35,6 +35,7 @@ CREATE TABLE IF NOT EXISTS _views(view INTEGER PRIMARY KEY, row_count INTEGER NO
   filtered INTEGER NOT NULL, windowed INTEGER NOT NULL, late INTEGER NOT NULL, open_groups INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _view_windows(view INTEGER PRIMARY KEY, kind TEXT);
 CREATE TABLE IF NOT EXISTS _removed_rows(view INTEGER PRIMARY KEY, last_key BLOB NOT NULL);
+CREATE TABLE IF NOT EXISTS _erased_rows(view INTEGER PRIMARY KEY, rows INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _flows(id INTEGER PRIMARY KEY, kind TEXT NOT NULL, stream INTEGER, unmatched INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _sources(flow INTEGER NOT NULL, source INTEGER NOT NULL, PRIMARY KEY (flow, source)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS _watermarks(view INTEGER NOT NULL, partition INTEGER NOT NULL, watermark INTEGER,
@@ -55,6 +56,7 @@ constexpr int changes_kept = 100;
 // _flows: derived streams and tables, which are of the kind 'stream' in _objects, and views that join. `stream` is the
 // first that it reads; _sources has all its streams and tables. A table's rows are stored as a view's are.
 // _removed_rows: the greatest _k that KEEP has removed from a view.
+// _erased_rows: the flows that DELETE has changed. `rows` counts only in a view with a row for each group.
 // _watermarks.partition, of the right stream of a join: its number plus right_partitions_from.
 constexpr int right_partitions_from = 1'000'000;
 // _view_windows.kind: 'hop', 'session', or NULL without a window. Tumbling views have no row.
@@ -74,6 +76,14 @@ inline std::string view_table(ObjectId id) {
 inline std::string late_table(ObjectId id) {
     return "l" + id.file_text();
 }
+// While a DELETE runs: the keys that a flow has state of, in the columns of its rows (flows/erase.cc).
+inline std::string keys_table(ObjectId id) {
+    return "keys_" + id.file_text();
+}
+// What DELETE takes for the key of a late row.
+inline std::string late_key_sql(bool is_of_view) {
+    return std::string("partition || ' ' || \"offset\" || ' ' || ") + (is_of_view ? "window_start" : "input");
+}
 
 // The late events of a join of two streams. `input`: 0 for the left stream, 1 for the right one.
 inline std::string join_late_ddl(ObjectId id) {
@@ -89,6 +99,12 @@ inline std::string replacement_name(std::string_view name) {
 
 // After the name of a table: in SQL, its stream of changes. No object can have such a name.
 constexpr std::string_view changes_suffix = " (changes)";
+// After the name of a flow or of its late rows: those rows and the flow's keys_table(), with two more columns. _row_key
+// is the key, and _is_state is 1 where there is state but no row.
+constexpr std::string_view keys_suffix = " (keys)";
+
+// The catalog objects that record the last DELETE statements (kinds/deletion.cc).
+constexpr const char* deletion_kind_name = "deletion";
 
 // The shard's answers (log::answers_stream), made by the first entry that brings one. WITHIN and RETAIN as there.
 constexpr const char* answers_statement =

@@ -57,7 +57,7 @@ Status Applier::trim(const log::Trim& trim, std::int64_t append_ms) {
 }
 
 // Removes the staged batches that no transaction needs any more.
-Status Applier::trim_staging(std::int64_t append_ms) {
+Status Applier::trim_staging(std::int64_t append_ms, bool at_once) {
     const auto found = streams_.find(log::staging_stream);
     if (found == streams_.end()) return {};
     Stream& stream = *found->second;
@@ -66,8 +66,8 @@ Status Applier::trim_staging(std::int64_t append_ms) {
         log::PartitionLog& lane = stream.partition(p);
         const std::vector<log::SegmentState> segments = lane.state().stated_segments();
         if (segments.empty()) continue;
-        if (log::log_bytes_of(segments) < lane_bytes_min && append_ms - segments.front().first_append_ms < lane_kept_ms)
-            continue;
+        const bool is_young = append_ms - segments.front().first_append_ms < lane_kept_ms;
+        if (!at_once && log::log_bytes_of(segments) < lane_bytes_min && is_young) continue;
         unlink_later(lane.advance_start(staging().first_needed(p).value_or(lane.end_offset())), false);
         stream.touched_partitions.insert(p);
     }

@@ -103,7 +103,8 @@ const sql::TableShape* CatalogReader::find(std::string_view name) {
 }
 
 bool CatalogReader::is_view(std::string_view name) {
-    return find(name) != nullptr && tables_.find(name)->second->kind == Kind::view;
+    return find(name) != nullptr && tables_.find(name)->second->kind == Kind::view &&
+           !tables_.find(name)->second->shows_keys;
 }
 
 Result<std::optional<CatalogReader::Table>> CatalogReader::look_up(std::string_view name) {
@@ -144,6 +145,7 @@ Result<std::optional<CatalogReader::Table>> CatalogReader::look_up(std::string_v
         table.shape = sql::stream_shape(table.object.name + std::string(apply::changes_suffix), table.stream->schema);
         return std::optional<Table>(std::move(table));
     }
+    if (const std::string_view of = stem(name, apply::keys_suffix); !of.empty()) return look_up_with_keys(of);
     if (const std::string_view view = stem(name, late_suffix); !view.empty()) {
         auto object = TRY(visible_object(view));
         if (!object) return std::optional<Table>();
@@ -163,6 +165,19 @@ Result<std::optional<CatalogReader::Table>> CatalogReader::look_up(std::string_v
         return std::optional<Table>(std::move(table));
     }
     return std::optional<Table>();
+}
+
+Result<std::optional<CatalogReader::Table>> CatalogReader::look_up_with_keys(std::string_view name) {
+    std::optional<Table> table = stem(name, apply::keys_suffix).empty() ? TRY(look_up(name)) : std::nullopt;
+    if (!table || (table->kind != Kind::view && table->kind != Kind::late && table->kind != Kind::stream))
+        return std::optional<Table>();
+    sql::TableShape& shape = table->shape;
+    shape.name += apply::keys_suffix;
+    shape.columns.resize(shape.columns.size() - std::exchange(shape.hidden, 0));
+    shape.columns.insert(shape.columns.end(), {{"_row_key", "BLOB"}, {"_is_state", "INTEGER"}});
+    if (table->kind == Kind::stream) table->kind = Kind::system;  // nothing may take it for events
+    table->shows_keys = true;
+    return table;
 }
 
 // Exact before case-insensitive. Every name of a query passes here, so this is where the scope is enforced.
@@ -333,6 +348,7 @@ Status CatalogReader::add(const Table& table) {
                                          flow.name + " is being built (" +
                                          std::to_string(static_cast<int>(flow.progress * 100)) + " %)"};
     }
+    if (table.shows_keys && table.kind != Kind::late) return add_with_keys(table);
     switch (table.kind) {
         case Kind::stream:
             stream_rows_[table.shape.name] = make_stream_table(TRY(parts_of(table)));
@@ -532,9 +548,10 @@ Status CatalogReader::add_view(const Table& table) {
         const std::string third = joined ? "iif(input = 0, " + store::quote_text(joined->first) + ", " +
                                                store::quote_text(joined->second) + ") AS stream"
                                          : "window_start";
-        return reader_.add_view(table.shape.name, "SELECT partition, \"offset\", " + third +
-                                                      ", event_time, raw FROM main." +
-                                                      store::quote_name(apply::late_table(view.id)));
+        const std::string key =
+            table.shows_keys ? ", " + apply::late_key_sql(view.is_view) + " AS _row_key, 0 AS _is_state" : "";
+        return reader_.add_view(table.shape.name, "SELECT partition, \"offset\", " + third + ", event_time, raw" + key +
+                                                      " FROM main." + store::quote_name(apply::late_table(view.id)));
     }
     std::string select = "SELECT ";
     for (std::size_t i = 0; i < table.shape.columns.size(); ++i) {
@@ -542,6 +559,21 @@ Status CatalogReader::add_view(const Table& table) {
         select += "c" + std::to_string(i) + " AS " + store::quote_name(table.shape.columns[i].first);
     }
     return reader_.add_view(table.shape.name, select + " FROM main." + store::quote_name(apply::view_table(view.id)));
+}
+
+Status CatalogReader::add_with_keys(const Table& table) {
+    const std::string rows = apply::view_table(table.object.id), keys = apply::keys_table(table.object.id);
+    bool is_listed = false;
+    TRY(reader_.query_internal("SELECT 1 FROM main.sqlite_master WHERE name = ?1",
+                               [&](const Row&) { is_listed = true; }, {Value::of(std::string_view(keys))}));
+    if (!is_listed) return Error{Errc::conflict, "another DELETE ended while this one ran"};
+    std::string select = "SELECT ";
+    for (std::size_t i = 0; i + 2 < table.shape.columns.size(); ++i)
+        select += "c" + std::to_string(i) + " AS " + store::quote_name(table.shape.columns[i].first) + ", ";
+    const std::string state = select + "_k AS _row_key, 1 AS _is_state FROM main." + keys;
+    if (table.kind != Kind::view) return reader_.add_view(table.shape.name, state);
+    return reader_.add_view(table.shape.name, state + " WHERE _k NOT IN (SELECT _k FROM main." + rows + ") UNION ALL " +
+                                                  select + "_k, 0 FROM main." + rows);
 }
 
 Status CatalogReader::add_source(const std::string& name, const std::string& shown,

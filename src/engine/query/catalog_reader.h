@@ -111,9 +111,11 @@ class CatalogReader {
         Object object;
         record::StreamPtr stream;  // of a stream or dead letters, or what a view reads
         sql::TableShape shape;
+        bool shows_keys = false;  // apply::keys_suffix
     };
 
     Result<std::optional<Table>> look_up(std::string_view name);
+    Result<std::optional<Table>> look_up_with_keys(std::string_view name);
     Result<std::optional<Object>> visible_object(std::string_view name);
     Result<std::optional<Object>> object_where(const std::string& condition, store::Value parameter);
     Result<record::StreamPtr> stream_of(const Object& object);
@@ -130,6 +132,7 @@ class CatalogReader {
     Result<StreamTableParts> parts_of(const Table& table);
     Status add_dead_letters(const Table& table);
     Status add_view(const Table& table);
+    Status add_with_keys(const Table& table);
     Status add_system_table(const std::string& name);
     Result<std::vector<std::vector<OwnedValue>>> plain_views_in_scope(const std::string& select);
     Result<OwnedRows> column_rows();  // of sys.columns, in column_list.cc

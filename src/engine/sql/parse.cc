@@ -23,12 +23,11 @@ struct Refused {
     std::string_view word;
     std::string_view why;
 };
-constexpr std::array<Refused, 16> refused = {{
+constexpr std::array<Refused, 15> refused = {{
     {"REPLACE", "REPLACE: use INSERT, which replaces a table's row of the same key"},
     {"UPDATE",
      "UPDATE: streams are append-only, and views are computed from them; to change a table's row, send it again"},
-    {"DELETE", R"(DELETE: only RETAIN removes events; to delete a table's row, send its key with "_deleted": true)"},
-    {"TRUNCATE", "TRUNCATE: only RETAIN removes events; DROP removes a stream"},
+    {"TRUNCATE", "TRUNCATE: DELETE and RETAIN remove events; DROP removes a stream"},
     {"BEGIN", "BEGIN: there are no transactions; each query reads its own snapshot"},
     {"COMMIT", "COMMIT: there are no transactions; each query reads its own snapshot"},
     {"ROLLBACK", "ROLLBACK: there are no transactions; each query reads its own snapshot"},
@@ -183,6 +182,29 @@ Result<Statement> parse_cancel(Cursor& cursor) {
     return Statement(cancel);
 }
 
+// The condition is checked by the queries that it becomes part of. It will stand in parentheses there.
+Result<Statement> parse_delete(Cursor& cursor, std::string_view text) {
+    DeleteRows deletion;
+    deletion.is_explained = cursor.accept({"EXPLAIN"});
+    TRY(cursor.expect({"DELETE", "FROM"}));
+    deletion.name = TRY(cursor.name("a stream, table or view after DELETE FROM"));
+    if (!cursor.accept({"WHERE"}))
+        return cursor.error(cursor.peek(), place_of(cursor.peek()) + ": DELETE needs WHERE and a condition");
+    const auto is_end = [](const Token& token) { return token.kind == TokenKind::end || token.is(";"); };
+    const Token& first = cursor.peek();
+    int depth = 0;
+    for (; !is_end(cursor.peek()) && !(cursor.sees({"CASCADE"}) && is_end(cursor.peek(1))); cursor.advance()) {
+        depth += cursor.peek().is("(") ? 1 : cursor.peek().is(")") ? -1 : 0;
+        if (depth < 0) return cursor.error(cursor.peek(), "')' without '('");
+    }
+    if (depth > 0) return cursor.error(cursor.peek(), "'(' without ')'");
+    if (&first == &cursor.peek()) return cursor.error(first, place_of(first) + ": expected a condition after WHERE");
+    deletion.condition = text.substr(first.position, cursor.token(cursor.at() - 1).end() - first.position);
+    deletion.condition_position = static_cast<std::int64_t>(first.position);
+    deletion.cascade = cursor.accept({"CASCADE"});
+    return Statement(std::move(deletion));
+}
+
 // Up to the ';' or the end; SQLite parses the rest.
 Result<Statement> parse_query(Cursor& cursor, std::string_view text) {
     const std::size_t from = cursor.peek().position;
@@ -217,6 +239,7 @@ Result<Statement> parse_first(Cursor& cursor, std::string_view text) {
     if (cursor.accept({"SHOW"})) return parse_show(cursor);
     if (cursor.accept({"CANCEL"})) return parse_cancel(cursor);
     if (cursor.accept({"FLUSH"})) return Statement(FlushView{TRY(cursor.name("a view after FLUSH"))});
+    if (cursor.sees({"DELETE"}) || cursor.sees({"EXPLAIN", "DELETE"})) return parse_delete(cursor, text);
     if (begins_query(cursor) || cursor.sees({"EXPLAIN"}) || cursor.sees({"DESCRIBE"})) return parse_query(cursor, text);
     for (const Refused& statement : refused) {
         if (first.is_word(statement.word)) return cursor.unsupported(first, statement.why);
@@ -250,6 +273,7 @@ struct IsRead {
     bool operator()(const Insert&) const { return false; }
     bool operator()(const DropObject&) const { return false; }
     bool operator()(const FlushView&) const { return false; }
+    bool operator()(const DeleteRows&) const { return false; }
     bool operator()(const CancelQuery&) const { return false; }
     bool operator()(const ChangeConnector&) const { return false; }
     bool operator()(const ChangeAlert&) const { return false; }
@@ -292,6 +316,18 @@ std::vector<std::string> split_statements(std::string_view script) {
         }
         at = token.end();
     }
+}
+
+std::string without_literals(std::string_view text) {
+    std::string shown;
+    std::size_t at = 0;
+    for (Token token = next_token(text, 0); token.kind != TokenKind::end; token = next_token(text, at)) {
+        if (token.position > at && !shown.empty()) shown += ' ';
+        const bool is_kept = token.is_name() || token.kind == TokenKind::op || token.kind == TokenKind::parameter;
+        shown += is_kept ? token.text : "?";
+        at = token.end();
+    }
+    return shown;
 }
 
 bool is_read(const Statement& statement) {

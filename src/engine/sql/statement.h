@@ -250,6 +250,14 @@ struct FlushView {
     std::string name;
 };
 
+struct DeleteRows {
+    std::string name;
+    std::string condition;
+    std::int64_t condition_position = 0;  // in the statement that was parsed
+    bool cascade = false;
+    bool is_explained = false;  // EXPLAIN DELETE only counts
+};
+
 // CREATE, DROP, PAUSE or RESUME of a sink or a source; ALTER SINK, for its dead letters or to verify it.
 struct ChangeConnector {
     enum class Verb : std::uint8_t { create, drop, pause, resume, resend, discard, verify } verb = Verb::create;
@@ -306,7 +314,7 @@ struct Select {
 };
 
 using Statement = std::variant<CreateStream, CreateView, AlterStream, Insert, DropObject, FlushView, Show, Select,
-                               CancelQuery, CreatePlainView, ChangeConnector, ChangeAlert>;
+                               CancelQuery, CreatePlainView, DeleteRows, ChangeConnector, ChangeAlert>;
 
 // One statement, a trailing ';' allowed. Errors: invalid_argument with position and what was expected; unsupported for
 // statements that are understood and not built, named.
@@ -314,6 +322,9 @@ Result<Statement> parse(std::string_view text);
 
 // Cuts a script at its ';' (outside of quotes and comments). Blank statements are left out.
 std::vector<std::string> split_statements(std::string_view script);
+
+// For records that outlive the data: the text with `?` for each string, number and blob, and without its comments.
+std::string without_literals(std::string_view text);
 
 // Whether a reader may say it.
 bool is_read(const Statement& statement);

@@ -223,6 +223,37 @@ class Aggregation final : public Operator {
         return sets_ ? sets_->values().spill(drafts, moved) : Status();
     }
 
+    Status list_keys(const OnKey& on_key) override {
+        std::vector<store::Value> row;
+        for (const auto& [start_ms, window] : groups_.windows()) {
+            TRY(groups_.for_each(window, [&](std::string_view key, const std::uint64_t*, std::uint64_t) {
+                row.clear();
+                keys_.read(key, row);
+                return on_key(key, row);
+            }));
+        }
+        return {};
+    }
+
+    Status erase(const IsErased& is_erased, StateDrafts& drafts) override {
+        for (auto& [start_ms, window] : groups_.windows()) {
+            std::set<std::string, std::less<>> ids;  // as they stand in the keys of distinct values
+            const auto is_erased_group = [&](std::string_view key, const std::uint64_t* words) {
+                if (!is_erased(key)) return false;
+                if (sets_) ids.emplace(bytes_of(beu64(words[layout_.id_word])));
+                return true;
+            };
+            if (!TRY(groups_.erase(window, is_erased_group, drafts))) continue;
+            changed_windows_.insert(start_ms);
+            if (!sets_ || !sets_->values().windows().contains(start_ms)) continue;
+            const auto is_erased_value = [&ids](std::string_view key, const std::uint64_t*) {
+                return ids.contains(key.substr(detail::window_bytes, sizeof(beu64)));
+            };
+            TRY(sets_->values().erase(sets_->values().window_at(start_ms), is_erased_value, drafts));
+        }
+        return {};
+    }
+
     std::uint64_t dirty_bytes() const override {
         return groups_.dirty_bytes() + (sets_ ? sets_->values().dirty_bytes() : 0);
     }

@@ -69,6 +69,9 @@ class EventOperator : public Stateful {
     // As Operator::fit(). Ends the wait of events that the watermarks have passed, and of the oldest ones while there
     // are too many. Answers what it had too much of, else nothing.
     virtual Result<std::string> end_entry(const OnJoined& on_joined) = 0;
+    // These events wait no more, and nothing comes of them. Cost: all that wait.
+    using IsRemoved = std::function<bool(PartitionNo partition, std::int64_t offset)>;
+    virtual Status forget_events(std::size_t side, const IsRemoved& is_removed) = 0;
 
     virtual JoinCounts counts() const = 0;
     virtual std::uint64_t waiting() const = 0;  // events

@@ -101,7 +101,7 @@ void GroupCache::forget_created() {
         --window->uncounted;
         state_bytes_ -= bytes_of(index);
         release(index);
-        if (window->groups == 0 && window->in_memory == 0) windows_.erase(window->start_ms);
+        if (window->groups == 0 && window->in_memory == 0 && !window->is_stored) windows_.erase(window->start_ms);
     }
     created_.clear();
     loaded_.clear();
@@ -160,6 +160,47 @@ Status GroupCache::for_each_stored(const Window& window,
         return status.has_value();
     }));
     return status;
+}
+
+Status GroupCache::for_each(
+    const Window& window,
+    const std::function<Status(std::string_view key, const std::uint64_t* words, std::uint64_t bytes)>& on_group) {
+    for (std::uint32_t index = window.first; index != no_group; index = table_.group(index).next)
+        TRY(on_group(table_.group(index).key(), table_.words(index), bytes_of(index)));
+    return for_each_stored(window, [&](std::string_view key, const std::vector<std::uint64_t>& words,
+                                       const std::vector<std::string>& texts) {
+        std::uint64_t bytes = overhead_bytes + key.size() + words.size() * 8;
+        for (const std::string& text : texts)
+            bytes += text.size();
+        return on_group(key, words.data(), bytes);
+    });
+}
+
+Result<bool> GroupCache::erase(Window& window,
+                               const std::function<bool(std::string_view key, const std::uint64_t* words)>& is_erased,
+                               StateDrafts& drafts) {
+    const std::string prefix = options_.prefix + options_.group_letter;
+    std::vector<StateChange> gone;
+    std::uint64_t gone_bytes = 0;
+    TRY(for_each(window, [&](std::string_view key, const std::uint64_t* words, std::uint64_t bytes) {
+        if (!is_erased(key, words)) return Status();
+        gone.push_back({prefix + std::string(key)});
+        gone_bytes += bytes;
+        return Status();
+    }));
+    if (gone.empty()) return false;
+    for (const StateChange& change : gone) {
+        const std::string_view key = std::string_view(change.key).substr(prefix.size());
+        if (const std::uint32_t index = table_.find(hash_key(key), key); index != no_group) release(index);
+    }
+    window.groups -= gone.size();
+    count_ -= gone.size();
+    window.bytes -= std::min(window.bytes, gone_bytes);
+    state_bytes_ -= std::min(state_bytes_, gone_bytes);
+    window.is_changed = window.is_stored = true;
+    changed_windows_.push_back(window.start_ms);
+    TRY(drafts.add(std::move(gone)));
+    return true;
 }
 
 void GroupCache::drop(Windows::iterator it, bool keep) {

@@ -120,6 +120,16 @@ class TimelineJoin final : public EventOperator {
         return had;
     }
 
+    Status forget_events(std::size_t s, const IsRemoved& is_removed) override {
+        JoinSide& side = sides_.at(s);
+        const Timeline::Taken gone = TRY(side.order->take_if({}, [&is_removed](const Timeline::Item& item) {
+            return !item.value.empty() && is_removed(partition_of(item.moment), detail::offset_of(item.moment));
+        }));
+        for (const auto& [moment, listed] : gone)
+            TRY(side.events->erase(std::string_view(listed).substr(1), moment));
+        return find_first(side);
+    }
+
     InputWatermarks& watermarks(std::size_t side) override { return sides_.at(side); }
 
     Status collect_checkpoint(StateChanges& changes) override {

@@ -16,6 +16,7 @@
 #include "base/crc32c.h"
 #include "base/wire.h"
 #include "os/mapped_file.h"
+#include "os/real_disk.h"
 #include "os/snapshot.h"
 #include "os/thread.h"
 #include "stream/detail/lmdb_environment.h"
@@ -41,6 +42,7 @@ using Writing = detail::LmdbWriting;
 
 constexpr std::size_t plain_key_bytes_max = 480;
 constexpr std::uint64_t scratch_commit_bytes = 8 << 20;  // without a sync a commit costs little
+constexpr std::uint64_t rewrite_spare_bytes = 64 << 20;  // that stay free beside the copy
 
 MDB_val val_of(std::string_view bytes) {
     return {bytes.size(), const_cast<char*>(bytes.data())};
@@ -178,7 +180,50 @@ class LmdbStore final : public StateStore {
         return std::unique_ptr<StateStore>(std::move(scratch));
     }
 
+    // Item by item: LMDB's own compacting copy keeps the unused bytes of pages, and deleted keys in its branch pages.
+    Status rewrite() override {
+        const std::string path = dir_ + "/data.mdb", copy = dir_ + "/rewritten";
+        std::error_code failed;
+        std::filesystem::remove(copy, failed);
+        if (std::filesystem::space(dir_, failed).available <
+            std::filesystem::file_size(path, failed) + rewrite_spare_bytes)
+            return Error{Errc::disk_full, "state store: there is no room for a copy of " + path};
+        if (Status copied = copy_items(copy); !copied) {
+            std::filesystem::remove(copy, failed);
+            return copied;
+        }
+        std::filesystem::rename(copy, path, failed);
+        if (failed) return Error{Errc::io, "state store: replace " + path + ": " + failed.message(), failed.value()};
+        TRY(open_again(map_bytes_));
+        return os::make_real_disk()->sync_dir(dir_);
+    }
+
   private:
+    Status copy_items(const std::string& path) const {
+        const LmdbEnvironmentPtr copy =
+            TRY(LmdbEnvironment::open(path, map_bytes_, MDB_NOTLS | MDB_NOSUBDIR | MDB_NOLOCK));
+        std::optional<Writing> part = TRY(Writing::begin(copy));
+        std::uint64_t bytes = 0;
+        const auto add = [&](std::string_view key, std::string_view value) -> Status {
+            MDB_val raw_key = val_of(key), raw_value = val_of(value);
+            const int code = mdb_put(part->txn(), copy->table(), &raw_key, &raw_value, MDB_APPEND);
+            if (code != MDB_SUCCESS) return lmdb_error(code, "copy");
+            bytes += 2 * (key.size() + value.size());
+            if (bytes < commit_bytes_) return {};
+            bytes = 0;
+            TRY(part->commit(dir_));
+            part.emplace(TRY(Writing::begin(copy)));
+            return {};
+        };
+        const Reading reading = TRY(begin_reading());
+        TRY(check_keys(reading));  // the copy would hide the damage
+        Status added;
+        TRY(walk(reading, "", [&](MDB_cursor*, std::string_view key, std::string_view value) {
+            return (added = add(key, value)).has_value();
+        }));
+        return added ? part->commit(dir_) : added;
+    }
+
     // Again with a larger map where `commit` finds it full. After a failed write LMDB refuses all transactions: then
     // the environment is opened again, so that the same commit can be made again.
     template <class Commit>

@@ -99,6 +99,35 @@ class Over final : public EventOperator, private detail::WaitingInput {
                                           "PRECEDING, which forgets quiet keys"};
     }
 
+    Status forget_events(std::size_t, const IsRemoved& is_removed) override {
+        TRY(waiting_->take_if({}, [&is_removed](const Timeline::Item& item) {
+            return is_removed(detail::partition_of(item.moment), detail::offset_of(item.moment));
+        }));
+        TRY(read_first());
+        return {};
+    }
+
+    // Those of frames. A row has the columns of the source.
+    Status list_keys(const OnKey& on_key) override {
+        std::vector<std::string> texts;
+        return frames_->walk_keys("", [&](const std::string& key) -> Status {
+            const std::size_t number = key.size() < 2 ? SIZE_MAX : static_cast<std::uint8_t>(key[1]);
+            if (number >= plan_.calls.size() || !detail::decode_key(row_key_from(0) + key.substr(2), values_, texts))
+                return malformed();
+            std::vector<Value> row(plan_.source.columns.size());
+            for (std::size_t part = 0; part < values_.size(); ++part) {
+                const int column = plan_.values[plan_.calls[number].keys.at(part)].column;
+                if (column >= 0) row[static_cast<std::size_t>(column)] = values_[part];
+            }
+            return on_key(key, row);
+        });
+    }
+    Status erase(const IsErased& is_erased, StateDrafts&) override {
+        TRY(expiries_->take_if({}, [&is_erased](const Timeline::Item& item) { return is_erased(item.value); }));
+        return frames_->walk_keys(
+            "", [&](const std::string& key) { return is_erased(key) ? frames_->erase_all(key) : Status(); });
+    }
+
     InputWatermarks& watermarks(std::size_t) override { return *this; }
     Status collect_checkpoint(StateChanges& changes) override {
         TRY(timelines_.collect_checkpoint(changes));

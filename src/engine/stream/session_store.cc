@@ -232,6 +232,31 @@ Status SessionStore::remove_rows_before(std::int64_t time_ms) {
     return {};
 }
 
+Status SessionStore::erase_open(const std::function<Result<bool>(const std::string& row_key)>& on_session) {
+    TRY(sessions_->walk_keys("", [&](const std::string& key) -> Status {
+        for (auto item = TRY(sessions_->at_or_after(key, first_moment)); item;
+             item = TRY(sessions_->at_or_after(key, {session_.start_ms, 1}))) {
+            TRY(decode(item->moment.time_ms, item->value, session_));
+            if (!TRY(on_session(row_key_from(session_.start_ms) + key))) continue;
+            TRY(sessions_->erase(key, {session_.start_ms, 0}));
+            TRY(closing_->erase({}, {end_of(session_.listed_ms), session_.id}));
+            if (session_.set != 0) TRY(values_->erase_all(bytes_of(le64(session_.set))));
+        }
+        return timelines_.step();
+    }));
+    return find_first_ends();
+}
+
+Status SessionStore::erase_kept(const IsErased& is_erased) {
+    if (kept_ == nullptr) return {};
+    TRY(kept_->take_if({}, [&is_erased](const Timeline::Item& item) {
+        WireReader in(item.value);
+        const std::int64_t start_ms = in.i64();
+        return is_erased(row_key_from(start_ms).append(in.take(in.left())));
+    }));
+    return find_first_ends();
+}
+
 Status SessionStore::find_first_ends() {
     const auto first_of = [](Timeline* timeline) -> Result<std::int64_t> {
         if (timeline == nullptr) return INT64_MAX;

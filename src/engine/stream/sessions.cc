@@ -119,6 +119,21 @@ class Sessions final : public Operator {
     }
     void checkpoint_done() override { timelines_.checkpoint_done(); }
     Status spill(StateDrafts& drafts) override { return timelines_.spill(drafts); }
+    Status list_keys(const OnKey& on_key) override {
+        std::vector<store::Value> row;
+        return store_.erase_open([&](const std::string& key) -> Result<bool> {
+            row.clear();
+            compiled_.keys.read(key, row);
+            for (std::size_t i = 0; i < plan_.keys.size(); ++i)
+                if (plan_.keys[i].kind == GroupTerm::Kind::window_end) row[i] = {};  // the key does not have it
+            TRY(on_key(key, row));
+            return false;
+        });
+    }
+    Status erase(const IsErased& is_erased, StateDrafts&) override {
+        TRY(store_.erase_open([&is_erased](const std::string& key) -> Result<bool> { return is_erased(key); }));
+        return store_.erase_kept(is_erased);
+    }
     std::uint64_t dirty_bytes() const override { return timelines_.dirty_bytes(); }
     std::size_t group_bytes() const override { return 2 * compiled_.aggregates.words * sizeof(std::uint64_t); }
 

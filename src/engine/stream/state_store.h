@@ -46,6 +46,9 @@ class StateStore : public StateReader {
     // An empty store beside this one for what need not outlive the process: what a commit there changes may be seen in
     // parts, is never synced, and after an error may be there in parts.
     virtual Result<std::unique_ptr<StateStore>> make_scratch() = 0;
+    // Writes its file anew, so that nothing is left of what was deleted. On the thread that commits. Errors: disk_full
+    // (nothing has changed), corrupt, io.
+    virtual Status rewrite() { return {}; }
 };
 
 // LMDB at `dir` (made when absent), map of `map_bytes` (reserved, sparse), which grows when it is full. Values carry a

@@ -4,10 +4,13 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "store/value.h"
 #include "stream/state_drafts.h"
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <string_view>
 #include <vector>
 
 namespace weir::stream {
@@ -44,6 +47,10 @@ class InputWatermarks {
     virtual Anchor* anchor() { return nullptr; }  // null: this input needs none, or no event waits for it
 };
 
+// For DELETE. `row` has the values that the key consists of. Its other columns are NULL, or missing at its end.
+using OnKey = std::function<Status(std::string_view key, const std::vector<store::Value>& row)>;
+using IsErased = std::function<bool(std::string_view key)>;
+
 class Stateful {
   public:
     virtual ~Stateful() = default;
@@ -60,6 +67,11 @@ class Stateful {
     // them from the drafts. `drafts`: what it was opened with. Errors: as of StateDrafts::add(); nothing is lost.
     virtual Status spill(StateDrafts& drafts) = 0;
     virtual std::uint64_t dirty_bytes() const = 0;  // state to write at the next checkpoint
+
+    // The keys that it has state of. Cost of both: all state. Errors: corrupt, io, disk_full.
+    virtual Status list_keys(const OnKey&) { return {}; }
+    // Forgets these keys, and says nothing about their rows. No rows may be due. `drafts`: what it was opened with.
+    virtual Status erase(const IsErased&, StateDrafts& /*drafts*/) { return {}; }
 };
 
 }  // namespace weir::stream

@@ -1,10 +1,12 @@
 #include "stream/timeline.h"
 
 #include "base/wire.h"
+#include "stream/detail/group_key.h"
 #include "stream/detail/page.h"
 #include "stream/detail/page_cache.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace weir::stream {
@@ -17,8 +19,9 @@ using detail::Page;
 constexpr char root_letter = 'k';
 constexpr char page_letter = 'p';
 constexpr char totals_letter = 'n';
-constexpr std::size_t page_bytes_max = 4000;   // fits a page of LMDB's; a page of one item may have more
-constexpr std::size_t stored_item_bytes = 32;  // beside its key and its value
+constexpr std::size_t page_bytes_max = 4000;          // fits a page of LMDB's; a page of one item may have more
+constexpr std::size_t stored_item_bytes = 32;         // beside its key and its value
+constexpr std::uint64_t walked_bytes_max = 64 << 20;  // of items whose keys walk_keys() holds at once
 
 }  // namespace
 
@@ -43,6 +46,31 @@ Result<std::unique_ptr<Timeline>> Timeline::open(Options options, StateReader& s
 
 Status Timeline::for_each_key(const std::function<void(std::string_view key)>& on_key) {
     return pages_->list(root_letter, on_key);
+}
+
+// The state cannot change while its keys are listed, so each pass takes a share of them that fits in memory.
+Status Timeline::walk_keys(std::string_view prefix, const std::function<Status(const std::string& key)>& on_key) {
+    const std::uint64_t passes = bytes_ / walked_bytes_max + 1;
+    for (std::uint64_t pass = 0; pass < passes; ++pass) {
+        std::set<std::string> keys;
+        TRY(for_each_key([&](std::string_view key) {
+            if (key.starts_with(prefix) && detail::hash_key(key) % passes == pass) keys.emplace(key);
+        }));
+        for (const std::string& key : keys)
+            TRY(on_key(key));
+    }
+    return {};
+}
+
+Result<Timeline::Taken> Timeline::take_if(std::string_view key, const std::function<bool(const Item& item)>& is_taken) {
+    Taken taken;
+    TRY(for_each(key, first_moment, [&](const Item& item) -> Result<bool> {
+        if (is_taken(item)) taken.emplace_back(item.moment, item.value);
+        return true;
+    }));
+    for (const auto& one : taken)
+        TRY(erase(key, one.first));
+    return taken;
 }
 
 // ---- Seeking
@@ -202,11 +230,40 @@ void Timeline::split_full_pages() {
 
 Result<bool> Timeline::erase(std::string_view key, Moment moment) {
     if (!TRY(descend(key, moment)) || !is_at(moment)) return false;
+    if (item_name_ && path_.size() > 1 && path_.back().index == 0) TRY(replace_boundaries(moment));
     --items_;
     bytes_ -= stored_item_bytes + key.size() + current().name.size() + current().value.size();
     Page(path_.back().page->bytes).erase(path_.back().index);
     remove_empty_pages();
     return true;
+}
+
+// The first item of the path's leaf is about to go. Pages above it may have its name as a boundary, where it would
+// outlive a DELETE. They get the name of the next item, or none for their first child, whose boundary is not looked at.
+Status Timeline::replace_boundaries(Moment moment) {
+    const std::vector<Step> path = path_;
+    const bool is_alone = Page(path_.back().page->bytes).count() == 1;
+    path_.back().index = is_alone ? 0 : 1;
+    const bool has_next = !is_alone || TRY(move_to_neighbour(true));
+    const Moment next_moment = has_next ? current().moment : first_moment;
+    const std::string next_name(has_next ? current().name : "");
+    path_ = path;
+    bool goes = is_alone;  // the child that the path follows
+    for (std::size_t depth = path_.size() - 1; depth-- > 0;) {
+        Page page(path_[depth].page->bytes);
+        const auto set_boundary = [&](std::uint32_t index, Moment at, std::string name) {
+            name += page.value(index).substr(page.value(index).size() - sizeof(beu64));
+            page.insert(index, at, name);
+            page.erase(index + 1);
+            pages_->on_changed(*path_[depth].page);
+        };
+        const std::uint32_t index = path_[depth].index;
+        if (goes && index == 0 && page.count() > 1) set_boundary(1, first_moment, "");
+        if (!goes && std::is_eq(page.compare(index, moment, item_name_)))
+            set_boundary(index, index == 0 ? first_moment : next_moment, index == 0 ? "" : next_name);
+        goes = goes && page.count() == 1;
+    }
+    return {};
 }
 
 Status Timeline::erase_first(std::string_view key, std::uint64_t count) {

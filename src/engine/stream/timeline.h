@@ -23,6 +23,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::stream {
@@ -72,6 +73,11 @@ class Timeline {
     Status erase_all(std::string_view key) { return erase_first(key, UINT64_MAX); }
     // In no order. Some may come twice, or have no items any more. on_key must not read any state. Cost: all keys.
     Status for_each_key(const std::function<void(std::string_view key)>& on_key);
+    // Those that begin with `prefix`, each once. Some may have no items. on_key may use and change all state.
+    Status walk_keys(std::string_view prefix, const std::function<Status(const std::string& key)>& on_key);
+    // Erases the items for which `is_taken` holds, and returns them. Cost: all items of the key.
+    using Taken = std::vector<std::pair<Moment, std::string>>;
+    Result<Taken> take_if(std::string_view key, const std::function<bool(const Item& item)>& is_taken);
 
     // The same by names.
     Result<std::optional<Item>> at_or_before_name(std::string_view key, std::string_view name, bool is_strict = false);
@@ -116,6 +122,7 @@ class Timeline {
     std::string add_page(std::string bytes);
     void split_full_pages();
     void remove_empty_pages();
+    Status replace_boundaries(Moment moment);
 
     std::string prefix_;
     std::unique_ptr<detail::PageCache> pages_;

@@ -187,7 +187,8 @@ class CommandParser {
     }
 
     Checked<> own(const std::string& verb) {
-        const bool is_read = verb == "show" || verb == "explain" || verb == "describe" || verb == "desc";
+        const bool is_read =
+            verb == "show" || (verb == "explain" && !in_.is("delete")) || verb == "describe" || verb == "desc";
         command_.kind = is_read ? Kind::own_read : Kind::own_change;
         command_.text = text_;
         command_.is_destructive = verb == "drop" || verb == "alter" || verb == "insert" || verb == "delete";

@@ -232,7 +232,7 @@ Checked<Answer> Engine::run_own(const Job& job, const Command& command) {
         answer.rows = std::make_shared<Spool>(space_, job.memory, columns.size());
     };
     statement::Request request = request_for(context_, job, command.text);
-    request.may_pass = command.kind == Command::Kind::own_change;
+    request.may_pass = request.has_no_rows = command.kind == Command::Kind::own_change;
     answer.warnings = TRY(run_request(context_, job, std::move(request), sink, false));
     answer.changed = sink.rows;
     if (answer.rows) TRY(answer.rows->end_block());

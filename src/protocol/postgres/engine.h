@@ -35,7 +35,7 @@ struct Answer {
     std::vector<pgsql::Column> columns = {};
     std::shared_ptr<Spool> rows = nullptr;  // null: the statement is no read
     std::vector<std::string> warnings = {};
-    std::int64_t changed = 0;  // rows, of an INSERT
+    std::int64_t changed = 0;  // rows, of an INSERT or DELETE
 };
 
 class Engine {

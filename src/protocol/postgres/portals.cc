@@ -226,7 +226,7 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
         notify("NOTICE", "00000", "the SELECT in this statement has Weirhouse's meaning, not PostgreSQL's");
     for (std::string& warning : answer.warnings)
         notify("NOTICE", "00000", std::move(warning));
-    if (tag.starts_with("INSERT")) tag += ' ' + std::to_string(answer.changed);
+    if (tag.starts_with("INSERT") || tag == "DELETE") tag += ' ' + std::to_string(answer.changed);
     if (command.kind != Verb::own_read) return {};
     if (portal.columns && !have_same_types(*portal.columns, answer.columns)) return changed_columns();
     portal.columns = std::move(answer.columns);

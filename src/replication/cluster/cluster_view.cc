@@ -265,8 +265,11 @@ consensus::NodeId ClusterView::successor() const {
 }
 
 replica::message::KeepLog ClusterView::log_to_keep() const {
-    replica::message::KeepLog keep{node(self)->report.wal_keep, {}};
+    replica::message::KeepLog keep{node(self)->report.wal_keep, {}, LogIndex(UINT64_MAX)};
     for (const SeenNode& one : nodes) {
+        if (one.name != self && one.is_reachable && one.report.phase == Report::Phase::serving &&
+            !one.report.is_disk_full)
+            keep.peers_have = std::min(keep.peers_have, one.report.committed);
         if (one.report.wal_keep > 0 && one.role != Role::replica)
             keep.bytes = std::min(keep.bytes, one.report.wal_keep);
         const LogIndex from = one.report.keep_from;

@@ -41,6 +41,12 @@ struct NodeState {
     bool holds_format = false;  // storage.hold_format
     std::string sqlite = {};    // its version of SQLite; "": not known
     shard::ScrubState scrub = {};
+
+    // What it has to do next for a deletion that it has not finished.
+    std::string erasure_left() const {
+        if (role == "away") return "come back, and then rewrite its files";
+        return scrub.erasing.empty() ? "catch up with the log" : scrub.erasing;
+    }
 };
 
 struct Election {

@@ -45,6 +45,8 @@ void Flusher::watch_disk() {
         return;
     }
     heal_log();
+    if (const Status removed = remove_old_files(); !removed && removed.error().code != Errc::disk_full)
+        return outputs_.fatal(removed.error());
     const auto free_bytes = disk_.free_bytes(data_dir_);
     if (!free_bytes) return;
     const std::uint64_t reserve_bytes = std::max(disk_reserve_bytes_, disk_space_wanted_.load());
@@ -82,6 +84,22 @@ void Flusher::heal_log() {
     } else if (outputs_.log_is_damaged) {
         outputs_.log_is_damaged();
     }
+}
+
+Status Flusher::remove_old_files() {
+    if (clearing_ == cleared_) {
+        const std::uint64_t wanted = clear_wanted_;
+        if (wanted <= cleared_) return {};
+        clearing_sequence_ = TRY(wal_->remove_spares());
+        clearing_ = wanted;
+    }
+    if (!TRY(wal_->leave_files(clearing_sequence_))) {
+        if (outputs_.log_is_unwanted) outputs_.log_is_unwanted();
+        return {};
+    }
+    TRY(disk_.sync_dir(data_dir_ + "/wal"));
+    cleared_ = clearing_;
+    return {};
 }
 
 Status Flusher::announce_format(const FlushJob::Item& item) {

@@ -383,7 +383,7 @@ void RaftLoop::cut_log(Term checkpointed_term) {
         term = checkpointed_term;
     }
     const auto is_spare = [&] {
-        if (to < damaged_up_to_) return true;
+        if (to < dropped_up_to_) return true;
         if (keep_from_.value != 0 && to >= keep_from_) return kept_.size() > kept_for_copy_max;
         return kept_bytes_ > options_.keep_bytes || kept_.size() > kept_max;
     };
@@ -479,6 +479,7 @@ void RaftLoop::on_message(RaftMessage&& any) {
             CHECK(m.bytes > 0 && self.options_.keep_bytes > 0);
             self.options_.keep_bytes = m.bytes;
             self.keep_from_ = m.from;
+            self.peers_have_ = m.peers_have;
         }
         void operator()(message::ListUncommitted&& m) const {
             std::vector<log::RecoveredEntry> entries;
@@ -488,8 +489,11 @@ void RaftLoop::on_message(RaftMessage&& any) {
             }
             m.done(self.committed(), std::move(entries));
         }
-        void operator()(message::DropKept&&) const {
-            self.damaged_up_to_ = self.in_flight_.empty() ? self.committed() : self.in_flight_.back().index;
+        void operator()(message::DropKept&& m) const {
+            LogIndex to = self.in_flight_.empty() ? self.committed() : self.in_flight_.back().index;
+            if (m.spares_running_peers)
+                to = std::min({to, self.peers_have_, self.keep_from_.value == 0 ? to : self.keep_from_});
+            self.dropped_up_to_ = std::max(self.dropped_up_to_, to);
             if (self.options_.keep_bytes > 0) self.cut_log({});
         }
         void operator()(message::GiveUp&&) const { self.give_up(); }

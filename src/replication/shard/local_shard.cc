@@ -382,6 +382,12 @@ Status Shard::open(obs::Metrics& metrics,
                     tell(replica::message::DropKept{});
                     (void)apply_inbox_.post(WantCheckpoint{});
                     apply_inbox_.interrupt();
+                },
+            .log_is_unwanted =
+                [this] {
+                    tell(replica::message::DropKept{.spares_running_peers = true});
+                    (void)apply_inbox_.post(WantCheckpoint{});
+                    apply_inbox_.interrupt();
                 }});
 
     apply::ApplyOptions apply;
@@ -522,6 +528,7 @@ apply::Applier::Outputs Shard::applier_outputs(
             apply_inbox_.interrupt();
         });
     };
+    out.clear_log = [this](LogIndex deletion) { return flusher_->clear_log(deletion); };
     out.repair_run = [this](apply::RepairJob&& job) {
         repair_thread_ = os::start_thread("weir-repair", [this, job = std::move(job)] {
             (void)apply_inbox_.post(apply::repair_run(disk_, job, [this] { return !finish_; }));
@@ -714,6 +721,8 @@ ScrubState Shard::scrub_state() const {
     if (const std::string damage = flusher_->log_damage(); !damage.empty() && state.damaged_files++ == 0)
         state.damage = damage + ". It heals with the next checkpoint: keep the server running";
     state.healed_files += flusher_->counters().healed_files;
+    state.erased = applier_->counters().erased_index;
+    state.erasing = applier_->counters().erasing.load();
     return state;
 }
 

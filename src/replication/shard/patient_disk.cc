@@ -95,6 +95,7 @@ class PatientStore final : public stream::StateStore {
         return once_there_is_disk_space(wait_, [&] { return store_.commit_after(before, changes); });
     }
     Result<std::unique_ptr<StateStore>> make_scratch() override { return store_.make_scratch(); }
+    Status rewrite() override { return store_.rewrite(); }
 
   private:
     stream::StateStore& store_;

@@ -1,4 +1,5 @@
-// What the scrub (scrubber.h) of a node has found, for status pages and the other nodes.
+// What the scrub (scrubber.h) of a node has found, and how far deletions are in its files. For status pages and the
+// other nodes.
 #pragma once
 
 #include "base/wire.h"
@@ -24,6 +25,8 @@ struct ScrubState {
     std::uint32_t healed_files = 0;   // since the start
     std::string damage = {};          // of the first damaged file, with what to do
     std::int64_t asked_at_ms = 0;     // `weir node scrub` on this node; the others follow
+    std::uint64_t erased = 0;         // its files have no bytes of the deletions up to this index
+    std::string erasing = {};         // what it has to do next for later ones
 
     void encode(WireWriter& out) const {
         out.u8(is_running ? 1 : 0);
@@ -32,10 +35,13 @@ struct ScrubState {
         out.u32(healed_files);
         out.bytes(damage);
         out.i64(asked_at_ms);
+        out.u64(erased);
+        out.bytes(erasing);
     }
     static ScrubState decode(WireReader& in) {  // older versions end before it
         if (!in.ok() || in.at_end()) return {};
-        return {in.u8() != 0, in.i64(), in.u32(), in.u32(), std::string(in.bytes()), in.i64()};
+        return {in.u8() != 0,           in.i64(), in.u32(), in.u32(), std::string(in.bytes()), in.i64(), in.u64(),
+                std::string(in.bytes())};
     }
     bool operator==(const ScrubState&) const = default;
 };

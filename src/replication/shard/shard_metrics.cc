@@ -56,6 +56,10 @@ void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
         [&flusher] { return flusher.wal_bytes.load(); });
     one("weir_disk_full", "1 while the disk is below its reserve and events are refused.", false,
         [&flusher] { return flusher.disk_full.load() ? 1 : 0; });
+    one("weir_deletions_total", "DELETE statements that this node has applied since its start.", true,
+        [&apply] { return apply.deletions.load(); });
+    one("weir_deletion_pending", "1 while files of this node may still hold bytes that a DELETE has removed.", false,
+        [&apply] { return *apply.erasing.load() != '\0' ? 1 : 0; });
     one("weir_applied_entries_total", "Log entries applied.", true, [&apply] { return apply.entries.load(); });
     one("weir_applied_records_total", "Records applied, dead letters included.", true,
         [&apply] { return apply.records.load(); });

@@ -19,6 +19,7 @@
 #include "query/tables.h"
 #include "shard/handle.h"
 #include "sql/statement.h"
+#include "statement/context.h"
 
 #include <cstdint>
 #include <functional>
@@ -42,6 +43,9 @@ struct Parts {
 
 // sys.sinks, sys.sources, sys.connections, and the tables of their errors, dead letters and verifications.
 std::vector<query::ServerTable> connector_tables(const Parts& parts);
+
+// For DELETE: the sinks that read a relation, and the sources that fill it.
+std::vector<statement::ConnectorCopies> copies_in_connectors(catalog::Catalog& catalog, ObjectId relation);
 
 class Connectors {
   public:

@@ -5,6 +5,7 @@
 #include "auth/authenticator.h"
 #include "base/clock.h"
 #include "catalog/catalog.h"
+#include "cluster/state.h"
 #include "os/disk.h"
 #include "query/pool.h"
 
@@ -12,12 +13,31 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace weir::cluster {
 class Shards;
 }
 
 namespace weir::statement {
+
+// What a sink or source keeps of the events or rows of its relation.
+struct ConnectorCopies {
+    std::string name;
+    bool is_source = false;
+    struct Letter {
+        std::int64_t number = 0;
+        PartitionNo partition = 0;
+        std::int64_t offset = 0;
+        std::string json;
+    };
+    std::vector<Letter> letters = {};  // a sink's dead letters
+    // Drops these letters, and the errors that may quote what is deleted: all if `drops_errors`, else those that
+    // contain one of `values`.
+    std::function<Status(const std::vector<std::int64_t>& letters, const std::vector<std::string>& values,
+                         bool drops_errors)>
+        erase = {};
+};
 
 struct Context {
     catalog::Catalog& catalog;
@@ -36,6 +56,9 @@ struct Context {
     // intake::insert(); empty: this server has no INSERT.
     std::function<replica::IngestOutcome(const record::StreamPtr&, std::string, std::optional<PartitionNo>)> insert =
         {};
+    // For DELETE; both may be empty.
+    std::function<std::vector<ConnectorCopies>(ObjectId relation)> connectors_of = {};
+    cluster::ReadState cluster_state = {};
 };
 
 }  // namespace weir::statement

@@ -38,6 +38,7 @@ struct Request {
     std::string owner = {};       // of a topic that a Kafka client creates through another shard: auth::Caller::owner()
     bool has_own_limits = false;  // the protocol limits time and rows itself, so high limits need no admin
     std::string logged_text = {};  // for the query log, if `text` is a translation of what the user wrote
+    bool has_no_rows = false;      // the protocol has no place for the rows of a DELETE: they become warnings
 
     std::int64_t deadline_us() const { return arrived_us + timeout_ms * 1000; }
 };
@@ -61,7 +62,7 @@ struct Outcome {
     bool is_read = false;  // only with `elsewhere`
 };
 
-// Only reads use `sink`.
+// Only reads and DELETE use `sink`.
 Outcome execute(const Context& context, const auth::Caller& caller, const Request& request, query::ResultSink& sink);
 
 }  // namespace weir::statement

@@ -27,6 +27,7 @@ Result<std::string> answer_change(const Context& context, std::string_view bytes
     const auth::Caller caller = TRY(read_caller(in));
     Request request{.text = std::string(in.bytes())};
     if (!in.at_end()) request.owner = in.bytes();
+    request.has_no_rows = true;
     request.arrived_us = context.clock.monotonic_us();
     request.committed = context.catalog.home().committed();
     NoRows sink;

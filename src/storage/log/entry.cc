@@ -48,6 +48,7 @@ enum class SectionType : std::uint8_t {
     compact = 66,
     claimed_object_put = 20,
     activity = 70,
+    erase = 71,
 };
 
 // Whether format 2 can say it. Those sections are used whenever they can, so the encoder need not know the format.
@@ -93,6 +94,7 @@ SectionType type_of(const Section& section) {
         SectionType operator()(const GroupCommit&) const { return SectionType::group_commit; }
         SectionType operator()(const GroupDrop&) const { return SectionType::group_drop; }
         SectionType operator()(const ActivityRows&) const { return SectionType::activity; }
+        SectionType operator()(const Erase&) const { return SectionType::erase; }
         SectionType operator()(const Leap&) const { return SectionType::leap; }
         SectionType operator()(const Relayed&) const { return SectionType::relayed; }
         SectionType operator()(const RaiseFormat&) const { return SectionType::raise_format; }
@@ -261,6 +263,14 @@ void write_body(WireWriter& out, const Section& section) {
         void operator()(const GroupCommit& s) const { write_group_section(out, s); }
         void operator()(const GroupDrop& s) const { write_group_section(out, s); }
         void operator()(const ActivityRows& s) const { write_activity_rows(out, s); }
+        void operator()(const Erase& s) const {
+            out.u64(s.flow.packed());
+            out.u8(static_cast<std::uint8_t>(s.step));
+            for (const record::Fingerprint& key : s.keys) {
+                out.u64(key.hi);
+                out.u64(key.lo);
+            }
+        }
         void operator()(const Leap& s) const {
             out.i64(s.to_ms);
             out.i64(s.by_ms);
@@ -434,6 +444,14 @@ Result<Section> read_body(SectionType type, std::string_view body) {
             return whole(read_group_drop(in));
         case SectionType::activity:
             return whole(TRY(read_activity_rows(in)));
+        case SectionType::erase: {
+            Erase s{ObjectId::from_packed(in.u64()), static_cast<Erase::Step>(in.u8())};
+            while (in.ok() && !in.at_end())
+                s.keys.push_back({in.u64(), in.u64()});
+            if (s.step > Erase::Step::hidden_events || !std::ranges::is_sorted(s.keys))
+                return Error{Errc::corrupt, "an entry deletes rows in an unknown way"};
+            return whole(std::move(s));
+        }
         case SectionType::leap: {
             Leap s;
             s.to_ms = in.i64();

@@ -34,6 +34,7 @@
 //   trim:          stream u64 | partition i32 | offset i64     the partition begins there from now on
 //   remove:        stream u64 | partition i32 | count u32 | {from i64 | to i64}...     see log/rewrite.h
 //   compact:       stream u64 | partition i32 | {from i64 | to i64 | bytes u64}...
+//   erase:         flow u64 | step u8 | {hi u64 | lo u64}...
 //   group generation, group commit, group drop: see log/groups.h
 //   transaction, staging step: see log/transactions.h
 //   activity:      node | run u64 | number u64 | count u32 | {kind u8 | time i64 | action | key | address | object |
@@ -227,6 +228,14 @@ struct Compact {
     std::vector<Size> sizes = {};  // what earlier rewrites have left of segments on the leader
 };
 
+// One step of a DELETE in a flow (apply/flows/erase.cc). It is alone in its entry. Needs format 4.
+struct Erase {
+    enum class Step : std::uint8_t { list_keys, rows, late_rows, hidden_events };
+    ObjectId flow;  // for hidden_events: a stream, whose files lose the events below the start of each partition
+    Step step = Step::rows;
+    std::vector<record::Fingerprint> keys = {};  // of rows and state; ascending
+};
+
 // What one node adds to sys.audit and sys.usage.
 struct ActivityRows {
     std::string node;
@@ -265,7 +274,7 @@ inline Leaps followed(std::vector<Leap> leaps, std::int64_t append_ms) {
 using Section = std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream,
                              DropView, RenameStream, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap,
                              Relayed, Produced, NewProducer, Trim, Remove, Compact, RaiseFormat, GroupGeneration,
-                             GroupCommit, GroupDrop, Transaction, StagingStep, ActivityRows>;
+                             GroupCommit, GroupDrop, Transaction, StagingStep, ActivityRows, Erase>;
 
 struct Entry {
     std::int64_t append_time_ms = 0;

@@ -155,7 +155,7 @@ class WalFiles final : public Wal {
 
     Result<bool> leave_files(std::uint64_t sequence) override {
         TRY(check_alive());
-        damaged_up_to_ = sequence;
+        damaged_up_to_ = std::max(damaged_up_to_, sequence);
         const bool is_needed = std::ranges::any_of(files_, [&](const LiveFile& file) {
             ShardId ignored;
             return file.sequence <= sequence && is_needed_by(file, ignored);
@@ -166,6 +166,12 @@ class WalFiles final : public Wal {
             publish();
         }
         return files_.front().sequence > sequence;
+    }
+
+    Result<std::uint64_t> remove_spares() override {
+        for (const SpareFile& spare : std::exchange(spares_, {}))
+            TRY(keep_or_remove({spare.slot, spare.bytes, true}));
+        return files_.back().sequence;
     }
 
     const std::map<ShardId, RecoveredShard>& recovered() const override { return recovered_; }

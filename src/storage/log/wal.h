@@ -138,6 +138,9 @@ class Wal {
     // Appends nothing more to the files up to `sequence`. True: they are removed, and a start does not miss them.
     // False: that needs a later checkpoint. Errors: as append().
     virtual Result<bool> leave_files(std::uint64_t sequence) = 0;
+    // Removes the spare files, which still hold old entries. Returns the sequence of the newest file: after
+    // leave_files() of that, no byte of what was written until now is left. Errors: io.
+    virtual Result<std::uint64_t> remove_spares() = 0;
 
     virtual std::uint64_t bytes_in_use() const = 0;  // files that may not be reused yet
     virtual bool wants_checkpoint(

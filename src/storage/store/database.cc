@@ -188,7 +188,7 @@ class SqliteDatabase final : public Database {
 
     bool has_checksums() const override { return has_checksums_; }
 
-    Status add_checksums(std::uint64_t free_bytes) override {
+    Status rewrite(std::uint64_t free_bytes) override {
         sqlite3* db = db_.get();
         // A temporary file, the log, and growth.
         if (free_bytes / 3 < file_bytes_ + growth_bytes())
@@ -197,7 +197,7 @@ class SqliteDatabase final : public Database {
         sqlite3_file_control(db, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserve_bytes);
         Status done = detail::execute(db, "PRAGMA temp_store=FILE; VACUUM");
         // All frames that the log had before are superseded, so no checkpoint writes a page without the room.
-        has_checksums_ = done.has_value();
+        has_checksums_ = has_checksums_ || done.has_value();
         if (has_checksums_) write_checksums(db);
         TRY(detail::execute(db, "PRAGMA temp_store=MEMORY"));
         return done;

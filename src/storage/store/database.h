@@ -60,9 +60,10 @@ class Database {
     virtual Result<std::function<Status()>> pin_copy(const std::string& path) = 0;
     // Whether its pages have checksums (detail/checked_vfs.h). Reads check them if so.
     virtual bool has_checksums() const = 0;
-    // Writes the whole database again, with checksums, through SQLite's log. Version 0.2 must not write to it
-    // afterwards. Outside of a transaction. Errors: io, corrupt; disk_full if it needs more than `free_bytes`.
-    virtual Status add_checksums(std::uint64_t free_bytes) = 0;
+    // Writes the whole database again through SQLite's log, with checksums and without the bytes of deleted rows.
+    // Version 0.2 must not write to it afterwards. Outside of a transaction. Errors: io, corrupt; disk_full if it needs
+    // more than `free_bytes`.
+    virtual Status rewrite(std::uint64_t free_bytes) = 0;
     static std::string engine_version();  // "3.40.1"
 };
 

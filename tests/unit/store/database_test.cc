@@ -43,7 +43,7 @@ TEST_CASE("with checksums a changed byte is an error, in the database, in its lo
     auto db = open_ok(dir.file("a.db"));
     REQUIRE(db->exec("CREATE TABLE t(a TEXT); INSERT INTO t VALUES ('1234567')"));
     CHECK_FALSE(db->has_checksums());
-    REQUIRE(db->add_checksums(1 << 30));
+    REQUIRE(db->rewrite(1 << 30));
     // More than the cache holds, so that frames are written again within the transaction.
     REQUIRE(
         db->exec("PRAGMA cache_size=10; BEGIN; CREATE TABLE u AS SELECT zeroblob(200000) AS b; "

@@ -139,6 +139,9 @@ struct SectionWords {
                std::to_string(s.partition) + " of " + s.stream.file_text();
     }
     std::string operator()(const log::Compact& s) const { return "compact " + s.stream.file_text(); }
+    std::string operator()(const log::Erase& s) const {
+        return "delete " + std::to_string(s.keys.size()) + " keys of " + s.flow.file_text();
+    }
     std::string operator()(const log::Tick& s) const { return "tick of " + s.stream.file_text(); }
     std::string operator()(const log::Flush& s) const { return "flush " + s.view.file_text(); }
     std::string operator()(const log::ObjectPut& s) const {

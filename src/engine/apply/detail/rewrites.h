@@ -27,6 +27,7 @@ class Applier::Rewrites {
 
     // Errors are answers, except io and disk_full: not_found, invalid_argument, conflict, building.
     Status remove(const log::Remove& remove, std::int64_t append_ms);
+    Status remove_hidden(ObjectId stream, std::int64_t append_ms);  // events below the start of a partition
     Status compact(const log::Compact& compact, std::int64_t append_ms);
     std::vector<log::Compact> due_compactions(std::int64_t now_ms) const;
 

@@ -7,6 +7,7 @@
 //   links.cc        creating, replacing and dropping flows, and what they depend on
 //   step.cc         the step, and the turns of builds
 //   readers.cc      flows that follow the rows of tables and views
+//   erase.cc        what DELETE takes out of them
 //   build.cc        the entries that a new flow has missed
 #pragma once
 
@@ -82,7 +83,18 @@ class Applier::Flows {
     Status find_seeds();  // at a start
     void drop_seeds();    // after a checkpoint
 
+    // ---- erase.cc. Errors end the process.
+
+    Status erase(View& view, const log::Erase& erase);  // it is not being built
+    // What flows keep of events that were removed: late rows, and events that wait.
+    Status forget_events(const log::Remove& removed);
+
   private:
+    Status list_keys(View& view);
+    Status erase_rows(View& view, const stream::IsErased& is_erased);
+    Status erase_late_rows(View& view, const stream::IsErased& is_erased);
+    std::string seed_name(const View& view) const;
+
     Status check_followed(const View& view, const FlowPlan& plan) const;
     Status open_follower(View& view, FlowPlan& plan);
     Status after_telling(View& reader, Status told);

@@ -105,9 +105,12 @@ Status Applier::Flows::publish(View& source) {
     return count_fed(std::max(dirty_of_readers(), before) - before);
 }
 
+std::string Applier::Flows::seed_name(const View& view) const {
+    return std::string(seed_prefix) + std::to_string(self_.applied_.value) + "_" + view_table(view.id);
+}
+
 Status Applier::Flows::seed_from(View& view, View& source) {
-    const std::string name = std::string(seed_prefix) + std::to_string(self_.applied_.value) + "_" +
-                             view_table(view.id) + view_table(source.id);
+    const std::string name = seed_name(view) + view_table(source.id);
     // The reader is told of these twice, which changes nothing.
     TRY(self_.write_dirty_rows(source));
     if (self_.writes_rows()) {

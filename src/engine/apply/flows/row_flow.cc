@@ -56,6 +56,18 @@ Value as_join_key(const Value& value, const record::Column& column, std::string&
                                 : whole_if_possible(Value::of(number->real));
 }
 
+bool reads_events(const sql::RowStep& step) {
+    return step.source != nullptr && !step.source->is_table();
+}
+
+// Of a row that the step `top` passes on.
+std::string top_key(const sql::RowStep& step, std::string_view partition, std::string_view own_key, std::size_t place) {
+    std::string key(step.is_ranked || step.count == 1 ? partition : own_key);
+    if (step.is_ranked && step.count > 1)
+        stream::append_key_value(key, Value::of(static_cast<std::int64_t>(place + 1)));
+    return key;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<RowFlow>> RowFlow::open(sql::RowPlan plan, Timeline::Options options,
@@ -354,20 +366,17 @@ Status RowFlow::top(Step& step, std::span<const RowChange> changes) {
 }
 
 Status RowFlow::pass_top(Step& step, const std::string& partition, const Items& before, const Items& after) {
-    const bool is_ranked = step.plan.is_ranked, is_one = step.plan.count == 1;
     std::map<std::string, RowChange> changes;
     for (const Items* items : {&before, &after}) {
         for (std::size_t i = 0; i < items->size(); ++i) {
             if (i < std::min(before.size(), after.size()) && before[i] == after[i]) continue;
             const auto [own_key, row] = key_and_row((*items)[i].second);
-            const Value rank = Value::of(static_cast<std::int64_t>(i + 1));
-            std::string key(is_ranked || is_one ? std::string_view(partition) : own_key);
-            if (is_ranked && !is_one) stream::append_key_value(key, rank);
+            std::string key = top_key(step.plan, partition, own_key, i);
             RowChange& change = changes[key];
             change.key = std::move(key);
             std::string& shown = items == &before ? change.before : change.after;
             shown = row;
-            if (is_ranked) append_row_value(shown, rank);
+            if (step.plan.is_ranked) append_row_value(shown, Value::of(static_cast<std::int64_t>(i + 1)));
         }
     }
     for (auto& [key, change] : changes)
@@ -427,6 +436,96 @@ Status RowFlow::join_right(Step& step, const RowChange& change) {
         }));
     }
     return {};
+}
+
+// ---- DELETE
+
+// Turns a row of the step into one of the view, as far as later steps pass its values on unchanged. True: they also
+// pass on its key.
+bool RowFlow::follow_row(const Step& from, std::vector<Value>& row) const {
+    bool keeps_key = true;
+    for (const Step* at = &from; at->reader != SIZE_MAX; at = &steps_[at->reader]) {
+        const sql::RowStep& next = steps_[at->reader].plan;
+        const bool is_right = at != &steps_[next.inputs[0]];
+        keeps_key = keeps_key && !is_right && next.kind != StepKind::group &&
+                    (next.kind != StepKind::top || (!next.is_ranked && next.count > 1));
+        if (is_right) row.insert(row.begin(), next.schema.columns.size(), Value());
+        if (next.kind != StepKind::map && next.kind != StepKind::group) continue;
+        const std::vector<Value> input = std::exchange(row, {});
+        const auto add = [&](std::size_t column) { row.push_back(column < input.size() ? input[column] : Value()); };
+        for (const sql::RowTerm& term : next.terms)
+            add(term.column < 0 ? SIZE_MAX : static_cast<std::size_t>(term.column));
+        for (const std::size_t key : next.keys)
+            add(key);
+    }
+    return keeps_key;
+}
+
+bool RowFlow::shows_events() const {
+    std::vector<Value> none;
+    return std::ranges::none_of(steps_, [](const Step& step) { return step.plan.kind == StepKind::top; }) &&
+           std::ranges::any_of(steps_,
+                               [&](const Step& step) { return reads_events(step.plan) && follow_row(step, none); });
+}
+
+Status RowFlow::for_each_kept(const OnKept& on_kept) {
+    for (const Step& source : steps_) {
+        if (!reads_events(source.plan)) continue;
+        std::size_t first = source.reader;
+        while (first != SIZE_MAX && steps_[first].plan.kind == StepKind::map)
+            first = steps_[first].reader;
+        if (first != SIZE_MAX) TRY(for_each_kept_by(steps_[first], on_kept));
+    }
+    return {};
+}
+
+Status RowFlow::for_each_kept_by(Step& step, const OnKept& on_kept) {
+    std::vector<Value> none;
+    const std::string view = follow_row(step, none) ? stream::row_key_from(0) : step.prefix;
+    const StepKind kind = step.plan.kind;
+    if (kind == StepKind::group && step.plan.keys.empty()) return {};  // it always has its one row
+    const std::string prefix = step.prefix + (kind == StepKind::group ? "g" : kind == StepKind::join ? "l" : "");
+    return state_->walk_keys(prefix, [&](const std::string& place) -> Status {
+        const std::string key = place.substr(prefix.size());
+        if (kind == StepKind::group) {
+            const auto row = TRY(state_->get_name(place, "r"));
+            return row ? on_kept(step, view + key, {key, std::string(*row), {}}) : Status();
+        }
+        if (kind == StepKind::join) {
+            return for_each_item(place, [&](Items::value_type& left) -> Result<bool> {
+                TRY(on_kept(step, view + left.first, {left.first, std::move(left.second), {}}));
+                return true;
+            });
+        }
+        const Items first = TRY(read_items(place, "", step.plan.count, top_bytes_max));
+        for (std::size_t i = 0; i < first.size(); ++i) {
+            const auto [own_key, row] = key_and_row(first[i].second);
+            TRY(on_kept(step, view + top_key(step.plan, key, own_key, i),
+                        {std::string(own_key), std::string(row), {}}));
+        }
+        return {};
+    });
+}
+
+Status RowFlow::list_keys(const stream::OnKey& on_key) {
+    return for_each_kept([&](Step& step, const std::string& view_key, RowChange&& item) -> Status {
+        std::vector<Value> row;
+        TRY(read_row(item.before, row));
+        if (step.plan.kind == StepKind::group) row.resize(step.plan.keys.size());
+        (void)follow_row(step, row);
+        return on_key(view_key, row);
+    });
+}
+
+Status RowFlow::erase(const stream::IsErased& is_erased) {
+    TRY(for_each_kept([&](Step& step, const std::string& view_key, RowChange&& item) -> Status {
+        if (!is_erased(view_key)) return {};
+        if (step.plan.kind == StepKind::top) return top(step, {&item, 1});
+        if (step.plan.kind == StepKind::join) return join_left(step, item);
+        TRY(erase_group(step.plan, step.prefix, item.key, *state_));
+        return emit(step, std::move(item));
+    }));
+    return drain();
 }
 
 }  // namespace weir::apply

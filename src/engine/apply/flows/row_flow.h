@@ -52,6 +52,13 @@ class RowFlow final : public Follower {
     void hold() { holds_ = true; }
     Status release();
 
+    // For DELETE, as those of stream::Stateful. They are about what the first step with state keeps of a stream's
+    // events, because all else follows from that and from the rows of sources. Where such an item gives one row of the
+    // view, it has the `_k` of that row.
+    Status list_keys(const stream::OnKey& on_key);
+    Status erase(const stream::IsErased& is_erased);
+    bool shows_events() const;  // each row is an event, and has its key
+
     stream::Timeline& state() { return *state_; }
 
   private:
@@ -72,6 +79,12 @@ class RowFlow final : public Follower {
     Result<Items> read_items(const std::string& key, std::string_view from, std::size_t count_max,
                              std::size_t bytes_max);
     Status for_each_item(const std::string& key, const std::function<Result<bool>(Items::value_type&)>& on_item);
+
+    // `item` has the row as `before`, and its key in the step.
+    using OnKept = std::function<Status(Step& step, const std::string& view_key, RowChange&& item)>;
+    Status for_each_kept(const OnKept& on_kept);
+    Status for_each_kept_by(Step& step, const OnKept& on_kept);
+    bool follow_row(const Step& from, std::vector<store::Value>& row) const;
 
     Status change_source(Step& step, std::string_view stored_key, std::string key, std::string row);
     Status map(Step& step, std::span<RowChange> changes);

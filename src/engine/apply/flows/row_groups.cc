@@ -127,6 +127,12 @@ class ChangedGroup {
         return change;
     }
 
+    Status erase() {
+        for (std::size_t a = 0; a < accumulators_.size(); ++a)
+            TRY(state_.erase_all(values_key(a)));
+        return state_.erase_all(own_key());
+    }
+
   private:
     static Error malformed() { return {Errc::corrupt, "a group in the state of a view is malformed"}; }
     static long double wide(const Value& number) {
@@ -265,6 +271,10 @@ class ChangedGroup {
 };
 
 }  // namespace
+
+Status erase_group(const sql::RowStep& step, const std::string& prefix, const std::string& key, Timeline& state) {
+    return ChangedGroup(step, prefix, key, state).erase();
+}
 
 Status change_groups(const sql::RowStep& step, const std::string& prefix, Timeline& state,
                      std::span<const RowChange> changes, const std::function<Status(RowChange&&)>& on_change) {

@@ -27,5 +27,8 @@ constexpr std::size_t joined_values_bytes_max = 4 * limits::mib;  // of string_a
 // the first call makes. Errors: too_large, corrupt, io, and those of on_change.
 Status change_groups(const sql::RowStep& step, const std::string& prefix, stream::Timeline& state,
                      std::span<const RowChange> changes, const std::function<Status(RowChange&&)>& on_change);
+// Removes all state of the group with this key.
+Status erase_group(const sql::RowStep& step, const std::string& prefix, const std::string& key,
+                   stream::Timeline& state);
 
 }  // namespace weir::apply

@@ -330,6 +330,37 @@ Status Table::end_entry(std::int64_t append_ms, std::uint64_t keys_max) {
     return {};
 }
 
+Status Table::erase(std::string_view row_key) {
+    const TableKey key = split_key(row_key);
+    TRY(rows_->erase(key.bytes, key.moment));
+    if (order_->items() > 0) TRY(order_->erase_name({}, in_order(key.bytes)));
+    return {};
+}
+
+Status Table::list_deleted_keys(const stream::OnKey& on_key) {
+    std::vector<store::Value> parts, row(width());
+    return deleted_->for_each(deletions_queue, stream::first_moment, [&](const Timeline::Item& item) -> Result<bool> {
+        std::deque<std::string> texts;
+        if (!table_key_values(*changes_, item.value, parts, texts)) return malformed_row();
+        for (std::size_t part = 0; part < parts.size(); ++part)
+            row[static_cast<std::size_t>(changes_->primary_key[part])] = parts[part];
+        TRY(on_key(item.value, row));
+        return true;
+    });
+}
+
+Status Table::forget_deleted_keys(const stream::IsErased& is_erased) {
+    const Timeline::Taken gone = TRY(deleted_->take_if(deletions_queue, [&is_erased](const Timeline::Item& item) {
+        return item.value.size() >= sizeof(beu64) && is_erased(item.value);
+    }));
+    for (const auto& queued : gone) {
+        const TableKey key = split_key(queued.second);
+        TRY(deleted_->erase(deleted_item + key.bytes, key.moment));
+        if (order_->items() > 0) TRY(order_->erase_name({}, in_order(key.bytes)));
+    }
+    return {};
+}
+
 Result<std::string_view> Table::find(const TableKey& key, bool is_asof, Timeline* overlay) {
     if (overlay != nullptr && overlay->items() > 0) return find_in_overlay(key, is_asof, *overlay);
     return cells_of(TRY(is_asof ? rows_->at_or_before(key.bytes, key.moment) : item_at(*rows_, key.bytes, key.moment)));

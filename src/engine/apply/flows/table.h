@@ -50,6 +50,11 @@ class Table {
     // After an entry with changes. Errors: also too_large (the table stops).
     Status end_entry(std::int64_t append_ms, std::uint64_t keys_max);
 
+    // For DELETE, by the keys of the SQL table. Unlike a change, erase() leaves nothing of the key, and no dirty row.
+    Status erase(std::string_view row_key);
+    Status list_deleted_keys(const stream::OnKey& on_key);
+    Status forget_deleted_keys(const stream::IsErased& is_erased);
+
     // Adds the value for the key's column number `part`, in that column's type. False: no row can have it.
     bool add_to_key(TableKey& key, std::size_t part, const store::Value& value) const;
     // The row's cells, valid until the next call; empty: there is none. `is_asof`: the latest up to the key's time.

@@ -14,6 +14,7 @@ CatalogKind dashboard_kind();
 CatalogKind dashboard_link_kind();
 CatalogKind key_kind();
 CatalogKind login_kind();
+CatalogKind deletion_kind();
 // Of the schema registry, in apply/registry.cc.
 CatalogKind schema_kind();
 CatalogKind subject_kind();

@@ -102,6 +102,16 @@ class GroupCache {
                            const std::function<Status(std::string_view key, const std::vector<std::uint64_t>& words,
                                                       const std::vector<std::string>& texts)>& on_group);
 
+    // All groups of the window, in memory or not. on_group must not change the cache. Errors: as for_each_stored().
+    Status for_each(
+        const Window& window,
+        const std::function<Status(std::string_view key, const std::uint64_t* words, std::uint64_t bytes)>& on_group);
+    // Removes the groups for which `is_erased` holds, also from what the next checkpoint stores. Their window stays,
+    // even without groups. Returns whether there were any. Errors: corrupt, io, disk_full.
+    Result<bool> erase(Window& window,
+                       const std::function<bool(std::string_view key, const std::uint64_t* words)>& is_erased,
+                       StateDrafts& drafts);
+
     // The window is over: it counts no more and its state is not stored any more. With `keep`, its groups can still be
     // read (find, Window::first, for_each_stored) until free_closing().
     void drop(Windows::iterator window, bool keep);

@@ -66,6 +66,9 @@ class SessionStore {
     Result<std::int64_t> close_oldest();
     // With KEEP: the rows of closed sessions that end before a time are gone.
     Status remove_rows_before(std::int64_t time_ms);
+    // Calls on_session with the key of each open session's row, and erases the session if that answers true.
+    Status erase_open(const std::function<Result<bool>(const std::string& row_key)>& on_session);
+    Status erase_kept(const IsErased& is_erased);  // what KEEP remembers of closed ones
 
     // No open session, and no closed one with a row that KEEP is to remove, ends earlier. INT64_MAX: there is none.
     std::int64_t first_open_end_ms() const { return first_open_end_ms_; }

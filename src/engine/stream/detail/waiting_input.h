@@ -29,6 +29,9 @@ inline Moment moment_of(std::int64_t time_ms, PartitionNo partition, std::int64_
 inline PartitionNo partition_of(Moment moment) {
     return static_cast<PartitionNo>(moment.tie >> offset_bits);
 }
+inline std::int64_t offset_of(Moment moment) {
+    return static_cast<std::int64_t>(moment.tie & ((std::uint64_t{1} << offset_bits) - 1));
+}
 
 inline store::Value column_value(const record::Schema& schema, const record::ColumnBatch& batch, int column,
                                  std::uint32_t row) {

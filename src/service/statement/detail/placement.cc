@@ -130,6 +130,10 @@ class ChangePlacer {
         TRY(Status(refreshed_));
         return cluster::first_shard;  // it may be a plain view
     }
+    Result<ShardId> operator()(const sql::DeleteRows& deletion) const {
+        if (const auto found = names_.find_table(deletion.name)) return found->shard;
+        return for_absent();
+    }
     Result<ShardId> operator()(const sql::ChangeConnector& change) const {
         if (const auto shard = owner_of("connector", change.name)) return *shard;
         if (change.verb != sql::ChangeConnector::Verb::create) return for_absent();

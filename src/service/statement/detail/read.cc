@@ -39,11 +39,11 @@ class ListedSink final : public query::ResultSink {
     query::ResultSink& sink_;
 };
 
+}  // namespace
+
 query::Asker asker_of(const auth::Caller& caller) {
     return {caller.name, caller.peer, caller.role == auth::Role::admin && !caller.streams.is_limited()};
 }
-
-}  // namespace
 
 Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::string text, query::ResultSink& sink,
                                       const apply::PlainView* candidate) {
@@ -67,6 +67,7 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     query.leader = context.leader();
     if (query::mentions_table(query.sql, query::QueryLog::table_name))
         query.tables.push_back(context.queries.log().table(asker_of(run.caller), clock));
+    if (run.table != nullptr) query.tables.push_back(*run.table);
     const std::int64_t deadline_us = clock.monotonic_us() + query.timeout_ms * 1000;
     std::optional<std::string> result;
     if (cluster::is_sharded(context.shards) && !run.request.stays_here) {

@@ -18,7 +18,8 @@ struct Run {
     const auth::Caller& caller;
     const Request& request;
     query::ResultSink& sink;
-    bool shows = false;  // it is SHOW, which lists what the shards that answer have
+    bool shows = false;                       // it is SHOW, which lists what the shards that answer have
+    const query::TableRows* table = nullptr;  // that a query may read besides the others
 };
 
 class IgnoredRows final : public query::ResultSink {
@@ -39,6 +40,7 @@ Result<Freshness> wait_for_writes(const Context& context, const Request& request
 // `candidate`: see ExpandedQuery::make().
 Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::string text, query::ResultSink& sink,
                                       const apply::PlainView* candidate = nullptr);
+query::Asker asker_of(const auth::Caller& caller);  // for the query log
 Outcome perform(const Run& run, const sql::Select& select);
 Outcome perform(const Run& run, const sql::Show& show);
 Outcome perform(const Run& run, const sql::CancelQuery& cancel);
@@ -53,6 +55,9 @@ Outcome perform(const Run& run, const sql::FlushView& flush);
 // insert.cc. The caller is a writer. The result is one row: how many events were stored.
 Outcome perform(const Run& run, const sql::Insert& insert);
 std::string without_values(const sql::Insert& insert);  // for logs, which no MASK or DELETE covers
+
+// delete.cc
+Outcome perform(const Run& run, const sql::DeleteRows& deletion);
 
 // plain_views.cc
 Outcome perform(const Run& run, const sql::CreatePlainView& create);

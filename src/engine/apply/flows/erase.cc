@@ -1,0 +1,155 @@
+// What DELETE takes out of flows: the part of Applier::Flows that applies log::Erase.
+//
+// The log never has the condition. A query evaluates it over the flow's rows, and the entry names their keys by keyed
+// hashes. Some state has no row, such as an open window with EMIT FINAL. So an entry before the query lists the keys of
+// the state in view.db, where the query finds them.
+#include "apply/field_sampler.h"
+#include "apply/flows/flows.h"
+#include "apply/tables.h"
+#include "record/fingerprint.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::apply {
+
+Status Applier::Flows::erase(View& view, const log::Erase& erase) {
+    if (erase.step == log::Erase::Step::list_keys) return self_.writes_rows() ? list_keys(view) : Status();
+    const stream::IsErased is_erased = [&](std::string_view key) {
+        return std::ranges::binary_search(erase.keys, record::fingerprint(self_.options_.fingerprint_key, key));
+    };
+    if (self_.writes_rows()) {
+        TRY(self_.spill_late());
+        TRY(self_.database_->exec("INSERT OR IGNORE INTO _erased_rows VALUES (" + std::to_string(view.id.packed()) +
+                                  ", 0)"));
+    }
+    if (erase.step == log::Erase::Step::late_rows) return erase_late_rows(view, is_erased);
+    view.changed = view.touched = true;
+    TRY(self_.write_dirty_rows(view));
+    if (view.stateful()) TRY(view.stateful()->erase(is_erased, self_.drafts_));
+    if (view.table) TRY(view.table->forget_deleted_keys(is_erased));
+    if (view.op || view.table || (view.rows && view.rows->shows_events())) TRY(erase_rows(view, is_erased));
+    if (view.rows && !view.stopped()) TRY(after_telling(view, view.rows->erase(is_erased)));
+    return drain_readers(view);
+}
+
+Status Applier::Flows::list_keys(View& view) {
+    store::Database& database = *self_.database_;
+    const std::string table = keys_table(view.id);
+    std::vector<std::size_t> slots;  // for each column: its place in the rows that are listed
+    std::string names = "_k", values = "?";
+    for (const ViewColumn& column : view.plan.columns)
+        slots.push_back(column.slot);
+    if (view.kind == FlowKind::stream) {
+        // The frames of OVER have columns of the source.
+        const std::vector<record::Column>& source = view.inputs[0]->def->schema.columns;
+        slots.clear();
+        for (const record::Column& column : view.output->def->schema.columns)
+            slots.push_back(static_cast<std::size_t>(std::ranges::find(source, column.name, &record::Column::name) -
+                                                     source.begin()));
+    }
+    for (std::size_t c = 0; c < slots.size(); ++c) {
+        names += ", c" + std::to_string(c);
+        values += ", ?";
+    }
+    TRY(self_.begin_rows());
+    TRY(database.exec(
+        "DROP TABLE IF EXISTS " + table + "; CREATE TABLE " + table +
+        (view.kind == FlowKind::stream ? "(" + names + ")" : " AS SELECT * FROM " + view_table(view.id) + " LIMIT 0")));
+    const auto insert = TRY(database.prepare("INSERT INTO " + table + " VALUES (" + values + ")"));
+    const stream::OnKey on_key = [&](std::string_view key, const std::vector<store::Value>& row) -> Status {
+        insert->bind(1, store::Value::of_blob(key));
+        for (std::size_t c = 0; c < slots.size(); ++c)
+            insert->bind(static_cast<int>(c) + 2, slots[c] < row.size() ? row[slots[c]] : store::Value());
+        TRY(insert->step());
+        return {};
+    };
+    if (view.rows) return view.rows->list_keys(on_key);
+    if (view.table) return view.table->list_deleted_keys(on_key);
+    const bool has_all_rows = view.op && view.plan.row_per_group;
+    return view.stateful() && !has_all_rows ? view.stateful()->list_keys(on_key) : Status();
+}
+
+// Only view.db has the rows of closed windows, and after a crash it may have lost them already. So a replay finds their
+// keys in a seed table, as a new reader does (readers.cc).
+Status Applier::Flows::erase_rows(View& view, const stream::IsErased& is_erased) {
+    store::Database& database = *self_.database_;
+    const std::string seed = seed_name(view);
+    if (self_.writes_rows()) {
+        if (view.op) TRY(self_.remove_old_rows(view));
+        TRY(database.exec("CREATE TABLE IF NOT EXISTS " + seed + "(_k BLOB)"));
+        const auto rows = TRY(database.prepare("SELECT _k FROM " + view_table(view.id)));
+        const auto insert = TRY(database.prepare("INSERT INTO " + seed + " VALUES (?)"));
+        while (TRY(rows->step())) {
+            if (!is_erased(rows->column(0).text)) continue;
+            insert->bind(1, rows->column(0));
+            TRY(insert->step());
+        }
+        if (view.op && view.plan.row_per_group)
+            TRY(database.exec("UPDATE _erased_rows SET rows = rows + (SELECT count(*) FROM " + seed +
+                              ") WHERE view = " + std::to_string(view.id.packed())));
+    }
+    seeds_.insert(seed);
+    const auto keys = TRY(database.prepare("SELECT _k FROM " + seed));
+    while (TRY(keys->step())) {
+        const std::string key(keys->column(0).text);
+        if (view.table) TRY(view.table->erase(key));
+        TRY(self_.write_row(view, key, nullptr));
+    }
+    return {};
+}
+
+Status Applier::Flows::erase_late_rows(View& view, const stream::IsErased& is_erased) {
+    if (!self_.writes_rows() || !view.stateful()) return {};
+    const std::string table = late_table(view.id), key = late_key_sql(view.op != nullptr);
+    const auto rows = TRY(self_.database_->prepare("SELECT partition, \"offset\", " + key + " FROM " + table));
+    const auto remove = TRY(self_.database_->prepare("DELETE FROM " + table +
+                                                     " WHERE partition = ? AND \"offset\" = ? AND " + key + " = ?"));
+    while (TRY(rows->step())) {
+        if (!is_erased(rows->column(2).text)) continue;
+        for (int c = 0; c < 3; ++c)
+            remove->bind(c + 1, rows->column(c));
+        TRY(remove->step());
+    }
+    return {};
+}
+
+Status Applier::Flows::forget_events(const log::Remove& removed) {
+    const Stream& stream = *self_.streams_.at(removed.stream);
+    const auto delete_where = [&](const std::string& rows, const char* offset) -> Status {
+        if (!self_.writes_rows()) return {};
+        TRY(self_.spill_late());
+        const auto remove =
+            TRY(self_.database_->prepare("DELETE FROM " + rows + " AND " + offset + " BETWEEN ?1 AND ?2 - 1"));
+        for (const log::OffsetRange& range : removed.offsets) {
+            remove->bind(1, store::Value::of(range.from));
+            remove->bind(2, store::Value::of(range.to));
+            TRY(remove->step());
+        }
+        return {};
+    };
+    const std::string of_stream = " WHERE stream = " + std::to_string(removed.stream.packed());
+    if (removed.partition == dead_letter_partition) return delete_where("_resent" + of_stream, "id");
+    // The name of a member may be personal data, and the sample does not know which events had it.
+    self_.fields_->forget(removed.stream);
+    if (self_.writes_rows())
+        self_.row_changes_.emplace_back(
+            [&database = *self_.database_, of_stream] { return database.exec("DELETE FROM _fields" + of_stream); });
+    const auto is_removed = [&removed](PartitionNo partition, std::int64_t offset) {
+        const auto range = std::ranges::upper_bound(removed.offsets, offset, {}, &log::OffsetRange::to);
+        return partition == removed.partition && range != removed.offsets.end() && range->from <= offset;
+    };
+    for (View* view : stream.views) {
+        for (std::size_t input = 0; view->stateful() && input < view->inputs.size(); ++input) {
+            if (view->inputs[input] != &stream) continue;
+            TRY(delete_where(late_table(view->id) + " WHERE partition = " + std::to_string(removed.partition) +
+                                 (view->op ? "" : " AND input = " + std::to_string(input)),
+                             "\"offset\""));
+            if (view->waiting) TRY(view->waiting->forget_events(input, is_removed));
+            view->changed = view->touched = true;
+        }
+    }
+    return {};
+}
+
+}  // namespace weir::apply

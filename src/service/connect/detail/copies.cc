@@ -1,0 +1,87 @@
+// What DELETE takes out of sinks and sources: dead letters, and errors that quote rows.
+#include "base/json_text.h"
+#include "connect/connectors.h"
+#include "connect/detail/dead_letter.h"
+#include "connect/detail/model.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+namespace weir::connect {
+namespace {
+
+Status drop_if_there(catalog::Catalog& catalog, const char* kind, const std::string& name) {
+    const auto dropped = catalog.drop_object(*apply::find_catalog_kind(kind), name);
+    return dropped || dropped.error().code == Errc::not_found ? Status() : dropped.error();
+}
+
+Status erase_copies(catalog::Catalog& catalog, const Definition& connector, const std::vector<std::int64_t>& letters,
+                    const std::vector<std::string>& values, bool drops_errors) {
+    const auto quotes_value = [&values](const std::string& json) {
+        return std::ranges::any_of(values, [&json](const std::string& value) {
+            std::string quoted;
+            append_json_text(quoted, value);
+            return json.find(quoted) != std::string::npos;
+        });
+    };
+    for (const std::int64_t number : letters)
+        TRY(drop_if_there(catalog, dead_letter_kind, state_name(connector.id, std::to_string(number))));
+    bool has_changed = !letters.empty();
+    for (const char* part : {errors_part, verification_part, progress_part}) {
+        const std::string name = state_name(connector.id, part);
+        const Revised present = find_object(*catalog.snapshot()->objects, state_kind, name);
+        if (present.revision == 0 || (!drops_errors && !quotes_value(present.text))) continue;
+        if (part == std::string_view(progress_part)) {
+            Progress progress = decode_progress(present.text);
+            if (std::exchange(progress.error, "").empty()) continue;
+            TRY(catalog.put_object(*apply::find_catalog_kind(state_kind), name,
+                                   Revised{present.revision + 1, connector.id, encode_progress(progress)}.body()));
+        } else if (part == std::string_view(verification_part)) {
+            Verification verification = decode_verification(present.text);
+            if (std::exchange(verification.differences, {}).empty()) continue;
+            TRY(catalog.put_object(
+                *apply::find_catalog_kind(state_kind), name,
+                Revised{present.revision + 1, connector.id, encode_verification(verification)}.body()));
+        } else {
+            TRY(drop_if_there(catalog, state_kind, name));
+        }
+        has_changed = true;
+    }
+    if (!has_changed) return {};
+    // Its process has all of that in memory. A new revision starts a new one.
+    const Revised present = find_object(*catalog.snapshot()->objects, definition_kind, connector.said.name);
+    if (present.id != connector.id) return {};
+    Definition next = decode_definition(present.text);
+    next.revision = present.revision + 1;
+    TRY(catalog.put_object(*apply::find_catalog_kind(definition_kind), connector.said.name,
+                           Revised{next.revision, next.id, encode_definition(next)}.body()));
+    return {};
+}
+
+}  // namespace
+
+std::vector<statement::ConnectorCopies> copies_in_connectors(catalog::Catalog& catalog, ObjectId relation) {
+    const auto objects = catalog.snapshot()->objects;
+    std::vector<statement::ConnectorCopies> all;
+    for (Definition connector : definitions_in(*objects)) {
+        if (connector.relation_id != relation.packed()) continue;
+        all.push_back({connector.said.name, connector.said.is_source});
+        connector.discard_until = -1;  // those may not be dropped yet
+        for (const StoredLetter& stored : dead_letters_of(*objects, connector)) {
+            const Result<DeadLetter> decoded = decode_dead_letter(stored.text);
+            if (!decoded) continue;
+            const DeadLetter& letter = decoded.value();
+            // The letter of a deleted row has only its key.
+            const std::string json = !letter.json.empty() && !letter.is_deleted ? letter.json
+                                     : connector.is_keyed                       ? letter.key.value_or("")
+                                                                                : letter.value.value_or("");
+            all.back().letters.push_back(
+                {stored.number, letter.partition, letter.origin == connector.origin() ? letter.offset : -1, json});
+        }
+        all.back().erase = std::bind_front(erase_copies, std::ref(catalog), std::move(connector));
+    }
+    return all;
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,417 @@
+// DELETE, on the node that got it. It first searches all relations (delete_search.h), so that a subquery still sees
+// what goes. Then it logs what goes, by offsets and keyed hashes. Its last entry makes every node remove the bytes from
+// its files (apply/purge.h), and it waits for that.
+//
+// The entries are not one transaction. After a failure the same statement finds and removes the rest.
+#include "apply/tables.h"
+#include "base/json_text.h"
+#include "base/utf8.h"
+#include "log/staging.h"
+#include "os/progress.h"
+#include "query/answers.h"
+#include "sql/tokens.h"
+#include "statement/detail/delete_search.h"
+#include "statement/detail/plain_views.h"
+
+#include <algorithm>
+#include <chrono>
+#include <future>
+#include <memory>
+#include <span>
+
+namespace weir::statement {
+namespace {
+
+constexpr std::size_t erased_keys_max = 100'000;  // in one entry
+constexpr std::chrono::seconds deletion_entry_patience{30};
+constexpr std::int64_t purge_patience_us = 30'000'000;
+constexpr std::int64_t build_patience_us = 3'000'000;
+constexpr int list_tries = 3;
+
+void pause_deletion() {
+    os::Progress never;
+    (void)never.wait_for(1, std::chrono::milliseconds(20));
+}
+
+class Deletion {
+  public:
+    Deletion(const Run& run, const sql::DeleteRows& statement, const query::QueryLog::Running& listed)
+        : run_(run),
+          statement_(statement),
+          listed_(listed),
+          home_(run.context.catalog.home()),
+          search_(run, statement) {}
+
+    Result<query::QuerySummary> perform() {
+        TRY(check_ready(run_.context));
+        if (!TRY(home_.catch_up(std::chrono::milliseconds(leader_wait_ms))))
+            return Error{Errc::recovering,
+                         "this node is behind; nothing was deleted: send it again, or to another node"};
+        all_ = run_.context.catalog.snapshot();
+        visible_ = catalog::within(all_, run_.caller.streams);
+        TRY(require_format(all_->format, Format::v4, "DELETE"));
+        if (!statement_.is_explained) TRY(check_can_begin());
+        TRY(search_target());
+        TRY(search_below());
+        TRY(search_answers());
+        TRY(search_transactions());
+        if (listed_.is_cancelled()) return Error{Errc::conflict, "CANCEL QUERY stopped it; nothing was deleted"};
+        LogIndex index = home_.visible();
+        if (!statement_.is_explained) {
+            index = TRY(carry_out());
+            wait_for_nodes(index);
+        }
+        parts_.push_back({{"backups", "backup"}});
+        parts_.back().doomed.note = "not reached: earlier backups keep the data. Delete again after a restore";
+        return answer(index);
+    }
+
+    bool has_changed() const { return has_changed_; }
+
+  private:
+    struct Part {
+        Doomed doomed;
+        bool is_row_view = false;            // its rows follow from state, so they are counted again afterwards
+        std::function<Status()> erase = {};  // of a sink or source
+    };
+
+    // ---- Searching
+
+    Status check_can_begin() const {
+        if (home_.disk_full())
+            return Error{Errc::disk_full,
+                         "DELETE rewrites files, and the disk is full: free space, then send it again"};
+        const auto is_built = [](const auto& flow) {
+            return flow.value->state == "building" || !flow.value->replacement.is_null();
+        };
+        const std::int64_t until_us = run_.context.clock.monotonic_us() + build_patience_us;
+        for (;; pause_deletion()) {
+            const auto present = run_.context.catalog.snapshot();
+            if (std::none_of(present->views.begin(), present->views.end(), is_built)) return {};
+            if (run_.context.clock.monotonic_us() >= until_us)
+                return Error{Errc::building,
+                             "a flow is being built (see SHOW VIEWS); nothing was deleted: send it again afterwards"};
+        }
+    }
+
+    Status search_target() {
+        const std::string name = visible_->declared_name(statement_.name);
+        if (const record::StreamPtr relation = visible_->source(name)) {
+            if (follows_only(name))
+                return Error{Errc::conflict, "the rows of " + name +
+                                                 " follow from the tables and views that it reads: delete them there"};
+            reached_.push_back(relation->id);
+            return search(*relation);
+        }
+        const std::string_view suffix = sql::companion_suffix(name);
+        const record::StreamPtr owner = visible_->source(std::string_view(name).substr(0, name.size() - suffix.size()));
+        if (owner == nullptr && !run_.caller.streams.is_limited() && apply::find_plain_view(*all_->objects, name))
+            return Error{Errc::conflict, name + " is a plain view, which stores nothing: delete from what it reads"};
+        if (owner == nullptr) return Error{Errc::not_found, "there is no stream, table or view named " + name};
+        const bool is_late = suffix == sql::late_suffix;
+        Doomed doomed{owner->name + std::string(suffix), is_late ? "late rows" : "dead letters", owner->id};
+        TRY(is_late ? search_.find_rows(doomed, nullptr) : search_.find_dead_letters(doomed));
+        streams_.push_back(owner->name);
+        parts_.push_back({std::move(doomed)});
+        return {};
+    }
+
+    bool is_row_view(const std::string& name) const {
+        const apply::ViewPtr flow = all_->flow(name);
+        if (flow == nullptr || flow->kind != apply::FlowKind::view) return false;
+        const auto view = sql::stored_view(flow->statement);
+        return view && view.value().is_row_view;
+    }
+
+    // It reads no events, so it has no data of its own.
+    bool follows_only(const std::string& name) const {
+        const auto is_read = [&](const auto& stream) {
+            return !stream.value->is_table() && std::ranges::count(all_->flow(name)->sources, stream.value->id) > 0;
+        };
+        return is_row_view(name) && std::none_of(all_->streams.begin(), all_->streams.end(), is_read);
+    }
+
+    // A stream, a table, or a view as other flows see it.
+    Status search(const record::Stream& relation) {
+        Doomed doomed{relation.name, relation.view ? "view" : relation.is_table() ? "table" : "stream", relation.id};
+        if (relation.is_table())
+            doomed.count = TRY(search_.count(relation.name));
+        else
+            TRY(search_.find_events(doomed));
+        if (!relation.primary_key.empty() && !relation.view) TRY(search_.find_changes(relation, doomed));
+        if (all_->flow(relation.name) != nullptr && !follows_only(relation.name) && !statement_.is_explained)
+            TRY(search_state(relation, doomed));
+        const std::size_t at = parts_.size();
+        parts_.push_back({std::move(doomed), is_row_view(relation.name)});
+        if (!relation.view) {
+            Doomed letters{relation.name + std::string(sql::dead_letters_suffix), "dead letters", relation.id};
+            TRY(search_.find_dead_letters(relation, letters));
+            if (letters.count || !letters.note.empty()) parts_.push_back({std::move(letters)});
+            streams_.push_back(relation.name);
+        }
+        return search_connectors(relation, at);
+    }
+
+    Status search_state(const record::Stream& relation, Doomed& doomed) {
+        for (int tries = 1;; ++tries) {
+            TRY(log_entry(log::Erase{relation.id, log::Erase::Step::list_keys}));
+            Status found = search_.find_rows(doomed, &relation);
+            // A derived stream has state only of OVER, whose keys have no hidden columns or members.
+            if (found || (!relation.is_table() && found.error().code == Errc::invalid_argument)) return {};
+            if (found.error().code != Errc::conflict || tries == list_tries) return found;
+        }
+    }
+
+    Status search_connectors(const record::Stream& relation, std::size_t part) {
+        if (!run_.context.connectors_of) return {};
+        for (ConnectorCopies& connector : run_.context.connectors_of(relation.id)) {
+            const Doomed& of = parts_[part].doomed;
+            auto found = search_.find_letters(relation, connector);
+            if (!found && found.error().code != Errc::invalid_argument) return found.error();
+            std::vector<std::int64_t> letters = found ? found.value() : std::vector<std::int64_t>();
+            for (const ConnectorCopies::Letter& letter : connector.letters) {
+                if (!relation.is_table() && std::ranges::count(letters, letter.number) == 0 &&
+                    std::ranges::binary_search(of.offsets, std::pair(letter.partition, letter.offset)))
+                    letters.push_back(letter.number);
+            }
+            // The names of sinks and sources are for keys without a scope.
+            Doomed doomed{run_.caller.streams.is_limited() ? "" : connector.name,
+                          connector.is_source ? "source" : "sink"};
+            if (!connector.is_source) doomed.count = std::ssize(letters);
+            doomed.note = connector.is_source   ? "not reached: the system that it reads. Delete there, too"
+                          : relation.is_table() ? "its dead letters. It passes the deletions on, except to files"
+                                                : "its dead letters. Not reached: what it has written to its target";
+            if (!found) doomed.note += ". Not all dead letters were searched: " + found.error().detail;
+            const bool drops_errors = !connector.is_source && (of.count > 0 || !letters.empty());
+            const auto erase = [this, in = std::move(connector.erase), letters, drops_errors] {
+                return in(letters, search_.quoted_values(), drops_errors);
+            };
+            parts_.push_back({std::move(doomed), false, erase});
+        }
+        return {};
+    }
+
+    // The flows below the target, in the order of their creation. So each comes after its sources.
+    Status search_below() {
+        std::vector<apply::ViewPtr> flows;
+        for (const auto& flow : all_->views)
+            flows.push_back(flow.value);
+        std::ranges::sort(flows, {}, [](const apply::ViewPtr& flow) { return flow->id; });
+        std::size_t hidden = 0;
+        for (const apply::ViewPtr& flow : flows) {
+            if (std::ranges::find_first_of(flow->sources, reached_) == flow->sources.end()) continue;
+            if (std::ranges::count(reached_, flow->id) > 0) continue;
+            reached_.push_back(flow->id);
+            const record::StreamPtr relation = visible_->source(flow->name);
+            if (relation == nullptr) {
+                hidden++;
+                continue;
+            }
+            std::string why = "add CASCADE";
+            if (statement_.cascade && search_.names_places()) {
+                why = "its offsets are those of other events";
+            } else if (statement_.cascade) {
+                const Status found = search(*relation);
+                if (found) continue;
+                if (found.error().code != Errc::invalid_argument) return found;
+                why = found.error().detail;
+            }
+            Doomed doomed{flow->name, apply::flow_kind_name(flow->kind), flow->id};
+            doomed.note = follows_only(flow->name) ? "it follows what it reads" : "not reached: " + why;
+            parts_.push_back({std::move(doomed)});
+        }
+        if (hidden > 0)
+            parts_.push_back(
+                {{"", "flow", {}, {}, "not reached: " + std::to_string(hidden) + " that this key does not see"}});
+        return {};
+    }
+
+    // The response to a request with an Idempotency-Key quotes the events that were rejected.
+    Status search_answers() {
+        std::vector<std::string> values, streams;
+        for (const std::string& value : search_.quoted_values())
+            append_json_text(values.emplace_back(), value);
+        for (const std::string& name : streams_)
+            append_json_string(streams.emplace_back("\"stream\":"), name);
+        if (values.empty() || streams.empty() || run_.context.disk == nullptr) return {};
+        const auto quotes_value = [&](std::string_view answer) {
+            const auto has_any = [](std::string_view text, const std::vector<std::string>& all) {
+                return std::ranges::any_of(all, [text](const std::string& one) { return text.find(one) != text.npos; });
+            };
+            const std::size_t errors = answer.find("\"errors\":[{");
+            return errors != answer.npos && has_any(answer, streams) && has_any(answer.substr(errors), values);
+        };
+        Doomed doomed{"Idempotency-Key", "responses", log::answers_stream(home_.id())};
+        for (const std::int64_t offset :
+             TRY(query::find_answers(*run_.context.disk, home_.data_dir(), home_.id(), quotes_value)))
+            doomed.offsets.emplace_back(0, offset);
+        doomed.count = std::ssize(doomed.offsets);
+        if (doomed.count > 0) parts_.push_back({std::move(doomed)});
+        return {};
+    }
+
+    Status search_transactions() {
+        auth::Caller unlimited = run_.caller;
+        unlimited.streams = {};
+        Request request{.text = "SELECT 1 FROM sys.transactions WHERE records > 0", .stays_here = true};
+        request.arrived_us = run_.context.clock.monotonic_us();
+        IgnoredRows rows;
+        const query::QuerySummary open =
+            TRY(read_rows({run_.context, unlimited, request, rows}, run_.context.own_queries, request.text, rows));
+        if (open.rows > 0)
+            parts_.push_back({{"sys.transactions",
+                               "transactions",
+                               {},
+                               {},
+                               "not reached: events of open Kafka transactions. Delete again when those have ended"}});
+        return {};
+    }
+
+    // ---- Logging
+
+    Result<LogIndex> log_entry(const log::Section& section) {
+        const auto promise = std::make_shared<std::promise<Result<LogIndex>>>();
+        auto outcome = promise->get_future();
+        const auto applied = [promise](LogIndex index, const Status& status) {
+            promise->set_value(status ? Result<LogIndex>(index) : status.error());
+        };
+        if (!home_.propose({log::encode_section(section), applied, /*gives_id=*/true}))
+            return Error{Errc::shutting_down, "the server is stopping"};
+        if (outcome.wait_for(deletion_entry_patience) != std::future_status::ready)
+            return Error{Errc::timed_out, "the log did not take an entry within 30 s"};
+        return outcome.get();
+    }
+
+    Status log_offsets(const Doomed& doomed) {
+        log::Remove remove{doomed.id, 0, {}};
+        for (const auto& [partition, offset] : doomed.offsets) {
+            if (!remove.offsets.empty() && partition == remove.partition && offset == remove.offsets.back().to) {
+                remove.offsets.back().to++;
+                continue;
+            }
+            if (partition != remove.partition || remove.offsets.size() == log::removed_ranges_max) {
+                if (!remove.offsets.empty()) TRY(log_entry(remove));
+                remove = {doomed.id, partition, {}};
+            }
+            remove.offsets.push_back({offset, offset + 1});
+        }
+        if (!remove.offsets.empty()) TRY(log_entry(remove));
+        return {};
+    }
+
+    Status log_keys(const Doomed& doomed) {
+        const auto step = doomed.kind == "late rows" ? log::Erase::Step::late_rows : log::Erase::Step::rows;
+        for (std::span<const record::Fingerprint> left = doomed.keys; !left.empty();) {
+            const auto some = left.first(std::min(left.size(), erased_keys_max));
+            TRY(log_entry(log::Erase{doomed.id, step, {some.begin(), some.end()}}));
+            left = left.subspan(some.size());
+        }
+        return {};
+    }
+
+    Result<LogIndex> carry_out() {
+        has_changed_ = true;
+        std::int64_t deleted = 0;
+        // The target is last, and its events before its rows: a second try finds each by what is left of the other.
+        for (auto part = parts_.rbegin(); part != parts_.rend(); ++part) {
+            TRY(log_offsets(part->doomed));
+            TRY(log_keys(part->doomed));
+            if (part->erase) TRY(part->erase());
+        }
+        // No query finds what Kafka's DeleteRecords has hidden, or the staged batches of transactions that have ended.
+        for (const Part& part : parts_)
+            if (part.doomed.kind == "stream")
+                TRY(log_entry(log::Erase{part.doomed.id, log::Erase::Step::hidden_events}));
+        TRY(log_entry(log::Erase{log::staging_stream, log::Erase::Step::hidden_events}));
+        for (Part& part : parts_) {
+            // Only for the answer, so the statement may be out of time by now.
+            const auto left = part.is_row_view ? search_.count(part.doomed.name) : Result<std::int64_t>(0);
+            if (left && left.value() > 0) {
+                part.doomed.count = std::max<std::int64_t>(part.doomed.count.value_or(0) - left.value(), 0);
+                part.doomed.note = "not reached: " + std::to_string(left.value()) +
+                                   " rows that follow from other rows, or that came meanwhile";
+            }
+            deleted += part.doomed.count.value_or(0);
+        }
+        const std::string text(cut_utf8(sql::without_literals(run_.request.text), log::Author::text_bytes_max));
+        const Doomed& target = parts_[0].doomed;
+        const apply::ViewPtr flow = all_->flow(streams_.empty() ? target.name : streams_[0]);
+        const bool is_view = flow != nullptr && flow->id == target.id && flow->kind == apply::FlowKind::view;
+        return log_entry(log::ObjectPut{apply::deletion_kind_name,
+                                        "",
+                                        {run_.caller.name, target.name, text, std::to_string(deleted),
+                                         std::to_string((is_view ? flow->stream : target.id).packed())}});
+    }
+
+    // ---- The answer
+
+    void wait_for_nodes(LogIndex index) {
+        if (!run_.context.cluster_state) return;
+        Clock& clock = run_.context.clock;
+        const std::int64_t until_us = std::min(run_.request.deadline_us(), clock.monotonic_us() + purge_patience_us);
+        std::vector<cluster::NodeState> nodes;
+        const auto is_away = [](const cluster::NodeState& node) { return node.role == "away"; };
+        for (;; pause_deletion()) {
+            nodes = run_.context.cluster_state().nodes;
+            std::erase_if(nodes, [index](const cluster::NodeState& node) { return node.scrub.erased >= index.value; });
+            if (std::ranges::all_of(nodes, is_away) || clock.monotonic_us() >= until_us || run_.context.stopping) break;
+        }
+        for (const cluster::NodeState& node : nodes)
+            parts_.push_back({{node.name,
+                               "node",
+                               {},
+                               {},
+                               "not done yet: it has to " + node.erasure_left() + ". See sys.deletions"}});
+    }
+
+    query::QuerySummary answer(LogIndex index) const {
+        query::QuerySummary summary{index};
+        const auto text = [](std::string_view one) { return one.empty() ? store::Value() : store::Value::of(one); };
+        if (run_.request.has_no_rows) {
+            summary.rows = parts_[0].doomed.count.value_or(0);
+            for (const Part& part : parts_) {
+                const Doomed& of = part.doomed;
+                const std::string count = of.count ? std::to_string(*of.count) : "";
+                summary.warnings.push_back(of.name + " (" + of.kind + "): " + count +
+                                           (of.count && !of.note.empty() ? "; " : "") + of.note);
+            }
+            return summary;
+        }
+        (void)run_.sink.columns({{"relation", "TEXT"}, {"kind", "TEXT"}, {"deleted", "INTEGER"}, {"note", "TEXT"}});
+        for (const Part& part : parts_) {
+            const Doomed& of = part.doomed;
+            (void)run_.sink.row(
+                {text(of.name), text(of.kind), of.count ? store::Value::of(*of.count) : store::Value(), text(of.note)});
+            summary.rows++;
+        }
+        return summary;
+    }
+
+    const Run& run_;
+    const sql::DeleteRows& statement_;
+    const query::QueryLog::Running& listed_;
+    shard::Handle& home_;
+    DeleteSearch search_;
+    std::shared_ptr<const catalog::CatalogSnapshot> all_, visible_;
+    std::vector<Part> parts_;           // the target's is the first
+    std::vector<ObjectId> reached_;     // the target, and the flows below it
+    std::vector<std::string> streams_;  // that lose events or dead letters
+    bool has_changed_ = false;
+};
+
+}  // namespace
+
+Outcome perform(const Run& run, const sql::DeleteRows& statement) {
+    query::QueryLog::Running listed(run.context.queries.log(), run.context.clock, asker_of(run.caller),
+                                    sql::without_literals(run.request.text), run.request.arrived_us);
+    Deletion deletion(run, statement, listed);
+    Result<query::QuerySummary> summary = deletion.perform();
+    // An error's text may quote the condition.
+    (void)listed.end(summary ? Status() : Error{summary.error().code, errc_name(summary.error().code)});
+    if (summary || !deletion.has_changed()) return {std::move(summary), Cause::statement, deletion.has_changed()};
+    Error error = std::move(summary).error();
+    error.detail += "; the DELETE may be done in part: send it again";
+    return {std::move(error), Cause::statement, true};
+}
+
+}  // namespace weir::statement

@@ -1,0 +1,214 @@
+#include "statement/detail/delete_search.h"
+
+#include "apply/tables.h"
+#include "base/ascii.h"
+#include "sql/rewrite.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+
+namespace weir::statement {
+namespace {
+
+using Values = std::vector<store::Value>;
+
+constexpr std::size_t quoted_value_bytes_min = 3;  // shorter texts are part of almost any message
+constexpr std::size_t quoted_values_max = 1'000;
+
+class EachRow final : public query::ResultSink {
+  public:
+    explicit EachRow(const std::function<void(const Values&)>& on_row) : on_row_(on_row) {}
+    bool columns(const std::vector<query::QueryColumn>&) override { return true; }
+    bool row(const Values& values) override {
+        on_row_(values);
+        return true;
+    }
+
+  private:
+    const std::function<void(const Values&)>& on_row_;
+};
+
+std::string member_of_raw(const std::string& path) {
+    return "iif(json_valid(raw), raw, NULL) ->> " + sql::quote_string(path);
+}
+
+}  // namespace
+
+DeleteSearch::DeleteSearch(const Run& run, const sql::DeleteRows& deletion)
+    : run_(run), deletion_(deletion), request_(run.request) {
+    request_.rows_max = deleted_rows_max;
+    request_.stays_here = true;
+    request_.on_read = nullptr;
+    for (sql::Token token = sql::next_token(deletion.condition, 0); token.kind != sql::TokenKind::end;
+         token = sql::next_token(deletion.condition, token.end())) {
+        if (token.is_name()) names_.insert(lower_ascii(sql::token_value(token)));
+        if (token.kind != sql::TokenKind::string) continue;
+        // Without the wildcards of LIKE.
+        const std::string text = sql::token_value(token);
+        const std::size_t first = std::min(text.find_first_not_of('%'), text.size());
+        values_.insert(text.substr(first, text.find_last_not_of('%') + 1 - first));
+    }
+    for (const query::OwnedValue& parameter : request_.parameters)
+        values_.insert(parameter.text);
+    std::erase_if(values_, [](const std::string& value) { return value.size() < quoted_value_bytes_min; });
+}
+
+bool DeleteSearch::names(std::string_view column) const {
+    return names_.contains(lower_ascii(column));
+}
+
+// Every relation has the name that the condition may use for its columns.
+std::string DeleteSearch::from(const std::string& table) const {
+    return " FROM " + table + " AS " + sql::quoted_name(deletion_.name) + " WHERE ";
+}
+
+// The condition stands between the two texts, and only once, because it may have parameters.
+Status DeleteSearch::select(const std::string& before, const std::string& after, const OnRow& on_row,
+                            const query::TableRows* table) {
+    // A search that is behind would miss events, so it waits for all of them or fails.
+    shard::Handle& home = run_.context.catalog.home();
+    request_.min_index = {{home.id(), home.committed()}};
+    EachRow rows(on_row);
+    const Run search{run_.context, run_.caller, request_, rows, false, table};
+    auto summary = read_rows(search, run_.context.queries, before + '(' + deletion_.condition + ')' + after, rows);
+    if (summary && summary.value().truncated)
+        return Error{Errc::too_large, "one DELETE removes at most " + std::to_string(deleted_rows_max) +
+                                          " rows of a relation; nothing was deleted: split it, for example by time"};
+    if (summary) return {};
+    Error error = std::move(summary).error();
+    const std::int64_t within = error.position - std::ssize(before) - 1;
+    error.position =
+        within >= 0 && within <= std::ssize(deletion_.condition) ? deletion_.condition_position + within : -1;
+    return error;
+}
+
+// A row is a partition, an offset, and perhaps the message of a dead letter.
+Status DeleteSearch::select_offsets(const std::string& before, const std::string& after, Doomed& doomed) {
+    TRY(select(before, after, [&](const Values& row) {
+        doomed.offsets.emplace_back(static_cast<PartitionNo>(row[0].integer), row[1].integer);
+        if (row.size() > 2 && row[2].text.size() >= quoted_value_bytes_min && values_.size() < quoted_values_max)
+            values_.emplace(row[2].text);
+    }));
+    std::ranges::sort(doomed.offsets);
+    doomed.offsets.erase(std::unique(doomed.offsets.begin(), doomed.offsets.end()), doomed.offsets.end());
+    return {};
+}
+
+Status DeleteSearch::find_events(Doomed& doomed) {
+    TRY(select_offsets("SELECT _partition, _offset" + from(sql::quoted_name(doomed.name)), "", doomed));
+    doomed.count = std::ssize(doomed.offsets);
+    return {};
+}
+
+// Those that match, and all others of the rows that match.
+Status DeleteSearch::find_changes(const record::Stream& table, Doomed& doomed) {
+    const std::string changes = sql::quoted_name(table.name + std::string(apply::changes_suffix));
+    std::string key;
+    for (const int column : table.primary_key)
+        key +=
+            (key.empty() ? "" : ", ") + sql::quoted_name(table.schema.columns[static_cast<std::size_t>(column)].name);
+    TRY(select_offsets("SELECT _partition, _offset" + from(changes), "", doomed));
+    return select_offsets("SELECT _partition, _offset FROM " + changes + " WHERE (" + key + ") IN (SELECT " + key +
+                              from(sql::quoted_name(table.name)),
+                          ")", doomed);
+}
+
+Status DeleteSearch::find_rows(Doomed& doomed, const record::Stream* shape) {
+    // State without a row has NULL in the columns that are not part of its key, which must not count as a match.
+    std::string is_known = "TRUE";
+    for (std::size_t c = 0; shape != nullptr && c < shape->schema.columns.size(); ++c)
+        if (const std::string& column = shape->schema.columns[c].name; names(column))
+            is_known += " AND " + sql::quoted_name(column) + " IS NOT NULL";
+    const record::FingerprintKey secret = run_.context.catalog.home().fingerprint_key();
+    std::int64_t rows = 0;
+    TRY(select("SELECT _row_key, _is_state" + from(sql::quoted_name(doomed.name + std::string(apply::keys_suffix))),
+               " AND (_is_state = 0 OR " + is_known + ")", [&](const Values& row) {
+                   doomed.keys.push_back(record::fingerprint(secret, row[0].text));
+                   rows += 1 - row[1].integer;
+               }));
+    std::ranges::sort(doomed.keys);
+    doomed.count = doomed.count.value_or(rows);
+    return {};
+}
+
+Result<std::int64_t> DeleteSearch::count(const std::string& name) {
+    std::int64_t rows = 0;
+    TRY(select("SELECT count(*)" + from(sql::quoted_name(name)), "",
+               [&rows](const Values& row) { rows = row[0].integer; }));
+    return rows;
+}
+
+Status DeleteSearch::find_dead_letters(Doomed& doomed) {
+    TRY(select_offsets("SELECT -1, id, message" + from(sql::quoted_name(doomed.name)), "", doomed));
+    doomed.count = std::ssize(doomed.offsets);
+    return {};
+}
+
+// The columns that the condition names, read from the JSON in `raw`. Each is NULL where its value does not fit.
+std::string DeleteSearch::columns_from_json(const record::Stream& relation) const {
+    const sql::TableShape shape = sql::stream_shape(deletion_.name, relation.schema);
+    std::string list, payload = "$";
+    for (std::size_t c = 0; c < relation.schema.columns.size(); ++c) {
+        const record::Column& column = relation.schema.columns[c];
+        if (column.name == "payload") payload = column.path_text;
+        if (!names(column.name)) continue;
+        // A sink's row has the names of the columns, where an event has their paths.
+        std::string value = member_of_raw("$." + sql::quoted_name(column.name));
+        if (column.source == record::ColumnSource::key) value = "key";
+        if (column.source == record::ColumnSource::value && column.path_text.starts_with('$'))
+            value = "coalesce(" + member_of_raw(column.path_text) + ", " + value + ")";
+        const std::string type = sql::shown_type(shape.columns[c].second);
+        if (!type.empty() && type != "BLOB") value = "TRY_CAST(" + value + " AS " + type + ")";
+        list += ", " + value + " AS " + sql::quoted_name(column.name);
+    }
+    const auto query = sql::rewrite_query("SELECT 1" + from(sql::quoted_name(shape.name)) + deletion_.condition,
+                                          [&shape](std::string_view) { return &shape; });
+    for (const sql::Member& member : query ? query.value().members : std::vector<sql::Member>())
+        list += ", " + member_of_raw(payload + '.' + member.name) + " AS " + sql::quoted_name(member.name);
+    return list + ", raw AS _value, key AS _key";
+}
+
+Status DeleteSearch::find_dead_letters(const record::Stream& stream, Doomed& doomed) {
+    const std::string letters = " FROM " + sql::quoted_name(doomed.name);
+    std::int64_t all = 0, parsed = 0;
+    const OnRow take_counts = [&](const Values& row) {
+        all = row[0].integer;
+        parsed = row[1].integer;
+    };
+    EachRow counts(take_counts);
+    Request request = request_;
+    request.parameters.clear();
+    TRY(read_rows({run_.context, run_.caller, request, counts}, run_.context.queries,
+                  "SELECT count(*), count(*) FILTER (WHERE json_valid(raw))" + letters, counts));
+    if (all == 0) return {};
+    Status found = Error{Errc::invalid_argument, "the condition is about offsets"};
+    if (!names_places()) {
+        found = select_offsets(
+            "SELECT -1, _id, _message" + from("(SELECT id AS _id, message AS _message, received_at AS _append_time" +
+                                              columns_from_json(stream) + letters + " WHERE json_valid(raw))"),
+            "", doomed);
+    }
+    if (!found && found.error().code != Errc::invalid_argument) return found;
+    if (found) doomed.count = std::ssize(doomed.offsets);
+    if (found && parsed == all) return {};
+    doomed.note =
+        "not reached: " + (found ? std::to_string(all - parsed) + " that are not JSON" : found.error().detail) +
+        ". Use DELETE FROM " + sql::quoted_if_needed(doomed.name) + " WHERE raw LIKE '%...%'";
+    return {};
+}
+
+Result<std::vector<std::int64_t>> DeleteSearch::find_letters(const record::Stream& relation,
+                                                             const ConnectorCopies& sink) {
+    std::vector<std::int64_t> numbers;
+    if (sink.letters.empty() || names_places()) return numbers;
+    query::TableRows table{"sys.letters", query::typed_columns("number INTEGER, raw TEXT, key TEXT"), {}};
+    for (const ConnectorCopies::Letter& letter : sink.letters)
+        table.rows.push_back({query::number_or_null(letter.number), query::text_or_null(letter.json), {}});
+    TRY(select(
+        "SELECT _number" + from("(SELECT number AS _number" + columns_from_json(relation) +
+                                " FROM sys.letters WHERE json_valid(raw))"),
+        "", [&numbers](const Values& row) { numbers.push_back(row[0].integer); }, &table));
+    return numbers;
+}
+
+}  // namespace weir::statement

@@ -1,0 +1,68 @@
+// The first half of DELETE: queries that find what the condition names. They change no data.
+#pragma once
+
+#include "apply/definitions.h"
+#include "record/fingerprint.h"
+#include "statement/detail/run.h"
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::statement {
+
+constexpr std::int64_t deleted_rows_max = 1'000'000;  // of one relation, in one statement
+
+// What goes from one relation, and its row in the answer.
+struct Doomed {
+    std::string name;
+    std::string kind;
+    ObjectId id = {};                        // of its stream or flow
+    std::optional<std::int64_t> count = {};  // none: it is not reached
+    std::string note = {};
+    std::vector<std::pair<PartitionNo, std::int64_t>> offsets = {};  // ascending, each once
+    std::vector<record::Fingerprint> keys = {};
+};
+
+// Errors of all searches: those of queries, with positions in the DELETE; too_large.
+class DeleteSearch {
+  public:
+    // Both outlive it.
+    DeleteSearch(const Run& run, const sql::DeleteRows& deletion);
+
+    // Each adds to `doomed`, whose name it searches.
+    Status find_events(Doomed& doomed);
+    Status find_changes(const record::Stream& table, Doomed& doomed);
+    Status find_rows(Doomed& doomed, const record::Stream* shape);  // null: late rows. The keys must be listed
+    Status find_dead_letters(Doomed& doomed);                       // by the columns of dead letters
+    Status find_dead_letters(const record::Stream& stream, Doomed& doomed);
+    Result<std::int64_t> count(const std::string& name);
+    // The numbers of those that the condition names, as events or rows of `relation`.
+    Result<std::vector<std::int64_t>> find_letters(const record::Stream& relation, const ConnectorCopies& sink);
+
+    // The condition is about places, which mean other events in another stream.
+    bool names_places() const { return names("_partition") || names("_offset"); }
+    // Texts of the condition, and error messages of the dead letters that were found.
+    std::vector<std::string> quoted_values() const { return {values_.begin(), values_.end()}; }
+
+  private:
+    using OnRow = std::function<void(const std::vector<store::Value>&)>;
+
+    bool names(std::string_view column) const;
+    std::string from(const std::string& table) const;
+    std::string columns_from_json(const record::Stream& relation) const;
+    Status select(const std::string& before, const std::string& after, const OnRow& on_row,
+                  const query::TableRows* table = nullptr);
+    Status select_offsets(const std::string& before, const std::string& after, Doomed& doomed);
+
+    const Run& run_;
+    const sql::DeleteRows& deletion_;
+    Request request_;
+    std::set<std::string> names_, values_;  // the names in lower case
+};
+
+}  // namespace weir::statement
