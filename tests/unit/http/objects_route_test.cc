@@ -75,7 +75,7 @@ TEST_CASE("What a request to save or drop a query may say") {
     f(put(R"({"sql":"drop stream m"})"), 400,
       "may only read (SELECT, WITH, VALUES, EXPLAIN, SHOW): drop is not a read-only statement");
     f(put(R"({"sql":"SELECT 1; /* ; */ FLUSH v"})"), 400, "FLUSH is not a read-only statement");
-    f(put(R"({"sql":"DELETE FROM m"})"), 400, "only RETAIN removes events");
+    f(put(R"({"sql":"DELETE FROM m"})"), 400, "DELETE needs WHERE");
     f(put(R"({"sql":"SELEKT 1"})"), 400, "SELEKT");
     CHECK(door.catalog.saved.size() == 2);
     f(put(R"({"sql":"SHOW STREAMS; EXPLAIN SELECT 1;"})"), 200, "0:25");
