@@ -509,6 +509,8 @@ Result<std::int64_t> Applier::settle(bool force) {
     TRY(let_readers_in());  // before rows are added: readers wait for each other, not for these
     if (!recovered_ && applied_ >= options_.readable_from) {
         TRY(commit_rows(false));
+        rewrites_->recover();
+        if (unsettled_ && room) TRY(commit_rows(false));
         begin_reads(now_us);
     }
     if (recovered_ && leader_waits_ && applied_ >= *leader_waits_) answer_leader();
@@ -573,7 +575,6 @@ void Applier::begin_reads(std::int64_t now_us) {
     outputs_.applied(applied_);
     for (const auto& [id, stream] : streams_)
         if (!stream->ids_told) tell_known_ids(*stream);
-    rewrites_->recover();
     last_checkpoint_us_ = last_rows_us_ = now_us;
     // A long replay must not be repeated by the next crash.
     if (applied_.value > checkpointed_.value + replay_entries_max) checkpoint_wanted_ = true;

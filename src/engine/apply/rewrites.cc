@@ -9,6 +9,7 @@
 #include <atomic>
 #include <charconv>
 #include <functional>
+#include <iterator>
 #include <optional>
 #include <tuple>
 
@@ -17,8 +18,9 @@ namespace {
 
 constexpr std::uint64_t merged_bytes_max = 8 * limits::mib;
 // As in Kafka, a little that was just written is not compacted.
-constexpr std::uint64_t ripe_segment_bytes = limits::mib;
-constexpr std::int64_t rewrite_again_us = 10'000'000;
+constexpr std::uint64_t ripe_segment_bytes = 256 * limits::kib, ripe_journal_bytes = 16 * limits::kib;
+constexpr std::uint64_t replaced_bytes_kept = 16 * limits::mib;  // more start a checkpoint
+constexpr std::int64_t rewrite_again_us = 10'000'000, readers_look_us = 100'000;
 
 // Neighbours below the offset `below` become one while they are small. RETAIN cuts whole segments, so none may cover
 // more time than `options` allow.
@@ -38,6 +40,21 @@ void merge_small(std::vector<log::SegmentState>& stated, std::int64_t below, con
         both.last_append_ms = next.last_append_ms;
     }
     stated = std::move(merged);
+}
+
+// Of the files that begin after the index `after`, up to the index `through`.
+std::uint64_t journal_bytes(const log::JournalState& journal, LogIndex after, LogIndex through) {
+    std::uint64_t bytes = 0;
+    for (const log::JournalFileState& file : journal.files)
+        if (file.first_index > after && file.first_index <= through) bytes += file.bytes;
+    return bytes;
+}
+
+// Thinning writes the thinned files again too, so it waits until the others are worth that.
+bool is_worth_thinning(const log::JournalState& journal) {
+    const LogIndex thinned(journal.files.empty() ? 0 : journal.files.front().generation);
+    const std::uint64_t fresh = journal_bytes(journal, thinned, journal.sealed_through);
+    return fresh > 0 && fresh >= journal_bytes(journal, LogIndex(0), thinned) / 2;
 }
 
 // Their names begin with <from>-<to> (query/scan/column_file.h).
@@ -61,25 +78,31 @@ Status remove_column_files(os::Disk& disk, const std::string& dir, const std::ve
 
 // Whoever runs a step owns it while `is_running`.
 struct Applier::Rewrites::Job {
-    Job(Place of, log::Rewrite&& work, std::string columns)
-        : place(std::move(of)), rewrite(std::move(work)), columns_dir(std::move(columns)) {}
-
     void step(os::Disk& disk, const std::function<bool()>& may_go_on) {
-        auto stepped = rewrite.step(disk, [&] {
+        const auto go_on = [&] {
             return may_go_on() && !is_dropped ? Status() : Error{Errc::cancelled, "the rewrite was interrupted"};
-        });
-        made = stepped ? std::move(stepped).value() : std::vector<log::SegmentState>();
-        status = stepped ? remove_column_files(disk, columns_dir, made) : stepped.error();
-        if (!status && !made.empty()) status = disk.remove_tree(columns_dir);
+        };
+        if (rewrite) {
+            auto stepped = rewrite->step(disk, go_on);
+            made = stepped ? stepped.value() : std::vector<log::SegmentState>();
+            status = stepped ? remove_column_files(disk, dir, made) : stepped.error();
+            if (!status && !made.empty()) status = disk.remove_tree(dir);
+        } else {
+            auto thinned = log::thin_journal(disk, dir, journal, partitions, go_on);
+            status = thinned ? Status() : thinned.error();
+            if (thinned) journal = std::move(thinned).value();
+        }
         has_stepped = true;
         is_running = false;
         is_running.notify_all();
     }
 
-    const Place place;
-    log::Rewrite rewrite;
-    const std::string columns_dir;
+    Place place;
+    std::unique_ptr<log::Rewrite> rewrite;  // null: it thins the journal
+    std::string dir;                        // of the column files, or of the journal
     std::vector<log::SegmentState> made;
+    log::JournalState journal;
+    std::vector<log::PartitionFiles> partitions;
     Status status;
     bool has_stepped = false;  // and that was not adopted yet
     std::atomic<bool> is_running{false}, is_dropped{false};
@@ -188,6 +211,13 @@ Status Applier::Rewrites::compact(const log::Compact& compact, std::int64_t appe
                                          " keeps every version of a key. To compact it, first ALTER "
                                          "STREAM ... SET ('cleanup.policy' = 'compact')"};
     const Compaction compaction = compaction_of(stream, append_ms);
+    const log::JournalState& journal = stream.journal->state();
+    if (compact.partition == log::Compact::all_partitions ||
+        journal_bytes(journal, journal.sealed_through, journal.last_index) >= ripe_journal_bytes) {
+        stream.journal->seal();
+        self_.touch(stream);
+    }
+    to_thin_.try_emplace(compact.stream);
     for (PartitionNo p = 0; p < std::ssize(stream.partitions); p++) {
         log::PartitionLog& partition = stream.partition(p);
         if (compact.partition != p && compact.partition != log::Compact::all_partitions) continue;
@@ -240,12 +270,16 @@ void Applier::Rewrites::show(const Place& place) {
     Stream& stream = *self_.streams_.at(place.first);
     stream.touched_partitions.insert(place.second);
     self_.touch(stream);
-    self_.unsettled_ = true;
+    self_.unsettled_ = has_news_ = true;
 }
 
 // After a crash, the rows may tell of files that no checkpoint had listed.
 void Applier::Rewrites::recover() {
     for (const auto& [id, stream] : self_.streams_) {
+        if (stream->journal->state().sealed_through.value > 0) {
+            to_thin_.try_emplace(id);
+            show({id, 0});
+        }
         for (PartitionNo p = dead_letter_partition; p < std::ssize(stream->partitions); p++) {
             const log::RewriteState& state = stream->partition(p).rewrites();
             if (state.sealed_below > 0) show({id, p});
@@ -259,10 +293,56 @@ void Applier::Rewrites::begin(const Place& place) {
     log::RewriteOptions options{of.partition.index_interval, std::max(of.dedup_memory / 4, limits::mib),
                                 of.fingerprint_key};
     options.free_bytes_min = of.disk_min_bytes;
-    job_ = std::make_shared<Job>(
-        place, log::Rewrite(partition_dir(of.dir, place.first, place.second), find(place)->state(), options),
-        columns_dir(of.dir, place.first, place.second));
-    last_ = place;
+    job_ = std::make_shared<Job>();
+    job_->place = last_ = place;
+    job_->rewrite =
+        std::make_unique<log::Rewrite>(partition_dir(of.dir, place.first, place.second), find(place)->state(), options);
+    job_->dir = columns_dir(of.dir, place.first, place.second);
+}
+
+// A stream waits for its compactions, but only for one of each partition: they may follow each other without end.
+void Applier::Rewrites::begin_thinning() {
+    for (auto at = to_thin_.begin(); at != to_thin_.end() && !job_;) {
+        const auto found = self_.streams_.find(at->first);
+        if (found == self_.streams_.end() || !is_worth_thinning(found->second->journal->state())) {
+            at = to_thin_.erase(at);
+            continue;
+        }
+        const Stream& stream = *found->second;
+        const log::JournalState& journal = stream.journal->state();
+        const bool is_compacted =
+            std::ranges::all_of(stream.partitions, [](const auto& log) { return log->rewrites().waiting.empty(); });
+        const bool is_overdue = at->second.compactions >= stream.partitions.size();
+        if (at++->second.from_us > self_.clock_.monotonic_us() || !(is_compacted || is_overdue) ||
+            Flows::build_that_needs(stream) != nullptr)
+            continue;
+        job_ = std::make_shared<Job>();
+        job_->place = {stream.def->id, 0};
+        job_->dir = stream.dir + "/journal";
+        job_->journal = journal;
+        for (PartitionNo p = 0; p < std::ssize(stream.partitions); p++)
+            job_->partitions.push_back({partition_dir(self_.options_.dir, stream.def->id, p),
+                                        log::read_bound(find({stream.def->id, p})->state())});
+    }
+}
+
+// A query that began before a Compact would miss the keys whose last versions came after its snapshot. SQLite copies
+// its log only as far as the oldest reader has it, which tells when those queries have ended.
+void Applier::Rewrites::look_at_readers() {
+    const std::int64_t now_us = self_.clock_.monotonic_us();
+    if (now_us < awaited_.next_look_us || self_.in_transaction_ || !self_.may_copy_log()) return;
+    const auto copy = self_.database_->prepare("PRAGMA main.wal_checkpoint(PASSIVE)");
+    const Result<bool> has_row = copy ? copy.value()->step() : copy.error();
+    awaited_.next_look_us = now_us + readers_look_us;
+    if (!has_row || !has_row.value() || copy.value()->column(0).integer != 0) return;
+    const std::int64_t frames = copy.value()->column(1).integer, copied = copy.value()->column(2).integer;
+    if (copied == frames) {
+        read_from_ = self_.visible();
+        awaited_ = {};
+    } else if (copied >= awaited_.frames) {
+        read_from_ = std::max(read_from_, awaited_.index);
+        awaited_ = {self_.visible(), frames, awaited_.next_look_us};
+    }
 }
 
 // Partitions take turns, but a Remove goes before any that only has compactions. Readers must know of the gaps first.
@@ -271,7 +351,12 @@ void Applier::Rewrites::begin_next() {
     std::optional<std::tuple<bool, bool, Place>> best;
     for (const auto& [place, from_us] : due_) {
         const std::vector<log::Removal>& waiting = find(place)->rewrites().waiting;
-        if (now_us < from_us || waiting.front().index > self_.visible()) continue;
+        if (now_us < from_us || waiting.back().index > self_.visible()) continue;
+        const LogIndex last =
+            std::prev(std::ranges::find_if_not(waiting.begin() + 1, waiting.end(), &log::Removal::is_compaction))
+                ->index;
+        if (waiting.front().is_compaction() && last > read_from_) look_at_readers();
+        if (waiting.front().is_compaction() && last > read_from_) continue;
         const std::tuple rank(std::ranges::all_of(waiting, &log::Removal::is_compaction), place <= last_, place);
         if (!best || rank < *best) best = rank;
     }
@@ -281,15 +366,13 @@ void Applier::Rewrites::begin_next() {
 // What the job's last step has made. Errors: those of that step.
 Status Applier::Rewrites::adopt() {
     if (!std::exchange(job_->has_stepped, false)) return {};
+    if (!job_->rewrite) return adopt_thinned();
     const std::shared_ptr<Job> job = job_;
     log::PartitionLog* const partition = find(job->place);
-    if (partition == nullptr || !job->status || job->rewrite.is_done()) job_.reset();
+    if (partition == nullptr || !job->status || job->rewrite->is_done()) job_.reset();
     if (partition == nullptr) return {};  // its folder goes as a whole
-    const log::Removal& removal = job->rewrite.removal();
-    Replaced replaced{{},
-                      partition->bytes(),
-                      self_.counters_.checkpoints + (self_.checkpoint_running_ ? 2 : 1),
-                      removal.is_compaction() ? LogIndex(0) : removal.index};
+    const log::Removal& removal = job->rewrite->removal();
+    Replaced replaced{{}, partition->bytes(), next_checkpoint(), removal.is_compaction() ? LogIndex(0) : removal.index};
     const std::int64_t removed_before = partition->state().removed();
     for (const log::SegmentState& segment : job->made) {
         for (std::string& path : partition->adopt(segment))
@@ -301,18 +384,37 @@ Status Applier::Rewrites::adopt() {
     self_.counters_.rewritten_segments += job->made.size();
     self_.counters_.removed_records +=
         static_cast<std::uint64_t>(std::max<std::int64_t>(partition->state().removed() - removed_before, 0));
-    if (job->status && job->rewrite.is_done())
+    if (job->status && job->rewrite->is_done())
         std::erase_if(partition->rewrites().waiting,
                       [&removal](const log::Removal& one) { return one.number <= removal.number; });
+    if (!job_ && removal.is_compaction()) to_thin_[job->place.first].compactions++;
     show(job->place);
     self_.changed_beside_log_ = true;
     return job->status;
 }
 
-// At once: a reader that misses an old file goes on in the new one.
+Status Applier::Rewrites::adopt_thinned() {
+    const std::shared_ptr<Job> job = std::exchange(job_, nullptr);
+    if (find(job->place) == nullptr) return {};
+    Stream& stream = *self_.streams_.at(job->place.first);
+    to_thin_[stream.def->id] = {job->status ? 0 : self_.clock_.monotonic_us() + rewrite_again_us};
+    if (!job->status) return job->status;
+    if (Flows::build_that_needs(stream) != nullptr) {  // it has begun meanwhile, with the old files
+        for (const log::JournalFileState& file : job->journal.files)
+            (void)self_.disk_.remove(log::journal_path(job->dir, file));
+        return {};
+    }
+    replaced_.push_back({stream.journal->adopt(job->journal), 0, next_checkpoint(), LogIndex(0), true});
+    show(job->place);
+    self_.changed_beside_log_ = true;
+    return {};
+}
+
+// Segments go at once: a reader that misses an old one goes on in the new one.
 void Applier::Rewrites::unlink_replaced() {
     for (; !replaced_.empty() && replaced_.front().checkpoints <= self_.counters_.checkpoints; replaced_.pop_front()) {
-        const std::vector<std::string>& paths = replaced_.front().paths;
+        std::vector<std::string>& paths = replaced_.front().paths;
+        if (replaced_.front().is_journal) self_.unlink_later(std::exchange(paths, {}), false);
         for (const std::string& path : paths) {
             const Status gone = log::remove_log_file(self_.disk_, path);
             if (gone || gone.error().code == Errc::not_found) continue;
@@ -352,7 +454,9 @@ void Applier::Rewrites::settle() {
         is_awaited = is_awaited || one.removed_at != LogIndex(0);
     }
     const bool has_room = replaced_bytes < log::RewriteOptions().step_bytes;
-    if ((is_awaited || !has_room) && self_.changed_beside_log_) self_.checkpoint_wanted_ = true;
+    if ((is_awaited || replaced_bytes >= replaced_bytes_kept) && self_.changed_beside_log_)
+        self_.checkpoint_wanted_ = true;
+    if (may_work && has_room && !job_) begin_thinning();
     if (may_work && has_room && !job_) begin_next();
     if (may_work && has_room && job_) {
         job_->is_running = true;

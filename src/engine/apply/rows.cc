@@ -1,5 +1,6 @@
 // The row commit: one SQLite transaction with view rows, late rows, log ends, counters and the applied index.
 #include "apply/applier.h"
+#include "apply/detail/rewrites.h"
 #include "apply/detail/state.h"
 #include "apply/field_sampler.h"
 #include "apply/flows/build.h"
@@ -36,7 +37,7 @@ bool is_fixed_by_key(const stream::AggregationPlan& plan, std::size_t slot) {
 Status Applier::commit_rows(bool durable) {
     TRY(flush_logs());
     // SQLite may hold this index from before a restart, and not durably: a checkpoint must sync it all the same.
-    const bool writes = writes_rows() || (durable && applied_ == rows_index_);
+    const bool writes = writes_rows() || ((rewrites_->take_news() || durable) && applied_ == rows_index_);
     if (writes && (unsettled_ || durable || !row_changes_.empty())) {
         auto written = write_rows();
         if (!written) {

@@ -42,8 +42,7 @@ void add_stored_files(ObjectId id, const StreamRecord& stream, std::vector<Store
         }
     }
     for (const log::JournalFileState& one : stream.journal.files)
-        add(Kind::journal, log::journal_path(stream_dir("", id) + "/journal", one.first_index), one.bytes).journal =
-            one;
+        add(Kind::journal, log::journal_path(stream_dir("", id) + "/journal", one), one.bytes).journal = one;
     for (const auto* runs : {&stream.runs, &stream.past_runs})
         for (const dedup::RunState& run : *runs)
             add(Kind::run, dedup::run_path(stream_dir("", id) + "/dedup", run.number), 0).run = run;

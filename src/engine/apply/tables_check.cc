@@ -164,7 +164,9 @@ class Comparison {
     WantedTable journals() const {
         WantedTable table{"_journals", {"stream", "state"}, 1, {}};
         for (const auto& [id, stream] : records_.streams)
-            table.rows[{field(id)}] = {blob_field(stream.journal.encode())};
+            table.rows[{field(id)}] = {stream.journal.sealed_through.value > 0
+                                           ? std::string(any_value)  // thinned without an entry
+                                           : blob_field(stream.journal.encode())};
         return table;
     }
     WantedTable counters() const {

@@ -80,6 +80,12 @@ std::vector<StoredTable> make_stored_tables() {
          "main._objects o ON o.id = n.view LEFT JOIN (SELECT view, CASE WHEN count(*) = count(watermark) THEN "
          "min(watermark) END AS least FROM main._watermarks GROUP BY view) l ON l.view = n.view WHERE o.state NOT LIKE "
          "'stopped%' AND o.kind = 'view'"},
+        {"sys.compactions", RowsFrom::every_shard, Access::by_object,
+         typed_columns("stream TEXT, partition INTEGER, compacted_below INTEGER, tombstones_below INTEGER, removed "
+                       "INTEGER, waiting INTEGER"),
+         "SELECT o.name AS stream, r.partition AS partition, r.compacted_below AS compacted_below, r.tombstones_below "
+         "AS tombstones_below, r.removed AS removed, r.waiting AS waiting FROM main._objects o JOIN main._rewrites r "
+         "ON r.stream = o.id WHERE r.compacted_below > 0"},
         {"sys.resent", RowsFrom::every_shard, Access::by_object,
          typed_columns("stream TEXT, id INTEGER, resent_at TIMESTAMP"),
          "SELECT o.name AS stream, r.id AS id, r.time AS resent_at FROM main._objects o JOIN main._resent r ON "

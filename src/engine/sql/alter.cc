@@ -25,6 +25,8 @@ class AlterParser {
         alter_.if_exists = cursor_.accept({"IF", "EXISTS"});
         if (!alter_.if_exists && cursor_.accept({"IF"})) return cursor_.unexpected({"EXISTS"});
         alter_.name = TRY(cursor_.name("a stream after ALTER STREAM"));
+        alter_.compacts = cursor_.accept({"COMPACT"});
+        if (alter_.compacts) return std::move(alter_);
         alter_.is_swap = cursor_.accept({"SWAP", "WITH"});
         if (alter_.is_swap || cursor_.accept({"RENAME", "TO"})) {
             bool if_not_exists = false;
@@ -322,6 +324,7 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
 }
 
 Status settle_stream(AlterStream& statement, Format in_force) {
+    if (statement.compacts) TRY(require_format(in_force, Format::v4, "COMPACT"));
     if (statement.masks) TRY(require_format(in_force, Format::v4, "MASK"));
     if (!statement.new_name.empty()) TRY(require_format(in_force, Format::v4, "renaming a stream"));
     for (AlterStream::ColumnChange& change : statement.changes) {

@@ -235,6 +235,7 @@ struct AlterStream {
     std::optional<std::vector<record::Mask>> masks = {};
     std::string new_name = {};  // of RENAME TO or SWAP WITH, which stand alone
     bool is_swap = false;
+    bool compacts = false;  // COMPACT, which stands alone too
 };
 
 struct Insert {

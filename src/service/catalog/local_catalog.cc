@@ -632,6 +632,7 @@ Result<Changed> Local::alter(const sql::AlterStream& as_written) {
                      "there is no stream named " + as_written.name +
                          (is_view ? "; it is a view, so use CREATE OR REPLACE MATERIALIZED VIEW" : "")};
     }
+    if (as_written.compacts) return change(log::Compact{stream->id});
     if (!as_written.new_name.empty()) return rename(*stream, as_written);
     auto next = TRY(sql::altered(TRY(stream_of(*stream)), as_written));
     TRY(settle_defaults(next));

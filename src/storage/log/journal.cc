@@ -14,7 +14,7 @@
 namespace weir::log {
 namespace {
 
-constexpr std::uint8_t journal_state_version = 1;
+constexpr std::uint8_t journal_state_version = 1, sealed_journal_version = 2;  // the second needs format 4
 constexpr std::size_t record_prefix_bytes = 8;  // length and crc, not counted in the length
 constexpr std::size_t record_fixed_bytes = 25;  // index to batch count
 constexpr std::size_t record_batch_bytes = 16;
@@ -23,8 +23,9 @@ constexpr std::uint32_t record_batches_max = limits::entry_bytes_max / 64;
 constexpr std::size_t file_state_bytes = 32;
 constexpr std::size_t read_block_bytes = 256 * limits::kib;
 
-std::string journal_name(LogIndex index) {
-    return detail::numbered_name(index.value, ".jnl");
+std::string journal_name(const JournalFileState& file) {
+    return detail::numbered_name(file.first_index.value,
+                                 file.generation == 0 ? ".jnl" : '_' + std::to_string(file.generation) + ".jnl");
 }
 
 void encode_record(const JournalRecord& record, std::string& out) {
@@ -74,9 +75,18 @@ class FileJournal final : public Journal {
     std::size_t unsynced_files() const override { return unsynced_.files.size(); }
     std::vector<std::string> advance_start(LogIndex index) override;
     std::vector<std::string> advance_before(std::int64_t append_ms) override;
+    void seal() override {
+        CHECK(queue_.empty());
+        state_.sealed_through = state_.last_index;
+        file_.reset();
+    }
+    std::vector<std::string> adopt(const JournalState& thinned) override;
 
   private:
     std::vector<std::string> forget_first(std::size_t count);
+    bool has_open_file() const {
+        return !state_.files.empty() && state_.files.back().first_index > state_.sealed_through;
+    }
 
     // Records of one index stay in one file: else two files could have one name, and an index two places.
     struct Group {
@@ -99,14 +109,16 @@ class FileJournal final : public Journal {
 
 Status FileJournal::make_real() {
     for (const std::string& name : TRY(detail::names_in(disk_, dir_))) {
-        auto index = detail::parse_numbered_name(name, ".jnl");
-        if (!index || std::ranges::binary_search(state_.files, LogIndex(*index), {}, &JournalFileState::first_index))
-            continue;
+        const auto index = detail::parse_numbered_name(std::string_view(name).substr(0, detail::number_digits), "");
+        if (!index || !name.ends_with(".jnl")) continue;
+        const auto listed =
+            std::ranges::lower_bound(state_.files, LogIndex(*index), {}, &JournalFileState::first_index);
+        if (listed != state_.files.end() && journal_name(*listed) == name) continue;
         TRY(disk_.remove(dir_ + "/" + name));
         unsynced_.folders.insert(dir_);
     }
     for (const JournalFileState& file : state_.files)
-        TRY(detail::cut_file(disk_, dir_ + "/" + journal_name(file.first_index), file.bytes, unsynced_));
+        TRY(detail::cut_file(disk_, journal_path(dir_, file), file.bytes, unsynced_));
     return {};
 }
 
@@ -114,7 +126,7 @@ Status FileJournal::append(const JournalRecord& record) {
     if (record.index.value == 0 || record.index < last_index_ || record.index.value > INT64_MAX)
         return Error{Errc::invalid_argument, dir_ + ": a record of index " + std::to_string(record.index.value) +
                                                  " after one of " + std::to_string(last_index_.value)};
-    if (state_.files.empty() && record.index == state_.last_index)
+    if (!has_open_file() && record.index == state_.last_index)
         return Error{Errc::invalid_argument, dir_ + ": a record of index " + std::to_string(record.index.value) +
                                                  ", which retention has passed"};
     if (record.batches.size() > record_batches_max)
@@ -130,12 +142,12 @@ Status FileJournal::append(const JournalRecord& record) {
 
 Status FileJournal::flush() {
     if (queue_.empty()) return {};
-    std::vector<JournalFileState> written;  // [0] replaces the last file where there is one
+    std::vector<JournalFileState> written;  // [0] replaces the last file where that is open
     std::shared_ptr<os::File> file;
     JournalFileState at;
-    if (!state_.files.empty()) {
+    if (has_open_file()) {
         at = state_.files.back();
-        if (!file_) file_ = TRY(disk_.open(dir_ + "/" + journal_name(at.first_index), os::OpenMode::write));
+        if (!file_) file_ = TRY(disk_.open(journal_path(dir_, at), os::OpenMode::write));
         file = file_;
     }
     std::size_t begin = 0, end = 0;  // of the queue: what goes to `file` next
@@ -159,11 +171,11 @@ Status FileJournal::flush() {
             }
             if (!has_folder_) TRY(detail::make_folder(disk_, dir_, unsynced_));
             has_folder_ = true;
+            at = {group.index, 0, group.first_append_ms, group.last_append_ms, options_.generation};
             // A flush() that failed may have made and filled it before.
-            file = TRY(disk_.open(dir_ + "/" + journal_name(group.index), os::OpenMode::create));
+            file = TRY(disk_.open(journal_path(dir_, at), os::OpenMode::create));
             if (TRY(file->size()) > 0) TRY(file->truncate(0));
             unsynced_.folders.insert(dir_);
-            at = {group.index, 0, group.first_append_ms, group.last_append_ms};
         }
         at.last_append_ms = std::max(at.last_append_ms, group.last_append_ms);
         end = group.end;
@@ -171,7 +183,7 @@ Status FileJournal::flush() {
     TRY(write());
     written.push_back(at);
 
-    if (!state_.files.empty()) state_.files.pop_back();
+    if (has_open_file()) state_.files.pop_back();
     state_.files.insert(state_.files.end(), written.begin(), written.end());
     state_.last_index = last_index_;
     file_ = std::move(file);
@@ -195,10 +207,18 @@ std::vector<std::string> FileJournal::advance_before(std::int64_t append_ms) {
     return forget_first(count);
 }
 
+std::vector<std::string> FileJournal::adopt(const JournalState& thinned) {
+    CHECK(thinned.sealed_through <= state_.sealed_through);
+    const auto end = std::ranges::upper_bound(state_.files, thinned.sealed_through, {}, &JournalFileState::first_index);
+    std::vector<std::string> gone = forget_first(static_cast<std::size_t>(end - state_.files.begin()));
+    state_.files.insert(state_.files.begin(), thinned.files.begin(), thinned.files.end());
+    return gone;
+}
+
 std::vector<std::string> FileJournal::forget_first(std::size_t count) {
     std::vector<std::string> gone;
     for (std::size_t i = 0; i < count; i++)
-        gone.push_back(dir_ + "/" + journal_name(state_.files[i].first_index));
+        gone.push_back(journal_path(dir_, state_.files[i]));
     state_.files.erase(state_.files.begin(), state_.files.begin() + static_cast<std::ptrdiff_t>(count));
     if (state_.files.empty()) file_.reset();
     return gone;
@@ -209,9 +229,9 @@ std::vector<std::string> FileJournal::forget_first(std::size_t count) {
 class FileJournalReader final : public JournalReader {
   public:
     FileJournalReader(os::Disk& disk, std::string dir, const JournalState& bound, LogIndex from, JournalPlace place)
-        : disk_(disk), dir_(std::move(dir)), files_(bound.files), from_(from) {
+        : disk_(disk), dir_(std::move(dir)), files_(bound.files), from_(from), sealed_through_(bound.sealed_through) {
         const auto known = std::ranges::find(files_, place.file, &JournalFileState::first_index);
-        if (known != files_.end() && place.position <= known->bytes) {
+        if (known != files_.end() && known->generation == place.generation && place.position <= known->bytes) {
             files_.erase(files_.begin(), known);
             first_position_ = place.position;
             return;
@@ -222,10 +242,10 @@ class FileJournalReader final : public JournalReader {
     }
 
     JournalPlace place() const override {
-        if (file_) return {files_[at_file_].first_index, position_ + at_};
-        if (at_file_ < files_.size()) return {files_[at_file_].first_index, first_position_};
         if (files_.empty()) return {};
-        return {files_.back().first_index, files_.back().bytes};
+        if (at_file_ >= files_.size())
+            return {files_.back().first_index, files_.back().bytes, files_.back().generation};
+        return {files_[at_file_].first_index, file_ ? position_ + at_ : first_position_, files_[at_file_].generation};
     }
 
     Result<std::optional<JournalRecord>> next() override {
@@ -243,7 +263,7 @@ class FileJournalReader final : public JournalReader {
     os::Disk& disk_;
     const std::string dir_;
     std::vector<JournalFileState> files_;
-    const LogIndex from_;
+    const LogIndex from_, sealed_through_;
     std::size_t at_file_ = 0;
     std::uint64_t first_position_ = 0;  // where reading begins in the next file that is opened
 
@@ -256,7 +276,7 @@ class FileJournalReader final : public JournalReader {
 };
 
 Status FileJournalReader::open_file() {
-    path_ = dir_ + "/" + journal_name(files_[at_file_].first_index);
+    path_ = journal_path(dir_, files_[at_file_]);
     auto opened = disk_.open(path_, os::OpenMode::read);
     if (!opened) {
         if (opened.error().code != Errc::not_found) return opened.error();
@@ -344,6 +364,7 @@ Result<std::optional<JournalRecord>> FileJournalReader::step() {
         JournalRecord record = TRY(decode(body, position));
         last_index_ = record.index;
         at_ += bytes;
+        if (record.kind == JournalKind::tick && record.index <= sealed_through_) continue;
         if (record.index >= from_) return std::optional<JournalRecord>(std::move(record));
     }
 }
@@ -355,7 +376,9 @@ Result<std::optional<JournalRecord>> FileJournalReader::step() {
 std::string JournalState::encode() const {
     std::string out;
     WireWriter w(out);
-    w.u8(journal_state_version);
+    const bool is_sealed = sealed_through.value > 0;
+    w.u8(is_sealed ? sealed_journal_version : journal_state_version);
+    if (is_sealed) w.u64(sealed_through.value);
     w.u64(last_index.value);
     w.u32(static_cast<std::uint32_t>(files.size()));
     for (const JournalFileState& file : files) {
@@ -363,6 +386,7 @@ std::string JournalState::encode() const {
         w.u64(file.bytes);
         w.i64(file.first_append_ms);
         w.i64(file.last_append_ms);
+        if (is_sealed) w.u64(file.generation);
     }
     return out;
 }
@@ -376,10 +400,13 @@ Result<JournalState> JournalState::decode(std::string_view bytes) {
     const Error bad{Errc::corrupt, "cannot decode the checkpoint's journal state"};
     WireReader r(bytes);
     JournalState state;
-    if (r.u8() != journal_state_version) return bad;
+    const std::uint8_t version = r.u8();
+    const bool is_sealed = version == sealed_journal_version;
+    if (version != journal_state_version && !is_sealed) return bad;
+    if (is_sealed) state.sealed_through = LogIndex(r.u64());
     state.last_index = LogIndex(r.u64());
     const std::uint32_t count = r.u32();
-    if (!r.ok() || r.left() != std::size_t{count} * file_state_bytes) return bad;
+    if (!r.ok() || r.left() != std::size_t{count} * (file_state_bytes + (is_sealed ? 8 : 0))) return bad;
     state.files.resize(count);
     LogIndex floor;
     for (JournalFileState& file : state.files) {
@@ -387,10 +414,12 @@ Result<JournalState> JournalState::decode(std::string_view bytes) {
         file.bytes = r.u64();
         file.first_append_ms = r.i64();
         file.last_append_ms = r.i64();
+        if (is_sealed) file.generation = r.u64();
         if (file.first_index <= floor || file.bytes == 0 || file.bytes > INT64_MAX) return bad;
         floor = file.first_index;
     }
-    if (floor > state.last_index || state.last_index.value > INT64_MAX) return bad;
+    if (is_sealed && state.sealed_through.value == 0) return bad;
+    if (std::max(floor, state.sealed_through) > state.last_index || state.last_index.value > INT64_MAX) return bad;
     return state;
 }
 
@@ -413,8 +442,8 @@ Result<std::unique_ptr<JournalReader>> JournalReader::open(os::Disk& disk, std::
         std::make_unique<FileJournalReader>(disk, std::move(dir), bound, from, place));
 }
 
-std::string journal_path(const std::string& dir, LogIndex first_index) {
-    return dir + "/" + journal_name(first_index);
+std::string journal_path(const std::string& dir, const JournalFileState& file) {
+    return dir + "/" + journal_name(file);
 }
 
 }  // namespace weir::log

@@ -1,6 +1,6 @@
 // A stream's journal: what the log knows and a Kafka batch cannot hold. One record an entry that touched the stream.
 //
-//   <dir>/<first index, 20 digits>.jnl
+//   <dir>/<first index, 20 digits>.jnl, or <first index>_<generation>.jnl once it was thinned (rewrite.h)
 //   record: length u32 | crc u32 | index u64 | append_time i64 | definition_version u32 | kind u8 | batch count u32 |
 //           {partition i32 | count u32 | base_offset i64}...
 //   kind: 0 data; 1 tick (no batches); 2 flush of a view: one "batch" of partition journal_view_mark and count 0, whose
@@ -46,17 +46,21 @@ struct JournalFileState {
     std::uint64_t bytes = 0;
     std::int64_t first_append_ms = 0;  // append time of its first record (roll by age)
     std::int64_t last_append_ms = 0;   // latest append time of its records (retention)
+    std::uint64_t generation = 0;      // of a thinned file: the journal's sealed_through then
 };
 struct JournalState {
     std::vector<JournalFileState> files;  // ascending; none is empty
     LogIndex last_index;                  // of the last record ever; 0 when there was none
+    // Set by compaction. The files up to this index get no more records, and each node thins them when it has time.
+    // Readers skip their ticks, so that it makes no difference to a flow how far a node has come.
+    LogIndex sealed_through = LogIndex(0);
     // Of the first record that is still there; nullopt: there is none.
     std::optional<LogIndex> first_index() const;
     std::string encode() const;
     static Result<JournalState> decode(std::string_view bytes);
 };
 
-std::string journal_path(const std::string& dir, LogIndex first_index);
+std::string journal_path(const std::string& dir, const JournalFileState& file);
 
 // Where files end decides what retention can cut, so replicas of one log must agree on both.
 struct JournalOptions {
@@ -64,6 +68,7 @@ struct JournalOptions {
     // A record of a new index begins a new file when it is appended this long or longer after the open file's first
     // record. Less than 1 counts as 1.
     std::int64_t file_ms = INT64_MAX;
+    std::uint64_t generation = 0;  // of new files
 };
 
 class Journal {
@@ -92,6 +97,9 @@ class Journal {
     // unlinks them after the next checkpoint. The last file may be among them: the next record begins a new one. Flush
     // before: while records are queued the last file stays.
     virtual std::vector<std::string> advance_before(std::int64_t append_ms) = 0;
+    virtual void seal() = 0;  // the next record begins a new file. Flush before
+    // The files of `thinned` take the place of those up to its sealed_through. Returns paths, as advance_start() does.
+    virtual std::vector<std::string> adopt(const JournalState& thinned) = 0;
 };
 
 // Where a reader stands, so that a later one goes on there without a search through the file. No promise: where the
@@ -99,6 +107,7 @@ class Journal {
 struct JournalPlace {
     LogIndex file;  // its first index; 0: no place
     std::uint64_t position = 0;
+    std::uint64_t generation = 0;
 };
 
 // Reads records from the first with index >= `from`, up to the journal's state (bound by files and bytes). Where

@@ -5,6 +5,8 @@
 #include "log/segment_file.h"
 
 #include <algorithm>
+#include <memory>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <unordered_map>
@@ -106,7 +108,114 @@ class RewrittenFile {
     OpenIndexRange range_;
 };
 
+// Tells of ascending batches of a partition whether any of their records is left.
+class LeftBatches {
+  public:
+    Result<bool> has(os::Disk& disk, const PartitionFiles& of, const JournalBatch& batch) {
+        if (batch.base_offset + batch.count <= of.bound.start_offset) return false;
+        const ReadRange range{.aside = true, .block_bytes = 64 * limits::kib, .reports_damage = false};
+        if (!reader_) reader_ = TRY(PartitionReader::open(disk, of.dir, of.bound, range, true));
+        while (base_offset_ < batch.base_offset) {
+            const auto bytes = TRY(reader_->next());
+            base_offset_ = INT64_MAX;
+            if (!bytes) break;
+            const record::BatchHeader header = TRY(record::read_batch(*bytes)).header;
+            base_offset_ = header.count > 0 ? std::int64_t{header.base_offset} : -1;
+        }
+        return base_offset_ < batch.base_offset + batch.count;
+    }
+
+  private:
+    std::unique_ptr<PartitionReader> reader_;
+    std::int64_t base_offset_ = -1;  // of the next batch that has records
+};
+
+class JournalThinner {
+  public:
+    JournalThinner(os::Disk& disk, const std::vector<PartitionFiles>& partitions, Journal& out)
+        : disk_(disk), partitions_(partitions), out_(out), left_(partitions.size()), last_(partitions.size()) {}
+
+    Status write(const std::string& dir, const JournalState& state, const Rewrite::GoOn& go_on) {
+        for (const bool writes : {false, true}) {
+            const auto records = TRY(JournalReader::open(disk_, dir, state, LogIndex(0)));
+            for (std::uint64_t count = 1;; count++) {
+                const auto next = records->next();  // without TRY: g++ 12 takes the moved optional for uninitialised
+                if (!next) return next.error();
+                const std::optional<JournalRecord>& record = next.value();
+                if (!record) break;
+                TRY(go_on());
+                TRY(writes ? add(*record) : note(*record, dir));
+                if (count % flushed_records == 0) TRY(out_.flush());
+            }
+        }
+        TRY(end_run());
+        TRY(out_.flush());
+        return out_.sync();
+    }
+
+  private:
+    static constexpr std::uint64_t flushed_records = 4096, run_offsets_max = 1 << 20;
+
+    Status note(const JournalRecord& record, const std::string& dir) {
+        for (const JournalBatch& batch : record.batches) {
+            if (batch.partition >= std::ssize(last_))
+                return Error{Errc::corrupt, dir + " names partition " + std::to_string(batch.partition)};
+            if (batch.partition >= 0) last_[static_cast<std::size_t>(batch.partition)] = record.index;
+        }
+        return {};
+    }
+
+    Status add(const JournalRecord& record) {
+        bool stays = record.kind != JournalKind::data;
+        std::uint64_t offsets = 0;
+        for (const JournalBatch& batch : record.batches) {
+            if (batch.partition < 0) continue;
+            const auto p = static_cast<std::size_t>(batch.partition);
+            stays = stays || last_[p] == record.index || TRY(left_[p].has(disk_, partitions_[p], batch));
+            offsets += batch.count;
+        }
+        if (stays || run_offsets_ + offsets > run_offsets_max) TRY(end_run());
+        if (stays) return out_.append(record);
+        run_ = {record.index, record.append_time_ms, record.definition_version, record.kind, std::move(run_.batches)};
+        run_offsets_ += offsets;
+        for (const JournalBatch& batch : record.batches) {
+            const auto same = std::ranges::find(run_.batches, batch.partition, &JournalBatch::partition);
+            if (same != run_.batches.end())
+                same->count += batch.count;
+            else if (batch.partition >= 0)
+                run_.batches.push_back(batch);
+        }
+        return {};
+    }
+
+    Status end_run() {
+        run_offsets_ = 0;
+        const JournalRecord run = std::exchange(run_, {});
+        return run.batches.empty() ? Status() : out_.append(run);
+    }
+
+    os::Disk& disk_;
+    const std::vector<PartitionFiles>& partitions_;
+    Journal& out_;
+    std::vector<LeftBatches> left_;  // by partition
+    std::vector<LogIndex> last_;     // likewise
+    JournalRecord run_;
+    std::uint64_t run_offsets_ = 0;
+};
+
 }  // namespace
+
+Result<JournalState> thin_journal(os::Disk& disk, const std::string& dir, JournalState state,
+                                  const std::vector<PartitionFiles>& partitions, const Rewrite::GoOn& go_on) {
+    std::erase_if(state.files, [&](const JournalFileState& file) { return file.first_index > state.sealed_through; });
+    const auto out = Journal::begin(disk, dir, {}, {.generation = state.sealed_through.value});
+    const Status written = JournalThinner(disk, partitions, *out).write(dir, state, go_on);
+    state.files = out->state().files;
+    if (written) return state;
+    for (const JournalFileState& file : state.files)
+        (void)disk.remove(journal_path(dir, file));
+    return written.error();
+}
 
 Rewrite::Rewrite(std::string dir, PartitionState state, RewriteOptions options)
     : dir_(std::move(dir)), state_(std::move(state)), options_(options) {

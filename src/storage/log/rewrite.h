@@ -11,6 +11,7 @@
 
 #include "base/limits.h"
 #include "base/result.h"
+#include "log/journal.h"
 #include "log/partition.h"
 #include "os/disk.h"
 #include "record/batch.h"
@@ -62,5 +63,17 @@ class Rewrite {
     std::vector<std::size_t> first_records_;  // of a compaction: by segment, its place in outdated_; then the end
     std::vector<bool> outdated_;              // by record
 };
+
+struct PartitionFiles {
+    std::string dir;
+    ReadBound bound;
+};
+// Writes the sealed files of a journal again, durably, so that they do not grow with the events that compaction has
+// removed. Ticks go. Records in a row that have no event left become one, with the index and the time of the last, and
+// with one batch for each partition. So the journal still covers all offsets, and the cursors of events stay the same.
+// The last record of each partition stays, because it tells since when the partition is idle.
+// Errors: as Rewrite::step().
+Result<JournalState> thin_journal(os::Disk& disk, const std::string& dir, JournalState state,
+                                  const std::vector<PartitionFiles>& partitions, const Rewrite::GoOn& go_on);
 
 }  // namespace weir::log

@@ -19,7 +19,6 @@
 #include "log/wal.h"
 #include "record/batch.h"
 #include "server/identity.h"
-#include "sql/topic.h"
 #include "store/database.h"
 #include "stream/state_store.h"
 
@@ -31,17 +30,6 @@
 
 namespace weir::cli {
 namespace {
-
-bool is_large_and_uncompacted(const apply::StreamRecord& stream) {
-    std::uint64_t bytes = 0;
-    for (const log::PartitionState& partition : stream.partitions)
-        for (const log::SegmentState& segment : partition.segments)
-            bytes += segment.log_bytes;
-    if (bytes <= limits::gib) return false;
-    const auto parsed = sql::parse(stream.statement);
-    const auto* create = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
-    return create != nullptr && sql::only_compacts(create->schema);
-}
 
 constexpr std::uint64_t pages_at_once = 256;
 
@@ -286,7 +274,7 @@ Result<std::string> Doctor::check_journal(ObjectId id, const apply::StreamRecord
         last = record->index;
         ++records;
     }
-    if (records > 0 && last != stream.journal.last_index) {
+    if (records > 0 && last != stream.journal.last_index && stream.journal.last_index > stream.journal.sealed_through) {
         return corrupt(dir + " ends at index " + std::to_string(last.value) + ", the checkpoint says " +
                        std::to_string(stream.journal.last_index.value));
     }
@@ -527,11 +515,6 @@ std::vector<DoctorCheck> Doctor::examine() {
         note("indexes of " + name, "remove that file before the next start: reads work without it, but are slower",
              [&] { return check_indexes(id, stream); });
         note("journal of " + name, restore, [&] { return check_journal(id, stream); });
-        if (is_large_and_uncompacted(stream)) {
-            checks_.push_back({"size of " + name, CheckResult::ok,
-                               "it has more than 1 GiB and keeps growing, because nothing is compacted yet",
-                               "if old records may go, set its cleanup.policy to compact,delete"});
-        }
         // Whether the server can rebuild ids also depends on WITHIN and on when it starts (apply/repair.cc).
         const bool cut_by_max = stream.cut_by_max_ms != INT64_MIN;
         note(

@@ -1,7 +1,8 @@
 // Applies Remove and Compact, and has this node's segments rewritten for them (log/rewrite.h). Private to the room.
 //
 // An entry only seals the partition and notes what goes, which is the same on every replica. Then one rewrite at a time
-// runs beside apply. Its files are adopted, a checkpoint lists them, and the old ones are unlinked.
+// runs beside apply. Its files are adopted, a checkpoint lists them, and the old ones are unlinked. After compactions,
+// the stream's journal is thinned in the same way.
 //
 // What a flow is built from must not depend on how far that has come. So a build waits for its node's rewrites, and
 // both entries are refused while a flow is being built. Owner: the apply thread.
@@ -31,9 +32,10 @@ class Applier::Rewrites {
     Status compact(const log::Compact& compact, std::int64_t append_ms);
     std::vector<log::Compact> due_compactions(std::int64_t now_ms) const;
 
-    void recover();  // when reads begin
-    void settle();   // adopts, unlinks and begins what is due
-    bool is_busy() const { return !due_.empty(); }
+    void recover();                                               // before reads begin
+    void settle();                                                // adopts, unlinks and begins what is due
+    bool take_news() { return std::exchange(has_news_, false); }  // rows have changed, perhaps without an entry
+    bool is_busy() const { return !due_.empty() || job_ != nullptr; }
 
     static bool hold_up(const View& view);  // rewrites wait in a stream that it reads
     // Does those here and now, for the entry "view live". Errors: as log::Rewrite::step().
@@ -48,6 +50,7 @@ class Applier::Rewrites {
         std::uint64_t bytes = 0;
         std::uint64_t checkpoints = 0;  // the count of them that must be done
         LogIndex removed_at;            // 0: by a compaction
+        bool is_journal = false;
     };
 
     Result<Stream*> stream_to_change(ObjectId id) const;
@@ -57,13 +60,28 @@ class Applier::Rewrites {
     void show(const Place& place);
     void begin(const Place& place);
     void begin_next();
+    void begin_thinning();
+    void look_at_readers();
     Status adopt();
+    Status adopt_thinned();
+    std::uint64_t next_checkpoint() const { return self_.counters_.checkpoints + (self_.checkpoint_running_ ? 2 : 1); }
     void unlink_replaced();
     void publish();
 
     Applier& self_;
     std::map<Place, std::int64_t> due_;  // partitions with removals that wait, and from when on they may be tried
+    struct Thinning {
+        std::int64_t from_us = 0;
+        std::size_t compactions = 0;  // done since the last one
+    };
+    std::map<ObjectId, Thinning> to_thin_;
+    bool has_news_ = false;
     Place last_;
+    LogIndex read_from_;  // no query has an older snapshot
+    struct Awaited {      // it will be this index once so many frames of SQLite's log are in the database
+        LogIndex index;
+        std::int64_t frames = 0, next_look_us = 0;
+    } awaited_;
     std::shared_ptr<Job> job_;
     std::deque<Replaced> replaced_;
 };

@@ -55,9 +55,11 @@ Status Applier::Build::count(Input& input, const log::JournalRecord& record) {
             return Error{Errc::corrupt, "the journal of " + input.stream->def->name + " names partition " +
                                             std::to_string(batch.partition)};
         }
-        input.arrivals.on_records(batch.partition, record.append_time_ms);
         const std::int64_t from = std::max(batch.base_offset, input.stream->partitions[p]->start_offset());
         input.fed_to[p] = batch.base_offset + batch.count;
+        // Thinned files end elsewhere on each node, so retention leaves each some other records of expired events.
+        if (input.fed_to[p] > from || record.index > input.stream->journal->state().sealed_through)
+            input.arrivals.on_records(batch.partition, record.append_time_ms);
         if (input.fed_to[p] > from && !input.stream->def->is_table())
             fed_ += static_cast<std::uint64_t>(input.fed_to[p] - from);
     }

@@ -59,8 +59,7 @@ Result<std::string_view> StoredBatches::at(const record::Stream& stream, Partiti
             if (reader.next_offset <= base_offset) continue;
             if (bytes->size() > block_bytes_) oversized_ = Place{stream.id, partition};
             if (reader.last_offset == base_offset) return *bytes;
-            if (reader.last_offset < base_offset && base_offset < state.rewrites.sealed_below)
-                return std::string_view();
+            if (base_offset < state.rewrites.sealed_below) return std::string_view();
         }
         reader.batches.reset();  // at its bound, which may be older than the batch
         if (opened) {
