@@ -1,0 +1,149 @@
+"""Compacted topics: every node ends with the last record of each key, whatever happens to it meanwhile."""
+import glob
+import gzip
+import json
+import struct
+import tempfile
+from typing import Any
+
+from harness import wait_for
+from kafka_port import KafkaServer, kafka_address, kcat
+from test_damage import flip, segments
+from test_kafka_produce import TOPIC, batch, crc32c, produce
+from three_nodes import PATIENCE, Cluster
+
+CREATE = "CREATE STREAM t " + TOPIC.format(1) + " WITH ('cleanup.policy' = 'compact'{})"
+RECORDS = "SELECT _offset, key, payload->>'n' FROM t ORDER BY _offset"
+
+
+def gzipped(plain: bytes) -> bytes:
+    checked = b"\0\1" + plain[23:61] + gzip.compress(plain[61:])
+    return struct.pack(">qiibI", 0, len(checked) + 9, -1, 2, crc32c(checked)) + checked
+
+
+class Topic:
+    """Sends updates, and knows the last one of each key."""
+
+    def __init__(self) -> None:
+        self.end = 0
+        self.last: dict[str, int] = {}
+
+    def send(self, address: str, batches: int, size: int = 20, padding: int = 0) -> None:
+        for number in range(batches):
+            offsets = range(self.end, self.end + size)
+            keys = [f"once{n}" if n % 97 == 0 else f"k{n * n % 53}" for n in offsets]
+            values = [json.dumps({"n": n, "pad": "x" * padding}) for n in offsets]
+            plain = batch([(key.encode(), value.encode()) for key, value in zip(keys, values)])
+            answers = []
+
+            def is_answered() -> bool:
+                answers.append(produce(address, "t", gzipped(plain) if number % 3 == 1 else plain))
+                return answers[-1][0] not in (3, 5, 6)  # no leader yet, so nothing was stored
+            wait_for(is_answered, "a leader takes the batch", PATIENCE)
+            assert answers[-1] == (0, self.end), answers
+            self.last.update(zip(keys, offsets))
+            self.end += size
+
+    def rows(self) -> list[list[Any]]:
+        return sorted([offset, key, offset] for key, offset in self.last.items())
+
+    def wait_for(self, *nodes: Any) -> None:
+        for node in nodes:
+            wait_for(lambda: node.sql(RECORDS) == self.rows(), "only the last records are left", PATIENCE)
+            wait_for(lambda: node.sql("SELECT waiting FROM sys.compactions") == [[0]], "nothing waits", PATIENCE)
+
+    def check_consumer(self, address: str) -> None:
+        lines = kcat(address, "-C", "-t", "t", "-e", "-q", "-X", "check.crcs=true", "-f", "%o %k %h\n").decode()
+        assert lines.splitlines() == [f"{offset} {key} h=7" for offset, key, _ in self.rows()]
+
+
+def check_with_doctor(node: Any, data: str) -> None:
+    done = node.cli("doctor", "--data", data)
+    assert done.returncode == 0, done
+
+
+def test_compaction_begins_with_format_4_and_goes_on_in_a_restored_backup() -> None:
+    topic = Topic()
+    with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
+        with KafkaServer(data=folder) as server:
+            server.sql("CREATE STREAM plain (n INTEGER)")
+            assert b"keeps every version" in server.sql_answer("ALTER STREAM plain COMPACT")[2]
+            server.sql(CREATE.format(", 'max.compaction.lag.ms' = '1'"))
+            topic.send(server.kafka, 10)
+            topic.wait_for(server)
+            removed = topic.end - len(topic.last)
+            assert server.sql("SELECT stream, compacted_below, removed FROM sys.compactions") == [["t", 200, removed]]
+            assert server.metric("weir_removed_events_total") == removed
+            topic.check_consumer(server.kafka)
+
+            server.sql("ALTER STREAM t SET ('max.compaction.lag.ms' = DEFAULT)")
+            topic.send(server.kafka, 200, size=1)
+            server.sql("ALTER STREAM t COMPACT")
+            assert server.cli("backup", "create", folder + "/backup").returncode == 0
+            assert server.cli("backup", "verify", folder + "/backup").returncode == 0
+            topic.wait_for(server)
+            wait_for(lambda: glob.glob(folder + "/d/shards/0/streams/*/journal/*_*.jnl"), "a thin journal", PATIENCE)
+            server.kill()
+        assert server.cli("backup", "restore", folder + "/backup", "--data", folder + "/restored/d").returncode == 0
+        for data in folder, folder + "/restored":
+            with KafkaServer(data=data) as server:
+                topic.wait_for(server)
+                topic.check_consumer(server.kafka)
+                server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS c, sum(payload->>'n') AS n "
+                           "FROM TUMBLE(t, 1h) GROUP BY window_start")
+                wait_for(lambda: server.sql("SELECT state FROM sys.views") == [["live"]], "the view", PATIENCE)
+                assert server.sql("SELECT c, n FROM v") == [[len(topic.last), sum(topic.last.values())]]
+                assert server.stop() == 0
+            check_with_doctor(server, data + "/d")
+
+
+def test_compaction_leaves_the_same_records_on_nodes_that_die_are_away_or_damaged() -> None:
+    topic = Topic()
+    with Cluster({"WEIR_STORAGE_WAL_KEEP": "1MiB"}, with_faults=True) as cluster:
+        for node in cluster.nodes:
+            node.extra = ["--kafka", "127.0.0.1:0"]
+        cluster.start()
+
+        def send(*words: int) -> None:
+            leader = cluster.leader()
+            topic.send(kafka_address(leader.output()), *words)
+            leader.sql("ALTER STREAM t COMPACT")
+
+        wait_for(lambda: cluster.nodes[0].sql("SELECT min(format) FROM sys.nodes") == [[4]], "format 4", PATIENCE)
+        cluster.nodes[0].sql(CREATE.format(""))
+        # Killed while it writes the new segment, and before the checkpoint lists that.
+        for step in "being-rewritten", "data.mdb":
+            victim = cluster.roles()[1]
+            with victim.hung_disk(step):
+                send(5)
+                if step == "data.mdb":
+                    topic.wait_for(victim)
+                else:
+                    wait_for(lambda: "a sync hangs" in victim.output(), "the rewrite", PATIENCE)
+                victim.kill()
+            send(2)
+            cluster.start()
+            topic.wait_for(*cluster.nodes)
+
+        away = cluster.roles()[1]
+        away.kill()
+        send(3, 20, 40_000)
+        for node in cluster.others(away):  # a stop makes a checkpoint, and that cuts the log
+            node.stop()
+            node.start()
+        send(2)
+        cluster.start()
+        assert "copy_installed" in away.output()
+        topic.wait_for(*cluster.nodes)
+
+        away.stop()
+        flip(segments(away.dir)[0])
+        cluster.start()
+        away.cli("node", "scrub")
+        wait_for(lambda: "file_healed" in away.output() or "copy_installed" in away.output(), "healing", PATIENCE)
+        cluster.wait_until_whole()
+        topic.wait_for(*cluster.nodes)
+        topic.check_consumer(kafka_address(away.output()))
+        for node in cluster.nodes:
+            node.stop()
+            check_with_doctor(node, node.dir)
