@@ -8,6 +8,7 @@ from typing import Any
 
 from harness import wait_for
 from kafka_port import KafkaServer, kafka_address, kcat
+from targets import Folder, settings, workers_of
 from test_damage import flip, segments
 from test_kafka_produce import TOPIC, batch, crc32c, produce
 from three_nodes import PATIENCE, Cluster
@@ -62,7 +63,7 @@ def check_with_doctor(node: Any, data: str) -> None:
     assert done.returncode == 0, done
 
 
-def test_compaction_begins_with_format_4_and_goes_on_in_a_restored_backup() -> None:
+def test_compaction_runs_by_itself_and_goes_on_in_a_restored_backup() -> None:
     topic = Topic()
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
         with KafkaServer(data=folder) as server:
@@ -95,6 +96,36 @@ def test_compaction_begins_with_format_4_and_goes_on_in_a_restored_backup() -> N
                 assert server.sql("SELECT c, n FROM v") == [[len(topic.last), sum(topic.last.values())]]
                 assert server.stop() == 0
             check_with_doctor(server, data + "/d")
+
+
+def test_compaction_lets_a_sink_that_is_behind_count_its_lag() -> None:
+    topic = Topic()
+    with Folder() as files, KafkaServer(env=settings(None, out=files.url)) as server:
+        def written() -> list[int]:
+            lines = []
+            for path in glob.glob(files.path + "/**/[!._]*.ndjson", recursive=True):
+                with open(path) as file:
+                    lines += file.readlines()
+            return sorted(json.loads(line)["n"] for line in lines)
+
+        def catch_up(want: list[int]) -> None:
+            wait_for(lambda: server.sql("SELECT lag_events FROM sys.sinks") == [[0]], "the sink", PATIENCE)
+            wait_for(lambda: written() == want, "its files", PATIENCE)
+            server.sql("PAUSE SINK k")
+            wait_for(lambda: not workers_of(server.pid()), "the sink's process ends", PATIENCE)
+
+        server.sql(CREATE.format(""))
+        server.sql("CREATE SINK k FROM t INTO out('t') FORMAT NDJSON EVERY 1s")
+        topic.send(server.kafka, 10, size=3)
+        catch_up(list(range(30)))
+        topic.send(server.kafka, 50, size=3)
+        server.sql("ALTER STREAM t COMPACT")
+        topic.wait_for(server)
+        wait_for(lambda: glob.glob(server.data + "/d/shards/0/streams/*/journal/*_*.jnl"), "a thin journal", PATIENCE)
+        server.sql("RESUME SINK k")
+        catch_up(sorted({*range(30), *topic.last.values()}))
+        topic.send(server.kafka, 1, size=7)
+        wait_for(lambda: server.sql("SELECT lag_events FROM sys.sinks") == [[7]], "its lag", PATIENCE)
 
 
 def test_compaction_leaves_the_same_records_on_nodes_that_die_are_away_or_damaged() -> None:

@@ -92,6 +92,8 @@ class StreamReader final : public RowReader {
         next_.cursor = TRY(Cursor::parse(position.cursor));
         next_.at = {};
         passed_ = position.passed;
+        counted_in_.reset();
+        passed_twice_ = 0;
         return {};
     }
 
@@ -111,7 +113,7 @@ class StreamReader final : public RowReader {
             const query::LogSnapshot log = TRY(snapshot());  // first, because it knows why a stream is gone
             if (!plan) return plan.error();
             if (plan.value().page.skipped.any()) TRY(check_missed());
-            TRY(read_planned(plan.value(), log, rows_max, bytes_max, out));
+            if (!TRY(count_again(log))) TRY(read_planned(plan.value(), log, rows_max, bytes_max, out));
         }
         out.end = {next_.cursor.text(), passed_};
         if (reads_columns_) add_cells(out);
@@ -177,6 +179,21 @@ class StreamReader final : public RowReader {
         return count;
     }
 
+    // Thinning merges entries without events (log/rewrite.h), so a cursor among them moves, and `passed_` must not.
+    // True: the plan may be older than this count.
+    Result<bool> count_again(const query::LogSnapshot& log) {
+        const log::JournalState& journal = log.journal;
+        const std::uint64_t generation = journal.files.empty() ? 0 : journal.files.front().generation;
+        if (std::exchange(counted_in_, generation) == generation || next_.cursor.index > journal.sealed_through)
+            return false;
+        if (std::ranges::any_of(log.bounds, [](const auto& one) { return one.second.start_offset > 0; }))
+            TRY(check_missed());
+        const std::int64_t before = TRY(count_before(next_.cursor));
+        passed_twice_ = std::max<std::int64_t>(passed_ - before, 0);
+        passed_ = std::max(passed_, before);
+        return true;
+    }
+
     Status check_missed() {
         const std::int64_t missed = TRY(count_before(next_.cursor)) - passed_;
         if (missed <= 0) return {};
@@ -230,7 +247,9 @@ class StreamReader final : public RowReader {
     // A sink that began after a compaction has never seen what that removed, so it needs none of its tombstones.
     void pass_gap(const query::Gaps& gaps, PartitionNo partition, log::OffsetRange gap, Rows& out) {
         next_.cursor.ordinal += static_cast<std::uint32_t>(gap.to - gap.from);
-        passed_ += gap.to - gap.from;
+        const std::int64_t counted = std::min(passed_twice_, gap.to - gap.from);
+        passed_twice_ -= counted;
+        passed_ += gap.to - gap.from - counted;
         out.gap_ends[partition] = gap.to;
         if (gap.from < gaps.tombstones_below && job_.definition.index < gaps.tombstones_index.value)
             out.may_lack_tombstones = true;
@@ -319,6 +338,8 @@ class StreamReader final : public RowReader {
     EventQuery next_;
     std::int64_t passed_ = 0;  // offsets before next_
     std::int64_t stop_ = 0;
+    std::int64_t passed_twice_ = 0;            // gaps after next_ that passed_ has already
+    std::optional<std::uint64_t> counted_in_;  // this generation of the journal
     record::JsonDecoder decoder_;
     std::optional<ExactValues> exact_;
     // Of the last read.
