@@ -218,6 +218,7 @@ def test_a_limited_key_lists_only_its_sinks_and_dashboards():
             assert rows(server, key, "SELECT name FROM sys.sinks") == [["shop_out"]]
             boards = server.request("GET", "/v1/dashboards", None, bearer(key))[2]
             assert b"shop" in boards and b"payroll" not in boards, boards
+            assert rows(server, key, "SELECT name, json_array_length(tiles) FROM sys.dashboards") == [["shop", 1]]
 
 
 def test_keys_and_logins_count_in_every_shard():
@@ -229,12 +230,18 @@ def test_keys_and_logins_count_in_every_shard():
         def everywhere(headers, status):
             wait_for(lambda: [status_for(node, headers) for node in cluster.nodes] == [status] * 2, f"{status} on all")
 
-        key = add_key(second, "team?role=reader")
+        for shard, name in enumerate(("payroll", "shop")):
+            rows(first, "ops", f"CREATE STREAM {name} (id TEXT) SHARD {shard}")
+            board = {"title": name, "tiles": [{"title": "n", "sql": f"SELECT count(*) FROM {name}"}]}
+            assert first.request("PUT", "/v1/dashboards/" + name, json.dumps(board), bearer("ops"))[0] == 200
+        key = add_key(second, "team?role=reader&streams=shop")
         kept, ended = log_in(second, key), log_in(first, key)
         assert second.request("DELETE", "/login", None, ended)[0] == 200
         assert rows(second, "ops", "SELECT name FROM sys.keys ORDER BY name") == [["ops"], ["team"]]
         for headers, status in ((bearer(key), 200), (kept, 200), (ended, 401)):
             everywhere(headers, status)
+        for node in cluster.nodes:
+            assert rows(node, key, "SELECT name, (SELECT count(*) FROM shop) FROM sys.dashboards") == [["shop", 0]]
         second.kill()
         second.start()
         second.wait_for_output("ready in")

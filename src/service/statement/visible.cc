@@ -2,6 +2,9 @@
 
 #include "apply/tables.h"
 #include "base/ascii.h"
+#include "base/json.h"
+#include "cluster/shard_calls.h"
+#include "query/sent_rows.h"
 #include "sql/tokens.h"
 #include "statement/detail/placement.h"
 #include "statement/detail/run.h"
@@ -12,6 +15,8 @@
 
 namespace weir::statement {
 namespace {
+
+constexpr std::size_t tiles_member = 2, variables_member = 4;  // of a dashboard
 
 struct ShownNames final : query::ResultSink {
     bool columns(const std::vector<query::QueryColumn>&) override { return true; }
@@ -49,7 +54,15 @@ bool VisibleTables::has(std::string_view name) const {
     return names_.contains(lower) || names_.contains(lower.substr(0, lower.size() - suffix.size()));
 }
 
-bool VisibleTables::has_all_of(const std::vector<std::string>& queries) const {
+bool VisibleTables::has_dashboard(const apply::CatalogObject& dashboard) const {
+    return has_dashboard(dashboard.body[tiles_member], dashboard.body[variables_member]);
+}
+
+bool VisibleTables::has_dashboard(std::string_view tiles, std::string_view variables) const {
+    std::vector<std::string> queries;
+    for (const std::string_view list : {tiles, variables})
+        for (const Json& item : list.empty() ? Json::array() : Json::parse(list, nullptr, false))
+            if (item.contains("sql")) queries.push_back(item.value("sql", ""));
     bool has_any = false;
     for (const std::string& query : queries) {
         const std::vector<std::string> names = table_names(query);
@@ -58,6 +71,22 @@ bool VisibleTables::has_all_of(const std::vector<std::string>& queries) const {
         has_any = has_any || !names.empty();
     }
     return has_any;
+}
+
+Result<query::TableRows> visible_dashboards(const Run& run) {
+    query::QueryRequest all;
+    all.sql = "SELECT * FROM sys.dashboards";
+    query::TableRows table;
+    if (cluster::is_sharded(run.context.shards))
+        table = TRY(ask_first_shard(run, all.sql));
+    else
+        TRY(query::append_rows(TRY(query::run_to_bytes(run.context.own_queries, all)), table));
+    table.name = "sys.dashboards";
+    const VisibleTables visible = TRY(VisibleTables::of(run.context, run.caller));
+    std::erase_if(table.rows, [&](const std::vector<query::OwnedValue>& row) {  // the name comes before the members
+        return !visible.has_dashboard(row[1 + tiles_member].text, row[1 + variables_member].text);
+    });
+    return table;
 }
 
 }  // namespace weir::statement

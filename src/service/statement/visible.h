@@ -1,6 +1,7 @@
 // Whether a key can read everything that a stored query names, in any shard.
 #pragma once
 
+#include "apply/catalog_kind.h"
 #include "auth/authenticator.h"
 #include "base/result.h"
 #include "statement/context.h"
@@ -8,7 +9,6 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <vector>
 
 namespace weir::statement {
 
@@ -17,8 +17,10 @@ class VisibleTables {
     // Blocks. The tables of a shard that does not answer are left out. Errors: those of SHOW TABLES.
     static Result<VisibleTables> of(const Context& context, const auth::Caller& caller);
     bool has(std::string_view name) const;
-    // False also if the queries name no table at all, or a `sys` table, or one of them cannot be understood.
-    bool has_all_of(const std::vector<std::string>& queries) const;
+    // Takes the JSON arrays of a dashboard. False also if their queries name no table at all, or a `sys` table, or
+    // one of them cannot be understood.
+    bool has_dashboard(std::string_view tiles, std::string_view variables) const;
+    bool has_dashboard(const apply::CatalogObject& dashboard) const;
 
   private:
     std::set<std::string> names_;  // in lower case

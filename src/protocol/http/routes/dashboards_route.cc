@@ -1,7 +1,5 @@
 // What /v1/dashboards has beyond other catalog objects (objects_route.cc): the views that tiles read, and the links
 // that open a dashboard without a key.
-#include "http/routes/dashboards_route.h"
-
 #include "base/json_text.h"
 #include "cluster/shard_calls.h"
 #include "http/detail/call.h"
@@ -11,6 +9,7 @@
 #include "query/query_log.h"
 #include "record/time.h"
 #include "sql/tokens.h"
+#include "statement/visible.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -62,7 +61,7 @@ Result<StoredDashboard> called_dashboard(const RouteContext& context, const Call
     if (!call.caller.streams.is_limited()) return find_dashboard(names.snapshot(), call.parameter);
     auto visible = TRY(statement::VisibleTables::of(context.statements, call.caller));
     StoredDashboard stored = TRY(find_dashboard(names.snapshot(), call.parameter));
-    if (!sees_dashboard(visible, *stored.object)) return apply::no_object(kind_of_dashboards(), call.parameter);
+    if (!visible.has_dashboard(*stored.object)) return apply::no_object(kind_of_dashboards(), call.parameter);
     stored.visible = std::move(visible);
     return stored;
 }
@@ -155,15 +154,6 @@ Result<std::string> tile_request(const StoredDashboard& stored, const std::strin
 }
 
 }  // namespace
-
-bool sees_dashboard(const statement::VisibleTables& visible, const apply::CatalogObject& dashboard) {
-    const StoredDashboard stored{nullptr, &dashboard};
-    std::vector<std::string> queries;
-    for (const Json& list : {stored.tiles(), stored.variables()})
-        for (const Json& item : list)
-            if (item.contains("sql")) queries.push_back(item.value("sql", ""));
-    return visible.has_all_of(queries);
-}
 
 Answer handle_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     const auto stored = called_dashboard(context, call);

@@ -5,8 +5,8 @@
 #include "http/detail/call.h"
 #include "http/detail/json_object.h"
 #include "http/detail/read_wait.h"
-#include "http/routes/dashboards_route.h"
 #include "record/time.h"
+#include "statement/visible.h"
 
 #include <algorithm>
 #include <memory>
@@ -41,7 +41,7 @@ Result<std::shared_ptr<const apply::ObjectMap>> visible_objects(const RouteConte
     auto own = std::make_shared<apply::ObjectMap>();
     const CatalogKind& kind = kind_of_call(call);
     for (const auto& [name, object] : apply::objects_of(*all, kind))
-        if (sees_dashboard(visible, *object)) own->put(*all->find({kind.name, std::string(name)}));
+        if (visible.has_dashboard(*object)) own->put(*all->find({kind.name, std::string(name)}));
     return std::shared_ptr<const apply::ObjectMap>(std::move(own));
 }
 

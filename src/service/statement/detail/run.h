@@ -35,6 +35,9 @@ Result<std::optional<std::string>> gather(const Run& run, query::QueryRequest& q
 Result<query::TableRows> ask_first_shard(const Run& run, std::string text);
 Result<std::string> answer_rows(const Context& context, std::string_view bytes);
 
+// visible.cc. The rows of sys.dashboards for a limited key. A worker cannot choose them: it knows only one shard.
+Result<query::TableRows> visible_dashboards(const Run& run);
+
 // read.cc. A read waits for what the caller asked to see, or a while for what was committed when the request came.
 Result<Freshness> wait_for_writes(const Context& context, const Request& request, std::int64_t left_ms);
 // `candidate`: see ExpandedQuery::make().
