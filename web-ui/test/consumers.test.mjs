@@ -8,6 +8,7 @@ test("a group's lag is shown; its offsets are reset, and it is deleted", async (
   const node = await Node.start();
   const page = await tab(`${node.url}/consumers`);
   await page.getByRole("heading", { name: "No consumer group yet" }).waitFor();
+  await page.getByText("Start the server with").waitFor();
   await node.sql("CREATE STREAM orders (n INTEGER) PARTITIONS 1");
   await node.ask("/v1/streams/orders/events", { body: '[{"n":1},{"n":2},{"n":3}]' });
   const name = "<b>billing</b> 1/2";

@@ -1,7 +1,7 @@
 // Questions that the page answers without typed SQL, each in at most eight clicks.
 import assert from "node:assert/strict";
 import test from "node:test";
-import { accessible, looks, Node, noFaults, tab, until } from "./harness.mjs";
+import { accessible, looks, Node, noFaults, tab, until, visit } from "./harness.mjs";
 
 const node = await Node.start();
 const ago = (minutes) => new Date(Date.now() - minutes * 60_000).toISOString();
@@ -106,6 +106,8 @@ test("when the errors of one path began", async () => {
   await page.getByText("none before 2026-01-31 13:10:00").waitFor();
   await page.getByRole("option", { name: broken }).first().waitFor();
   await looks(page, "errors-began");
+  await page.goBack();
+  await page.getByText("300 events match").waitFor();
   await end();
 });
 
@@ -119,7 +121,7 @@ test("the slowest trace and its logs", async () => {
   const resource = (name) => ({ attributes: [attribute("service.name", name)] });
   await otlp("/v1/traces", { resourceSpans: [
     { resource: resource("pay'<b>"), scopeSpans: [{ spans: [span(slow, "3", "1", "charge", 100, 2300, { status: { code: 2, message: "no answer" }, events: [{ name: "exception", attributes: [stack] }] })] }] },
-    { resource: resource("shop"), scopeSpans: [{ spans: [span(quick, "4", "", "GET /", 0, 9), span(slow, "2", "1", "read the cart", 0.5, 90, { kind: 1 }), span(slow, "1", "", "POST /checkout", 0, 2400)] }] },
+    { resource: resource("shop"), scopeSpans: [{ spans: [span(quick, "4", "0", "GET /", 0, 9, { kind: 1 }), span(quick, "5", "6", "render", 1, 2, { kind: 1 }), span(slow, "2", "1", "read the cart", 0.5, 90, { kind: 1 }), span(slow, "1", "", "POST /checkout", 0, 2400)] }] },
   ] });
   const log = (traceId, stringValue, more) => ({ traceId, timeUnixNano: nano(2290), severityNumber: 17, body: { stringValue }, ...more });
   await otlp("/v1/logs", { resourceLogs: [{ resource: resource("shop"), scopeLogs: [{ logRecords: [log(slow, "the bank is silent", { attributes: [stack] }), log(quick, "of another trace")] }] }] });
@@ -146,6 +148,9 @@ test("the slowest trace and its logs", async () => {
   await click(/the bank is silent/, "option");
   await click(slow, "link");
   await page.getByRole("heading", { name: "POST /checkout" }).waitFor();
+  await visit(page, `/traces/${quick}`);
+  await page.getByText("Incomplete: no parent for 1 span").waitFor();
+  await page.getByRole("button", { name: /render \(parent missing\)/ }).waitFor();
   await end();
 });
 

@@ -135,6 +135,7 @@ test("the retention changes, and a column is added", async () => {
   await click("Save");
   await page.getByRole("alert").getByText("there is a column amount already").waitFor();
   await fill("Name", "paid by");
+  await page.getByRole("dialog").getByRole("alert").waitFor({ state: "detached" });
   await shows(`ALTER STREAM "pay.v1" ADD COLUMN "paid by" TEXT DEFAULT 'it''s cash' FROM '$.card."the type"'`);
   await click("Save");
   await closed();

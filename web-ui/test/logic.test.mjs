@@ -133,3 +133,23 @@ test("only a tile's own parameters are bound, and only a plain range follows the
   assert.deepEqual(followingRange("WHERE (t >= ago('9m')) AND a"), { sql: "WHERE (t BETWEEN :from AND :to) AND a", span: "9m" });
   for (const sql of ["t >= ago('2h') AND t < ago('1h')", "t > ago('1h') - 5", "a > ago('1h') OR b > ago('1d')", "SELECT 1"]) assert.equal(followingRange(sql), undefined, sql);
 });
+
+test("what is typed into the filter is a condition, or a text to search for", async () => {
+  const { filterSql } = await load("stream/fields.ts");
+  const fields = [["status", "INTEGER"], ["path", "TEXT"], ["error", "TEXT"], ["ok", "BOOLEAN"], ["http.status", "INTEGER", `payload ->> '$."http.status"'`]].map(([name, type, sql]) => ({ name, type, sql: sql ?? name }));
+  const f = (typed, want = typed) => assert.equal(filterSql(typed, fields), want);
+  for (const sql of ["status >= 500", "status >= 500 AND path = '/a:b'", "NOT ok", "path LIKE '/a%'", "path is not null", "status IN (1, 2)", "status BETWEEN 1 AND 2", "length(path)", 'path = "error"']) f(sql);
+  for (const text of ["not found", "it's", "user is not allowed", "timed out (30 s)", "error: no route", "12:30"]) f(text, `instr(_value, '${text.replace("'", "''")}') > 0`);
+  f('"a = b"', "instr(_value, 'a = b') > 0");
+  f("status:500", "status = 500");
+  f("path:500", "path = '500'");
+  f('path = "it\'s"', "path = 'it''s'");
+  f("http.status >= 500", `payload ->> '$."http.status"' >= 500`);
+});
+
+test("a file proposes its stream's name, and tells which columns are left out", async () => {
+  const [{ streamNameOf, leftOut }, { typeOfTexts }] = [await load("stream/file.ts"), await load("stream/columns.ts")];
+  assert.deepEqual(["Sales (1).csv", "Umsätze.csv", "2026 Q1.csv", "Продажи.csv"].map(streamNameOf), ["sales_1", "umsatze", "upload_2026_q1", "upload"]);
+  assert.deepEqual(leftOut([["a", "a", "", ""], ["1", "2", "3", ""]], 0), [1, 2]);
+  assert.equal(typeOfTexts(["(12.50)", "1,200.00"]), "REAL FORMAT 'money'");
+});

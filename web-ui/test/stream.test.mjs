@@ -282,18 +282,19 @@ test("the head of a stream says one dead letter, and two dead letters", async ()
   }
 });
 
-test("a compacted topic shows values that are not JSON, and says when it has grown large", async () => {
+test("a topic shows values that are not JSON; the settings show compaction and masks", async () => {
   await node.sql(`CREATE STREAM prices (k TEXT FROM KEY, sku TEXT) PARTITIONS 1 BY sku ON ERROR KEEP WITH ('cleanup.policy' = 'compact')`);
   await node.sql("CREATE STREAM texts (k TEXT FROM KEY, payload JSON FROM '$') ON ERROR KEEP");
   await node.send("texts", ["plain words"]);
   const page = await tab(`${node.url}/s/texts`);
   await page.locator(".tail-row").getByText("plain words").waitFor();
-  await page.route("**/v1/sql*", async (route) => {
-    const asked = route.request().postData() ?? "";
-    await route.continue({ postData: asked.replace("SELECT bytes FROM sys.streams", "SELECT 2000000000 AS bytes FROM sys.streams") });
-  });
-  await page.goto(`${node.url}/s/prices`);
-  await page.getByText("and keeps growing.").waitFor();
+  await node.send("prices", [{ sku: "a" }, { sku: "a" }, { sku: "b" }]);
+  await node.sql("ALTER STREAM prices COMPACT");
+  await page.goto(`${node.url}/s/prices/settings`);
+  await page.getByRole("row", { name: /^0 \S+ \d 3 3$/ }).waitFor();
+  await node.sql("CREATE STREAM signups (id TEXT) MASK ('$.email' AS HASH, '$.cards[*].\"no)\"' AS LAST 4)");
+  await page.goto(`${node.url}/s/signups/settings`);
+  await page.locator(".facts dd").getByText(`'$.email' AS HASH, '$.cards[*]."no)"' AS LAST 4`, { exact: true }).waitFor();
   await page.context().close();
 });
 

@@ -58,7 +58,7 @@ function Range({ range, usual }: { range: Chosen["range"]; usual: string }) {
   const isFixed = typeof range !== "string";
   const choose = (next: string) => {
     const [from, to] = next ? [] : boundsOf(range).map((ms) => String(Math.ceil(ms / 60_000) * 60_000));
-    setQuery({ range: next === usual ? undefined : next, from_ms: from, to_ms: to });
+    setQuery({ range: next === usual ? undefined : next, from_ms: from, to_ms: to }, { replace: false });
   };
   const bound = (label: string, name: string, ms: number) => (
     <label class="row tight"><span class="dim">{label}</span>
@@ -83,7 +83,7 @@ function VariableChoice({ of: { name, sql, default: usual = "" }, value }: { of:
   const listed = useResource((signal) => (sql ? tokens(sql, { signal }) : undefined), 60_000);
   const found = listed.data.value?.rows.filter(([first]) => first !== "null").map(([first]) => plain(first!)) ?? [];
   // An empty value has to stand in the address too, if the default is another.
-  const set = (next: string) => setQuery({ [`v.${name}`]: next === usual ? undefined : [next] });
+  const set = (next: string) => setQuery({ [`v.${name}`]: next === usual ? undefined : [next] }, { replace: false });
   return (
     <label class="row tight"><span class="dim">{name}</span>
       {sql && !listed.error.value && found.length <= choicesMost ? (

@@ -74,7 +74,10 @@ export function SettingsDialog({ name, of, close }: { name: string; of: Dashboar
 export function ShareDialog({ name, of, close }: { name: string; of: Dashboard; close: () => void }) {
   const made = useSignal("");
   const failed = useSignal("");
-  const ask = (method: string, then: (answer: string) => void) => void text(`${dashboardApi(name)}/link`, { method }).then(then, (e: Error) => (failed.value = e.message));
+  const ask = (method: string, then: (answer: string) => void) => {
+    failed.value = "";
+    text(`${dashboardApi(name)}/link`, { method }).then(then, (e: Error) => (failed.value = e.message));
+  };
   const show = (answer: string) => (made.value = link(`${dashboardPath(name)}?link=${(parse(answer) as { link: string }).link}`));
   return (
     <Dialog title="Share with a link" onClose={close}>

@@ -73,11 +73,11 @@ function Groups() {
 function NoGroup() {
   // Undefined for a key that may not read the settings.
   const listen = useResource((signal) => rows<{ value: string }>("SELECT value FROM sys.config WHERE key = 'kafka.listen'", { signal })).data.value?.[0]?.value;
-  const port = listen ? /:([1-9]\d*)$/.exec(listen)?.[1] : "9092";
+  const port = /:(\d+)$/.exec(listen ?? "")?.[1];
   return (
     <Empty title="No consumer group yet" icon="consumers">
-      <p>Any Kafka client can read the streams. {listen === "" ? <>Start the server with <code>--kafka 127.0.0.1:9092</code>, then try:</> : listen ? "The Kafka port is on. Try:" : "For example:"}</p>
-      <pre class="wrap-text">kcat -b {location.hostname}:{port ?? "PORT"} -G my-group STREAM</pre>
+      <p>Any Kafka client can read the streams. {listen === undefined ? "For example:" : !port ? <>Start the server with <code>--kafka 127.0.0.1:9092</code>, then try:</> : port === "0" ? "The Kafka port is on. The server chose its number, and printed it when it started." : "The Kafka port is on. Try:"}</p>
+      {port !== "0" && <pre class="wrap-text">kcat -b {location.hostname}:{port ?? 9092} -G my-group STREAM</pre>}
       <Link to="/manual/kafka" class="button primary">Read about the Kafka port</Link>
     </Empty>
   );
@@ -89,18 +89,18 @@ function Transactions() {
     <section class="panel">
       <div class="panel-head"><h2>Open transactions</h2><span class="dim">the oldest 100; their records cannot be read until the commit</span></div>
       <Wide name="Open transactions">
-        <table class="table">
+        <table class="table cards">
           <thead>
             <tr><th>Transactional id</th><th>State</th><th class="right">Age</th><th class="right">Records</th><th class="right">Size</th></tr>
           </thead>
           <tbody>
             {open.map((t) => (
               <tr key={t.id}>
-                <td>{t.id}</td>
+                <td class="whole">{t.id}</td>
                 <td><Status tone={t.age_ms < oldMs ? "ok" : "warn"}>{t.state}</Status></td>
-                <td class="right num">{f.seconds(t.age_ms / 1000)}</td>
-                <td class="right"><Count of={t.records} /></td>
-                <td class="right num">{f.bytes(t.bytes)}</td>
+                <td class="right num" data-name="age">{f.seconds(t.age_ms / 1000)}</td>
+                <td class="right" data-name="records"><Count of={t.records} /></td>
+                <td class="right num" data-name="size">{f.bytes(t.bytes)}</td>
               </tr>
             ))}
           </tbody>
@@ -114,19 +114,19 @@ function GroupTable({ groups }: { groups: Group[] }) {
   return (
     <section class="panel">
       <Wide name="Consumer groups">
-        <table class="table">
+        <table class="table cards">
           <thead>
             <tr><th>Group</th><th>State</th><th class="right">Members</th><th class="right">Lag (events)</th><th class="right">Lag (time)</th><th>Streams</th></tr>
           </thead>
           <tbody>
             {groups.map((g) => (
               <tr key={g.name}>
-                <td><Link to={`/consumers/${encodeURIComponent(g.name)}`}>{g.name}</Link></td>
+                <td class="whole"><Link class="name" to={`/consumers/${encodeURIComponent(g.name)}`}>{g.name}</Link></td>
                 <td><State of={g} /></td>
-                <td class="right num">{g.members}</td>
-                <td class="right"><Count of={g.lag} /></td>
-                <td class="right num">{age(g)}</td>
-                <td>{g.streams.slice(0, 5).join(", ")}{g.streams.length > 5 && <span class="dim"> and {g.streams.length - 5} more</span>}</td>
+                <td class="right num" data-name="members">{g.members}</td>
+                <td class="right" data-name="lag (events)"><Count of={g.lag} /></td>
+                <td class="right num" data-name="lag (time)">{age(g)}</td>
+                <td class="whole" data-name="streams">{g.streams.slice(0, 5).join(", ")}{g.streams.length > 5 && <span class="dim"> and {g.streams.length - 5} more</span>}</td>
               </tr>
             ))}
           </tbody>
@@ -190,7 +190,7 @@ function GroupDetails({ group }: { group: Details }) {
         <div class="panel-head"><h2>Partitions</h2><State of={group} /></div>
         {group.offsets.length === 0 ? <p class="dim pad">The group has no offsets and no partitions.</p> : (
           <Wide name="Partitions">
-            <table class="table">
+            <table class="table cards">
               <thead>
                 <tr>
                   <th>Stream</th><th class="right">Partition</th><th class="right">Committed</th><th class="right">End</th>
@@ -200,13 +200,13 @@ function GroupDetails({ group }: { group: Details }) {
               <tbody>
                 {group.offsets.map((o) => (
                   <tr key={`${o.stream}/${o.partition}`}>
-                    <td><Link to={streamPath(o.stream)}>{o.stream}</Link></td>
-                    <td class="right num">{o.partition}</td>
-                    <td class="right num">{o.committed ?? "–"}</td>
-                    <td class="right num">{o.end_offset}</td>
-                    <td class="right"><Count of={o.lag} /></td>
-                    <td class="right num">{age(o)}</td>
-                    <td title={o.member ?? undefined}>{members.get(o.member ?? "") ?? "–"}</td>
+                    <td><Link class="name" to={streamPath(o.stream)}>{o.stream}</Link></td>
+                    <td class="right num" data-name="partition">{o.partition}</td>
+                    <td class="right num" data-name="committed">{o.committed ?? "–"}</td>
+                    <td class="right num" data-name="end">{o.end_offset}</td>
+                    <td class="right" data-name="lag (events)"><Count of={o.lag} /></td>
+                    <td class="right num" data-name="lag (time)">{age(o)}</td>
+                    <td class="whole" data-name="member" title={o.member ?? undefined}>{members.get(o.member ?? "") ?? "–"}</td>
                   </tr>
                 ))}
               </tbody>

@@ -87,7 +87,7 @@ function NewKey({ close, added }: { close: () => void; added: () => void }) {
           <div class="row"><Copy text={() => secret.value} label="Copy the key" /><button type="button" class="button primary" onClick={close}>Done</button></div>
         </div>
       ) : (
-        <form class="form" onSubmit={(e) => { e.preventDefault(); void add(e.currentTarget); }}>
+        <form class="form" onInput={() => (failed.value = "")} onSubmit={(e) => { e.preventDefault(); void add(e.currentTarget); }}>
           {field("name", "Name", "who or what uses it")}
           <label><span>Role</span><select name="role">{["reader", "writer", "admin", "sender"].map((role) => <option key={role}>{role}</option>)}</select></label>
           {field("streams", "Streams", "all, or such as shop_*, returns")}

@@ -18,6 +18,7 @@ interface Logged {
   rows: number;
   sql: string;
   error: string | null;
+  spilled_bytes: number | null;
 }
 
 // Unlike a SELECT from sys.query_log, it does not wait behind slow queries and does not list itself.
@@ -86,6 +87,7 @@ function Lists({ all, reload }: { all: Logged[]; reload: () => void }) {
 }
 
 function Table({ name, queries, cancel }: { name: string; queries: Logged[]; cancel?: (id: number) => Promise<void> }) {
+  const hasSpilled = queries.some((q) => q.spilled_bytes);
   return (
     <Wide name={name}>
       <table class="table query-log">
@@ -95,6 +97,7 @@ function Table({ name, queries, cancel }: { name: string; queries: Logged[]; can
             <th>{cancel ? "Action" : "State"}</th>
             <th class="right">Time</th>
             <th class="right">Rows</th>
+            {hasSpilled && <th class="right">Spilled to disk</th>}
             <th>Query</th>
             <th>Who</th>
             <th>Started ({f.zoneName()})</th>
@@ -111,6 +114,7 @@ function Table({ name, queries, cancel }: { name: string; queries: Logged[]; can
               </td>
               <td class="right num">{q.elapsed_ms === 0 ? "< 1 ms" : f.seconds(q.elapsed_ms / 1000)}</td>
               <td class="right"><Count of={q.rows} /></td>
+              {hasSpilled && <td class="right num">{q.spilled_bytes ? f.bytes(q.spilled_bytes) : "–"}</td>}
               <td class="query-log-text">
                 <code title={q.sql}>{q.sql}</code>
                 {q.error && <span class="dim">{q.error}</span>}

@@ -44,14 +44,14 @@ function Subjects() {
         ) : (
           <section class="panel">
             <Wide name="Subjects">
-              <table class="table subjects">
+              <table class="table cards subjects">
                 <thead><tr><th>Subject</th><th>Type</th><th class="right">Latest version</th><th class="right">Id</th><th>Registered ({f.zoneName()})</th></tr></thead>
                 <tbody>
                   {all.map((v) => (
                     <tr key={v.subject}>
-                      <td class="mono"><Link to={`/schemas?subject=${encodeURIComponent(v.subject)}`}>{v.subject}</Link></td>
-                      <td>{typeNames[v.type]}</td><td class="right num">{v.version}</td><td class="right num">{v.id}</td>
-                      <td><Time at={v.created_at} short /></td>
+                      <td class="mono whole"><Link to={`/schemas?subject=${encodeURIComponent(v.subject)}`}>{v.subject}</Link></td>
+                      <td>{typeNames[v.type]}</td><td class="right num" data-name="version">{v.version}</td><td class="right num" data-name="id">{v.id}</td>
+                      <td data-name="registered"><Time at={v.created_at} short /></td>
                     </tr>
                   ))}
                 </tbody>

@@ -13,11 +13,11 @@ import { go, Link, query, setQuery, streamPath, viewPath } from "../router.tsx";
 import { faultsSql, Schema, Settings, type StreamInfo } from "../stream/about.tsx";
 import { layoutOf } from "../stream/cells.ts";
 import { EventPanel } from "../stream/event.tsx";
-import { containsSql, type Field, fieldsOf, sampleSize } from "../stream/fields.ts";
+import { type Field, fieldsOf, filterSql, sampleSize } from "../stream/fields.ts";
 import { Histogram } from "../stream/histogram.tsx";
 import { Produce } from "../stream/produce.tsx";
 import { Chip, RangeChip, RangeChoice } from "../stream/range.tsx";
-import { addChip, allOf, chips, eventTimeSql, isNarrowed, partsOf, rangeSql, shownOf, timeNow, whereOf } from "../stream/scope.ts";
+import { addChip, allOf, chips, eventTimeSql, isNarrowed, partsOf, rangeSql, setChips, shownOf, timeNow, whereOf } from "../stream/scope.ts";
 import type { Measure } from "../stream/statements.ts";
 import { type ListEvent, pageEvents } from "../stream/stored.ts";
 import { Tail } from "../stream/tail.tsx";
@@ -122,7 +122,7 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
       {(info.data.value?.settings.table || info.data.value?.settings.derived) && (
         <p class="dim">{info.data.value.settings.table ? "These are the changes of a table." : "This stream is derived from another."} <Link to={viewPath(name)}>{info.data.value.settings.table ? "Show its rows" : "Show its state"}</Link></p>
       )}
-      {info.data.value && (info.data.value.settings.undeclared || info.data.value.settings["cleanup_policy"]) && <Notices key={made} info={info.data.value} />}
+      {info.data.value?.settings.undeclared && <Notices key={made} info={info.data.value} />}
       <nav class="tabs" aria-label={`Parts of ${name}`}>
         {tabs.filter(([id]) => id !== "send" || may("write")).map(([id, title]) => <Link key={id} to={streamPath(name, id)} aria-current={tab === id ? "page" : undefined}>{title}</Link>)}
       </nav>
@@ -150,7 +150,7 @@ function eventForms(info: StreamInfo): CopyForms {
   };
 }
 
-// Its code is loaded only for undeclared streams and compacted topics.
+// Its code is loaded only for undeclared streams.
 function Notices({ info }: { info: StreamInfo }) {
   const part = usePart(() => import("../stream/notices.tsx")).data.value;
   return part ? <part.Notices info={info} /> : null;
@@ -239,9 +239,6 @@ function condition({ path, token }: Pick, info: StreamInfo | undefined): string 
   return `${left} = ${token}${column?.type === "REAL" && /^-?\d{16,}$/.test(token) ? ".0" : ""}`;
 }
 
-// A single word is searched for in the whole event. Anything else is SQL.
-const isWord = (text: string, fields: Field[]) => /^[^\s'"=<>()]+$/.test(text) && !fields.some((c) => c.type === "BOOLEAN" && c.sql === text);
-
 function Filter({ info, fields }: { info: StreamInfo; fields: Field[] }) {
   const text = useSignal("");
   const input = useRef<HTMLInputElement>(null);
@@ -255,11 +252,11 @@ function Filter({ info, fields }: { info: StreamInfo; fields: Field[] }) {
           onSubmit={(e) => {
             e.preventDefault();
             const typed = text.value.trim();
-            if (typed) addChip(isWord(typed, fields) ? containsSql("_value", typed) : typed);
+            if (typed) addChip(filterSql(typed, fields));
             text.value = "";
           }}
         >
-          <label><span>where</span><input ref={input} type="text" class="mono" spellcheck={false} autocomplete="off" placeholder="a word, or status >= 500" value={text.value} onInput={(e) => (text.value = e.currentTarget.value)} /></label>
+          <label><span>where</span><input ref={input} type="text" class="mono" spellcheck={false} autocomplete="off" placeholder="any text, or status >= 500" value={text.value} onInput={(e) => (text.value = e.currentTarget.value)} /></label>
         </form>
         <RangeChoice info={info} />
       </div>
@@ -267,7 +264,7 @@ function Filter({ info, fields }: { info: StreamInfo; fields: Field[] }) {
         <ul class="chips">
           <RangeChip />
           {from && <li><Chip text={`in order of arrival, from ${from}`} what="start" remove={() => setQuery({ from: undefined })} /></li>}
-          {chips().map((c) => <li key={c}><Chip text={c} what="filter" remove={() => setQuery({ where: chips().filter((x) => x !== c) })} /></li>)}
+          {chips().map((c) => <li key={c}><Chip text={c} what="filter" remove={() => setChips(chips().filter((x) => x !== c))} /></li>)}
         </ul>
       )}
     </section>

@@ -90,6 +90,7 @@ function Numbers({ s }: { s: Standing }) {
   const v = s.view;
   const is = standing(v);
   const mark = f.millis(s.holder?.watermark);
+  const silent = s.marks.some((m) => m.watermark !== null) ? s.marks.filter((m) => m.watermark === null).length : 0;
   return (
     <div class="tiles many">
       <Tile name="State" value={is.word} note={`${f.full(v.seen, "events")} seen`} tone={is.tone === "ok" ? "" : is.tone} />
@@ -99,7 +100,7 @@ function Numbers({ s }: { s: Standing }) {
       {v.windows !== null && (
         <>
           <Tile name="Late" value={f.count(v.late)} note={`${f.percent(Number(v.late), Number(v.seen))} of the events seen`} tone={Number(v.late) > 0 ? "warn" : ""} />
-          <Tile name="Watermark" value={mark === undefined ? "none yet" : serverNow() >= mark ? about(serverNow() - mark) : "ahead"} note={mark === undefined ? "until the first event" : `behind the clock: ${f.clock(mark, { withMs: false })} ${f.zoneName()}`} />
+          <Tile name="Watermark" value={mark === undefined ? (silent > 0 ? "starting" : "none yet") : serverNow() >= mark ? about(serverNow() - mark) : "ahead"} note={mark === undefined ? (silent > 0 ? `waits up to 30 s for ${f.full(silent, "partitions")} without events` : "until the first event") : `behind the clock: ${f.clock(mark, { withMs: false })} ${f.zoneName()}`} />
           {hasFixedWindows(v) && <Tile name="Open windows" value={openCount(s.open)} note="not final yet" />}
         </>
       )}

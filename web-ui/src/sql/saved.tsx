@@ -42,7 +42,7 @@ export function SaveDialog({ from, close, saved }: { from: { name?: string; sql:
   const replaces = taken.value !== "" && taken.value === name.value;
   return (
     <Dialog title={from.name ? `Edit ${from.name}` : "Save the query"} onClose={close} class="row-dialog">
-      <form class="form" onSubmit={(e) => { e.preventDefault(); failed.value = ""; void save(); }}>
+      <form class="form" onInput={() => (failed.value = "")} onSubmit={(e) => { e.preventDefault(); failed.value = ""; void save(); }}>
         {from.name === undefined && (
           <label>Name<input type="text" autofocus autocomplete="off" spellcheck={false} maxLength={249} value={name.value} onInput={(e) => (name.value = e.currentTarget.value.trim())} /></label>
         )}

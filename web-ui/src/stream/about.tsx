@@ -1,6 +1,6 @@
 // What a stream is: its columns and how events fared against them; its settings; its partitions.
 import type { ComponentChildren } from "preact";
-import { type Resource, rows, ident, useResource } from "../api.ts";
+import { type Resource, rows, ident, quote, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { may } from "../me.ts";
 import { Link } from "../router.tsx";
@@ -107,21 +107,25 @@ const words: Record<string, [string, string]> = {
   dedup_key: ["Deduplicated by", "events with the same key are stored once"],
   dedup_within: ["Dedup window", "how long a key is remembered, from arrival"],
   on_error: ["Invalid events", "kept as dead letters, only counted, or stored like the others"],
-  cleanup_policy: ["Cleanup policy", "records need keys; nothing is compacted yet"],
+  cleanup_policy: ["Cleanup policy", "compact keeps only the newest event of each key"],
+  masks: ["Masks", "these values are replaced before an event is stored"],
   schema: ["Schema", "the registry's subject that events must satisfy"],
   undeclared: ["Created by its first event", "no schema was declared"],
   derived: ["Derived", "its events come from a SELECT"],
   table: ["Table", "its events are the changes of the rows"],
 };
 
+// The server writes the statement anew, so its masks always have this form.
+const masksOf = ({ settings }: StreamInfo) => /\sMASK \(((?:'[^']*'|[^')])+)\)/.exec(settings.statement)?.[1] ?? "";
+
 const Changes = ({ of }: { of: StreamInfo["changes"] }) => (
   <section class="panel">
     <div class="panel-head"><h2>Changes</h2></div>
     <Wide name="Changes">
-      <table class="table">
+      <table class="table cards">
         <thead><tr><th>Time</th><th>Key</th><th>Statement</th></tr></thead>
         <tbody>
-          {of.map((c, i) => <tr key={i}><td><Time at={c.time} /></td><td>{c.key ?? "–"}</td><td><pre class="wrap-text">{shownStatement(c.statement)}</pre></td></tr>).reverse()}
+          {of.map((c, i) => <tr key={i}><td><Time at={c.time} /></td><td data-name="key">{c.key ?? "–"}</td><td class="whole"><pre class="wrap-text">{shownStatement(c.statement)}</pre></td></tr>).reverse()}
         </tbody>
       </table>
     </Wide>
@@ -139,7 +143,7 @@ export function Settings({ of }: { of: Resource<StreamInfo> }) {
               {may("admin") && !info.settings.table && <Opener label="Change retention">{(close) => <RetentionDialog info={info} done={of.reload} close={close} />}</Opener>}
             </div>
             <dl class="facts">
-              {Object.entries(info.settings).filter(([k]) => k !== "statement").map(([k, v]) => (
+              {Object.entries({ ...info.settings, masks: masksOf(info) } as StreamInfo["settings"]).filter(([k, v]) => k !== "statement" && v !== "").map(([k, v]) => (
                 <div key={k}>
                   <dt>{words[k]?.[0] ?? k.replaceAll("_", " ")}<small class="dim">{words[k]?.[1]}</small></dt>
                   <dd class="num">{k.endsWith("_bytes") ? f.bytes(v as number) : Array.isArray(v) ? v.join(", ") : typeof v === "boolean" ? (v ? "yes" : "no") : String(v)}</dd>
@@ -152,24 +156,35 @@ export function Settings({ of }: { of: Resource<StreamInfo> }) {
             <pre class="pad wrap-text">{shownStatement(info.settings.statement)}</pre>
           </section>
           {info.changes.length > 0 && <Changes of={info.changes} />}
-          <section class="panel">
-            <div class="panel-head"><h2>Partitions</h2></div>
-            <Wide name="Partitions">
-              <table class="table">
-                <thead><tr><th>Partition</th><th>Leader</th><th class="right">First offset</th><th class="right">Next offset</th><th class="right">Kept</th></tr></thead>
-                <tbody>
-                  {info.partitions.map((p) => (
-                    <tr key={p.partition}>
-                      <td class="num">{p.partition}</td><td>{p.leader}</td><td class="right num">{f.full(p.start_offset)}</td><td class="right num">{f.full(p.end_offset)}</td>
-                      <td class="right"><Count of={Number(p.end_offset) - Number(p.start_offset)} unit="events" /></td>
-                    </tr>
-                  ))}
-                </tbody>
-              </table>
-            </Wide>
-          </section>
+          <Partitions info={info} />
         </>
       )}
     </Shown>
+  );
+}
+
+function Partitions({ info }: { info: StreamInfo }) {
+  const isCompacted = "cleanup_policy" in info.settings;
+  const statement = `SELECT partition, compacted_below FROM sys.compactions WHERE stream = ${quote(info.name)}`;
+  const compactions = useResource((signal) => (isCompacted ? rows<{ partition: number; compacted_below: f.Num }>(statement, { signal }) : undefined), 10_000).data.value;
+  const compactedBelow = (partition: number) => compactions?.find((c) => c.partition === partition)?.compacted_below;
+  return (
+    <section class="panel">
+      <div class="panel-head"><h2>Partitions</h2></div>
+      <Wide name="Partitions">
+        <table class="table cards">
+          <thead><tr><th>Partition</th><th>Leader</th><th class="right">First offset</th><th class="right">Next offset</th>{isCompacted && <th class="right">Compacted below</th>}</tr></thead>
+          <tbody>
+            {info.partitions.map((p) => (
+              <tr key={p.partition}>
+                <td class="num" data-name="partition">{p.partition}</td><td data-name="leader">{p.leader}</td>
+                <td class="right num" data-name="first offset">{f.full(p.start_offset)}</td><td class="right num" data-name="next offset">{f.full(p.end_offset)}</td>
+                {isCompacted && <td class="right num" data-name="compacted below">{f.full(compactedBelow(p.partition) ?? 0)}</td>}
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </Wide>
+    </section>
   );
 }

@@ -30,7 +30,7 @@ export function typeOfTexts(texts: string[]): string {
   if (all(/^-?(0|[1-9]\d{0,17})$/)) return "INTEGER";
   if (all(isoTime) || (all(localTime) && ordersOf(values).length > 0)) return "TIMESTAMP";
   if (all(number)) return "REAL";
-  if (numbersWith(currency)) return "REAL FORMAT 'money'";
+  if (numbersWith(currency) || numbersWith(/^\((?=.*\)$)/)) return "REAL FORMAT 'money'";
   if (numbersWith(/%$/)) return "REAL FORMAT 'percent'";
   return all(/^(true|false)$/i) ? "BOOLEAN" : "TEXT";
 }

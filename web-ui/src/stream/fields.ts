@@ -151,3 +151,23 @@ export function containsSql(column: string, text: string, isWhole = false): stri
   };
   return forms.size === 1 ? one(text) : `(${[...forms].map(one).join(" OR ")})`;
 }
+
+const sqlSigns = /[=<>]|\w\(|\b(IS (NOT )?(NULL\b|TRUE\b|FALSE\b|DISTINCT\b|['\d])|(I?LIKE|GLOB|REGEXP) ?'|IN ?\(|BETWEEN ('|-?\d|ago\())/i;
+
+// What was typed into the filter, as a condition: SQL, or else a text to search for in the whole event.
+// A column can be named as its heading shows it, and `status:500` and `path = "/"` mean what they mean in other log tools.
+export function filterSql(typed: string, fields: Field[]): string {
+  const inQuotes = (text: string) => /^"([^"]+)"$/.exec(text)?.[1];
+  const named = (name: string | undefined) => fields.find((f) => f.name === name);
+  const [, name, op, value = ""] = /^(.+?)\s*(:(?!:)|<>|[!<>]?=|<|>)\s*(.+)$/.exec(typed) ?? [];
+  const field = named(name);
+  if (field && !(op === ":" && /\s/.test(value) && !inQuotes(value))) {
+    const left = /^\w+$/.test(field.name) ? ident(field.name) : field.sql;
+    if (op === ":") return `${left} = ${field.type !== "TEXT" && /^(-?\d+(\.\d+)?|true|false)$/.test(value) ? value : literal(inQuotes(value) ?? value)}`;
+    return `${left} ${op} ${inQuotes(value) && !named(inQuotes(value)) ? literal(inQuotes(value)!) : value}`;
+  }
+  const isFlag = (word: string) => fields.some((f) => f.type === "BOOLEAN" && f.sql === word);
+  const words = typed.split(/[\s()]+/).filter((word) => !/^(|NOT|AND|OR)$/i.test(word));
+  if (words.length > 0 && words.every(isFlag)) return typed;
+  return !inQuotes(typed) && sqlSigns.test(typed) ? typed : containsSql("_value", inQuotes(typed) ?? typed);
+}

@@ -58,6 +58,18 @@ export function csvColumns(rows: string[][], header: number): Candidate[] {
   });
 }
 
+// The places of the columns that have values, but no name of their own.
+export function leftOut(rows: string[][], header: number): number[] {
+  const labels = (rows[header] ?? []).map((cell) => cell.trim());
+  return labels.flatMap((label, i) => ((label === "" || labels.indexOf(label) < i) && rows.slice(header + 1).some((row) => row[i]?.trim()) ? [i] : []));
+}
+
+// The name of a stream is in ASCII.
+export function streamNameOf(file: string): string {
+  const plain = file.replace(/\.\w+$/, "").normalize("NFD").replace(/\p{M}/gu, "").toLowerCase();
+  return plain.replace(/\W+/g, "_").replace(/^_+|_+$/g, "").replace(/^(?=\d)/, "upload_") || "upload";
+}
+
 export function jsonColumns(events: string[]): Candidate[] {
   const members = events.map((event) => {
     try {

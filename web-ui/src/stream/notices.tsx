@@ -1,11 +1,9 @@
 // What a stream without a schema could not do for its events: recognise them when they are resent, or read their time.
-// And that a compacted topic keeps growing.
 import { ident, rows, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { Link } from "../router.tsx";
 import { Icon } from "../ui/icons.tsx";
 import type { StreamInfo } from "./about.tsx";
-import { literal } from "./fields.ts";
 
 const newestPerPartition = 50;
 
@@ -17,23 +15,7 @@ function idsSql(info: StreamInfo) {
 }
 
 // A phone shows only the first sentence of each, so that the newest event stays in sight.
-export const Notices = ({ info }: { info: StreamInfo }) => (info.settings.undeclared ? <Undeclared info={info} /> : <Compacted info={info} />);
-
-function Compacted({ info }: { info: StreamInfo }) {
-  const sql = `SELECT bytes FROM sys.streams WHERE name = ${literal(info.name)}`;
-  const bytes = useResource((s) => rows<{ bytes: number }>(sql, { signal: s }), 60_000).data.value?.[0]?.bytes ?? 0;
-  if (bytes <= 2 ** 30 || String(info.settings["cleanup_policy"]).includes("delete")) return null;
-  return (
-    <p class="notice">
-      <Icon name="warn" />
-      <span>
-        <b>This topic has {f.bytes(bytes)} and keeps growing.</b> <span class="wide">Nothing is compacted yet. If old records may go, <Link to="/manual/streams">set its cleanup.policy</Link> to <code>compact,delete</code>.</span>
-      </span>
-    </p>
-  );
-}
-
-function Undeclared({ info }: { info: StreamInfo }) {
+export function Notices({ info }: { info: StreamInfo }) {
   const ids = useResource((s) => rows<{ events: number; missing: number | null }>(idsSql(info), { signal: s }), 10_000).data.value?.[0];
   const idColumn = info.columns.find((c) => c.name === "event_id");
   return (

@@ -23,7 +23,8 @@ export function RangeChip() {
   const [from, to] = [timeNow("from_ms"), timeNow("to_ms")];
   const withMs = (to ?? Infinity) - (from ?? -Infinity) < 10_000;
   const show = (ms: number, other?: number) => `${other !== undefined && f.day(other) === f.day(ms) ? "" : `${f.day(ms)} `}${f.clock(ms, { withMs })}`;
-  const text = `${from === undefined ? "" : `from ${show(from)} `}${to === undefined ? "" : `to ${show(to, from)} `}${f.zoneName(from ?? to)}`;
+  const [firstZone, lastZone] = [f.zoneName(from ?? to), f.zoneName(to ?? from)]; // they differ across a change of the clocks
+  const text = `${from === undefined ? "" : `from ${show(from)} `}${firstZone === lastZone ? "" : `${firstZone} `}${to === undefined ? "" : `to ${show(to, from)} `}${lastZone}`;
   return <li><Chip text={text} what="time range" remove={() => narrow()} /></li>;
 }
 

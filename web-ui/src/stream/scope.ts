@@ -6,7 +6,8 @@ import type { StreamInfo } from "./about.tsx";
 import { type Field, literal } from "./fields.ts";
 
 export const chips = () => query.value.getAll("where");
-export const addChip = (condition: string) => setQuery({ where: [...new Set([...chips(), condition])] });
+export const setChips = (where: string[], { replace = false } = {}) => setQuery({ where }, { replace });
+export const addChip = (condition: string) => chips().includes(condition) || setChips([...chips(), condition]);
 export const allOf = (conditions: string[]) => conditions.map((c) => (conditions.length > 1 ? `(${c})` : c)).join(" AND ");
 export const whereOf = (conditions: string[]) => (conditions.length > 0 ? ` WHERE ${allOf(conditions)}` : "");
 

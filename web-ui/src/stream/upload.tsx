@@ -13,7 +13,7 @@ import type { StreamInfo } from "./about.tsx";
 import { retentions } from "./alter.tsx";
 import { ColumnFields, columnsSql, nameNow, typeNow } from "./columns-form.tsx";
 import { type Candidate, present } from "./columns.ts";
-import { type Beginning, beginningOf, csvColumns, headerOf, jsonColumns, titleRowsMost } from "./file.ts";
+import { type Beginning, beginningOf, csvColumns, headerOf, jsonColumns, leftOut, streamNameOf, titleRowsMost } from "./file.ts";
 
 const rowsShown = 5;
 
@@ -60,7 +60,7 @@ function expiry(retain: string): string {
 
 function Form({ file, stream, title, beginning, onClose, onSent }: Props & { title: string; beginning: Beginning }) {
   const field = useFields();
-  const name = useSignal(stream || file.name.replace(/\.\w+$/, "").replace(/\W+/g, "_").replace(/^(?=\d|$)/, "_").toLowerCase());
+  const name = useSignal(stream || streamNameOf(file.name));
   const path = () => `/v1/streams/${encodeURIComponent(name.value)}`;
   const existing = useResource((signal) => get<StreamInfo>(path(), { signal }).catch((e: Problem) => (e.status === 404 ? "new" as const : Promise.reject(e))));
   const info = existing.error.value ? undefined : existing.data.value;
@@ -69,6 +69,7 @@ function Form({ file, stream, title, beginning, onClose, onSent }: Props & { tit
   const found = useMemo(() => headerOf(rows ?? []), []);
   const header = Number(field("header") || found);
   const all = useMemo(() => (beginning.type === "text/csv" ? csvColumns(beginning.rows, header) : jsonColumns(beginning.events)), [header]);
+  const lost = useMemo(() => leftOut(rows ?? [], header), [header]);
   const type = () => mediaType(beginning, field("header"));
   const dryRun = () => sendEvents<Outcome>(`${path()}/events?dry_run=true`, file, type());
   // A stream that is still to be declared cannot be tried yet.
@@ -115,6 +116,7 @@ function Form({ file, stream, title, beginning, onClose, onSent }: Props & { tit
       {isDeclaring ? (
         <>
           <ColumnFields all={all} field={field} />
+          {lost.length > 0 && <Status tone="warn">These columns have no name or a repeated one, and are not stored: {lost.map((i) => i + 1).join(", ")}. To keep them, rename them in the file.</Status>}
           <div class="fields">
             <Select label="Time column" name="time" value={times.find((c) => present(c.values).length === c.values.length)?.label} of={[["", "None: the time of the upload"], ...times.map((c) => c.label)]} />
             <Select label="Keep the rows" name="retain" value="FOREVER" of={retentions} />

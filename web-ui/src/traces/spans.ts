@@ -18,7 +18,8 @@ export const service = `coalesce(${text("key")}, 'unknown')`;
 export const duration = `CAST(${member("duration_ms")} AS REAL)`;
 export const hasFailed = `${member("status")} = 'error'`;
 // A request is a span with which a service's work begins.
-export const isRequest = `${member("kind")} IN ('server', 'consumer') OR ${member("parent_span_id")} IS NULL`;
+const parent = `nullif(${text("parent_span_id")}, '0000000000000000')`; // some exporters send zeros for none
+export const isRequest = `${member("kind")} IN ('server', 'consumer') OR ${parent} IS NULL`;
 export const spanItems = `${text("trace_id")} AS trace, ${text("span_id")} AS id, ${service} AS service, substr(${text("event_type")}, 1, 300) AS name, ` +
   `${text("timestamp")} AS start, ${duration} AS ms, ${hasFailed} AS failed, substr(${text("status_message")}, 1, 300) AS message`;
 
@@ -49,7 +50,7 @@ export const spansMost = 2_000;
 export const logsMost = 500;
 export const ofTrace = (id: string) => `${member("trace_id")} = ${quote(id)}`;
 export const spansSql = (id: string) =>
-  `SELECT ${spanItems}, ${text("parent_span_id")} AS parent, _partition || '/' || _offset AS place FROM ${ident(spansStream())} WHERE ${ofTrace(id)} ORDER BY 5 LIMIT ${spansMost}`;
+  `SELECT ${spanItems}, ${parent} AS parent, _partition || '/' || _offset AS place FROM ${ident(spansStream())} WHERE ${ofTrace(id)} ORDER BY 5 LIMIT ${spansMost}`;
 export const logsSql = (id: string) =>
   `SELECT ${text("timestamp")} AS time, ${text("event_type")} AS severity, ${service} AS service, ${text("span_id")} AS span, substr(${text("body")}, 1, 10000) AS body, ` +
   `substr(${text('attributes."exception.stacktrace"')}, 1, 10000) AS stack FROM ${ident(logsStream())} WHERE ${ofTrace(id)} ORDER BY 1 LIMIT ${logsMost}`;

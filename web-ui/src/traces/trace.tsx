@@ -51,12 +51,15 @@ export function Trace({ id }: { id: string }) {
 
 function Waterfall({ tree, begin, length, chosen }: { tree: ReturnType<typeof inTreeOrder>; begin: number; length: number; chosen: TraceSpan | undefined }) {
   const services = [...new Set(tree.map(({ span }) => span.service))];
+  const isOrphan = ({ span, depth }: (typeof tree)[0]) => depth === 0 && span.parent !== null;
+  const orphans = tree.filter(isOrphan).length;
   const share = (ms: number) => `${(100 * ms) / length || 0}%`;
   return (
     <section class="panel" aria-label="Spans">
       <div class="panel-head">
         <h2>Spans</h2>
         <span class="dim">{tree.length === spansMost && "the first "}{f.full(tree.length, "spans")} of {f.full(services.length, "services")}</span>
+        {orphans > 0 && <Status tone="warn">Incomplete: no parent for {f.full(orphans, "spans")}</Status>}
       </div>
       <ol class="waterfall">
         {tree.map(({ span, depth }) => {
@@ -65,7 +68,7 @@ function Waterfall({ tree, begin, length, chosen }: { tree: ReturnType<typeof in
             <li key={span.place}>
               <button type="button" aria-pressed={span === chosen} onClick={() => setQuery({ span: span === chosen ? undefined : (span.id ?? undefined) })}>
                 <span class="span-name" style={{ paddingLeft: `${Math.min(depth, indentMost) * 12}px` }} title={`${span.service}: ${span.name}`}>
-                  {span.failed ? <Status tone="err">failed</Status> : null} <span class="dim">{span.service}</span> {span.name}
+                  {span.failed ? <Status tone="err">failed</Status> : null} <span class="dim">{span.service}</span> {span.name}{isOrphan({ span, depth }) && <span class="dim"> (parent missing)</span>}
                 </span>{" "}
                 <span class="span-line" role="img" aria-label={`level ${depth + 1}, starts after ${took(after)}`} title={`starts after ${took(after)}`}>
                   <i style={{ left: share(after), width: share(Number(span.ms)), background: `var(--${span.failed ? "err" : `s${[1, 3, 4, 6, 2, 8, 7][services.indexOf(span.service) % 7]}`})` }} />

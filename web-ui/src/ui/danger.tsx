@@ -17,6 +17,7 @@ export function Danger({ title, text, name, verb, close, run, children }: {
   const failed = useSignal("");
   const ready = name === undefined || typed.value.trim() === name;
   const go = async () => {
+    failed.value = "";
     try {
       await run();
       close();
@@ -26,7 +27,7 @@ export function Danger({ title, text, name, verb, close, run, children }: {
   };
   return (
     <Dialog title={title} onClose={close}>
-      <form class="form" onSubmit={(e) => { e.preventDefault(); if (ready) void go(); }}>
+      <form class="form" onInput={() => (failed.value = "")} onSubmit={(e) => { e.preventDefault(); if (ready) void go(); }}>
         <pre>{text}</pre>
         {children}
         {name !== undefined && (

@@ -60,6 +60,10 @@ export function FormDialog({ title, verb, fields: given, write, isReady = true, 
   const busy = useSignal(false);
   const read = () => fields.read(form.current!);
   useLayoutEffect(read); // fields come and go, and proposals change
+  const edit = () => {
+    failed.value = ""; // it was about what the fields held before
+    read();
+  };
   const { statements, lack } = written(write ?? (() => []));
   const script = statements.join(";\n");
   const attempt = (run: Action) => {
@@ -70,7 +74,7 @@ export function FormDialog({ title, verb, fields: given, write, isReady = true, 
   };
   return (
     <Dialog title={title} onClose={close} class={write ? "roomy" : ""}>
-      <form class="form" ref={form} onInput={read} onChange={read} onSubmit={(e) => {
+      <form class="form" ref={form} onInput={edit} onChange={read} onSubmit={(e) => {
         e.preventDefault();
         read();
         attempt(() => submit(fields, statements));
