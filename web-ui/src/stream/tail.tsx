@@ -200,6 +200,7 @@ class Engine {
   private chosen: string | undefined;
   private f: Facts = { ...nothing };
   private last = new Map<number, number>(); // a partition's last offset
+  private lastBeforeAway = new Map<number, number>(); // other gaps in offsets come from DELETE and compaction
   private firstLive = new Map<number, number>(); // a partition's first offset that the socket brought
   private stored = new Set<string>(); // the events that SQL brought; the socket may bring them too
   private oldest: ListEvent | undefined; // of those
@@ -326,6 +327,7 @@ class Engine {
         skipped: (n) => {
           this.f.skipped += n ?? 0;
           this.last.clear(); // that gap is counted
+          this.lastBeforeAway.clear();
           this.dirty = true;
         },
         end: (code, detail) => this.fail(code === "not_found" ? `there is no stream ${this.ask.stream}` : detail || code),
@@ -338,7 +340,8 @@ class Engine {
     let taken = 0;
     for (const e of events) {
       if (!this.firstLive.has(e.partition)) this.firstLive.set(e.partition, e.offset);
-      const before = this.last.get(e.partition);
+      const before = this.lastBeforeAway.get(e.partition);
+      this.lastBeforeAway.delete(e.partition);
       if (this.ask.where === "" && before !== undefined && e.offset > before + 1) this.f.passed += e.offset - before - 1;
       this.last.set(e.partition, e.offset);
       if (this.stored.delete(idOf(e))) continue;
@@ -365,6 +368,7 @@ class Engine {
       this.hiddenAt = Date.now();
     } else if (this.hiddenAt > 0 && Date.now() - this.hiddenAt > awayMs && (this.ask.from ?? "end") === "end" && this.sub && this.f.ended === "") {
       this.sub.close();
+      this.lastBeforeAway = new Map(this.last);
       this.subscribe("end");
     }
   }
