@@ -411,7 +411,7 @@ def test_contract_statements_are_answered_404_409_400_with_position_and_408():
                               ("CREATE STREAM x (a TEXT, b TXT)", 27), ("CREATE STREAM sqlite_x (a TEXT)", 14), ("CREATE STREAM x (a TEXT, DEDUP KEY (a) WITHIN 8d)", 46),
                               ("CREATE STREAM x (a TEXT, DEDUP KEY (a) WITHIN 61m) RETAIN 1h", 46), ("CREATE STREAM x (a TEXT) PARTITIONS 4 BY b", 41),
                               ("CREATE STREAM x (a TEXT CHECK (b > 1))", 31), ("CREATE STREAM x (a TEXT CHECK (1 +))", 34), ("CREATE STREAM x (a TEXT CHECK (random() > 1))", 31), ("CREATE STREAM x (a TEXT, n TEXT CHECK (a IN (SELECT 1)))", 45),
-                              ("", 0), ("INSERT INTO a VALUES (1)", 0), ("PRAGMA user_version", 0), ("SHOW NOTHING", 5)):
+                              ("", 0), ("REPLACE INTO a VALUES (1)", 0), ("PRAGMA user_version", 0), ("SHOW NOTHING", 5)):
             status, _, at_told = problem(server.sql_answer(statement))
             assert (status, at_told) == (400, at), (statement, server.sql_answer(statement))
         told = json.loads(server.request("POST", "/v1/sql", "SELECT n\n  FRM a", {"Content-Type": "text/plain"})[2])

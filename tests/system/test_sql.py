@@ -50,7 +50,7 @@ HOSTILE = [
     ("PRAGMA query_only = OFF", {400: {"unsupported"}}),
     ("VACUUM INTO '/tmp/x'", {400: {"unsupported"}}),
     ("CREATE TEMP TABLE t (a)", {400: {"unsupported"}}),
-    ("INSERT INTO hostile VALUES (1)", {400: {"unsupported"}}),
+    ("REPLACE INTO hostile VALUES (1)", {400: {"unsupported"}}),
     ("WITH x AS (SELECT 1) DELETE FROM hostile", {400: {"sql_error"}}),
     ("BEGIN EXCLUSIVE", {400: {"unsupported"}}),
 ]

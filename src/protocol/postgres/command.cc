@@ -1,9 +1,11 @@
 #include "postgres/command.h"
 
 #include "base/ascii.h"
+#include "base/limits.h"
 #include "base/number_text.h"
 #include "base/utf8.h"
 #include "sql/statement.h"
+#include "sql/tokens.h"
 
 #include <algorithm>
 #include <initializer_list>
@@ -420,6 +422,29 @@ class CommandParser {
     Command command_;
 };
 
+// 0: the token is no $1, $2 ...
+std::size_t parameter_number(const sql::Token& token) {
+    const bool is_one = token.kind == sql::TokenKind::parameter && token.text.starts_with('$') &&
+                        token.text.find_first_not_of("0123456789", 1) == std::string_view::npos;
+    return is_one ? leading_number<std::uint16_t>(token.text.substr(1)) : 0;
+}
+
+// Whatever is not listed here is text, which a column of any type can read.
+std::string literal_of(const pgsql::Parameter& parameter) {
+    using pgsql::Type;
+    if (!parameter.value) return "NULL";
+    const std::string& text = *parameter.value;
+    const Type type = parameter.type;
+    const bool is_number =
+        type == Type::int2 || type == Type::int4 || type == Type::int8 || type == Type::float4 || type == Type::float8;
+    const std::string_view digits = std::string_view(text).substr(text.starts_with('-') ? 1 : 0);
+    const sql::Token token = sql::next_token(digits, 0);
+    if (is_number && token.kind == sql::TokenKind::number && token.text == digits) return "(" + text + ")";
+    if (type == Type::boolean && (text == "t" || text == "f")) return text == "t" ? " true " : " false ";
+    if (type == Type::bytea && text.starts_with("\\x")) return " x" + sql::quote_string(text.substr(2));
+    return " " + sql::quote_string(text) + " ";
+}
+
 }  // namespace
 
 std::size_t statement_size(std::string_view script) {
@@ -438,6 +463,29 @@ bool is_blank(std::string_view script) {
 
 Checked<Command> parse_command(std::string_view statement) {
     return CommandParser(statement).parse();
+}
+
+std::size_t count_parameters(std::string_view statement) {
+    std::size_t count = 0;
+    for (auto at = sql::next_token(statement, 0); !at.text.empty(); at = sql::next_token(statement, at.end()))
+        count = std::max(count, parameter_number(at));
+    return count;
+}
+
+Checked<std::string> with_literals(std::string_view statement, std::span<const pgsql::Parameter> parameters) {
+    std::string text;
+    std::size_t copied = 0;
+    for (auto at = sql::next_token(statement, 0); !at.text.empty(); at = sql::next_token(statement, at.end())) {
+        const std::size_t number = parameter_number(at);
+        if (number == 0) continue;
+        if (number > parameters.size()) return Problem{"42P02", "there is no parameter " + std::string(at.text)};
+        text.append(statement.substr(copied, at.position - copied)).append(literal_of(parameters[number - 1]));
+        copied = at.end();
+        if (text.size() > limits::sql_bytes_max)
+            return Problem{"54000", "with its parameters, the statement has more than " +
+                                        std::to_string(limits::sql_bytes_max) + " bytes; send fewer rows at once"};
+    }
+    return text.append(statement.substr(copied));
 }
 
 }  // namespace weir::postgres

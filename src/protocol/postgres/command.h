@@ -2,11 +2,13 @@
 // are. Positions count bytes from the statement's beginning.
 #pragma once
 
+#include "pgsql/translate.h"
 #include "postgres/problem.h"
 
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -69,5 +71,9 @@ struct Command {
 std::size_t statement_size(std::string_view script);
 bool is_blank(std::string_view script);  // it has only white space, comments and semicolons
 Checked<Command> parse_command(std::string_view statement);
+
+// Our own statements take $1, $2 ... as literals, so that they can pass to other nodes as text.
+std::size_t count_parameters(std::string_view statement);
+Checked<std::string> with_literals(std::string_view statement, std::span<const pgsql::Parameter> parameters);
 
 }  // namespace weir::postgres

@@ -86,6 +86,8 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
             return Problem{"42P02", "there is no parameter $" + std::to_string(translation.parameters.size())};
         if (columns && !have_same_types(*columns, translation.columns)) return changed_columns();
         if (command.kind == Verb::query) columns = translation.columns;
+    } else if (command.kind == Verb::own_change) {
+        translation.sql = TRY(with_literals(command.text, parameters));
     } else if (!columns) {
         columns = TRY(columns_without_query(command));
     }
@@ -206,7 +208,8 @@ Checked<> Session::run_query(Portal& portal) {
 }
 
 Checked<> Session::run_own(Portal& portal, std::string& tag) {
-    const Command& command = portal.prepared->command;
+    Command command = portal.prepared->command;
+    if (command.kind == Verb::own_change) command.text = portal.translation.sql;
     const bool is_change = command.kind == Verb::own_change && command.tag != "CANCEL";
     if (is_change && variables_.value("transaction_read_only") == "on")
         return Problem{"25006", "cannot execute " + command.tag + " in a read-only transaction"};

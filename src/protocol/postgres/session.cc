@@ -142,6 +142,10 @@ Checked<> Session::on_parse(const Message& message) {
         pgsql::Translation translation = TRY(translate(*prepared, parameters));
         prepared->parameters = std::move(translation.parameters);
         if (command.kind == Command::Kind::query) prepared->columns = std::move(translation.columns);
+    } else if (command.kind == Command::Kind::own_change) {
+        prepared->parameters.resize(std::max(message.types.size(), count_parameters(command.text)));
+        for (pgsql::Type& type : prepared->parameters)
+            if (type == pgsql::Type::unknown || type == pgsql::Type{705}) type = pgsql::Type::text;
     } else if (command.kind != Command::Kind::fetch) {
         prepared->columns = TRY(columns_without_query(command));
     }

@@ -1,5 +1,6 @@
 #include "replica/request_wire.h"
 
+#include "base/crc32c.h"
 #include "base/message.h"
 #include "record/json.h"
 
@@ -8,6 +9,13 @@
 
 namespace weir::replica {
 namespace {
+
+std::uint32_t masks_print(const record::Schema& schema) {
+    std::uint32_t print = 0;
+    for (const record::Mask& mask : schema.masks)
+        print = crc32c(print, mask.path_text + ' ' + static_cast<char>(mask.kind) + std::to_string(mask.characters));
+    return print;
+}
 
 void write_print(WireWriter& out, const record::Fingerprint& print) {
     out.u64(print.hi);
@@ -94,7 +102,9 @@ std::string encode_request(const IngestRequest& request) {
         out.u32(row < request.dry_run->first_row.size() ? request.dry_run->first_row[row]
                                                         : static_cast<std::uint32_t>(row));
     // Only format 3 has later readers, and only its programs expect this byte.
-    if (events.reader > record::ReaderVersion::second) out.u8(static_cast<std::uint8_t>(events.reader));
+    const std::uint32_t masks = masks_print(request.stream->schema);
+    if (events.reader > record::ReaderVersion::second || masks != 0) out.u8(static_cast<std::uint8_t>(events.reader));
+    if (masks != 0) out.u32(masks);
     return bytes;
 }
 
@@ -149,6 +159,7 @@ Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& 
         is_sound = is_sound && request.dry_run->first_row.back() <= row;
     }
     if (!in.at_end()) events->reader = static_cast<record::ReaderVersion>(in.u8());
+    const std::uint32_t masks = in.at_end() ? 0 : in.u32();
     is_sound = is_sound && events->reader <= record::reader_version;
     if (!in.ok() || !is_sound || !in.at_end()) return broken;
 
@@ -157,8 +168,8 @@ Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& 
         return Error{Errc::not_found, "stream " + name + " was dropped; nothing was stored"};
     const record::Schema& schema = request.stream->schema;
     const bool is_outdated = request.stream->version != version;
-    if (is_outdated && !schema.masks.empty())  // perhaps masked by an earlier list, or not at all
-        return Error{Errc::overloaded, "stream " + name + " has just been altered; nothing was stored, send it again"};
+    if (!schema.masks.empty() && masks != masks_print(schema))  // the other node must mask the events again
+        return Error{Errc::recovering, "the MASK of " + name + " has just changed; nothing was stored: send it again"};
     if (is_outdated && schema.revision > 0)  // the columns may have moved
         for (record::Rejection& rejection : events->rejected)
             rejection.column = -1;

@@ -6,7 +6,8 @@
 //            count u32, {raw: offset u32, size u32 | index u32 | hi u64, lo u64 | partition i32 |
 //                        key: offset u32, size u32 | event time i64} |
 //            lines u32 | count u32, {index u32 | reason u8 | column i32 | message | raw: offset u32, size u32} |
-//            dry run u8, and then for each event {first row u32}
+//            dry run u8, and then for each event {first row u32} |
+//            reader version u8 (optional) | CRC of the MASK that was applied u32 (optional)
 //   outcome: code u8 (0: ok, else Errc + 1) | detail | accepted, duplicates, rejected u32 | flags u8 |
 //            unreadable times, future times u32 | applied index u64 | answered at i64 |
 //            count u32, {index u32 | reason u8 | message} | count u32, {duplicate} |
@@ -28,7 +29,8 @@ namespace weir::replica {
 
 std::string encode_request(const IngestRequest& request);
 // `stream_named`: null where there is none. `done`, `relay` and the key's `answer` are the caller's to set.
-// Errors: corrupt; not_found (the stream is not known here, or only by an older definition).
+// Errors: corrupt; not_found (the stream is not known here, or only by an older definition); recovering (the
+// stream has another MASK by now).
 using StreamNamed = std::function<record::StreamPtr(std::string_view, ObjectId)>;  // the id, if it was renamed
 Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& stream_named);
 

@@ -1,5 +1,6 @@
 #include "statement/other_shards.h"
 
+#include "query/wire.h"
 #include "sql/tokens.h"
 #include "statement/detail/run.h"
 #include "statement/groups.h"
@@ -27,6 +28,11 @@ Result<std::string> answer_change(const Context& context, std::string_view bytes
     const auth::Caller caller = TRY(read_caller(in));
     Request request{.text = std::string(in.bytes())};
     if (!in.at_end()) request.owner = in.bytes();
+    for (bool is_known = true; in.ok() && !in.at_end();) {
+        const store::Value value = query::get_value(in, is_known);
+        if (!is_known || !in.ok()) return malformed_call();
+        request.parameters.push_back({value.type, value.integer, value.real, std::string(value.text)});
+    }
     request.has_no_rows = true;
     request.arrived_us = context.clock.monotonic_us();
     request.committed = context.catalog.home().committed();
@@ -84,12 +90,15 @@ Result<auth::Caller> read_caller(WireReader& in) {
 }
 
 Result<query::QuerySummary> change_on_node(cluster::Shards& shards, std::string_view node, const auth::Caller& caller,
-                                           std::string_view text, std::string_view owner) {
+                                           std::string_view text, std::string_view owner,
+                                           const std::vector<query::OwnedValue>& parameters) {
     std::string bytes;
     WireWriter out(bytes);
     write_caller(out, caller);
     out.bytes(text);
-    if (!owner.empty()) out.bytes(owner);  // version 0.2 does not read so far
+    if (!owner.empty() || !parameters.empty()) out.bytes(owner);  // version 0.2 does not read so far
+    for (const query::OwnedValue& value : parameters)
+        query::put_value(out, {value.type, value.integer, value.real, value.text});
     const bool is_insert = sql::next_token(text, 0).is_word("INSERT");
     const std::string answer =
         TRY(shards.ask(node, cluster::ShardCall::statement, bytes, is_insert ? insert_patience : change_patience));

@@ -36,7 +36,8 @@ Result<query::QuerySummary> change_in_shard(cluster::Shards& shards, ShardId sha
 
 // The same on one node, of any shard. An INSERT has an hour, and its summary has rows and warnings.
 Result<query::QuerySummary> change_on_node(cluster::Shards& shards, std::string_view node, const auth::Caller& caller,
-                                           std::string_view text, std::string_view owner = {});
+                                           std::string_view text, std::string_view owner,
+                                           const std::vector<query::OwnedValue>& parameters = {});
 
 // Answers other shards: their queries and statements, and what groups.h and schemas.h ask. `context` outlives
 // `threads`.

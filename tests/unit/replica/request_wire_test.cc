@@ -92,6 +92,21 @@ TEST_CASE("request wire: the stream must be the same one, and a request keeps th
     CHECK(refusal_of(request, nullptr) == Errc::not_found);
 }
 
+TEST_CASE("request wire: events that another MASK was applied to are refused") {
+    Bench b;
+    IngestRequest request = b.request(mixed_body);
+    const auto masked = std::make_shared<record::Stream>(*b.stream);
+    masked->version++;
+    masked->schema.masks.push_back({{{"a"}}, "$.a"});
+    CHECK(refusal_of(request, masked) == Errc::recovering);
+    request.stream = masked;
+    const auto later = std::make_shared<record::Stream>(*masked);
+    later->version++;
+    CHECK(arrived(encode_request(request), later).has_value());
+    later->schema.masks[0].kind = record::Mask::Kind::hash;
+    CHECK(refusal_of(request, later) == Errc::recovering);
+}
+
 TEST_CASE("request wire: a request that is cut, or points outside of itself, is corrupt") {
     Bench b;
     const auto dry = [&b] {

@@ -29,7 +29,7 @@ std::string after(const std::string& text, const std::string& of = present_sql) 
     if (!next) return shown(next.error());
     // What the log will hold means the same.
     CHECK(definition(stream_of(definition(next.value()))) == definition(next.value()));
-    CHECK(check_change(stream_of(of), next.value()).has_value());
+    CHECK(check_change(stream_of(of), next.value(), true).has_value());
     CHECK(next.value().check_places.size() == next.value().schema.columns.size());
     CHECK(next.value().default_places.size() == next.value().schema.columns.size());
     return definition(next.value());
@@ -88,18 +88,85 @@ TEST_CASE("ALTER STREAM refuses what would change the events that are there, and
     refuses_change("SET DEDUP WITHIN 1h", "1h", "has no DEDUP KEY", "CREATE STREAM s (id TEXT)");
     refuses_change("SET DELAY 1h", "1h", "belong to EVENT TIME", "CREATE STREAM s (id TEXT)");
     refuses_change("SET PARTITIONS 5", "5", "create another stream");
-    refuses_change("DROP COLUMN n", "DROP", "leave the column out of your queries");
-    refuses_change("RENAME TO t", "RENAME", "views and clients use the name");
-    refuses_change("ALTER COLUMN n TEXT", "ALTER", "reads the same path");
     refuses_change("SET RETAIN 1d, SET RETAIN 2d", "RETAIN", "is given twice");
     refuses_change("SET MAX 5", "5", "expected a size after MAX");
     refuses_change("SET RETAIN 0s", "0s", "would keep nothing");
     refuses_change("SET DELAI 5s", "DELAI", "did you mean DELAY?");
-    refuses_change("", "", "expected ADD, RETAIN");
+    refuses_change("", "", "expected ADD, ALTER");
     refuses_change("SET ADD COLUMN b TEXT", "ADD", "without SET");
     CHECK(after("ALTER MATERIALIZED VIEW v AS SELECT 1").find("CREATE OR REPLACE MATERIALIZED VIEW") !=
           std::string::npos);
     CHECK(after("ALTER INDEX s ADD x TEXT").find("expected STREAM") != std::string::npos);
+}
+
+TEST_CASE("ALTER STREAM changes columns, and raises the revision if stored events read differently") {
+    const auto f = [](const std::string& alter, const std::string& column, const std::string& revision) {
+        makes(alter, "CREATE STREAM s (id TEXT, " + column +
+                         "ts TIMESTAMP, EVENT TIME ts DELAY 1m, DEDUP KEY (id) WITHIN 1h) PARTITIONS 2 BY id" +
+                         revision);
+    };
+    f("ALTER COLUMN n TYPE REAL", "n REAL CHECK (n >= 0), ", " REVISION 1");
+    f("ALTER n SET DATA TYPE BIGINT", "n INTEGER CHECK (n >= 0), ", "");
+    f("ALTER n SET FROM '$.a[1]', ALTER n SET DEFAULT 3", "n INTEGER CHECK (n >= 0) DEFAULT 3 FROM '$.a[1]', ",
+      " REVISION 1");
+    f("ALTER n SET CHECK (n < 9)", "n INTEGER CHECK (n < 9), ", "");
+    f("ALTER n DROP CHECK, ALTER n DROP NOT NULL", "n INTEGER, ", "");
+    f("RENAME COLUMN n TO m", "m INTEGER CHECK (m >= 0) FROM '$.n', ", " REVISION 1");
+    f("DROP COLUMN n, DROP IF EXISTS n", "", " REVISION 1");
+    f("DROP n, ADD COLUMN IF NOT EXISTS id TEXT", "", " REVISION 1");
+
+    refuses_change("ALTER x TYPE REAL", "x TYPE", "s has no column x");
+    refuses_change("ALTER n TEXT", "TEXT", "expected TYPE");
+    refuses_change("ALTER n SET NOT NULL", "SET", "stored events may have no value");
+    refuses_change("RENAME n TO ts", "n TO", "there is a column ts already");
+    refuses_change("ALTER id TYPE INTEGER", "id", "in the DEDUP KEY");
+    refuses_change("DROP ts", "ts", "the EVENT TIME");
+    refuses_change("DROP a", "a", "at least one column", "CREATE STREAM s (a TEXT)");
+    refuses_change("DROP a", "a", "CHECK of column b", "CREATE STREAM s (a TEXT, b TEXT CHECK (b <> a))");
+    refuses_change("DROP a", "a", "is a table", "CREATE TABLE s (k TEXT PRIMARY KEY, a TEXT)");
+    refuses_change("DROP n, RENAME TO t", "RENAME", "a statement of their own");
+    CHECK(after("ALTER STREAM s RENAME n TO _offset").starts_with("error"));
+    CHECK(after("ALTER STREAM s ALTER n SET FROM TIMESTAMP").starts_with("error"));
+    CHECK(std::get<AlterStream>(parse("ALTER STREAM s SWAP WITH \"t.1\"").value()).new_name == "t.1");
+}
+
+TEST_CASE("a MASK must leave what the columns can read, and the keys as they are") {
+    const auto f = [](const std::string& columns, const std::string& masks, const std::string& why) {
+        const auto parsed = parse("CREATE STREAM s (" + columns + ") MASK (" + masks + ")");
+        INFO(masks << ": " << (parsed ? "" : parsed.error().detail));
+        CHECK((parsed ? why.empty() : !why.empty() && parsed.error().detail.find(why) != std::string::npos));
+    };
+    const std::string keyed = "a TEXT, DEDUP KEY (a) WITHIN 1h";
+    f("a TEXT", "'$.a' AS LAST 4, '$.b[*].c' AS NULL", "");
+    f(keyed, "'$.a' AS HASH", "");
+    f(keyed, "'$.a' AS LAST 4", "only be masked AS HASH");
+    f("a TIMESTAMP, EVENT TIME a", "'$.a' AS NULL", "EVENT TIME");
+    f("a INTEGER FROM '$.b[2]'", "'$.b[*]' AS HASH", "make it TEXT");
+    f("a TEXT NOT NULL FROM '$.b.c'", "'$.b' AS HASH", "would always be NULL");
+    f("a TEXT", "'$' AS NULL", "the path of a member");
+    f("a TEXT", "'$.a' AS NULL, '$.\"a\"' AS HASH", "twice");
+    f("a TEXT", "'$.a' AS LAST 0", "LAST");
+    CHECK(!parse("CREATE STREAM s (a TEXT FROM '$.b[*]')"));
+    CHECK(after("ALTER STREAM s SET MASK ('$.id' AS HASH)").find("another key") != std::string::npos);
+    CHECK(after("ALTER STREAM s SET MASK ('$.x' AS LAST 2)").ends_with(" MASK ('$.x' AS LAST 2)"));
+}
+
+TEST_CASE("INSERT is a copy only if its query is SELECT * of one name") {
+    const auto f = [](const std::string& rest, const std::string& source, const std::string& condition = "") {
+        INFO(rest);
+        const Insert insert = std::get<Insert>(parse("INSERT INTO t " + rest).value());
+        CHECK(insert.source == source);
+        CHECK(insert.condition == condition);
+    };
+    f("SELECT * FROM \"a.b\";", "a.b");
+    f("SELECT * FROM a WHERE n IN (SELECT 1 LIMIT 1) -- why", "a", "n IN (SELECT 1 LIMIT 1)");
+    f("SELECT * FROM a WHERE n > 1 LIMIT 1", "");
+    f("SELECT * FROM a JOIN b USING (n)", "");
+    f("(n) SELECT * FROM a", "");
+    f("VALUES (1), (2)", "");
+    for (const std::string rest : {"", "(n)", "VALUES (1) RETURNING n", "VALUES (1) ON CONFLICT DO NOTHING",
+                                   "SELECT * FROM a WHERE 1) OR (1", "VALUES (1); SELECT 1"})
+        CHECK(!parse("INSERT INTO t " + rest));
 }
 
 TEST_CASE("one definition may follow another where the events read alike, their identity stays, and nothing is lost") {

@@ -599,7 +599,7 @@ TEST_CASE("DROP, SHOW, queries") {
     invalid("EXPLAIN VIEW", "", "a view after EXPLAIN VIEW");
     invalid("EXPLAIN VIEW v w", "w", "expected the end");
     invalid("EXPLAIN QUERY PLAN DROP STREAM a", "DROP", "expected SELECT");
-    unbuilt("INSERT INTO a VALUES (1)", "INSERT", "/events");
+    unbuilt("REPLACE INTO a VALUES (1)", "REPLACE", "use INSERT");
     unbuilt("PRAGMA x", "PRAGMA", "PRAGMA");
     invalid("SELCT 1", "SELCT", "did you mean SELECT?");
     invalid("", "", "empty");

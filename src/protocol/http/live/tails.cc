@@ -508,8 +508,10 @@ void Tails::check_catalog() {
     for (const TailId id : gone) {
         Tail* tail = find(id);
         if (tail == nullptr) continue;
+        const bool is_renamed =
+            tail->topic == Topic::stream && catalog::find_stream(*seen_catalog_, tail->name, tail->object) != nullptr;
         const Error dropped{Errc::not_found, std::string(tail->topic == Topic::stream ? "the stream " : "the view ") +
-                                                 tail->name + " was dropped"};
+                                                 tail->name + (is_renamed ? " was renamed" : " was dropped")};
         if (client_of(*tail).began)
             end(*tail, dropped);
         else

@@ -174,7 +174,8 @@ class Inserter {
         const std::string leader = run_.context.leader();
         if (is_copy && !status && status.error().code == Errc::not_leader && done() == 0 && run_.request.may_pass &&
             run_.context.shards != nullptr && !leader.empty())
-            return {change_on_node(*run_.context.shards, leader, run_.caller, run_.request.text)};
+            return {change_on_node(*run_.context.shards, leader, run_.caller, run_.request.text, {},
+                                   run_.request.parameters)};
         const bool has_changed = done() > duplicates_;
         if (!status) {
             Error error = status.error();

@@ -1,0 +1,140 @@
+"""MASK: whichever way an event comes, no file gets the values."""
+import contextlib
+import glob
+import json
+import os
+from typing import Any
+
+from harness import Server, wait_for
+from kafka_port import KafkaServer, Wire, kcat
+from sharded import Sharded
+from targets import Folder, becomes, settings
+from test_alter import refusal, sender
+from test_connectors import put_file
+from test_kafka_produce import batch, new_producer, produce
+from test_kafka_transactions import Producer
+from test_tcp import connect, listeners, wait_for_lines
+from three_nodes import PATIENCE
+
+MASK = " MASK ('$.password' AS NULL, '$.email' AS HASH, '$.cards[*].number' AS LAST 4)"
+COLUMNS = " (id TEXT, email TEXT, n INTEGER) PARTITIONS 1"
+
+
+def event(name: str, **more: Any) -> str:
+    return json.dumps({"id": name, "password": "SECRET", "email": "SECRET@example.com",
+                       "cards": [{"number": "SECRET-1234"}], **more})
+
+
+def files_with(text: bytes, folder: str) -> list[str]:
+    """What is small and new is not compressed yet."""
+    def has(path: str) -> bool:
+        with contextlib.suppress(FileNotFoundError, IsADirectoryError), open(path, "rb") as file:
+            return text in file.read()
+        return False
+    return [path for path in glob.glob(os.path.join(folder, "**"), recursive=True) if has(path)]
+
+
+def masked_ids(server: Any, stream: str) -> list[str]:
+    """upper() keeps the value out of the query log."""
+    return [row[0] for row in server.sql(
+        f"SELECT id FROM {stream} WHERE email = mask_hash(upper('secret') || '@example.com') AND "
+        "_value->>'$.cards[0].number' = '****1234' AND _value->>'password' IS NULL ORDER BY 1")]
+
+
+def test_mask_covers_http_dead_letters_resends_and_insert() -> None:
+    with Server() as server:
+        server.sql("CREATE STREAM s" + COLUMNS + MASK)
+        server.post("s", '{ "id":"bytes", "pass\\u0077ord" : {"a":"SECRET"}, "price":1.10, "password":"SECRET" }')
+        assert server.sql("SELECT _value FROM s") == [
+            ['{ "id":"bytes", "pass\\u0077ord" : null, "price":1.10, "password":null }']]
+        server.post("s", "\n".join([event("line"), event("wrong", n=0.5), event("cut")[:-1], '["SECRET"]']))
+        server.post("s", f"[{event('array')}]", "application/json")
+        server.post("s", event("large", pad="x" * 100_000), headers={"Idempotency-Key": "k"})
+        server.post("s", f"[{event('broken')}", "application/json")
+        server.post("s", "id,password\ncsv,SECRET\nlong,SECRET,SECRET\n", "text/csv")
+        letters = server.sql("SELECT reason, raw FROM s_dead_letters ORDER BY id")
+        assert [(reason, bool(raw)) for reason, raw in letters] == \
+            [("wrong_type", True)] + [("malformed_json", False)] * 4, letters
+        server.sql("ALTER STREAM s ALTER n TYPE REAL")
+        server.cli("dead-letters", "resend", "s")
+        server.sql("CREATE STREAM copy" + COLUMNS.replace("INTEGER", "REAL") + " BY email" + MASK)
+        server.sql("INSERT INTO copy SELECT * FROM s")
+        assert masked_ids(server, "s") == masked_ids(server, "copy") == ["array", "large", "line", "wrong"]
+        server.sql("INSERT INTO s (id, email) VALUES ('values', 'SECRET')")
+        assert server.sql("SELECT length(email) FROM s WHERE id = 'values'") == [[40]]
+        assert "SECRET" not in str(server.sql("SELECT * FROM sys.queries") + server.sql("SELECT * FROM sys.fields"))
+        server.stop()
+        assert files_with(b"****1234", server.data) and not files_with(b"SECRET", server.data)
+
+
+def test_mask_covers_kafka_tcp_opentelemetry_and_sources() -> None:
+    with Folder() as folder, \
+            KafkaServer(env={**listeners("lines", "syslog"), **settings(None, drop=folder.url)}) as server, \
+            contextlib.closing(Wire(server.kafka)) as wire:
+        for name in "s", "lines":
+            server.sql(f"CREATE STREAM {name}" + COLUMNS + MASK)
+        for name, member in ("syslog", "message"), ("otel_logs", "body"):
+            server.sql(f"CREATE STREAM {name} ({member} TEXT) MASK ('$.{member}' AS LAST 2)")
+        server.sql("CREATE STREAM topic (payload JSON FROM '$') ON ERROR KEEP" + MASK)
+
+        records = batch([(b"k", event("kafka").encode()), (None, b"SECRET"), (b"k", None)],
+                        (new_producer(server.kafka)[1], 0, 0))
+        assert produce(server.kafka, "s", records)[0] == produce(server.kafka, "s", records)[0] == 0
+        assert produce(server.kafka, "topic", records)[0] == 87  # INVALID_RECORD: it could not keep the second
+        for name, commits in ("aborted", False), ("committed", True):
+            producer = Producer(wire, name)
+            assert producer.add("s") == producer.send("s", event(name).encode(), b"SECRET")[0] == 0
+            assert producer.end(commits) == 0
+        for stream, line in ("lines", event("tcp") + "\n{SECRET\n"), ("syslog", "<13>1 - host app - - - SECRET42\n"):
+            with connect(server, stream) as connection:
+                connection.sendall(line.encode())
+            wait_for_lines(server, line.count("\n"), stream)
+        logs = {"resourceLogs": [{"scopeLogs": [{"logRecords": [{"body": {"stringValue": "SECRET42"}}]}]}]}
+        assert server.request("POST", "/v1/logs", json.dumps(logs), {"Content-Type": "application/json"})[0] == 200
+        put_file(folder.path + "/a.ndjson", event("file").encode() + b"\n{SECRET\n")
+        server.sql("CREATE SOURCE drops FROM drop('*.ndjson') INTO s")
+
+        becomes(lambda: masked_ids(server, "s"), ["committed", "file", "kafka"], "all ways in")
+        assert masked_ids(server, "lines") == ["tcp"]
+        assert server.sql("SELECT * FROM syslog") == server.sql("SELECT * FROM otel_logs") == [["****42"]]
+        assert server.sql("SELECT _key, _headers FROM s WHERE id = 'kafka'") == [["k", [["h", "7"]]]]
+        assert server.sql("SELECT count(*), sum(length(raw)) FROM s_dead_letters") == [[3, 0]]
+        assert kcat(server.kafka, "-C", "-t", "s", "-e", "-q", "-X", "check.crcs=true",
+                    "-X", "fetch.wait.max.ms=10").count(b"****1234") == 3
+        server.stop()
+        assert not files_with(b"SECRET", server.data)
+
+
+def test_mask_changes_for_later_events_and_refuses_what_it_cannot_do() -> None:
+    with Server() as server:
+        server.sql("CREATE STREAM s (id TEXT, email TEXT, DEDUP KEY (id) WITHIN 1h) PARTITIONS 1 MASK ('$.id' AS HASH)")
+        for number, masks in enumerate(["'$.id' AS HASH, '$.email' AS LAST 3", "'$.id' AS HASH"]):
+            server.post("s", event(str(number)))
+            server.sql(f"ALTER STREAM s SET MASK ({masks})")
+        assert server.post("s", event("0"))[1]["duplicates"] == 1
+        assert server.sql("SELECT email FROM s") == [["SECRET@example.com"], ["****com"]]
+        assert server.sql("SELECT email FROM s WHERE id = mask_hash('1')") == [["****com"]]
+        assert "part of a key" in refusal(server, "ALTER STREAM s SET MASK NONE")
+        assert "mask_hash" in refusal(server, "CREATE STREAM d AS SELECT mask_hash(email) AS h FROM s", 400)
+        schema = json.dumps({"schema": json.dumps({"type": "record", "name": "r", "fields": []})})
+        headers = {"Content-Type": "application/json"}
+        assert server.request("POST", "/subjects/a-value/versions", schema, headers)[0] == 200
+        assert "Avro" in refusal(server, "CREATE STREAM a (id TEXT)" + MASK, 400)
+
+
+def test_mask_is_the_same_on_every_node_and_shard() -> None:
+    with Sharded((3, 1)) as cluster:
+        cluster.start()
+        leader = cluster.leader(among=cluster.shards[0])
+        follower, other = next(node for node in cluster.shards[0] if node is not leader), cluster.shards[1][0]
+        for shard in 0, 1:
+            follower.sql(f"CREATE STREAM s{shard}{COLUMNS} SHARD {shard}{MASK}")
+            for node in follower, other:
+                wait_for(lambda: node.post(f"s{shard}", event(node.name))[0] == 200, "an event", PATIENCE)
+        with sender(follower, "s0"):
+            leader.sql("ALTER STREAM s0 ADD COLUMN note TEXT")
+        for node in cluster.nodes:
+            for stream in "s0", "s1":
+                becomes(lambda: masked_ids(node, stream), sorted([follower.name, other.name]), stream)
+        assert other.sql("SELECT max(email) FROM s0") == other.sql("SELECT max(email) FROM s1")
+        assert not files_with(b"SECRET", cluster.folder)
