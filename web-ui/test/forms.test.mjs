@@ -112,7 +112,7 @@ test("an alert on an error ratio", async () => {
   await end();
 });
 
-test("the retention changes, and a column is added", async () => {
+test("the retention changes, and a column is added, changed and dropped", async () => {
   await node.sql('CREATE STREAM "pay.v1" (amount INTEGER)');
   await node.send("pay.v1", [{ amount: 5, card: { "the type": "visa" } }, { amount: 7 }]);
   const { page, click, fill, choose, shows, closed, end } = await visitor("/s/pay.v1/settings");
@@ -140,7 +140,19 @@ test("the retention changes, and a column is added", async () => {
   await click("Save");
   await closed();
   assert.deepEqual(await rows('SELECT "paid by" FROM "pay.v1" ORDER BY amount'), [["visa"], ["it's cash"]]);
-  await page.getByRole("row", { name: /^paid by TEXT/ }).waitFor();
+  await click("Edit paid by");
+  await page.getByText("Nothing has been changed yet.").waitFor();
+  await fill("Name", "means");
+  await fill("Default", "none");
+  await click("Save");
+  await closed();
+  assert.deepEqual(await rows('SELECT means FROM "pay.v1" ORDER BY amount'), [["visa"], ["none"]]);
+  await click("Edit means");
+  await page.getByLabel("Drop this column").check();
+  await shows('ALTER STREAM "pay.v1" DROP COLUMN means');
+  await click("Drop the column");
+  await closed();
+  await page.getByRole("button", { name: "Edit means" }).waitFor({ state: "detached" });
   await end();
 });
 

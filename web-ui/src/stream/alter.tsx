@@ -1,12 +1,13 @@
-// Dialogs that write ALTER STREAM: the retention, and a new column.
+// Dialogs that write ALTER STREAM: the retention, and one column.
 import { ident, quote, sql, useResource } from "../api.ts";
 import * as f from "../format.ts";
-import { Field, type Fields, need, Select, SqlDialog, useFields } from "../ui/form.tsx";
+import { Check, Field, type Fields, need, Select, SqlDialog, useFields } from "../ui/form.tsx";
 import { Status } from "../ui/values.tsx";
 import type { StreamInfo } from "./about.tsx";
 import { types } from "./columns.ts";
 import { step } from "./fields.ts";
 
+type Column = StreamInfo["columns"][number];
 interface Props {
   info: StreamInfo;
   done: () => void;
@@ -41,8 +42,12 @@ export function RetentionDialog({ info, ...rest }: Props) {
   );
 }
 
+const typeOf = (c: Column) => (c.format && /^(money|percent|excel)$/.test(c.format) ? `${c.type} FORMAT '${c.format}'` : c.type);
+const formatOf = (c: Column) => (typeOf(c) === "TIMESTAMP" ? (c.format ?? "") : "");
 const typeSql = (type: string, format: string, zone: string) => `${type}${format && ` FORMAT ${quote(format)}`}${zone && ` ZONE ${quote(zone)}`}`;
 const pathOf = (member: string) => (member.startsWith("$") ? member : `$${member.split(".").map(step).join("")}`);
+// The server has a DEFAULT as SQL. The field has it as people write it.
+const plainDefault = (c: Column) => (c.default ?? "").replace(/^'(.*)'$/s, (_, text: string) => text.replaceAll("''", "'"));
 const defaultSql = (field: Fields) => (/^(INTEGER|REAL|BOOLEAN)/.test(field("type")) && /^(-?\d+(\.\d+)?|true|false)$/i.test(field("default")) ? field("default") : quote(field("default")));
 
 function addition(field: Fields): string {
@@ -50,30 +55,52 @@ function addition(field: Fields): string {
   return ["ADD COLUMN", ident(field("name")), typeSql(field("type"), field("format"), field("zone")), ...clauses.filter(Boolean)].join(" ");
 }
 
-export function ColumnDialog({ info, ...rest }: Props) {
+function changes(c: Column, field: Fields): string[] {
+  const type = typeSql(field("type"), field("format"), field("zone"));
+  const altered = [
+    type !== typeSql(typeOf(c), formatOf(c), c.zone ?? "") && `TYPE ${type}`,
+    field("path") && field("path") !== c.path && `SET FROM ${quote(pathOf(field("path")))}`,
+    field("default") !== plainDefault(c).trim() && (field("default") ? `SET DEFAULT ${defaultSql(field)}` : "DROP DEFAULT"),
+    field("check") !== (c.check ?? "").replace(/[\r\n]/g, "").trim() && (field("check") ? `SET CHECK (${field("check")})` : "DROP CHECK"),
+    c.not_null && !field("required") && "DROP NOT NULL",
+  ].filter(Boolean).map((change) => `ALTER COLUMN ${ident(c.name)} ${change}`);
+  return field("name") === c.name ? altered : [...altered, `RENAME COLUMN ${ident(c.name)} TO ${ident(field("name"))}`];
+}
+
+// Without `column`, it adds one.
+export function ColumnDialog({ info, column, ...rest }: Props & { column?: Column }) {
   const field = useFields();
+  const isDropping = field("drop") !== "";
   const write = () => {
-    need(field("name"), "Enter a name.");
-    return [`ALTER STREAM ${ident(info.name)} ${addition(field)}`];
+    need(isDropping || field("name"), "Enter a name.");
+    const all = !column ? [addition(field)] : isDropping ? [`DROP COLUMN ${ident(column.name)}`] : changes(column, field);
+    need(all.length > 0, "Nothing has been changed yet.");
+    return all.map((change) => `ALTER STREAM ${ident(info.name)} ${change}`);
   };
   return (
-    <SqlDialog title="Add a column" verb="Save" fields={field} write={write} {...rest}>
-      <div class="fields">
-        <Field label="Name" name="name" />
-        <Select label="Type" name="type" of={types} />
-        <Field label="Read from" name="path" placeholder="the member of this name" />
-      </div>
-      {field("type").startsWith("TIMESTAMP") && (
-        <div class="fields">
-          {field("type") === "TIMESTAMP" && <Field label="Format" name="format" placeholder="any clear one, or %d/%m/%Y" />}
-          <Field label="Time zone" name="zone" placeholder="UTC, or Europe/Berlin" />
-        </div>
+    <SqlDialog title={column ? `Column ${column.name}` : "Add a column"} verb={isDropping ? "Drop the column" : "Save"} fields={field} write={write} {...rest}>
+      {!isDropping && (
+        <>
+          <div class="fields">
+            <Field label="Name" name="name" value={column?.name} />
+            <Select label="Type" name="type" value={column && typeOf(column)} of={types} />
+            <Field label="Read from" name="path" value={column?.path} placeholder="the member of this name" />
+          </div>
+          {field("type").startsWith("TIMESTAMP") && (
+            <div class="fields">
+              {field("type") === "TIMESTAMP" && <Field label="Format" name="format" value={column && formatOf(column)} placeholder="any clear one, or %d/%m/%Y" />}
+              <Field label="Time zone" name="zone" value={column?.zone} placeholder="UTC, or Europe/Berlin" />
+            </div>
+          )}
+          <div class="fields">
+            <Field label="Default" name="default" value={column && plainDefault(column)} placeholder="none" />
+            <Field label="Check, in SQL" name="check" value={column?.check} placeholder="none, or total >= 0" />
+          </div>
+          {column?.not_null && <Check label="Reject events without a value" name="required" isOn />}
+        </>
       )}
-      <div class="fields">
-        <Field label="Default" name="default" placeholder="none" />
-        <Field label="Check, in SQL" name="check" placeholder="none, or total >= 0" />
-      </div>
-      <p class="dim">Events keep their bytes. The column also reads the stored events, and is NULL where it cannot.</p>
+      {column && <Check label="Drop this column" name="drop" />}
+      <p class="dim">Events keep their bytes. {isDropping ? "You can add the column again." : "The column also reads the stored events, and is NULL where it cannot."}</p>
     </SqlDialog>
   );
 }
