@@ -1,5 +1,6 @@
 #include "cli/completion.h"
 
+#include "base/text.h"
 #include "cli/command.h"
 #include "cli/help.h"
 
@@ -46,13 +47,6 @@ constexpr const char* fish_names = R"sh(function _weir_names
     weir sql -o csv --timeout 2s $server $argv[1] 2>/dev/null | tail -n +2
 end
 )sh";
-
-std::string joined(const std::vector<std::string>& words, std::string_view between) {
-    std::string text;
-    for (const std::string& word : words)
-        text += (text.empty() ? "" : std::string(between)) + word;
-    return text;
-}
 
 std::string in_single_quotes(std::string_view text) {
     std::string out = "'";
@@ -120,8 +114,8 @@ std::string path_case(const std::vector<CommandInfo>& commands, const char* firs
     for (const CommandInfo& command : commands) {
         if (command.name.find(' ') != std::string::npos) doubles.push_back(in_single_quotes(command.name));
     }
-    return std::string("    case \"") + first + " " + second + "\" in\n        " + joined(doubles, "|") + ") path=\"" +
-           first + " " + second + "\" ;;\n        *) path=\"" + first + "\" ;;\n    esac\n";
+    return std::string("    case \"") + first + " " + second + "\" in\n        " + join_with(doubles, "|") +
+           ") path=\"" + first + " " + second + "\" ;;\n        *) path=\"" + first + "\" ;;\n    esac\n";
 }
 
 // The pattern of a `case` over "command previous-word": what stands behind this option is completed.
@@ -129,7 +123,7 @@ std::string option_case(const CommandInfo& command, const OptionInfo& option) {
     std::vector<std::string> patterns;
     for (const std::string& name : option.names)
         patterns.push_back(in_single_quotes(command.name + " " + name));
-    return "        " + joined(patterns, "|") + ") ";
+    return "        " + join_with(patterns, "|") + ") ";
 }
 
 std::string bash_script(const std::vector<CommandInfo>& commands) {
@@ -149,8 +143,8 @@ std::string bash_script(const std::vector<CommandInfo>& commands) {
             if (takes_file(option)) {
                 text += "COMPREPLY=($(compgen -f -- \"$current\")); ";
             } else if (!option.choices.empty()) {
-                text +=
-                    "COMPREPLY=($(compgen -W " + in_single_quotes(joined(option.choices, " ")) + " -- \"$current\")); ";
+                text += "COMPREPLY=($(compgen -W " + in_single_quotes(join_with(option.choices, " ")) +
+                        " -- \"$current\")); ";
             }
             text += "return ;;\n";
         }
@@ -159,7 +153,7 @@ std::string bash_script(const std::vector<CommandInfo>& commands) {
     for (const CommandInfo& command : commands) {
         std::vector<std::string> words = words_behind(commands, command);
         std::ranges::move(flags_of(command), std::back_inserter(words));
-        text += "        " + in_single_quotes(command.name) + ") words=" + in_single_quotes(joined(words, " "));
+        text += "        " + in_single_quotes(command.name) + ") words=" + in_single_quotes(join_with(words, " "));
         if (const std::string names = names_for(command); !names.empty())
             text += "\n            [ \"${current#-}\" != \"$current\" ] || words=\"$words $(" + names + ")\"";
         if (std::ranges::any_of(command.options,
@@ -200,7 +194,7 @@ std::string zsh_script(const std::vector<CommandInfo>& commands) {
             if (takes_file(option)) {
                 text += "_files; ";
             } else if (!option.choices.empty()) {
-                text += "compadd -- " + joined(option.choices, " ") + "; ";
+                text += "compadd -- " + join_with(option.choices, " ") + "; ";
             } else {
                 text += "_message " + in_single_quotes(option.argument) + "; ";
             }
@@ -261,7 +255,7 @@ std::string fish_script(const std::vector<CommandInfo>& commands) {
         std::string part_head = head;
         if (!command.name.empty() && !parts.empty()) {
             part_head = "complete -c weir -n " +
-                        in_single_quotes(condition + "; and not __fish_seen_subcommand_from " + joined(parts, " "));
+                        in_single_quotes(condition + "; and not __fish_seen_subcommand_from " + join_with(parts, " "));
         }
         for (const CommandInfo* part : parts_of(commands, command.name))
             text += part_head + " -a " + last_word(part->name) + " -d " + in_single_quotes(part->summary) + "\n";
@@ -271,7 +265,7 @@ std::string fish_script(const std::vector<CommandInfo>& commands) {
             if (option.is_positional) {
                 if (takes_file(option)) text += head + " -F\n";
                 if (!option.choices.empty()) {
-                    text += head + " -a " + in_single_quotes(joined(option.choices, " ")) + "\n";
+                    text += head + " -a " + in_single_quotes(join_with(option.choices, " ")) + "\n";
                 }
                 continue;
             }
@@ -279,7 +273,7 @@ std::string fish_script(const std::vector<CommandInfo>& commands) {
             for (const std::string& name : option.names)
                 text += name.starts_with("--") ? " -l " + name.substr(2) : " -s " + name.substr(1);
             if (!option.argument.empty()) text += takes_file(option) ? " -r -F" : " -x";
-            if (!option.choices.empty()) text += " -a " + in_single_quotes(joined(option.choices, " "));
+            if (!option.choices.empty()) text += " -a " + in_single_quotes(join_with(option.choices, " "));
             text += " -d " + in_single_quotes(option.text) + "\n";
         }
     }

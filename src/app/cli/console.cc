@@ -1,6 +1,5 @@
 #include "cli/console.h"
 
-#include <algorithm>
 #include <cerrno>
 #include <sys/ioctl.h>
 

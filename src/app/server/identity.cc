@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/number_text.h"
 #include "obs/log.h"
 #include "os/clock.h"
 #include "shard/copy.h"
@@ -72,10 +73,7 @@ std::string value_of(std::string_view text, const std::string& name) {
 }
 
 ShardId shard_in_identity(std::string_view text) {
-    const std::string number = value_of(text, "shard");
-    ShardId shard;
-    std::from_chars(number.data(), number.data() + number.size(), shard.value);
-    return shard;
+    return ShardId(leading_number<std::uint16_t>(value_of(text, "shard")));
 }
 
 // What the first line says; format 1 counts as 2.

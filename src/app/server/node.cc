@@ -26,10 +26,8 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cmath>
 #include <cstdio>
-#include <string_view>
 #include <unistd.h>
 #include <utility>
 

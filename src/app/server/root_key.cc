@@ -3,7 +3,6 @@
 #include "base/ascii.h"
 #include "base/text.h"
 #include "os/digest.h"
-#include "server/setting_values.h"
 
 #include <algorithm>
 #include <array>

@@ -1,6 +1,7 @@
 // The table of settings: names, bounds, words, and what a good value becomes.
 #include "base/ascii.h"
 #include "base/limits.h"
+#include "base/number_text.h"
 #include "base/text.h"
 #include "os/address.h"
 #include "record/json.h"
@@ -15,7 +16,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 namespace weir::server {
 namespace {
@@ -136,10 +136,8 @@ Status apply_kafka_tls(const SettingInput& input, Settings& settings) {
 }
 
 Status apply_kafka_partitions(const SettingInput& input, Settings& settings) {
-    const char* end = input.text.data() + input.text.size();
-    std::int32_t count = 0;
-    if (std::from_chars(input.text.data(), end, count).ptr != end || count < 1 || count > limits::partitions_max)
-        return not_allowed();
+    const std::int32_t count = number_from<std::int32_t>(input.text).value_or(0);
+    if (count < 1 || count > limits::partitions_max) return not_allowed();
     settings.kafka.partitions = count;
     return {};
 }

@@ -77,11 +77,7 @@ Result<std::uint64_t> parse_size(std::string_view text) {
 }
 
 bool is_name(std::string_view text) {
-    const auto fits = [](char c) {
-        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' ||
-               c == '.';
-    };
-    return !text.empty() && text.size() <= 64 && std::ranges::all_of(text, fits);
+    return !text.empty() && text.size() <= 64 && is_word_with(text, "-_.");
 }
 
 bool is_host(std::string_view text) {
@@ -95,12 +91,8 @@ bool is_host(std::string_view text) {
     }
     if (text.starts_with('[')) return text.ends_with(']') && is_ipv6(text.substr(1, text.size() - 2));
     // `_` is in no name of the internet, and in many of a container's network. A last dot is the root's.
-    const auto fits = [](char c) {
-        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' ||
-               c == '.';
-    };
     return !text.empty() && text.front() != '.' && text.find("..") == std::string_view::npos &&
-           std::ranges::all_of(text, fits);
+           is_word_with(text, "-_.");
 }
 
 }  // namespace weir::server

@@ -113,23 +113,16 @@ Status look_at_parts(os::Disk& disk, std::uint64_t map_bytes, Parts& parts) {
     return {};
 }
 
-Result<TempFolder> TempFolder::make() {
+Result<os::TempFolder> make_temp_folder() {
     const std::string parent = temp_parent();
-    std::string path = parent + "/weir-look-XXXXXX";
-    if (mkdtemp(path.data()) == nullptr)
-        return Error{Errc::io, parent + ": " + std::strerror(errno) + elsewhere_advice, errno};
-    return TempFolder(std::move(path));
-}
-
-TempFolder::TempFolder(TempFolder&& other) noexcept : path_(std::exchange(other.path_, {})) {}
-
-TempFolder::~TempFolder() {
-    std::error_code ignored;
-    if (!path_.empty()) std::filesystem::remove_all(path_, ignored);
+    Result<os::TempFolder> folder = os::TempFolder::make(parent, "look");
+    if (folder) return folder;
+    const int number = folder.error().os_errno;
+    return Error{Errc::io, parent + ": " + std::strerror(number) + elsewhere_advice, number};
 }
 
 Result<SideCopy> SideCopy::make(os::Disk& disk, std::string root) {
-    return SideCopy(disk, std::move(root), TRY(TempFolder::make()));
+    return SideCopy(disk, std::move(root), TRY(make_temp_folder()));
 }
 
 Result<std::string> SideCopy::file(const std::string& name) {

@@ -9,6 +9,7 @@
 #include "apply/parts.h"
 #include "base/result.h"
 #include "os/disk.h"
+#include "os/temp_folder.h"
 
 #include <cstdint>
 #include <string>
@@ -23,19 +24,8 @@ Status look_at_parts(os::Disk& disk, std::uint64_t map_bytes, Parts& parts);
 // Ends the details of errors that are about the folder for copies, and say nothing of what was to be copied.
 constexpr const char* elsewhere_advice = " (set TMPDIR to use another folder)";
 
-// A folder below TMPDIR, or /var/tmp, which goes with this object.
-class TempFolder {
-  public:
-    static Result<TempFolder> make();  // Errors: io
-    TempFolder(TempFolder&& other) noexcept;
-    TempFolder& operator=(TempFolder&&) = delete;
-    ~TempFolder();
-    const std::string& path() const { return path_; }
-
-  private:
-    explicit TempFolder(std::string path) : path_(std::move(path)) {}
-    std::string path_;
-};
+// A folder below TMPDIR, or /var/tmp. Errors: io.
+Result<os::TempFolder> make_temp_folder();
 
 // Copies of files below `root`, under the same names in a folder of their own.
 class SideCopy {
@@ -47,14 +37,14 @@ class SideCopy {
     Result<std::string> database(const std::string& name);  // of SQLite, with its log
     Result<std::string> state(const std::string& name);  // a folder of LMDB's; its data are only linked where they may
     Error named(Error error) const;                      // says the original where `error` says a copy
-    const TempFolder& folder() const { return folder_; }
+    const os::TempFolder& folder() const { return folder_; }
 
   private:
-    SideCopy(os::Disk& disk, std::string root, TempFolder folder)
+    SideCopy(os::Disk& disk, std::string root, os::TempFolder folder)
         : disk_(&disk), root_(std::move(root)), folder_(std::move(folder)) {}
     os::Disk* disk_;
     std::string root_;
-    TempFolder folder_;
+    os::TempFolder folder_;
 };
 
 }  // namespace weir::apply

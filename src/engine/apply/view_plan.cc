@@ -26,48 +26,6 @@ int plain_column(const record::Schema& schema, std::string_view sql) {
     return column >= 0 && schema.columns[static_cast<std::size_t>(column)].is_untyped ? -1 : column;
 }
 
-stream::Aggregate aggregate_of(sql::AggregateKind kind) {
-    switch (kind) {
-        case sql::AggregateKind::count_star:
-            return stream::Aggregate::count_star;
-        case sql::AggregateKind::count:
-            return stream::Aggregate::count;
-        case sql::AggregateKind::sum:
-            return stream::Aggregate::sum;
-        case sql::AggregateKind::min:
-            return stream::Aggregate::min;
-        case sql::AggregateKind::max:
-            return stream::Aggregate::max;
-        case sql::AggregateKind::avg:
-            return stream::Aggregate::avg;
-        case sql::AggregateKind::count_distinct:
-            return stream::Aggregate::count_distinct;
-        case sql::AggregateKind::first:
-            return stream::Aggregate::first;
-        case sql::AggregateKind::last:
-            return stream::Aggregate::last;
-        case sql::AggregateKind::arg_max:
-            return stream::Aggregate::arg_max;
-        case sql::AggregateKind::arg_min:
-            return stream::Aggregate::arg_min;
-        case sql::AggregateKind::approx_quantile:
-            return stream::Aggregate::approx_quantile;
-        case sql::AggregateKind::var_samp:
-            return stream::Aggregate::var_samp;
-        case sql::AggregateKind::var_pop:
-            return stream::Aggregate::var_pop;
-        case sql::AggregateKind::stddev_samp:
-            return stream::Aggregate::stddev_samp;
-        case sql::AggregateKind::stddev_pop:
-            return stream::Aggregate::stddev_pop;
-        case sql::AggregateKind::percentile_cont:
-            return stream::Aggregate::percentile_cont;
-        case sql::AggregateKind::percentile_disc:
-            return stream::Aggregate::percentile_disc;
-    }
-    return stream::Aggregate::count_star;
-}
-
 // Type of an aggregate over an argument of this type; "" where an expression decides a row at a time.
 std::string aggregate_type(sql::AggregateKind kind, const std::string& argument) {
     switch (kind) {
@@ -308,7 +266,7 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
     }
     auto add_aggregate = [&](const sql::ViewItem& item) -> Status {
         stream::AggregateTerm aggregate;
-        aggregate.kind = aggregate_of(item.aggregate);
+        aggregate.kind = item.aggregate;
         std::string type;
         const bool is_distinct = item.aggregate == sql::AggregateKind::count_distinct;
         if (item.aggregate != sql::AggregateKind::count_star)

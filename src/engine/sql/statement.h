@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "record/aggregate_kind.h"
 #include "record/schema.h"
 #include "record/stream.h"
 #include "sql/flow.h"
@@ -53,26 +54,7 @@ record::Stream stream_of(const CreateStream& statement, std::string text);
 // A column that reads the member of its name; without a type it is ANY.
 record::Column member_column(const std::string& name, std::optional<record::ColumnType> type);
 
-enum class AggregateKind : std::uint8_t {
-    count_star,
-    count,
-    sum,
-    min,
-    max,
-    avg,
-    count_distinct,
-    first,
-    last,
-    arg_max,
-    arg_min,
-    approx_quantile,
-    var_samp,
-    var_pop,
-    stddev_samp,
-    stddev_pop,
-    percentile_cont,  // also median(x)
-    percentile_disc,
-};
+using record::AggregateKind;
 
 // A piece of HAVING or of a computed column: text, or what stands for a value of the row.
 struct RowPiece {

@@ -31,6 +31,7 @@
 #include "base/ids.h"
 #include "base/limits.h"
 #include "base/result.h"
+#include "record/aggregate_kind.h"
 #include "record/columns.h"
 #include "store/expression.h"
 #include "store/value.h"
@@ -45,27 +46,7 @@
 
 namespace weir::stream {
 
-// Numbers stand in stored state: new ones come last.
-enum class Aggregate : std::uint8_t {
-    count_star,
-    count,
-    sum,
-    min,
-    max,
-    avg,
-    count_distinct,
-    first,
-    last,
-    arg_max,
-    arg_min,
-    approx_quantile,
-    var_samp,
-    var_pop,
-    stddev_samp,
-    stddev_pop,
-    percentile_cont,
-    percentile_disc,
-};
+using Aggregate = record::AggregateKind;
 
 enum class Emit : std::uint8_t { changes, final_rows };
 

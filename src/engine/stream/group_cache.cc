@@ -1,6 +1,5 @@
 #include "stream/detail/group_cache.h"
 
-#include "base/check.h"
 #include "base/wire.h"
 #include "os/thread.h"
 

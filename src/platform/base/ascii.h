@@ -11,6 +11,19 @@ constexpr bool is_digit(char c) {
     return c >= '0' && c <= '9';
 }
 
+constexpr bool is_ascii_letter(char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+}
+
+constexpr bool is_letter_or_digit(char c) {
+    return is_ascii_letter(c) || is_digit(c);
+}
+
+// Whether each byte is a letter, a digit or one of `others`. An empty text is such a word.
+inline bool is_word_with(std::string_view text, std::string_view others) {
+    return std::ranges::all_of(text, [&](char c) { return is_letter_or_digit(c) || others.find(c) != others.npos; });
+}
+
 // At least one digit, and nothing else.
 inline bool is_digits(std::string_view text) {
     return !text.empty() && std::ranges::all_of(text, is_digit);

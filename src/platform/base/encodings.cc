@@ -85,9 +85,7 @@ std::optional<std::string> bytes_of_base64(std::string_view text) {
 std::string percent_encoded(std::string_view bytes, std::string_view kept) {
     std::string out;
     for (const char c : bytes) {
-        const bool is_letter = lower_letter(c) >= 'a' && lower_letter(c) <= 'z';
-        if (is_letter || is_digit(c) || c == '-' || c == '.' || c == '_' || c == '~' ||
-            kept.find(c) != std::string_view::npos)
+        if (is_word_with({&c, 1}, "-._~") || kept.find(c) != std::string_view::npos)
             out += c;
         else
             out += '%' + upper_ascii(to_hex({&c, 1}));

@@ -1,6 +1,7 @@
 // Text for people: safe on a terminal, measured in columns, numbers, and the word that was meant.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -23,6 +24,11 @@ std::string people_count_of(std::int64_t count, std::string_view noun);
 std::string people_bytes(double bytes);
 std::string people_duration_ms(double ms);
 
+// `parts` with `between` them.
+std::string join_with(const std::vector<std::string>& parts, std::string_view between);
+
+// Letters changed, left out, put in, or two neighbours swapped (optimal string alignment).
+std::size_t edit_distance(std::string_view a, std::string_view b);
 // The candidate that `word` was perhaps to be: at most two letters away and a third of its own, or one that it
 // shortens. Empty: none.
 std::string nearest(std::string_view word, const std::vector<std::string>& candidates);

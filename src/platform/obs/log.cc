@@ -1,6 +1,7 @@
 // Log lines: our own escaping and limits, spdlog for the time, the sink and its lock.
 #include "obs/log.h"
 
+#include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/utf8.h"
 
@@ -21,8 +22,7 @@ constexpr std::size_t time_and_level_bytes = 33;  // "2015-05-17T10:05:04.123Z w
 constexpr std::size_t text_bytes_max = log_line_bytes_max - time_and_level_bytes - 1;
 
 bool is_plain(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-           std::string_view("._-:/+@%,").find(c) != std::string_view::npos;
+    return is_letter_or_digit(c) || std::string_view("._-:/+@%,").find(c) != std::string_view::npos;
 }
 
 // Length of the UTF-8 sequence at the front of `text` that is safe to show; 0: escape its first byte.

@@ -14,7 +14,6 @@
 #include <cmath>
 #include <exception>
 #include <mutex>
-#include <set>
 #include <sstream>
 #include <utility>
 

@@ -1,9 +1,10 @@
 #include "os/address.h"
 
+#include "base/number_text.h"
+
 #include <algorithm>
 #include <arpa/inet.h>
 #include <array>
-#include <charconv>
 #include <cstring>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -34,10 +35,9 @@ Result<HostPort> parse_host_port(std::string_view text) {
     } else if (host.find_first_of(":/[]") != std::string_view::npos) {
         return wrong();
     }
-    HostPort parsed{std::string(host)};
-    const auto [end, failure] = std::from_chars(port.data(), port.data() + port.size(), parsed.port);
-    if (port.empty() || failure != std::errc() || end != port.data() + port.size()) return wrong();
-    return parsed;
+    const auto number = number_from<std::uint16_t>(port);
+    if (!number) return wrong();
+    return HostPort{std::string(host), *number};
 }
 
 bool is_loopback(std::string_view host) {

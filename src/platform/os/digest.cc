@@ -1,11 +1,11 @@
 #include "os/digest.h"
 
-#include "base/ascii.h"
 #include "base/check.h"
 #include "base/encodings.h"
 #include "base/wire.h"
 #include "os/clock.h"
 
+#include <cstring>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 
@@ -64,12 +64,9 @@ std::string hex_of(const Digest& digest) {
 
 std::optional<Digest> parse_digest(std::string_view hex) {
     Digest digest{};
-    if (hex.size() != 2 * digest.size()) return std::nullopt;
-    for (std::size_t i = 0; i < digest.size(); ++i) {
-        const int high = hex_value(hex[2 * i]), low = hex_value(hex[2 * i + 1]);
-        if (high < 0 || low < 0) return std::nullopt;
-        digest[i] = static_cast<std::uint8_t>(high << 4 | low);
-    }
+    const std::optional<std::string> bytes = from_hex(hex);
+    if (!bytes || bytes->size() != digest.size()) return std::nullopt;
+    std::memcpy(digest.data(), bytes->data(), digest.size());
     return digest;
 }
 

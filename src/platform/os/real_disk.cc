@@ -1,7 +1,5 @@
 #include "os/real_disk.h"
 
-#include "base/check.h"
-
 #include <algorithm>
 #include <array>
 #include <atomic>

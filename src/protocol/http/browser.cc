@@ -31,9 +31,7 @@ constexpr std::string_view told_fields =
     "WWW-Authenticate, X-Applied-Index, X-Truncated, X-Warning";
 
 bool is_attribute_field(std::string_view name) {
-    return starts_with_text(name, "ce-") && name.size() > 3 && std::all_of(name.begin() + 3, name.end(), [](char c) {
-               return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-           });
+    return starts_with_text(name, "ce-") && name.size() > 3 && is_word_with(name.substr(3), "");
 }
 
 // "host:port" of an origin; "" if it is not of HTTP.

@@ -6,7 +6,6 @@
 #include "base/limits.h"
 #include "base/utf8.h"
 #include "http/detail/media_type.h"
-#include "http/detail/routes.h"
 
 #include <algorithm>
 #include <array>

@@ -1,7 +1,6 @@
 // What the bytes of a connection mean: heads, bodies, answers, and what goes on where.
 #include "base/ascii.h"
 #include "base/check.h"
-#include "base/json_text.h"
 #include "base/limits.h"
 #include "cluster/shard_calls.h"
 #include "http/detail/body_pace.h"
@@ -17,7 +16,6 @@
 #include "tls/session.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 namespace weir::http {

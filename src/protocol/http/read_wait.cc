@@ -1,9 +1,9 @@
 #include "http/detail/read_wait.h"
 
+#include "base/number_text.h"
 #include "record/time.h"
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <utility>
 
@@ -16,11 +16,8 @@ constexpr std::chrono::milliseconds tail_wait_max{500};
 }  // namespace
 
 std::optional<std::int64_t> parse_unsigned(std::string_view text, std::int64_t max) {
-    if (text.empty() || text[0] < '0' || text[0] > '9') return std::nullopt;
-    std::int64_t value = 0;
-    const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (ec != std::errc() || end != text.data() + text.size() || value > max) return std::nullopt;
-    return value;
+    const auto value = number_from<std::int64_t>(text);
+    return value && text[0] != '-' && *value <= max ? value : std::nullopt;
 }
 
 Result<std::vector<ShardIndex>> parse_min_index(std::string_view text) {

@@ -1,15 +1,10 @@
 #include "http/detail/routes.h"
 
+#include "base/ascii.h"
+
 #include <algorithm>
 
 namespace weir::http {
-
-int hex_value(char c) {
-    if (c >= '0' && c <= '9') return c - '0';
-    if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-    return -1;
-}
 
 namespace {
 

@@ -113,7 +113,6 @@ class Writer {
 
     bool ok() const { return ok_; }
     bool since(int version) const { return version_ >= version; }
-    void reserve(std::size_t more_bytes) { out_.reserve(out_.size() + more_bytes); }
     std::string take() { return std::exchange(out_, {}); }
 
     void raw(std::string_view value);

@@ -1,7 +1,6 @@
 #include "postgres/login.h"
 
 #include <algorithm>
-#include <cstdint>
 #include <utility>
 
 namespace weir::postgres {

@@ -1,8 +1,9 @@
 #include "tcp/listener.h"
 
+#include "base/number_text.h"
+
 #include <algorithm>
 #include <arpa/inet.h>
-#include <charconv>
 #include <cstring>
 
 namespace weir::tcp {
@@ -37,12 +38,9 @@ Result<Network> Network::parse(std::string_view text) {
     const bool is_ipv4 = inet_pton(AF_INET, host.c_str(), network.prefix_.data() + ipv4_offset) == 1;
     if (!is_ipv4 && inet_pton(AF_INET6, host.c_str(), network.prefix_.data()) != 1) return wrong;
     const std::size_t width = is_ipv4 ? 32 : 128;
-    std::size_t bits = width;
-    if (host.size() < text.size()) {
-        const char* const end = text.data() + text.size();
-        const auto parsed = std::from_chars(text.data() + host.size() + 1, end, bits);
-        if (parsed.ec != std::errc() || parsed.ptr != end || bits > width) return wrong;
-    }
+    const std::size_t bits =
+        host.size() == text.size() ? width : number_from<std::size_t>(text.substr(host.size() + 1)).value_or(SIZE_MAX);
+    if (bits > width) return wrong;
     network.bits_ = bits + 128 - width;
     // 10.1.2.3/8 may be a slip for /32, and would let in 16 million addresses.
     if (first_bits(network.prefix_, network.bits_) != network.prefix_)

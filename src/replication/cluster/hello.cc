@@ -3,8 +3,6 @@
 #include "base/wire.h"
 #include "os/clock.h"
 
-#include <algorithm>
-
 namespace weir::cluster {
 namespace {
 

@@ -7,7 +7,6 @@
 #include "os/thread.h"
 
 #include <algorithm>
-#include <atomic>
 #include <future>
 #include <map>
 #include <thread>

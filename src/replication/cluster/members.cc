@@ -1,5 +1,7 @@
 #include "cluster/members.h"
 
+#include "base/ascii.h"
+
 #include <algorithm>
 
 namespace weir::cluster {
@@ -49,11 +51,7 @@ Result<Member> parse_member(std::string_view item) {
 }  // namespace
 
 bool is_node_name(std::string_view name) {
-    const auto fits = [](char c) {
-        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' ||
-               c == '.';
-    };
-    return !name.empty() && name.size() <= node_name_bytes_max && std::ranges::all_of(name, fits);
+    return !name.empty() && name.size() <= node_name_bytes_max && is_word_with(name, "-_.");
 }
 
 Result<Members> Members::parse(const std::vector<std::string>& items) {

@@ -12,7 +12,6 @@
 #include "consensus/group.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace weir::consensus {
 namespace {

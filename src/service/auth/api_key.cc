@@ -28,12 +28,8 @@ std::optional<Role> parse_role(std::string_view text) {
 }
 
 Status check_key_name(std::string_view name) {
-    const auto is_allowed = [](char c) {
-        return is_digit(c) || (lower_letter(c) >= 'a' && lower_letter(c) <= 'z') || c == '-' || c == '_' || c == '.';
-    };
     // A name of dots alone could not stand in a URL.
-    if (name.find_first_not_of('.') != name.npos && name.size() <= 64 && name != "root" &&
-        std::ranges::all_of(name, is_allowed))
+    if (name.find_first_not_of('.') != name.npos && name.size() <= 64 && name != "root" && is_word_with(name, "-_."))
         return {};
     return Error{Errc::invalid_argument,
                  "a key's name has 1 to 64 letters, digits, '-', '_' and '.', and is not \"root\": " +

@@ -1,8 +1,6 @@
 #include "catalog/local_catalog.h"
 
 #include "apply/flow_plan.h"
-#include "base/check.h"
-#include "base/limits.h"
 #include "base/utf8.h"
 #include "log/entry.h"
 #include "obs/log.h"

@@ -4,12 +4,10 @@
 #include "base/wire.h"
 #include "record/json_string.h"
 
-#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cstdio>
 #include <cstring>
-#include <utility>
 
 namespace weir::target {
 namespace {

@@ -6,9 +6,7 @@
 #include "record/json_syntax.h"
 #include "record/time.h"
 
-#include <array>
 #include <cmath>
-#include <string_view>
 
 namespace weir::target {
 

@@ -1,5 +1,6 @@
 #include "record/csv.h"
 
+#include "base/number_text.h"
 #include "base/utf8.h"
 #include "record/csv_fault.h"
 #include "record/detail/csv_layout.h"
@@ -11,7 +12,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cmath>
 #include <unordered_map>
 #include <unordered_set>
@@ -55,12 +55,6 @@ struct HeldTotal {
     bool is_short = false;
     std::int64_t blank_rows = 0;  // behind it
 };
-
-double double_of(std::string_view number) {
-    double value = 0;
-    std::from_chars(number.data(), number.data() + number.size(), value);
-    return value;
-}
 
 bool has_names_alone(const CsvColumn& column) {
     return !column.path.empty() &&
@@ -115,7 +109,7 @@ std::string listed(const std::vector<std::string>& items) {
 bool counts_columns(const std::vector<std::string>& header) {
     std::vector<double> numbers;
     for (const std::string& name : header)
-        if (is_plain_number(name)) numbers.push_back(double_of(name));
+        if (is_plain_number(name)) numbers.push_back(leading_number<double>(name));
     if (numbers.empty() || (is_plain_number(header[0]) && header[0] != "0")) return false;
     if (numbers.size() == 1) return header[0].empty() && numbers[0] == 0;
     const double step = numbers.size() == 2 ? 1 : numbers[1] - numbers[0];
@@ -128,7 +122,8 @@ std::optional<std::string> sure_value_in(std::vector<std::string> header, std::v
     const bool is_counted = counts_columns(header);
     for (std::size_t i = 0; i < header.size(); ++i) {
         if (!is_plain_number(header[i])) continue;
-        const bool may_be_year = header[i].size() == 4 && double_of(header[i]) >= 1900 && double_of(header[i]) < 2100;
+        const bool may_be_year = header[i].size() == 4 && leading_number<double>(header[i]) >= 1900 &&
+                                 leading_number<double>(header[i]) < 2100;
         if (!is_counted && !(may_be_year && profiles[i].like_header == 0)) continue;
         header[i].clear();
         profiles[i] = {};
@@ -151,9 +146,8 @@ Status CsvOptions::set(std::string_view name, std::string_view value) {
         if (value != "," && value != ".") return bad(", or .");
         decimal_mark = value[0];
     } else if (name == "title-rows") {
-        std::int32_t count = -1;
-        const char* const end = value.data() + value.size();
-        if (std::from_chars(value.data(), end, count).ptr != end || count < 0) return bad("a number of rows");
+        const std::int32_t count = number_from<std::int32_t>(value).value_or(-1);
+        if (count < 0) return bad("a number of rows");
         title_rows = count;
     } else if (name == "header") {
         const std::string word = folded_name(value);
@@ -419,7 +413,7 @@ bool CsvReader::State::is_total() {
             member.values.is_number() ? member.values.number_in(text, splitter->line(), table) : std::nullopt;
         if (!number) return false;
         has_number = true;
-        const double value = double_of(*number);
+        const double value = leading_number<double>(*number);
         const bool is_sum = member.summed >= 2 && std::abs(value - member.sum) <= std::abs(value) * 1e-12;
         has_only_sums = has_only_sums && is_sum;
     }
@@ -596,7 +590,7 @@ bool CsvReader::State::append_value(Member& member) {
     if (field.text.empty() && (!field.is_quoted || has_quoted_header)) return false;
     const std::size_t begin = json.size();
     if (!member.values.append(field.text, splitter->line(), table, json)) return false;
-    const double value = member.values.is_number() ? double_of(std::string_view(json).substr(begin)) : 0;
+    const double value = member.values.is_number() ? leading_number<double>(std::string_view(json).substr(begin)) : 0;
     member.sum += value;
     member.summed += value != 0 ? 1 : 0;
     return true;

@@ -63,10 +63,9 @@ WesternFit fit_of(std::string_view bytes, TextEncoding encoding) {
 
 // Windows has Š and Ž where Mac Roman has ä and é. If they only begin words, as in Škoda, either may be meant.
 bool has_only_caron_initials(std::string_view text) {
-    const auto is_in_word = [](char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); };
     for (std::size_t at = 0; at < text.size(); ++at) {
         if (is_ascii(text[at])) continue;
-        if ((text[at] != '\x8A' && text[at] != '\x8E') || (at > 0 && is_in_word(text[at - 1]))) return false;
+        if ((text[at] != '\x8A' && text[at] != '\x8E') || (at > 0 && is_ascii_letter(text[at - 1]))) return false;
     }
     return true;
 }

@@ -6,7 +6,6 @@
 #include "record/detail/decimal.h"
 #include "record/detail/time_forms.h"
 #include "record/detail/zone.h"
-#include "record/time.h"
 
 #include <algorithm>
 #include <charconv>
@@ -117,9 +116,8 @@ class Reader {
     }
 
     std::string_view word() {
-        const auto is_letter = [](char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); };
         const std::string_view found =
-            rest_.substr(0, static_cast<std::size_t>(std::ranges::find_if_not(rest_, is_letter) - rest_.begin()));
+            rest_.substr(0, static_cast<std::size_t>(std::ranges::find_if_not(rest_, is_ascii_letter) - rest_.begin()));
         rest_.remove_prefix(found.size());
         return found;
     }

@@ -1,5 +1,6 @@
 #include "schemas/json_tree.h"
 
+#include "base/ascii.h"
 #include "base/json_cursor.h"
 #include "record/json.h"
 #include "record/json_look_up.h"
@@ -65,11 +66,8 @@ void append_canonical(const JsonNode& node, std::string& out) {
 }
 
 std::string member_step(std::string_view name) {
-    const bool is_plain = !name.empty() && std::ranges::all_of(name, [](char c) {
-        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
-    });
     std::string step = ".";
-    if (is_plain)
+    if (!name.empty() && is_word_with(name, "_"))
         step += name;
     else
         record::append_json_string(name, step);

@@ -8,7 +8,6 @@
 #include "store/functions.h"
 
 #include <algorithm>
-#include <optional>
 
 namespace weir::store {
 

@@ -19,7 +19,6 @@
 #include <array>
 #include <bit>
 #include <charconv>
-#include <iterator>
 
 namespace weir::store {
 

@@ -4,8 +4,6 @@
 #include "syntax/tokens.h"
 
 #include <algorithm>
-#include <array>
-#include <iterator>
 
 namespace weir::store::detail {
 

@@ -3,7 +3,6 @@
 #include "record/json_look_up.h"
 #include "store/native_functions.h"
 
-#include <limits>
 #include <memory>
 #include <string>
 #include <vector>

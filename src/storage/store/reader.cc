@@ -17,7 +17,6 @@
 
 #include <cctype>
 #include <climits>
-#include <cstring>
 #include <map>
 #include <optional>
 #include <set>

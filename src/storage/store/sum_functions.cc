@@ -2,7 +2,6 @@
 
 #include "store/exact_sum.h"
 
-#include <cmath>
 #include <cstdint>
 #include <new>
 

@@ -73,12 +73,14 @@ TEST_CASE("a restarted server has the same data and address, and one that does n
     auto server = OwnServer::start(options);
     REQUIRE(server);
     const int first = server.value().pid();
-    REQUIRE(server.value().restart());
+    REQUIRE(server.value().begin_again());
+    REQUIRE(server.value().wait_until_ready());
     CHECK(kill(first, 0) != 0);
     CHECK(server.value().pid() != first);
     CHECK(server.value().log_tail().find("--http [::1]:4711\n") != std::string::npos);
     CHECK(folder.entries() == 2);
-    const auto third = server.value().restart();
+    REQUIRE(server.value().begin_again());
+    const auto third = server.value().wait_until_ready();
     REQUIRE_FALSE(third);
     CHECK(third.error().code == Errc::disk_full);
     CHECK(third.error().detail.find("error: the disk is full") != std::string::npos);

@@ -7,15 +7,12 @@
 #include "cli/command.h"
 #include "cli/demo/own_nodes.h"
 #include "cli/detail/json.h"
-#include "cli/shell/sql_command.h"
 #include "record/time.h"
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
-#include <cstring>
 #include <fcntl.h>
 #include <sys/resource.h>
 #include <unistd.h>

@@ -4,14 +4,13 @@
 #include "cli/bench/bench_kinds.h"
 #include "cli/bench/bench_parts.h"
 #include "cli/bench/load_run.h"
+#include "os/temp_folder.h"
 
 #include <algorithm>
 #include <cmath>
 #include <cstdio>
 #include <cstdlib>
-#include <filesystem>
 #include <optional>
-#include <system_error>
 
 namespace weir::cli {
 namespace {
@@ -57,28 +56,6 @@ struct DedupFigures {
     std::vector<std::string> differences;
 };
 
-class Folder {
-  public:
-    static Result<Folder> make(const std::string& parent) {
-        std::string path = parent + "/weir-bench-XXXXXX";
-        if (mkdtemp(path.data()) == nullptr)
-            return Error{Errc::io,
-                         "cannot create a folder in " + parent + ": " + std::generic_category().message(errno)};
-        return Folder(std::move(path));
-    }
-    Folder(Folder&& other) noexcept : path_(std::exchange(other.path_, "")) {}
-    Folder& operator=(Folder&&) = delete;
-    ~Folder() {
-        std::error_code ignored;
-        if (!path_.empty()) std::filesystem::remove_all(path_, ignored);
-    }
-    const std::string& path() const { return path_; }
-
-  private:
-    explicit Folder(std::string path) : path_(std::move(path)) {}
-    std::string path_;
-};
-
 double gauge(Client& client, const std::string& name) {
     const Client::Outcome outcome = client.get("/metrics");
     if (!outcome.ok()) return std::nan("");
@@ -89,12 +66,9 @@ double gauge(Client& client, const std::string& name) {
 
 Result<DedupFigures> measure(const Console& console, const BenchOptions& options, const Load& ids, const Load& again) {
     DedupFigures figures;
-    const Folder folder = TRY(Folder::make(options.dir));
-    OwnServer::Options start;
-    start.program = options.program;
-    start.parent_dir = folder.path();
+    const os::TempFolder folder = TRY(os::TempFolder::make(options.dir, "bench"));
+    OwnServer::Options start = bench_server_options(console, options.program, folder.path());
     start.data_dir = folder.path() + "/data";
-    start.clock = console.clock;
     std::optional<OwnServer> server;
     ServerChoice choice;
     LoadRunOptions to_send;
@@ -201,11 +175,9 @@ Exit run_dedup_bench(const Console& console, const BenchOptions& options) {
     const auto ran = measure(console, options, ids, again);
     if (!ran) return bench_failed(console, ran.error(), options);
     const DedupFigures& figures = ran.value();
-    console.write(options.json ? document(options, ids, again, figures) + "\n" : table(ids, again, figures));
-    console.flush();
-    for (const std::string& difference : figures.differences)
-        console.error(difference);
-    return figures.differences.empty() ? Exit::ok : Exit::failed;
+    return bench_done(console,
+                      options.json ? document(options, ids, again, figures) + "\n" : table(ids, again, figures),
+                      figures.differences);
 }
 
 }  // namespace weir::cli

@@ -9,7 +9,6 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdlib>
-#include <optional>
 
 namespace weir::cli {
 namespace {
@@ -96,16 +95,6 @@ class NexmarkBench {
         return sent;
     }
 
-    // A query waits for `index` no longer than its own deadline, and a view may be longer behind.
-    Status wait_visible(Client& client, const std::string& index) {
-        const std::int64_t until_us = console_.clock->monotonic_us() + build_deadline_ms * 1000;
-        for (;;) {
-            const auto seen = bench_query(client, "SELECT 1", index);
-            if (seen) return {};
-            if (console_.clock->monotonic_us() > until_us) return seen.error();
-        }
-    }
-
     Status compare(const NexmarkQuery& query, const RowSet& answer, const NexmarkRows& want) {
         if (answer.truncated) figures_.differences.push_back(std::string(query.name) + ": the result was truncated");
         const NexmarkRows got = nexmark_rows(answer);
@@ -153,7 +142,7 @@ class NexmarkBench {
         const std::int64_t own_before = own_cpu_ns();
         const std::int64_t begin_us = console_.clock->monotonic_us();
         LoadRunResult sent = TRY(send_inputs(house, query));
-        TRY(wait_visible(house.client, sent.applied_index));
+        TRY(wait_until_visible(house.client, sent.applied_index, *console_.clock));
         ViewFigures seen{&query};
         seen.events = sent.accepted;
         seen.acknowledged_s = sent.seconds;
@@ -181,7 +170,7 @@ class NexmarkBench {
     Status measure_scans() {
         House house = TRY(open_house());
         const LoadRunResult sent = TRY(send(house, "bid", made_.load));
-        TRY(wait_visible(house.client, sent.applied_index));
+        TRY(wait_until_visible(house.client, sent.applied_index, *console_.clock));
         for (const NexmarkQuery& query : nexmark_scans()) {
             const NexmarkRows want = query.oracle(made_);
             ScanFigures scan{&query};
@@ -336,11 +325,8 @@ Exit run_nexmark_bench(const Console& console, const BenchOptions& options) {
     const auto ran = NexmarkBench(console, options, made).run();
     if (!ran) return bench_failed(console, ran.error(), options);
     const NexmarkFigures& figures = ran.value();
-    console.write(options.json ? document(options, made, figures) + "\n" : table(options, made, figures));
-    console.flush();
-    for (const std::string& difference : figures.differences)
-        console.error(difference);
-    return figures.differences.empty() ? Exit::ok : Exit::failed;
+    return bench_done(console, options.json ? document(options, made, figures) + "\n" : table(options, made, figures),
+                      figures.differences);
 }
 
 }  // namespace weir::cli

@@ -46,6 +46,15 @@ Result<std::string> bench_query(Client& client, const std::string& statement, co
     return outcome.answer.body;
 }
 
+Status wait_until_visible(Client& client, const std::string& index, Clock& clock) {
+    const std::int64_t until_us = clock.monotonic_us() + build_deadline_ms * 1000;
+    for (;;) {
+        const auto seen = bench_query(client, "SELECT 1", index);
+        if (seen) return {};
+        if (clock.monotonic_us() > until_us) return seen.error();
+    }
+}
+
 OwnServer::Options bench_server_options(const Console& console, const std::string& program, const std::string& dir) {
     OwnServer::Options start;
     start.program = program;
@@ -96,6 +105,14 @@ Result<std::vector<double>> fdatasync_ms(const std::string& dir, std::size_t byt
 Exit bench_failed(const Console& console, const Error& error, const BenchOptions& options) {
     console.error(error.detail);
     return error.code == Errc::cancelled && options.stop_fd >= 0 ? Exit::interrupted : exit_of(error.code);
+}
+
+Exit bench_done(const Console& console, const std::string& figures, const std::vector<std::string>& differences) {
+    console.write(figures);
+    console.flush();
+    for (const std::string& difference : differences)
+        console.error(difference);
+    return differences.empty() ? Exit::ok : Exit::failed;
 }
 
 double resident_mb(const std::vector<ProcessUse>& processes) {

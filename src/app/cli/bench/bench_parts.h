@@ -28,6 +28,9 @@ std::int64_t core_count();
 // invalid_argument (refused; says why).
 Result<std::string> bench_query(Client& client, const std::string& statement, const std::string& min_index);
 
+// A query waits for `index` no longer than its own deadline, and a view of a million groups may take longer.
+Status wait_until_visible(Client& client, const std::string& index, Clock& clock);
+
 // For a fresh server of this binary, on the disk that is measured.
 OwnServer::Options bench_server_options(const Console& console, const std::string& program, const std::string& dir);
 // Errors: of OwnServer::start.
@@ -39,6 +42,9 @@ Result<std::vector<double>> fdatasync_ms(const std::string& dir, std::size_t byt
 
 // Says why a measurement ended early; its exit code.
 Exit bench_failed(const Console& console, const Error& error, const BenchOptions& options);
+
+// Writes the figures, and then what was not as expected; the exit code.
+Exit bench_done(const Console& console, const std::string& figures, const std::vector<std::string>& differences);
 
 // Leaves in `after` what each process used since `before`; one that came in between counts whole.
 void subtract_cpu(std::vector<ProcessUse>& after, const std::vector<ProcessUse>& before);

@@ -8,7 +8,6 @@
 #include "cli/client/rows.h"
 #include "cli/shell/sql_command.h"
 #include "os/thread.h"
-#include "record/time.h"
 
 #include <algorithm>
 #include <cmath>
@@ -151,7 +150,7 @@ class SqlBench {
         to_send.connections = options_.connections;
         to_send.stop_fd = options_.stop_fd;
         const LoadRunResult sent = TRY(run_load(choice(), load, to_send, *console_.clock));
-        TRY(wait_visible(sent.applied_index));
+        TRY(wait_until_visible(client_, sent.applied_index, *console_.clock));
         if (sent.accepted != load.distinct)
             figures.differences.push_back("accepted: " + people_count(sent.accepted) + " instead of " +
                                           people_count(load.distinct));
@@ -180,16 +179,6 @@ class SqlBench {
         ServerChoice choice;
         choice.address = server_.address();
         return choice;
-    }
-
-    // A query waits for `index` no longer than its own deadline, and a view of a million groups may take longer.
-    Status wait_visible(const std::string& index) {
-        const std::int64_t until_us = console_.clock->monotonic_us() + build_deadline_ms * 1000;
-        for (;;) {
-            const auto seen = bench_query(client_, "SELECT 1", index);
-            if (seen) return {};
-            if (console_.clock->monotonic_us() > until_us) return seen.error();
-        }
     }
 
     // Each page begins at a user drawn at random, in a window drawn at random.
@@ -235,7 +224,7 @@ class SqlBench {
             differences.push_back(read.error().detail);
         }
         pages.ingest_per_s = static_cast<double>(load.events) / sent->value().seconds;
-        TRY(wait_visible(sent->value().applied_index));
+        TRY(wait_until_visible(client_, sent->value().applied_index, *console_.clock));
         const RowSet counted = TRY(
             parse_sql_answer(TRY(bench_query(client_, "SELECT sum(n) FROM bench_users", sent->value().applied_index))));
         if (const std::string all = std::to_string(more.first + load.events); counted.rows.at(0).at(0).text != all)
@@ -330,11 +319,8 @@ Exit run_sql_bench(const Console& console, const BenchOptions& options) {
     const auto ran = SqlBench(console, options, server.value()).run(load);
     if (!ran) return bench_failed(console, ran.error(), options);
     const SqlFigures& figures = ran.value();
-    console.write(options.json ? document(options, load, figures) + "\n" : table(load, figures));
-    console.flush();
-    for (const std::string& difference : figures.differences)
-        console.error(difference);
-    return figures.differences.empty() ? Exit::ok : Exit::failed;
+    return bench_done(console, options.json ? document(options, load, figures) + "\n" : table(load, figures),
+                      figures.differences);
 }
 
 }  // namespace weir::cli

@@ -6,14 +6,11 @@
 #include "cli/client/rows.h"
 #include "log/wal.h"
 #include "os/real_disk.h"
+#include "os/temp_folder.h"
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <cmath>
-#include <cstdlib>
-#include <filesystem>
-#include <system_error>
 
 namespace weir::cli {
 namespace {
@@ -36,33 +33,23 @@ Result<WalFigures> measure(const Console& console, const BenchOptions& options, 
     figures.bytes = bytes;
     const std::int64_t appends = appends_of(options, bytes);
     figures.bare_ms = TRY(fdatasync_ms(options.dir, bytes, std::min<std::int64_t>(appends, 200), *console.clock));
-    std::string folder = options.dir + "/weir-bench-XXXXXX";
-    if (mkdtemp(folder.data()) == nullptr)
-        return Error{Errc::io,
-                     "cannot create a folder in " + options.dir + ": " + std::generic_category().message(errno)};
-    const auto run = [&]() -> Status {
-        const auto disk = os::make_real_disk();
-        log::WalOptions wal_options;
-        wal_options.wal_bytes = UINT64_MAX;  // nobody makes checkpoints here
-        auto wal = TRY(log::Wal::open(*disk, folder + "/wal", wal_options));
-        TRY(wal->append_start(ShardId(0), {}));
-        const std::string payload(bytes, 'w');
-        std::vector<log::WalPlace> places;
-        for (std::int64_t i = 0; i < appends; ++i) {
-            if (is_stopped(options.stop_fd)) return Error{Errc::cancelled, "interrupted"};
-            const std::int64_t begin_us = console.clock->monotonic_us();
-            places.clear();
-            log::WalEntry entry{ShardId(0), LogIndex(static_cast<std::uint64_t>(i) + 1), Term(1), 0, {payload}};
-            TRY(wal->append({entry}, places));
-            TRY(wal->sync());
-            figures.ms.push_back(static_cast<double>(console.clock->monotonic_us() - begin_us) / 1000);
-        }
-        return {};
-    };
-    const Status ran = run();
-    std::error_code ignored;
-    std::filesystem::remove_all(folder, ignored);
-    TRY(ran);
+    const os::TempFolder folder = TRY(os::TempFolder::make(options.dir, "bench"));
+    const auto disk = os::make_real_disk();
+    log::WalOptions wal_options;
+    wal_options.wal_bytes = UINT64_MAX;  // nobody makes checkpoints here
+    auto wal = TRY(log::Wal::open(*disk, folder.path() + "/wal", wal_options));
+    TRY(wal->append_start(ShardId(0), {}));
+    const std::string payload(bytes, 'w');
+    std::vector<log::WalPlace> places;
+    for (std::int64_t i = 0; i < appends; ++i) {
+        if (is_stopped(options.stop_fd)) return Error{Errc::cancelled, "interrupted"};
+        const std::int64_t begin_us = console.clock->monotonic_us();
+        places.clear();
+        log::WalEntry entry{ShardId(0), LogIndex(static_cast<std::uint64_t>(i) + 1), Term(1), 0, {payload}};
+        TRY(wal->append({entry}, places));
+        TRY(wal->sync());
+        figures.ms.push_back(static_cast<double>(console.clock->monotonic_us() - begin_us) / 1000);
+    }
     std::ranges::sort(figures.ms);
     return figures;
 }

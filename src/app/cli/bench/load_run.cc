@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <deque>
 #include <map>
 #include <memory>
@@ -364,11 +363,9 @@ std::string later_index(const std::string& a, const std::string& b) {
     const std::size_t colon_b = b.find(':');
     if (colon_a == std::string::npos || colon_b == std::string::npos) return b.empty() ? a : b;
     if (a.compare(0, colon_a, b, 0, colon_b) != 0) return b;
-    std::uint64_t index_a = 0;
-    std::uint64_t index_b = 0;
-    std::from_chars(a.data() + colon_a + 1, a.data() + a.size(), index_a);
-    std::from_chars(b.data() + colon_b + 1, b.data() + b.size(), index_b);
-    return index_a > index_b ? a : b;
+    return leading_number<std::uint64_t>(a.substr(colon_a + 1)) > leading_number<std::uint64_t>(b.substr(colon_b + 1))
+               ? a
+               : b;
 }
 
 }  // namespace weir::cli

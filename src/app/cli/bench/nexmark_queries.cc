@@ -10,7 +10,6 @@
 #include <map>
 #include <numeric>
 #include <set>
-#include <string_view>
 #include <unordered_map>
 #include <unordered_set>
 #include <utility>

@@ -1,5 +1,6 @@
 #include "cli/client/rows.h"
 
+#include "base/ascii.h"
 #include "base/encodings.h"
 #include "cli/client/raw_json.h"
 #include "cli/console.h"
@@ -354,10 +355,7 @@ std::string point_at(std::string_view text, std::int64_t position, std::int64_t 
 }
 
 std::string sql_name(std::string_view name) {
-    const bool plain = std::ranges::all_of(name, [](char c) {
-        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
-    });
-    return plain ? std::string(name) : in_sql_quotes(name, '"');
+    return is_word_with(name, "_") ? std::string(name) : in_sql_quotes(name, '"');
 }
 
 }  // namespace weir::cli

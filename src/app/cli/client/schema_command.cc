@@ -1,13 +1,12 @@
 // `weir schema ls|get|register|check`: the schema registry from the command line.
 #include "base/ascii.h"
 #include "base/encodings.h"
+#include "base/number_text.h"
 #include "base/text.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
 #include "cli/shell/sql_command.h"
 #include "sql/tokens.h"
-
-#include <charconv>
 
 namespace weir::cli {
 namespace {
@@ -46,10 +45,8 @@ Result<std::string> schema_request(const SchemaWords& words) {
         body["schemaType"] = "AVRO";
     for (const std::string& reference : words.references) {
         const std::size_t equals = reference.find('='), colon = reference.rfind(':');
-        const char* const end = reference.data() + reference.size();
-        int version = 0;
-        if (colon == std::string::npos || equals > colon ||
-            std::from_chars(reference.data() + colon + 1, end, version).ptr != end || version < 1)
+        const int version = number_from<int>(reference.substr(colon + 1)).value_or(0);
+        if (colon == std::string::npos || equals > colon || version < 1)
             return Error{Errc::invalid_argument, "--reference takes NAME=SUBJECT:VERSION, not " + reference};
         body["references"].push_back({{"name", reference.substr(0, equals)},
                                       {"subject", reference.substr(equals + 1, colon - equals - 1)},

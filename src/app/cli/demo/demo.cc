@@ -7,17 +7,16 @@
 #include "cli/demo/demo_traffic.h"
 #include "cli/demo/own_nodes.h"
 #include "cli/detail/json.h"
+#include "net/socket.h"
+#include "os/temp_folder.h"
 
 #include <algorithm>
-#include <arpa/inet.h>
 #include <array>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
-#include <netinet/in.h>
 #include <optional>
 #include <poll.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -58,20 +57,7 @@ constexpr std::array<Question, 6> questions{{
 }};
 
 bool port_is_free(std::uint16_t port) {
-    const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (fd < 0) return false;
-    const int on = 1;
-    ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_port = htons(port);
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    sockaddr generic{};
-    static_assert(sizeof generic == sizeof address);
-    std::copy_n(reinterpret_cast<const char*>(&address), sizeof address, reinterpret_cast<char*>(&generic));
-    const bool is_free = ::bind(fd, &generic, sizeof generic) == 0;
-    ::close(fd);
-    return is_free;
+    return net::bind_port({"127.0.0.1", port}, false).has_value();
 }
 
 // Nothing but system calls between the forks and exec. The browser is nobody's child: it may live on.
@@ -97,23 +83,18 @@ class DemoLake {
   public:
     explicit DemoLake(const std::string& parent_dir) {
         std::error_code ignored;
-        std::string folder = (std::filesystem::absolute(parent_dir, ignored) / "weir-demo-lake-XXXXXX").string();
-        if (::mkdtemp(folder.data()) == nullptr) return;
-        folder_ = folder;
-        std::ofstream(settings_file()) << "[connections.lake]\nurl = " << to_text(Json("file://" + folder_)) << "\n";
-    }
-    DemoLake(const DemoLake&) = delete;
-    DemoLake& operator=(const DemoLake&) = delete;
-    ~DemoLake() {
-        std::error_code ignored;
-        if (!folder_.empty()) std::filesystem::remove_all(folder_, ignored);
+        auto made =
+            os::TempFolder::make((std::filesystem::absolute(parent_dir, ignored) / "").parent_path(), "demo-lake");
+        if (!made) return;
+        folder_.emplace(std::move(made).value());
+        std::ofstream(settings_file()) << "[connections.lake]\nurl = " << to_text(Json("file://" + folder())) << "\n";
     }
 
-    const std::string& folder() const { return folder_; }  // "": it could not be made
-    std::string settings_file() const { return folder_ + "/weir.toml"; }
+    std::string folder() const { return folder_ ? folder_->path() : ""; }  // "": it could not be made
+    std::string settings_file() const { return folder() + "/weir.toml"; }
 
   private:
-    std::string folder_;
+    std::optional<os::TempFolder> folder_;
 };
 
 struct Counts {

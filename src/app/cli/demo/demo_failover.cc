@@ -2,7 +2,6 @@
 
 #include "cli/client/node_command.h"
 #include "cli/client/rows.h"
-#include "cli/console.h"
 #include "cli/shell/sql_command.h"
 
 #include <algorithm>

@@ -2,14 +2,10 @@
 
 #include "base/check.h"
 #include "cli/client/node_command.h"
+#include "net/socket.h"
 
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
-#include <netinet/in.h>
 #include <poll.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 namespace weir::cli {
 namespace {
@@ -19,25 +15,11 @@ constexpr int ask_nodes_every_ms = 20;
 // The value of --cluster. Each port stays bound until all are chosen, so that they differ.
 Result<std::string> cluster_on_free_ports(std::size_t count) {
     std::string list;
-    std::vector<int> held;
-    int failure = 0;
-    for (std::size_t i = 0; i < count && failure == 0; ++i) {
-        sockaddr_in address{};
-        address.sin_family = AF_INET;
-        address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-        sockaddr generic{};
-        static_assert(sizeof generic == sizeof address);
-        std::memcpy(&generic, &address, sizeof address);
-        socklen_t size = sizeof generic;
-        const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        if (fd < 0 || ::bind(fd, &generic, size) != 0 || ::getsockname(fd, &generic, &size) != 0) failure = errno;
-        if (fd >= 0) held.push_back(fd);
-        std::memcpy(&address, &generic, sizeof address);
-        list += (i == 0 ? "" : ",") + OwnNodes::name_of(i) + "@127.0.0.1:" + std::to_string(ntohs(address.sin_port));
+    std::vector<net::Bound> held;
+    for (std::size_t i = 0; i < count; ++i) {
+        held.push_back(TRY(net::bind_port({"127.0.0.1", 0}, false)));
+        list += (i == 0 ? "" : ",") + OwnNodes::name_of(i) + "@" + held.back().address.text();
     }
-    for (const int fd : held)
-        ::close(fd);
-    if (failure != 0) return Error{Errc::io, std::string("no free port: ") + std::strerror(failure), failure};
     return list;
 }
 

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstdlib>
 #include <cstring>
 #include <fcntl.h>
@@ -143,11 +142,8 @@ std::vector<ProcessUse> processes_of(int pid) {
     std::multimap<int, int> children;
     std::error_code failure;
     for (std::filesystem::directory_iterator at("/proc", failure), end; !failure && at != end; at.increment(failure)) {
-        const std::string name = at->path().filename().string();
-        int number = 0;
-        const auto [stop, bad] = std::from_chars(name.data(), name.data() + name.size(), number);
-        if (bad != std::errc() || stop != name.data() + name.size()) continue;
-        children.emplace(stat_of(number).parent, number);
+        if (const auto number = number_from<int>(at->path().filename().string()))
+            children.emplace(stat_of(*number).parent, *number);
     }
     std::vector<ProcessUse> found{use_of(pid)};
     for (std::size_t i = 0; i < found.size(); ++i) {
@@ -160,7 +156,7 @@ std::vector<ProcessUse> processes_of(int pid) {
 
 OwnServer::OwnServer(OwnServer&& other) noexcept
     : options_(std::move(other.options_)),
-      dir_(std::exchange(other.dir_, {})),
+      dir_(std::move(other.dir_)),
       pid_(std::exchange(other.pid_, -1)),
       address_(std::move(other.address_)),
       kafka_address_(std::move(other.kafka_address_)),
@@ -170,8 +166,6 @@ OwnServer::OwnServer(OwnServer&& other) noexcept
 
 OwnServer::~OwnServer() {
     stop();
-    std::error_code ignored;
-    if (!dir_.empty()) std::filesystem::remove_all(dir_, ignored);
 }
 
 void OwnServer::ask_to_stop() {
@@ -193,11 +187,6 @@ void OwnServer::stop() {
     pid_ = -1;
 }
 
-Status OwnServer::restart() {
-    TRY(begin_again());
-    return wait_until_ready();
-}
-
 Status OwnServer::begin_again() {
     stop();
     options_.http_listen = address_.authority();
@@ -212,7 +201,7 @@ bool OwnServer::has_ended() {
 }
 
 std::string OwnServer::log_tail() const {
-    const std::string text = read_whole(dir_ + "/server.log", 1 << 20);
+    const std::string text = read_whole(folder() + "/server.log", 1 << 20);
     return text.size() <= log_tail_bytes ? text : text.substr(text.size() - log_tail_bytes);
 }
 
@@ -223,21 +212,16 @@ Result<OwnServer> OwnServer::start(const Options& options) {
 }
 
 Result<OwnServer> OwnServer::begin(const Options& options) {
-    OwnServer server(options);
-    std::string pattern = options.parent_dir + "/weir-" + options.name + "-XXXXXX";
-    if (mkdtemp(pattern.data()) == nullptr) {
-        return Error{Errc::io, "cannot create a folder in " + options.parent_dir + ": " + std::strerror(errno), errno};
-    }
-    server.dir_ = pattern;
+    OwnServer server(options, TRY(os::TempFolder::make(options.parent_dir, options.name)));
     TRY(server.launch());
     return server;
 }
 
 Status OwnServer::launch() {
-    const std::string log_path = dir_ + "/server.log";
+    const std::string log_path = folder() + "/server.log";
     const int log = ::open(log_path.c_str(), O_CREAT | O_TRUNC | O_WRONLY | O_APPEND | O_CLOEXEC, 0644);
     if (log < 0) return Error{Errc::io, log_path + ": " + std::strerror(errno), errno};
-    const std::string data = options_.data_dir.empty() ? dir_ + "/data" : options_.data_dir;
+    const std::string data = options_.data_dir.empty() ? folder() + "/data" : options_.data_dir;
     std::vector<std::string> words{"weir", "serve", "--data", data, "--http", options_.http_listen};
     if (!options_.kafka_listen.empty()) words.insert(words.end(), {"--kafka", options_.kafka_listen});
     if (!options_.postgres_listen.empty()) words.insert(words.end(), {"--postgres", options_.postgres_listen});
@@ -257,7 +241,7 @@ Status OwnServer::launch() {
 }
 
 Result<bool> OwnServer::is_ready() {
-    const std::string log = read_whole(dir_ + "/server.log", 1 << 20);
+    const std::string log = read_whole(folder() + "/server.log", 1 << 20);
     const std::string address = ready_address(log);
     if (!address.empty()) {
         const auto in_banner = [&log](const std::string& port) {

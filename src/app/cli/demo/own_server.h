@@ -7,10 +7,12 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "cli/client/client.h"
+#include "os/temp_folder.h"
 
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::cli {
@@ -45,31 +47,30 @@ class OwnServer {
     // The same without waiting: is_ready() says when it is, and has the errors of start().
     static Result<OwnServer> begin(const Options& options);
     Result<bool> is_ready();
+    Status wait_until_ready();
     static constexpr int look_every_ms = 5;
     OwnServer(OwnServer&& other) noexcept;
     OwnServer& operator=(OwnServer&&) = delete;
     ~OwnServer();  // SIGTERM, after 10 s SIGKILL; removes the fresh folder
-    // The same again, on the data that is there and at the same address. Errors: those of start().
-    Status restart();
-    Status begin_again();  // the same without waiting
-    void ask_to_stop();    // SIGTERM, once
-    void stop();           // and waits for its end
+    // The same again, on the data that is there and at the same address, without waiting.
+    Status begin_again();
+    void ask_to_stop();  // SIGTERM, once
+    void stop();         // and waits for its end
 
     const ServerAddress& address() const { return address_; }
     int pid() const { return pid_; }
     const std::string& kafka_address() const { return kafka_address_; }  // "": the port is off
     const std::string& postgres_address() const { return postgres_address_; }
     std::string log_tail() const;
-    const std::string& folder() const { return dir_; }  // the fresh one
-    bool has_ended();                                   // by itself, or killed by somebody; reaps it
+    const std::string& folder() const { return dir_.path(); }  // the fresh one
+    bool has_ended();                                          // by itself, or killed by somebody; reaps it
 
   private:
-    explicit OwnServer(const Options& options) : options_(options) {}
+    OwnServer(const Options& options, os::TempFolder dir) : options_(options), dir_(std::move(dir)) {}
     Status launch();
-    Status wait_until_ready();
 
     Options options_;
-    std::string dir_;
+    os::TempFolder dir_;
     int pid_ = -1;
     ServerAddress address_;
     std::string kafka_address_, postgres_address_;

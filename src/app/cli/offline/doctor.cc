@@ -434,7 +434,7 @@ Result<std::string> Doctor::check_view(ObjectId id, const apply::ViewRecord& vie
         return nothing("its rows were computed by SQLite " + printable(engines) + ", and this program has " +
                        store::Database::engine_version() + ", which may give different results");
     TempCleaner temp_cleaner;
-    const apply::TempFolder spill = TRY(apply::TempFolder::make());
+    const os::TempFolder spill = TRY(apply::make_temp_folder());
     temp_cleaner.watch(spill);
     TRY(take_lock_disk_space(disk_, spill.path() + "/state"));  // where apply/recompute.cc opens one
     const apply::RecomputedView found =

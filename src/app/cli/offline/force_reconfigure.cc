@@ -8,7 +8,6 @@
 #include "shard/new_log.h"
 
 #include <algorithm>
-#include <vector>
 
 namespace weir::cli {
 namespace {

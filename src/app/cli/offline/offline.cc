@@ -52,7 +52,7 @@ std::string advice_to_look(const Error& why) {
     return {};
 }
 
-void TempCleaner::watch(const apply::TempFolder& folder) {
+void TempCleaner::watch(const os::TempFolder& folder) {
     const pid_t maker = getpid();
     pid_ = fork();
     if (pid_ == 0) inherit(folder.path(), maker);

@@ -27,7 +27,7 @@ class TempCleaner {
     TempCleaner(const TempCleaner&) = delete;
     TempCleaner& operator=(const TempCleaner&) = delete;
     ~TempCleaner();
-    void watch(const apply::TempFolder& folder);  // once
+    void watch(const os::TempFolder& folder);  // once
 
   private:
     int pid_ = -1;

@@ -1,6 +1,5 @@
 #include "cli/produce/event_lines.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace weir::cli {

@@ -1,5 +1,7 @@
 #include "cli/produce/json_events.h"
 
+#include "base/ascii.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -13,8 +15,7 @@ bool is_json_space(char c) {
 }
 
 bool is_scalar(char c) {
-    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '-' || c == '+' ||
-           c == '.';
+    return is_letter_or_digit(c) || c == '-' || c == '+' || c == '.';
 }
 
 // Without the line ends and the indentation, which mean nothing between the parts of a value.

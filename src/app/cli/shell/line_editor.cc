@@ -4,7 +4,6 @@
 #include "cli/shell/statement_history.h"
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <clocale>
 #include <cwchar>

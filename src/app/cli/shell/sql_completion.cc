@@ -31,8 +31,7 @@ constexpr auto hidden_columns =
 constexpr auto before_table = std::to_array<std::string_view>({"FROM", "JOIN", "FLUSH", "STREAM", "VIEW"});
 
 bool is_word_byte(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
-           static_cast<unsigned char>(c) >= 0x80;
+    return is_letter_or_digit(c) || c == '_' || static_cast<unsigned char>(c) >= 0x80;
 }
 
 std::vector<sql::Token> tokens_of(std::string_view text) {

@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/limits.h"
+#include "base/text.h"
 #include "cli/shell/line_editor.h"
 #include "cli/shell/sql_completion.h"
 #include "cli/shell/statement_history.h"
@@ -188,9 +189,7 @@ bool Shell::obey(const std::string& words) {
             "SELECT name, 'stream' AS kind, events AS rows FROM sys.streams WHERE name NOT IN (SELECT name FROM "
             "sys.views) "
             "UNION ALL SELECT name, kind || coalesce(' of ' || stream, ''), rows FROM sys.views ORDER BY 1");
-        std::string tables;
-        for (const std::string& table : first_column("SELECT name FROM sys.tables"))
-            tables += (tables.empty() ? "" : ", ") + table;
+        const std::string tables = join_with(first_column("SELECT name FROM sys.tables"), ", ");
         if (!tables.empty()) console_.say("system tables: " + tables);
     } else if (word == "\\d") {
         const Client::Outcome answered =

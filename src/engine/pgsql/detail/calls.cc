@@ -1,7 +1,6 @@
 // Functions. Those of our own table (types/functions.h) keep their names, and take their types from it. This file has
 // the ones whose name, type or meaning is another in PostgreSQL.
 #include "base/ascii.h"
-#include "base/number_text.h"
 #include "pgsql/detail/lexer.h"
 #include "pgsql/detail/translator.h"
 #include "record/time.h"

@@ -6,7 +6,6 @@
 #include "pgsql/detail/translator.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace weir::pgsql::detail {
 namespace {

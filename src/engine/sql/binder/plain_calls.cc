@@ -3,7 +3,6 @@
 #include "record/time.h"
 #include "types/functions.h"
 
-#include <algorithm>
 #include <string>
 #include <string_view>
 #include <utility>

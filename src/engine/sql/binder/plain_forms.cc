@@ -1,6 +1,5 @@
 #include "sql/binder/plain_forms.h"
 
-#include "record/time.h"
 #include "record/time_math.h"
 #include "sql/binder/early_rules.h"
 #include "sql/binder/plain_calls.h"

@@ -1,10 +1,10 @@
 #include "sql/binder/typed_tree.h"
 
 #include "base/limits.h"
+#include "base/number_text.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
 
-#include <charconv>
 #include <utility>
 
 namespace weir::sql::binder {
@@ -289,9 +289,7 @@ std::optional<double> constant_of(const Node& node) {
         return left && right ? std::optional(*left * *right) : std::nullopt;
     }
     if (node.kind != Kind::number) return std::nullopt;
-    double number = 0;
-    std::from_chars(node.text.data(), node.text.data() + node.text.size(), number);
-    return number;
+    return leading_number<double>(node.text);
 }
 
 Nodes results_of(const Node& choice) {

@@ -2,37 +2,17 @@
 
 #include "base/ascii.h"
 #include "base/check.h"
+#include "base/number_text.h"
+#include "base/text.h"
 #include "record/time.h"
 #include "syntax/parser.h"
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <set>
 
 namespace weir::sql {
 namespace {
-
-// Edits (insert, delete, replace, swap of neighbours) between two short words, at most `most` + 1.
-std::size_t edits(std::string_view a, std::string_view b, std::size_t most) {
-    constexpr std::size_t width = 32;
-    if (a.size() >= width || b.size() >= width) return most + 1;
-    std::array<std::array<std::size_t, width>, width> cost{};
-    for (std::size_t i = 0; i <= a.size(); ++i)
-        cost[i][0] = i;
-    for (std::size_t j = 0; j <= b.size(); ++j)
-        cost[0][j] = j;
-    for (std::size_t i = 1; i <= a.size(); ++i) {
-        for (std::size_t j = 1; j <= b.size(); ++j) {
-            const std::size_t replaced = cost[i - 1][j - 1] + (a[i - 1] == b[j - 1] ? 0 : 1);
-            cost[i][j] = std::min({cost[i - 1][j] + 1, cost[i][j - 1] + 1, replaced});
-            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1]) {
-                cost[i][j] = std::min(cost[i][j], cost[i - 2][j - 2] + 1);
-            }
-        }
-    }
-    return std::min(cost[a.size()][b.size()], most + 1);
-}
 
 bool looks_like_word(std::string_view text) {
     return !text.empty() && std::ranges::all_of(text, [](char c) { return c >= 'A' && c <= 'Z'; });
@@ -80,11 +60,13 @@ bool has_computed_operand(std::span<const Token> tokens, const syntax::Expr& exp
 }
 
 std::string_view nearest_word(std::string_view written, const std::vector<std::string_view>& candidates) {
+    constexpr std::size_t word_bytes_max = 31;
     const std::string folded = lower_ascii(written);
     std::string_view best;
     std::size_t least = written.size() <= 3 ? 2 : 3;  // a short word two edits away is another word
     for (const std::string_view candidate : candidates) {
-        const std::size_t distance = edits(folded, lower_ascii(candidate), 3);
+        if (std::max(folded.size(), candidate.size()) > word_bytes_max) continue;
+        const std::size_t distance = edit_distance(folded, lower_ascii(candidate));
         if (distance > 0 && distance < least && distance < candidate.size()) {
             best = candidate;
             least = distance;
@@ -156,15 +138,13 @@ Result<std::int64_t> Cursor::duration(std::string_view what) {
 
 Result<std::int64_t> Cursor::integer(std::string_view what, std::int64_t least, std::int64_t greatest) {
     const Token& token = peek();
-    std::int64_t value = 0;
-    const char* end = token.text.data() + token.text.size();
-    const auto [stop, problem] = std::from_chars(token.text.data(), end, value);
-    if (token.kind != TokenKind::number || problem != std::errc{} || stop != end || value < least || value > greatest) {
+    const std::optional<std::int64_t> value = number_from<std::int64_t>(token.text);
+    if (token.kind != TokenKind::number || !value || *value < least || *value > greatest) {
         return error(token, place_of(token) + ": expected a number from " + std::to_string(least) + " to " +
                                 std::to_string(greatest) + " after " + std::string(what));
     }
     advance();
-    return value;
+    return *value;
 }
 
 Result<TokenSpan> Cursor::parenthesised(std::string_view what) {

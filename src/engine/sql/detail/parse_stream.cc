@@ -652,10 +652,7 @@ record::PathStep default_path_step(std::string_view column) {
 }
 
 std::string default_path_text(std::string_view column) {
-    const bool plain = std::ranges::all_of(column, [](char c) {
-        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
-    });
-    return plain ? "$." + std::string(column) : "$.\"" + std::string(column) + "\"";
+    return is_word_with(column, "_") ? "$." + std::string(column) : "$.\"" + std::string(column) + "\"";
 }
 
 }  // namespace weir::sql

@@ -5,9 +5,7 @@
 #include "sql/statement.h"
 
 #include <algorithm>
-#include <charconv>
 #include <initializer_list>
-#include <optional>
 
 namespace weir::http {
 namespace {

@@ -1,6 +1,5 @@
 // What tails are sent, and when.
 #include "base/check.h"
-#include "base/json_text.h"
 #include "base/limits.h"
 #include "http/detail/read_wait.h"
 #include "http/live/live_text.h"

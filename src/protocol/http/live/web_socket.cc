@@ -1,11 +1,9 @@
 // Connections that stay: tails and WebSockets, on the loop's side.
 #include "http/live/web_socket.h"
 
-#include "base/check.h"
 #include "cluster/shard_calls.h"
 #include "http/detail/loop.h"
 #include "http/detail/media_type.h"
-#include "http/live/live_server.h"
 #include "http/live/ws_handshake.h"
 
 #include <utility>

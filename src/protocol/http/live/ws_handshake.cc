@@ -2,7 +2,6 @@
 
 #include "base/ascii.h"
 #include "base/encodings.h"
-#include "base/json_text.h"
 #include "http/detail/media_type.h"
 #include "os/digest.h"
 

@@ -11,7 +11,6 @@
 #include "sql/tokens.h"
 #include "statement/visible.h"
 
-#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>

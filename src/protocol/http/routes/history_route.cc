@@ -1,13 +1,11 @@
 // GET /metrics, and /v1/metrics/history: their recent past.
 #include "base/json_text.h"
-#include "base/limits.h"
 #include "http/detail/call.h"
 #include "http/detail/read_wait.h"
 #include "http/live/live_text.h"
 #include "record/time.h"
 
 #include <algorithm>
-#include <optional>
 
 namespace weir::http {
 namespace {

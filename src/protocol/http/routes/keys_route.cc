@@ -1,5 +1,6 @@
 // POST and DELETE /v1/keys/{key}. sys.keys lists them.
 #include "base/json_text.h"
+#include "base/text.h"
 #include "http/detail/call.h"
 #include "http/detail/read_wait.h"
 #include "login/keyring.h"
@@ -76,9 +77,7 @@ Answer handle_remove_key(const RouteContext& context, const Call& call, const Pa
     if (!behind) return refused(behind.error());
     Answer answer{.body = "{"};
     append_member(answer.body, "name", call.parameter);
-    std::string nodes;
-    for (const std::string& node : behind.value())
-        nodes += (nodes.empty() ? "" : ", ") + node;
+    const std::string nodes = join_with(behind.value(), ", ");
     if (!nodes.empty())
         append_member(answer.body, "warning",
                       nodes + " did not confirm, and may accept the key until back in the cluster");

@@ -1,5 +1,6 @@
 #include "http/routes/page_route.h"
 
+#include "base/ascii.h"
 #include "base/check.h"
 #include "http/access_rules.h"
 #include "http/detail/media_type.h"
@@ -54,11 +55,7 @@ std::string inflated(const page::File& file) {
 }  // namespace
 
 bool is_plain_path(std::string_view prefix) {
-    return prefix.size() < 200 && prefix.starts_with('/') && !prefix.starts_with("//") &&
-           std::all_of(prefix.begin(), prefix.end(), [](char c) {
-               return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '/' ||
-                      c == '-' || c == '_' || c == '.' || c == '~';
-           });
+    return prefix.size() < 200 && prefix.starts_with('/') && !prefix.starts_with("//") && is_word_with(prefix, "/-_.~");
 }
 
 bool wants_html(std::string_view accept) {

@@ -1,7 +1,6 @@
 // GET below /v1 that are not SQL: streams, one stream, views.
 #include "apply/tables.h"
 #include "base/json_text.h"
-#include "base/limits.h"
 #include "base/number_text.h"
 #include "base/wire.h"
 #include "http/detail/call.h"

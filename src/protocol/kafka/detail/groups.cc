@@ -4,7 +4,6 @@
 #include "os/clock.h"
 #include "query/groups.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace weir::kafka {

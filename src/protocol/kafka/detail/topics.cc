@@ -8,7 +8,6 @@
 #include "sql/tokens.h"
 #include "statement/other_shards.h"
 
-#include <utility>
 #include <variant>
 
 namespace weir::kafka {

@@ -4,7 +4,6 @@
 #include "kafka/requests/readers.h"
 
 #include <utility>
-#include <vector>
 
 namespace weir::kafka {
 namespace {

@@ -3,7 +3,6 @@
 #include "kafka/requests/readers.h"
 #include "query/transactions.h"
 
-#include <algorithm>
 #include <array>
 #include <functional>
 #include <map>

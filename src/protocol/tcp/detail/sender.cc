@@ -6,9 +6,6 @@
 #include "tcp/detail/loop.h"
 #include "tls/session.h"
 
-#include <algorithm>
-#include <utility>
-
 namespace weir::tcp {
 namespace {
 

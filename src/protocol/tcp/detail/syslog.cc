@@ -1,12 +1,12 @@
 #include "tcp/detail/syslog.h"
 
+#include "base/number_text.h"
 #include "record/json.h"
 #include "record/json_string.h"
 #include "tcp/detail/syslog_header.h"
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <optional>
 
 namespace weir::tcp {
@@ -22,10 +22,8 @@ constexpr std::array<std::string_view, 8> severities{"emerg",   "alert",  "crit"
 std::optional<std::size_t> take_priority(std::string_view& text) {
     const std::size_t end = text.substr(0, 5).find('>');
     if (!text.starts_with('<') || end == std::string_view::npos) return std::nullopt;
-    std::size_t priority = 0;
-    const auto parsed = std::from_chars(text.data() + 1, text.data() + end, priority);
-    if (parsed.ec != std::errc() || parsed.ptr != text.data() + end || priority / 8 >= facilities.size())
-        return std::nullopt;
+    const auto priority = number_from<std::size_t>(text.substr(1, end - 1));
+    if (!priority || *priority / 8 >= facilities.size()) return std::nullopt;
     text.remove_prefix(end + 1);
     return priority;
 }

@@ -38,7 +38,6 @@ class Connection {
     Connection& operator=(const Connection&) = delete;
 
     int socket() const { return socket_; }
-    bool is_dialed() const { return is_dialed_; }
     bool is_connecting() const { return is_connecting_; }
     const std::string& address() const { return address_; }  // of the other end
     const std::shared_ptr<const Hello>& own() const { return own_; }

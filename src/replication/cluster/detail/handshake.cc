@@ -4,7 +4,6 @@
 #include "os/hmac.h"
 #include "tls/session.h"
 
-#include <algorithm>
 #include <cstring>
 
 namespace weir::cluster {

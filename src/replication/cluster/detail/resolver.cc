@@ -4,7 +4,6 @@
 #include "os/thread.h"
 
 #include <chrono>
-#include <string>
 #include <utility>
 
 namespace weir::cluster {

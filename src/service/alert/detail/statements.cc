@@ -9,7 +9,6 @@
 #include "base/ascii.h"
 #include "sql/rewrite.h"
 
-#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstddef>

@@ -1,6 +1,7 @@
 #include "target/files/manifests.h"
 
 #include "base/encodings.h"
+#include "base/text.h"
 #include "base/wire.h"
 #include "target/files/avro_file.h"
 
@@ -19,10 +20,7 @@ std::string avro_field(const char* name, const std::string& type, int id) {
     return R"({"name":")" + std::string(name) + R"(","type":)" + type + R"(,"field-id":)" + std::to_string(id) + '}';
 }
 std::string avro_record(const std::string& name, const std::vector<std::string>& fields) {
-    std::string out = R"({"type":"record","name":")" + name + R"(","fields":[)";
-    for (const std::string& field : fields)
-        out += (&field == fields.data() ? "" : ",") + field;
-    return out + "]}";
+    return R"({"type":"record","name":")" + name + R"(","fields":[)" + join_with(fields, ",") + "]}";
 }
 std::string avro_optional(const std::string& type) {
     return "[\"null\"," + type + ']';

@@ -7,7 +7,6 @@
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/number_text.h"
-#include "record/time.h"
 #include "target/detail/postgres_client.h"
 #include "target/files/descriptor.h"
 #include "target/postgres_values.h"

@@ -1,8 +1,11 @@
 #include "record/detail/json_plan.h"
 
+#include "base/ascii.h"
+#include "base/encodings.h"
 #include "base/name_map.h"
 #include "record/columns.h"
 #include "record/detail/json_value.h"
+#include "record/json_syntax.h"
 #include "record/time.h"
 
 #include <bit>
@@ -34,43 +37,9 @@ bool read_sql_text(std::string_view sql, std::string& out) {
 
 bool read_sql_blob(std::string_view sql, std::string& out) {
     if (sql.size() < 3 || (sql[0] != 'x' && sql[0] != 'X') || sql[1] != '\'' || sql.back() != '\'') return false;
-    sql = sql.substr(2, sql.size() - 3);
-    if (sql.size() % 2 != 0) return false;
-    for (std::size_t i = 0; i < sql.size(); i += 2) {
-        int byte = 0;
-        for (const char c : sql.substr(i, 2)) {
-            const std::size_t digit = std::string_view("0123456789abcdef0123456789ABCDEF").find(c);
-            if (digit == std::string_view::npos) return false;
-            byte = byte << 4 | static_cast<int>(digit % 16);
-        }
-        out.push_back(static_cast<char>(byte));
-    }
-    return true;
-}
-
-// Whether the text is a number as JSON writes it (SQL's `.5`, `5.` and `0x1f` are not taken); `integer`: without
-// fraction and exponent.
-bool is_number(std::string_view text, bool& integer) {
-    std::size_t i = !text.empty() && text[0] == '-' ? 1 : 0;
-    const auto digits = [&] {
-        const std::size_t begin = i;
-        while (i < text.size() && text[i] >= '0' && text[i] <= '9')
-            ++i;
-        return i > begin;
-    };
-    const std::size_t first = i;
-    if (!digits() || (text[first] == '0' && i > first + 1)) return false;
-    integer = i == text.size();
-    if (i < text.size() && text[i] == '.') {
-        ++i;
-        if (!digits()) return false;
-    }
-    if (i < text.size() && (text[i] == 'e' || text[i] == 'E')) {
-        ++i;
-        if (i < text.size() && (text[i] == '+' || text[i] == '-')) ++i;
-        if (!digits()) return false;
-    }
-    return i == text.size();
+    const std::optional<std::string> bytes = from_hex(sql.substr(2, sql.size() - 3));
+    if (bytes) out = *bytes;
+    return bytes.has_value();
 }
 
 }  // namespace
@@ -80,9 +49,10 @@ DefaultValue literal_default(ColumnType type, std::string_view sql) {
     sql = trim(sql);
     if (sql.size() > 1 && sql[0] == '+') sql.remove_prefix(1);
     std::string quoted;
-    bool integer = false;
     const bool text = read_sql_text(sql, quoted);
-    const bool number = !text && is_number(sql, integer);
+    // As JSON writes it: SQL's `.5`, `5.` and `0x1f` are not taken.
+    const bool number = is_json(sql) && (sql[0] == '-' || is_digit(sql[0])) && is_digit(sql.back());
+    const bool integer = sql.find_first_of(".eE") == std::string_view::npos;
     const bool yes = compare_names(sql, "TRUE") == 0, no = compare_names(sql, "FALSE") == 0;
     switch (type) {
         case ColumnType::text:

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <array>
-#include <string>
 
 namespace weir::record::detail {
 namespace {
@@ -18,10 +17,6 @@ constexpr std::array<std::string_view, 12> months = {"January",   "February", "M
 constexpr std::array<std::string_view, 7> weekdays = {"Monday", "Tuesday",  "Wednesday", "Thursday",
                                                       "Friday", "Saturday", "Sunday"};
 constexpr std::size_t short_name_bytes = 3;
-
-bool is_letter(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-}
 
 // Its position counted from 1, 0: none of them.
 template <std::size_t count>
@@ -54,7 +49,7 @@ class FormReader {
             (void)take(',');
             skip_blanks();
         }
-        const bool has_date = !rest_.empty() && is_letter(rest_[0]) ? month_first() : numbers_first();
+        const bool has_date = !rest_.empty() && is_ascii_letter(rest_[0]) ? month_first() : numbers_first();
         if (!has_date) return std::nullopt;
         if (needs_year_ || !at_end()) {
             if (!time_of_day()) return std::nullopt;
@@ -76,7 +71,8 @@ class FormReader {
     }
     bool at_end() const { return rest_.find_first_not_of(' ') == std::string_view::npos; }
     std::string_view peek_word() const {
-        return rest_.substr(0, static_cast<std::size_t>(std::ranges::find_if_not(rest_, is_letter) - rest_.begin()));
+        return rest_.substr(0,
+                            static_cast<std::size_t>(std::ranges::find_if_not(rest_, is_ascii_letter) - rest_.begin()));
     }
     // Between `least` and `most` digits, and no more of them behind.
     bool number(std::size_t least, std::size_t most, int& out) {
@@ -265,7 +261,7 @@ bool take_offset(std::string_view& rest, std::optional<std::int64_t>& offset_ms)
     } else if (!is_named) {
         return false;
     }
-    if (!at.empty() && is_letter(at[0])) return false;  // UTCx
+    if (!at.empty() && is_ascii_letter(at[0])) return false;  // UTCx
     offset_ms = minutes * 60'000;
     if (is_number || at.starts_with('[')) skip_zone_name(at);  // Z[UTC]
     rest = at;

@@ -1,4 +1,5 @@
 // An Avro schema from its JSON. The normalised text has full names and sorted attributes, and loses none of them.
+#include "base/ascii.h"
 #include "base/utf8.h"
 #include "record/json_string.h"
 #include "schemas/avro/avro.h"
@@ -16,10 +17,7 @@ namespace weir::schemas {
 namespace {
 
 bool is_avro_name(std::string_view name) {
-    const auto is_part = [](char c) {
-        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
-               (c & 0x80) != 0;
-    };
+    const auto is_part = [](char c) { return is_letter_or_digit(c) || c == '_' || (c & 0x80) != 0; };
     return !name.empty() && (name[0] < '0' || name[0] > '9') && std::ranges::all_of(name, is_part);
 }
 

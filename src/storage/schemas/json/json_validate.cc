@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <cmath>
 #include <re2/re2.h>
-#include <utility>
 
 namespace weir::schemas {
 namespace {
