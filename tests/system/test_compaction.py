@@ -109,7 +109,7 @@ def test_compaction_lets_a_sink_that_is_behind_count_its_lag() -> None:
             return sorted(json.loads(line)["n"] for line in lines)
 
         def catch_up(want: list[int]) -> None:
-            wait_for(lambda: server.sql("SELECT lag_events FROM sys.sinks") == [[0]], "the sink", PATIENCE)
+            wait_for(lambda: server.sql("SELECT lag FROM sys.sinks") == [[0]], "the sink", PATIENCE)
             wait_for(lambda: written() == want, "its files", PATIENCE)
             server.sql("PAUSE SINK k")
             wait_for(lambda: not workers_of(server.pid()), "the sink's process ends", PATIENCE)
@@ -125,7 +125,7 @@ def test_compaction_lets_a_sink_that_is_behind_count_its_lag() -> None:
         server.sql("RESUME SINK k")
         catch_up(sorted({*range(30), *topic.last.values()}))
         topic.send(server.kafka, 1, size=7)
-        wait_for(lambda: server.sql("SELECT lag_events FROM sys.sinks") == [[7]], "its lag", PATIENCE)
+        wait_for(lambda: server.sql("SELECT lag FROM sys.sinks") == [[7]], "its lag", PATIENCE)
 
 
 def test_compaction_leaves_the_same_records_on_nodes_that_die_are_away_or_damaged() -> None:
