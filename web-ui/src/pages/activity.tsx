@@ -26,6 +26,13 @@ interface Audited {
   count: number;
 }
 
+interface Unfinished {
+  time: string;
+  statement: string;
+  node: string;
+  to_do: string | null;
+}
+
 const spans = [["1d", "Today"], ["7d", "7 days"], ["30d", "30 days"]] as const;
 const reads = "'query', 'tail', 'read', 'fetch'";
 const kinds = [["Changes", `action NOT IN ('refused', ${reads})`], ["Refusals", "action = 'refused'"], ["Reads", `action IN (${reads})`]] as const;
@@ -43,6 +50,7 @@ export default function Activity() {
         <span class="spring" />
         <CopyAs forms={() => ({ curl: curlOf("/v1/sql", { sql: usage }), cli: cliOf(`sql '${usage}'`), sql: usage })} />
       </div>
+      <Deletions />
       <section class="panel">
         <div class="panel-head">
           <h2>Usage by key</h2>
@@ -62,6 +70,30 @@ export default function Activity() {
         <Audit key={audit} statement={audit} none={kind === kinds[2] ? "No reads. They are counted only with audit.reads = true." : `No ${kind[0].toLowerCase()} yet.`} />
       </section>
     </>
+  );
+}
+
+function Deletions() {
+  const all = useResource((signal) => rows<Unfinished>("SELECT time, statement, node, to_do FROM sys.deletions WHERE NOT done ORDER BY time, node", { signal }), 5_000).data.value;
+  return !all?.length ? null : (
+    <section class="panel">
+      <div class="panel-head"><h2>Unfinished deletions</h2><span class="dim">these nodes may still have the data in their files</span></div>
+      <Wide name="Unfinished deletions">
+        <table class="table cards">
+          <thead><tr><th>Time ({f.zoneName()})</th><th>Node</th><th>Statement</th><th>Still to do</th></tr></thead>
+          <tbody>
+            {all.map((row, i) => (
+              <tr key={i}>
+                <td><Time at={row.time} short /></td>
+                <td data-name="node">{row.node}</td>
+                <td class="audit-detail whole"><code title={row.statement}>{row.statement}</code></td>
+                <td class="whole">{row.to_do}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </Wide>
+    </section>
   );
 }
 

@@ -16,7 +16,7 @@ import { displayOf, refreshes } from "../sql/display.ts";
 import { Editor, type EditorHandle } from "../sql/editor.tsx";
 import { download, type Format } from "../sql/export.ts";
 import { Grid } from "../sql/grid.tsx";
-import { dangerOf, onlyReads, quoted, type Statement, statementAt, unitsOf } from "../sql/lex.ts";
+import { dangerOf, hasDelete, onlyReads, quoted, type Statement, statementAt, unitsOf } from "../sql/lex.ts";
 import { forget, past, remember } from "../sql/past.ts";
 import { cancel, type Result, result, run } from "../sql/run.ts";
 import { SaveDialog } from "../sql/saved.tsx";
@@ -64,7 +64,8 @@ export default function Sql() {
 
   const start = async (statement: Statement) => {
     const reads = onlyReads(statement.text);
-    if (text.value.length <= linkMax) {
+    const isKept = !hasDelete(text.value);
+    if (isKept && text.value.length <= linkMax) {
       linked.current = text.value;
       if (query.value.get("q") !== text.value) setQuery({ q: text.value }, { replace: false });
     } else {
@@ -72,7 +73,7 @@ export default function Sql() {
     }
     const r = await run(statement.text, text.value, statement.start, limits);
     if (r.state === "cancelled") return say("Cancelled", false);
-    remember({ sql: text.value, at: Date.now(), rows: r.rows.length, ok: r.state === "done" });
+    if (isKept) remember({ sql: text.value, at: Date.now(), rows: r.rows.length, ok: r.state === "done" });
     if (r.state === "done") say(r.columns.length > 0 ? withUnit(r.rows.length, "rows") : "Done", false);
     if (r.state === "done" && !reads) tables.reload();
   };
@@ -94,7 +95,7 @@ export default function Sql() {
   }, [asked]);
   useEffect(() => {
     try {
-      sessionStorage.setItem(draft, text.value);
+      sessionStorage.setItem(draft, hasDelete(text.value) ? "" : text.value);
     } catch {
       // It is only not there after a reload.
     }

@@ -265,6 +265,7 @@ function Filter({ info, fields }: { info: StreamInfo; fields: Field[] }) {
           <RangeChip />
           {from && <li><Chip text={`in order of arrival, from ${from}`} what="start" remove={() => setQuery({ from: undefined })} /></li>}
           {chips().map((c) => <li key={c}><Chip text={c} what="filter" remove={() => setChips(chips().filter((x) => x !== c))} /></li>)}
+          {chips().length > 0 && may("admin") && !info.settings.table && <li><Opener label="Delete these events" class="small quiet">{(close) => <Later>{({ Erase }) => <Erase info={info} close={close} />}</Later>}</Opener></li>}
         </ul>
       )}
     </section>

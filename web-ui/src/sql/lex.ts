@@ -59,10 +59,14 @@ const code = (statement: string) => tokens(statement).filter(isCode);
 
 export const onlyReads = (statement: string) => isWord(code(statement)[0], "SELECT", "WITH", "VALUES", "SHOW", "EXPLAIN", "DESCRIBE");
 
+// A DELETE has the values of the person whom it erases, so the page keeps no copy of its text.
+export const hasDelete = (text: string) => code(text).some((t, i, all) => isWord(t, "DELETE") && isWord(all[i + 1], "FROM"));
+
 // What takes something away for good is asked about first; of a DROP the name is asked for. `stream`: whose events go.
 export function dangerOf(statement: string): { about: string; name?: string; stream?: string } | undefined {
   const found = code(statement);
   if (isWord(found[0], "ALTER")) return { about: "It changes a stream for everybody. A shorter RETAIN or a smaller MAX deletes events." };
+  if (isWord(found[0], "DELETE")) return { about: "It deletes for good. Put EXPLAIN before it to count first." };
   if (isWord(found[0], "FLUSH")) return { about: "It closes every window of the view that its furthest watermark has passed: what comes later for them is late." };
   if (isWord(found[0], "CREATE") && isWord(found[1], "OR")) return { about: "It takes the place of what has that name. A view's rows are made anew." };
   if (!isWord(found[0], "DROP")) return undefined;
@@ -76,7 +80,7 @@ export function dangerOf(statement: string): { about: string; name?: string; str
   return { about, name, stream: isWord(found[1], "STREAM") ? name : undefined };
 }
 
-const keywords = ("ADD ALL ALTER AND AS ASC BETWEEN BY CANCEL CASCADE CASE CAST CHANGES CHECK COLUMN CREATE CROSS DEAD DEDUP DEFAULT DELAY DESC DISTINCT DROP ELSE EMIT END " +
+const keywords = ("ADD ALL ALTER AND AS ASC BETWEEN BY CANCEL CASCADE CASE CAST CHANGES CHECK COLUMN CREATE CROSS DEAD DEDUP DEFAULT DELAY DELETE DESC DISTINCT DROP ELSE EMIT END " +
   "ERROR EVENT EXCEPT EXISTS EXPLAIN FINAL FLUSH FROM FUTURE GROUP HAVING IDLE IF IN INNER INTEGER INTERSECT IS JOIN KEY LATENESS LEFT LETTER LIKE LIMIT " +
   "MATERIALIZED MAX NOT NOW NULL OFFSET ON OR ORDER OVER PARTITION PARTITIONS QUERIES QUERY REAL REJECT REPLACE RETAIN SELECT SET SHOW STREAM STREAMS TEXT THEN TIME TIMESTAMP " +
   "BOOLEAN JSON BLOB HOP SESSION TUMBLE UNION USING VALUES VIEW VIEWS WATERMARKS WHEN WHERE WITH WITHIN").split(" ");

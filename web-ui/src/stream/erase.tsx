@@ -1,0 +1,74 @@
+// Deletes the events that match the filter: first what would go, then the statement, then what it could not reach.
+import { useSignal } from "@preact/signals";
+import { ident, type Problem, rows, useResource } from "../api.ts";
+import * as f from "../format.ts";
+import { Link } from "../router.tsx";
+import { Dialog } from "../ui/dialog.tsx";
+import { Check, Field, FormDialog, useFields } from "../ui/form.tsx";
+import { Status } from "../ui/values.tsx";
+import type { StreamInfo } from "./about.tsx";
+import { chips, rangeSql, setChips, whereOf } from "./scope.ts";
+
+// A row of DELETE's answer. The first one is the stream.
+interface Reach {
+  relation: string | null;
+  kind: string;
+  deleted: f.Num;
+  note: string | null;
+}
+
+const timeoutMs = 60_000; // the server waits up to 30 s for its nodes
+
+export function Erase({ info, close }: { info: StreamInfo; close: () => void }) {
+  const field = useFields();
+  const answer = useSignal<Reach[] | undefined>(undefined);
+  const statement = () => `DELETE FROM ${ident(info.name)}${whereOf([...chips(), ...(field("always") ? [] : rangeSql(info))])}${field("cascade") ? " CASCADE" : ""}`;
+  const explained = useResource((signal) => {
+    const asked = statement();
+    return answer.value ? undefined : rows<Reach>(`EXPLAIN ${asked}`, { signal, timeoutMs }).then((reach) => ({ asked, reach }));
+  });
+  const plan = !explained.error.value && explained.data.value?.asked === statement() ? explained.data.value.reach : undefined;
+  const run = async () => {
+    answer.value = await rows<Reach>(statement(), { timeoutMs }).catch((e: Problem) => {
+      throw e.status === 0 || e.status >= 500 ? new Error(`${e.detail}\nThe events may have been deleted. It is safe to try again.`) : e;
+    });
+  };
+  if (answer.value) {
+    const leave = () => {
+      close();
+      setChips([], { replace: true }); // the address has the person's value
+    };
+    return (
+      <Dialog title={`Deleted ${f.full(answer.value[0]?.deleted ?? 0, "events")}`} onClose={leave} class="roomy">
+        <div class="form">
+          <Reached all={answer.value} heading="Deleted" />
+          {answer.value.some((row) => row.kind === "node") && <p>Some nodes are not done yet. <Link to="/activity">Activity</Link> lists them until they are.</p>}
+          <div class="form-foot"><div class="row"><button type="button" class="button primary" onClick={leave}>Done</button></div></div>
+        </div>
+      </Dialog>
+    );
+  }
+  return (
+    <FormDialog title="Delete these events" verb={plan ? `Delete ${f.full(plan[0]?.deleted ?? 0, "events")}` : "Delete"} fields={field} write={() => [statement()]} isReady={plan !== undefined && field("name") === info.name} submit={run} close={() => answer.value || close()}>
+      {rangeSql(info).length > 0 && <Check label="Also outside of the chosen time range" name="always" />}
+      <Check label="Also in the views, tables and streams that are computed from it (CASCADE)" name="cascade" />
+      {plan ? <Reached all={plan} heading="To delete" /> : <div role="status">{explained.error.value ? <Status tone="err">{explained.error.value.detail}</Status> : <span class="dim">Counting …</span>}</div>}
+      <Field label={`There is no undo. Type ${info.name} to confirm`} name="name" />
+    </FormDialog>
+  );
+}
+
+const Reached = ({ all, heading }: { all: Reach[]; heading: string }) => (
+  <table class="table cards">
+    <thead><tr><th>Where</th><th class="right">{heading}</th><th>Note</th></tr></thead>
+    <tbody>
+      {all.map((row, i) => (
+        <tr key={i}>
+          <td>{row.relation} <span class="dim">{row.kind}</span></td>
+          <td class="right num" data-name={heading.toLowerCase()}>{row.deleted === null ? "–" : f.full(row.deleted)}</td>
+          <td class="whole">{/not reached/i.test(row.note ?? "") ? <Status tone="warn">{row.note}</Status> : row.note}</td>
+        </tr>
+      ))}
+    </tbody>
+  </table>
+);

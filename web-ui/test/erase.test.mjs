@@ -1,0 +1,55 @@
+// Deleting one person's events in the page.
+import assert from "node:assert/strict";
+import test from "node:test";
+import { looks, Node, noFaults, tab, visit } from "./harness.mjs";
+
+const node = await Node.start();
+const rows = async (statement) => (await node.sql(statement)).rows;
+const person = "o'<b>Neil";
+await node.sql("CREATE STREAM orders (customer TEXT, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1");
+await node.sql("CREATE MATERIALIZED VIEW spent AS SELECT customer, count(*) AS n FROM orders GROUP BY customer");
+await node.send("orders", [2020, 2021, 2022].flatMap((year) => [person, "c9", "c10"].map((customer) => ({ customer, ts: `${year}-06-01T00:00:00Z` }))));
+
+test("the events of a filter are counted, and then deleted", async () => {
+  const page = await tab(`${node.url}/s/orders?from_ms=${Date.parse("2022-01-01")}`);
+  const button = (name) => page.getByRole("button", { name, exact: true });
+  await button("customer").click();
+  assert.equal(await button("Delete these events").count(), 0);
+  await button(`Only ${person}`).click();
+  await button("Delete these events").click();
+  assert.ok(await button("Delete 1 event").isDisabled());
+  await page.getByRole("row", { name: /^spent .*not reached: add CASCADE/ }).waitFor();
+  await page.getByLabel("Also outside of the chosen time range").check();
+  await page.getByLabel("CASCADE").check();
+  await page.getByRole("row", { name: /^spent view 1/ }).waitFor();
+  await page.getByText("DELETE FROM orders WHERE customer = 'o''<b>Neil' CASCADE").waitFor();
+  await looks(page, "delete");
+  assert.deepEqual(await rows("SELECT count(*) FROM orders"), [[9]]);
+  await page.getByLabel("Type orders to confirm").fill("orders");
+  await button("Delete 3 events").click();
+  await page.getByRole("dialog", { name: "Deleted 3 events" }).getByRole("row", { name: /backup/ }).waitFor();
+  await looks(page, "deleted");
+  await button("Done").click();
+  await page.waitForURL((url) => !url.searchParams.has("where"));
+  for (const relation of ["orders", "spent"]) assert.deepEqual(await rows(`SELECT DISTINCT customer FROM ${relation} ORDER BY 1`), [["c10"], ["c9"]]);
+
+  // The server's own row, as it is while its node is down.
+  await page.route("**/v1/sql*", (route) => route.continue({ postData: route.request().postData().replace("WHERE NOT done", "WHERE done") }));
+  await visit(page, "/activity");
+  await page.getByRole("region", { name: "Unfinished deletions" }).getByText("DELETE FROM orders WHERE customer = ?").waitFor();
+  await looks(page, "deletions");
+  noFaults(page);
+  await page.context().close();
+});
+
+test("the SQL screen asks before a DELETE, and keeps no copy of it", async () => {
+  const page = await tab(`${node.url}/sql`);
+  await page.locator("main textarea").fill("DELETE FROM orders WHERE customer = 'c10'");
+  await page.keyboard.press("Control+Enter");
+  await page.getByRole("button", { name: "Run it" }).click();
+  await page.locator(".grid-table td").first().waitFor();
+  assert.deepEqual(await rows("SELECT DISTINCT customer FROM orders"), [["c9"]]);
+  assert.doesNotMatch(await page.evaluate(() => JSON.stringify([location.href, { ...localStorage }, { ...sessionStorage }])), /c10/);
+  noFaults(page);
+  await page.context().close();
+});
