@@ -19,7 +19,7 @@ test("the events of a filter are counted, and then deleted", async () => {
   await button("Delete these events").click();
   assert.ok(await button("Delete 1 event").isDisabled());
   await page.getByRole("row", { name: /^spent .*not reached: add CASCADE/ }).waitFor();
-  await page.getByLabel("Also outside of the chosen time range").check();
+  await page.getByLabel("Also outside the chosen time range").check();
   await page.getByLabel("CASCADE").check();
   await page.getByRole("row", { name: /^spent view 1/ }).waitFor();
   await page.getByText("DELETE FROM orders WHERE customer = 'o''<b>Neil' CASCADE").waitFor();

@@ -30,9 +30,9 @@ function timeOf(e: ListEvent, path: string | undefined): string {
 
 // The grid's tracks, and the least width that they need.
 export function tracksOf({ shown }: Layout) {
-  const width = (f: Field, chars: number) => Math.ceil(Math.max(chars * 7.4 + (f.isMeasure ? 48 : 4), Math.min(f.name.length + 3.5, 24) * 7.4 + 4));
+  const width = (f: Field, chars: number) => Math.ceil(Math.max(chars * 7.4 + (f.isMeasure ? 48 : 4), Math.min(f.name.length + 3, 24) * 7.4 + 4));
   // Long texts are shortened before a column leaves the screen.
-  const least = (f: Field) => width(f, f.kind === "text" ? Math.min(f.chars, 12) : f.chars);
+  const least = (f: Field) => width(f, f.kind === "text" ? Math.min(f.chars, f.isIdentity ? 9 : 12) : f.chars);
   const tracks = shown.length === 0 ? "172px 104px minmax(0, 1fr)" : `172px ${shown.map((f) => `minmax(${least(f)}px, ${width(f, f.chars)}px)`).join(" ")} minmax(92px, 1fr)`;
   return { "--tracks": tracks, "--least": `${shown.reduce((sum, f) => sum + least(f) + 12, 316)}px` };
 }

@@ -50,7 +50,7 @@ export function Erase({ info, close }: { info: StreamInfo; close: () => void }) 
   }
   return (
     <FormDialog title="Delete these events" verb={plan ? `Delete ${f.full(plan[0]?.deleted ?? 0, "events")}` : "Delete"} fields={field} write={() => [statement()]} isReady={plan !== undefined && field("name") === info.name} submit={run} close={() => answer.value || close()}>
-      {rangeSql(info).length > 0 && <Check label="Also outside of the chosen time range" name="always" />}
+      {rangeSql(info).length > 0 && <Check label="Also outside the chosen time range" name="always" />}
       <Check label="Also in the views, tables and streams that are computed from it (CASCADE)" name="cascade" />
       {plan ? <Reached all={plan} heading="To delete" /> : <div role="status">{explained.error.value ? <Status tone="err">{explained.error.value.detail}</Status> : <span class="dim">Counting …</span>}</div>}
       <Field label={`There is no undo. Type ${info.name} to confirm`} name="name" />
@@ -64,7 +64,7 @@ const Reached = ({ all, heading }: { all: Reach[]; heading: string }) => (
     <tbody>
       {all.map((row, i) => (
         <tr key={i}>
-          <td>{row.relation} <span class="dim">{row.kind}</span></td>
+          <td>{row.relation} {row.kind !== "backup" && <span class="dim">{row.kind}</span>}</td>
           <td class="right num" data-name={heading.toLowerCase()}>{row.deleted === null ? "–" : f.full(row.deleted)}</td>
           <td class="whole">{/not reached/i.test(row.note ?? "") ? <Status tone="warn">{row.note}</Status> : row.note}</td>
         </tr>
