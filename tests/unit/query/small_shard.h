@@ -4,6 +4,7 @@
 #include "apply/tables.h"
 #include "log/journal.h"
 #include "log/partition.h"
+#include "log/rewrite.h"
 #include "os/real_disk.h"
 #include "query/catalog_reader.h"
 #include "record/batch.h"
@@ -128,6 +129,19 @@ class SmallShard {
         (void)logs_.at(stream.id).partitions.at(partition)->advance_start(offset);
     }
 
+    // As a Remove and its rewrite, but column files stay.
+    void remove(const record::Stream& stream, PartitionNo partition, std::vector<log::OffsetRange> offsets) {
+        log::PartitionLog& log = *logs_.at(stream.id).partitions.at(partition);
+        must(log.seal());
+        log::RewriteState& state = log.rewrites();
+        state.waiting = {{++state.removals, LogIndex(applied_), std::move(offsets)}};
+        log::Rewrite rewrite(apply::partition_dir(dir(), stream.id, partition), log.state(), {});
+        for (const log::SegmentState& made : must(rewrite.step(*disk_, [] { return Status(); })))
+            for (const std::string& path : log.adopt(made))
+                must(log::remove_log_file(*disk_, path));
+        state.waiting.clear();
+    }
+
     // The records of entries so far go, as retention takes them.
     void cut_journal(const record::Stream& stream, std::int64_t append_ms) {
         (void)logs_.at(stream.id).journal->advance_before(append_ms);
@@ -144,6 +158,10 @@ class SmallShard {
                      ", " + std::to_string(bound.start_offset) + ", " + std::to_string(bound.end_offset) + ", " +
                      std::to_string(bound.last_segment) + ", " + std::to_string(bound.last_bytes) + ", " +
                      std::to_string(log->bytes()) + ")");
+                if (log->rewrites().sealed_below == 0) continue;
+                exec("INSERT OR REPLACE INTO _rewrites VALUES (" + std::to_string(id.packed()) + ", " +
+                     std::to_string(p) + ", " + std::to_string(log->rewrites().sealed_below) + ", " +
+                     std::to_string(log->state().removed()) + ", 0, 0, 0, 0)");
             }
             auto put = must(db_->prepare("INSERT OR REPLACE INTO _journals VALUES (?1, ?2)"));
             const std::string state = logs.journal->state().encode();

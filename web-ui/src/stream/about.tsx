@@ -19,7 +19,7 @@ export interface StreamInfo {
   shard: number;
   version: number;
   created_at: string;
-  partitions: { partition: number; leader: string; start_offset: f.Num; end_offset: f.Num }[];
+  partitions: { partition: number; leader: string; start_offset: f.Num; end_offset: f.Num; removed?: f.Num }[];
   columns: { name: string; type: string; path: string; not_null: boolean; format?: string; zone?: string; check?: string; default?: string }[];
   settings: Record<string, string | number | boolean | string[]> & { statement: string; undeclared: boolean };
   counters: { received: number; stored: number; duplicate: number; dead_lettered: number; refused: number };

@@ -15,7 +15,7 @@ export const ages = ["5m", "1h", "24h", "7d", "all"] as const;
 export type Age = (typeof ages)[number];
 const largeEvents = 1_000_000; // a larger stream opens with its last hour, which is quick
 
-export const storedEvents = (info: StreamInfo) => info.partitions.reduce((sum, p) => sum + Number(p.end_offset) - Number(p.start_offset), 0);
+export const storedEvents = (info: StreamInfo) => info.partitions.reduce((sum, p) => sum + Number(p.end_offset) - Number(p.start_offset) - Number(p.removed ?? 0), 0);
 export const ageNow = (info: StreamInfo): Age => ages.find((a) => a === query.value.get("range")) ?? (storedEvents(info) > largeEvents && !query.value.has("from") ? "1h" : "all");
 // from_ms= or to_ms= of the address; undefined where that is no time that SQL can write, as if it were not there.
 export function timeNow(name: "from_ms" | "to_ms") {
