@@ -473,7 +473,7 @@ void Applier::Rewrites::publish() {
     std::uint64_t through = self_.applied_.value, waiting = 0;
     for (const auto& [place, from_us] : due_) {
         for (const log::Removal& removal : find(place)->rewrites().waiting) {
-            if (!removal.is_compaction()) through = std::min(through, removal.index.value - 1);
+            through = std::min(through, removal.index.value - 1);
             waiting++;
         }
     }

@@ -726,3 +726,16 @@ TEST_CASE("DEFAULT takes a literal, or any expression in parentheses; the log's 
         CHECK(again.schema.columns[c].default_sql == columns[c].default_sql);
     CHECK(canonical(again) == canonical(stream));
 }
+
+TEST_CASE("DELETE has a condition that cannot leave its parentheses, and is recorded without literals") {
+    const auto parsed = parse("EXPLAIN DELETE FROM s WHERE cascade = 'a' -- why\n CASCADE;");
+    REQUIRE(parsed);
+    const auto& deletion = std::get<DeleteRows>(parsed.value());
+    CHECK(deletion.condition == "cascade = 'a'");
+    CHECK((deletion.cascade && deletion.is_explained && !is_read(parsed.value())));
+    refuses(Errc::invalid_argument, "DELETE FROM s", "", "needs WHERE");
+    refuses(Errc::invalid_argument, "DELETE FROM s WHERE CASCADE", "CASCADE", "expected a condition");
+    refuses(Errc::invalid_argument, "DELETE FROM s WHERE a) OR (1", ")", "without");
+    CHECK(without_literals("DELETE FROM s /* ann */ WHERE a IN ('x''y', 17, 1.5, x'00', ?1) -- ann") ==
+          "DELETE FROM s WHERE a IN (?, ?, ?, ?, ?1)");
+}

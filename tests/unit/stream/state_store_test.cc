@@ -475,5 +475,26 @@ TEST_CASE("a page that lost a key, or shows its keys in another order, is corrup
     }
 }
 
+TEST_CASE("a rewritten store has its items, and no byte of deleted ones") {
+    const test::TempDir dir;
+    auto store = open_lmdb(dir.file("state"), map_bytes).value();
+    const auto has_secret = [&dir] {
+        const std::string path = dir.file("state/data.mdb");
+        std::string bytes(std::filesystem::file_size(path), '\0');
+        std::ifstream(path, std::ios::binary).read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
+        return bytes.find("secret") != std::string::npos;
+    };
+    const std::string long_key(900, 'l');
+    REQUIRE(store->commit({{"a", "1"}, {"secret", "2"}, {long_key, "3"}}));
+    REQUIRE(store->commit({{"secret"}}));
+    CHECK(has_secret());
+    REQUIRE(store->rewrite());
+    CHECK_FALSE(has_secret());
+    REQUIRE(store->commit({{"z", "4"}}));
+    store.reset();
+    store = open_lmdb(dir.file("state"), map_bytes).value();
+    CHECK(keys(*store, "") == "a=1 " + long_key + "=3 z=4 ");
+}
+
 }  // namespace
 }  // namespace weir::stream

@@ -214,5 +214,33 @@ TEST_CASE("a timeline of names equals a map, also with long names that begin ali
     CHECK(run.timeline->bytes() == 0);
 }
 
+TEST_CASE("no page of a timeline keeps an erased name as a boundary") {
+    TimelineRun run(1 << 20);
+    const auto name_of = [](std::uint64_t n) { return "<" + std::to_string(1000 + n) + ">" + std::string(600, 'x'); };
+    std::vector<std::uint64_t> left;
+    for (std::uint64_t n = 0; n < 300; ++n) {
+        REQUIRE(run.timeline->put_name("k", name_of(n), "v"));
+        left.push_back(n);
+    }
+    for (Prng prng(3); !left.empty();) {
+        const auto gone = left.begin() + static_cast<std::ptrdiff_t>(prng.below(left.size()));
+        const std::string name = name_of(*gone);
+        left.erase(gone);
+        REQUIRE(run.timeline->erase_name("k", name).value());
+        run.collect();
+        run.commit();
+        bool is_kept = false;
+        REQUIRE(run.state->scan("", [&](std::string_view, std::string_view page) {
+            return !(is_kept = page.find(name.substr(0, 6)) != page.npos);
+        }));
+        REQUIRE_FALSE(is_kept);
+        if (left.size() % 20 != 0) continue;
+        for (const std::uint64_t n : left) {
+            const auto found = run.timeline->at_or_before_name("k", name_of(n)).value();
+            REQUIRE((found && found->name == name_of(n)));
+        }
+    }
+}
+
 }  // namespace
 }  // namespace weir::stream

@@ -58,6 +58,7 @@ class Deletion {
         if (listed_.is_cancelled()) return Error{Errc::conflict, "CANCEL QUERY stopped it; nothing was deleted"};
         LogIndex index = home_.visible();
         if (!statement_.is_explained) {
+            TRY(check_names_unchanged());
             index = TRY(carry_out());
             wait_for_nodes(index);
         }
@@ -265,6 +266,25 @@ class Deletion {
                                {},
                                "not reached: events of open Kafka transactions. Delete again when those have ended"}});
         return {};
+    }
+
+    // The searches went by names, and the entries go by ids. After a SWAP they would name another stream's events.
+    Status check_names_unchanged() const {
+        const bool is_current = TRY(home_.catch_up(std::chrono::milliseconds(leader_wait_ms)));
+        const auto present = run_.context.catalog.snapshot();
+        const auto is_same = [&](const std::string& name) {
+            const record::StreamPtr now = present->source(name);
+            return now != nullptr && now->id == all_->source(name)->id;
+        };
+        const auto is_missed = [&](const auto& flow) {
+            return all_->flow(flow.value->name) == nullptr &&
+                   std::ranges::find_first_of(flow.value->sources, reached_) != flow.value->sources.end();
+        };
+        if (is_current && std::ranges::all_of(streams_, is_same) &&
+            std::none_of(present->views.begin(), present->views.end(), is_missed))
+            return {};
+        return Error{Errc::conflict,
+                     "a definition may have changed during the search; nothing was deleted: send it again"};
     }
 
     // ---- Logging
