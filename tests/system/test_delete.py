@@ -26,20 +26,21 @@ ORDERS = ("CREATE STREAM orders (id INTEGER, customer TEXT, n INTEGER, ts TIMEST
 TOTALS = "CREATE MATERIALIZED VIEW {} AS SELECT customer, sum(n) AS n FROM orders GROUP BY customer"
 ERASE = f"DELETE FROM orders WHERE customer = '{ANN}' CASCADE"
 MINUTE = 60_000
+FRAME_BYTES_MAX = 1 << 20
+zstd = ctypes.CDLL("libzstd.so.1")
+zstd.ZSTD_findFrameCompressedSize.restype = zstd.ZSTD_decompress.restype = ctypes.c_ssize_t
 
 
 def unpacked(data: bytes) -> Iterator[bytes]:
     """The bytes, and what each zstd or gzip frame in them holds, at any depth."""
     yield data
-    zstd = ctypes.CDLL("libzstd.so.1")
-    zstd.ZSTD_findFrameCompressedSize.restype = zstd.ZSTD_decompress.restype = ctypes.c_ssize_t
-    out = ctypes.create_string_buffer(4 << 20)
-    for found in re.finditer(b"\x28\xb5\x2f\xfd|\x1f\x8b\x08", data):
-        rest = data[found.start():found.start() + len(out)]
+    for found in (*re.finditer(rb"\x28\xb5\x2f\xfd", data), *re.finditer(rb"\x1f\x8b\x08", data)):
+        rest = data[found.start():found.start() + FRAME_BYTES_MAX]
         if rest[0] == 0x1f:
             with contextlib.suppress(zlib.error):
                 yield from unpacked(zlib.decompressobj(31).decompress(rest))
         elif (size := zstd.ZSTD_findFrameCompressedSize(rest, ctypes.c_size_t(len(rest)))) > 0:
+            out = ctypes.create_string_buffer(FRAME_BYTES_MAX)
             size = zstd.ZSTD_decompress(out, ctypes.c_size_t(len(out)), rest, ctypes.c_size_t(size))
             yield from unpacked(ctypes.string_at(out, max(size, 0)))
 
@@ -179,7 +180,7 @@ def test_delete_from_a_table_a_view_dead_letters_and_late_rows() -> None:
         assert server.sql("SELECT count(*) FROM orders") == [[32]]
         for statement, want, words in (("DELETE FROM orders", 400, "needs WHERE"),
                                        ("DELETE FROM orders WHERE n = 1) OR (1", 400, "without"),
-                                       ("DELETE FROM orders WHERE nobody = 1", 400, "nobody"),
+                                       ("DELETE FROM orders WHERE nobody = 1", 404, "nobody"),
                                        ("DELETE FROM nothing WHERE n = 1", 404, "nothing")):
             status, _, body = server.sql_answer(statement)
             assert status == want and words in body.decode(), (statement, status, body)
@@ -291,8 +292,9 @@ def test_delete_in_another_shard_by_http_and_postgres() -> None:
             session.add_notice_handler(lambda notice: notices.append(notice.message_primary))
             assert session.execute("DELETE FROM orders WHERE id < 5").statusmessage == "DELETE 4"
             assert "not reached" in notices[-1], notices
+            assert session.execute("DELETE FROM orders WHERE customer = %s AND id < %s", ["c0", 10]).rowcount == 2
         assert first.sql("SELECT node, deleted, done FROM sys.deletions ORDER BY time") == [
-            [second.name, 10, True], [second.name, 4, True]]
+            [second.name, 10, True], [second.name, 4, True], [second.name, 2, True]]
 
 
 def test_delete_needs_an_admin_and_stays_within_its_scope() -> None:

@@ -158,7 +158,7 @@ class Deletion {
             TRY(log_entry(log::Erase{relation.id, log::Erase::Step::list_keys}));
             Status found = search_.find_rows(doomed, &relation);
             // A derived stream has state only of OVER, whose keys have no hidden columns or members.
-            if (found || (!relation.is_table() && found.error().code == Errc::invalid_argument)) return {};
+            if (found || (!relation.is_table() && is_unfit(found.error()))) return {};
             if (found.error().code != Errc::conflict || tries == list_tries) return found;
         }
     }
@@ -168,7 +168,7 @@ class Deletion {
         for (ConnectorCopies& connector : run_.context.connectors_of(relation.id)) {
             const Doomed& of = parts_[part].doomed;
             auto found = search_.find_letters(relation, connector);
-            if (!found && found.error().code != Errc::invalid_argument) return found.error();
+            if (!found && !is_unfit(found.error())) return found.error();
             std::vector<std::int64_t> letters = found ? found.value() : std::vector<std::int64_t>();
             for (const ConnectorCopies::Letter& letter : connector.letters) {
                 if (!relation.is_table() && std::ranges::count(letters, letter.number) == 0 &&
@@ -214,7 +214,7 @@ class Deletion {
             } else if (statement_.cascade) {
                 const Status found = search(*relation);
                 if (found) continue;
-                if (found.error().code != Errc::invalid_argument) return found;
+                if (!is_unfit(found.error())) return found;
                 why = found.error().detail;
             }
             Doomed doomed{flow->name, apply::flow_kind_name(flow->kind), flow->id};

@@ -34,6 +34,11 @@ std::string member_of_raw(const std::string& path) {
 
 }  // namespace
 
+bool is_unfit(const Error& error) {
+    return error.code == Errc::invalid_argument ||
+           (error.code == Errc::not_found && error.detail.starts_with("no such column"));
+}
+
 DeleteSearch::DeleteSearch(const Run& run, const sql::DeleteRows& deletion)
     : run_(run), deletion_(deletion), request_(run.request) {
     request_.rows_max = deleted_rows_max;
@@ -154,7 +159,7 @@ std::string DeleteSearch::columns_from_json(const record::Stream& relation) cons
         if (!names(column.name)) continue;
         // A sink's row has the names of the columns, where an event has their paths.
         std::string value = member_of_raw("$." + sql::quoted_name(column.name));
-        if (column.source == record::ColumnSource::key) value = "key";
+        if (column.source == record::ColumnSource::key) value = "_key";
         if (column.source == record::ColumnSource::value && column.path_text.starts_with('$'))
             value = "coalesce(" + member_of_raw(column.path_text) + ", " + value + ")";
         const std::string type = sql::shown_type(shape.columns[c].second);
@@ -165,7 +170,7 @@ std::string DeleteSearch::columns_from_json(const record::Stream& relation) cons
                                           [&shape](std::string_view) { return &shape; });
     for (const sql::Member& member : query ? query.value().members : std::vector<sql::Member>())
         list += ", " + member_of_raw(payload + '.' + member.name) + " AS " + sql::quoted_name(member.name);
-    return list + ", raw AS _value, key AS _key";
+    return list + ", raw AS _value, _key";
 }
 
 Status DeleteSearch::find_dead_letters(const record::Stream& stream, Doomed& doomed) {
@@ -188,7 +193,7 @@ Status DeleteSearch::find_dead_letters(const record::Stream& stream, Doomed& doo
                                               columns_from_json(stream) + letters + " WHERE json_valid(raw))"),
             "", doomed);
     }
-    if (!found && found.error().code != Errc::invalid_argument) return found;
+    if (!found && !is_unfit(found.error())) return found;
     if (found) doomed.count = std::ssize(doomed.offsets);
     if (found && parsed == all) return {};
     doomed.note =
@@ -201,7 +206,7 @@ Result<std::vector<std::int64_t>> DeleteSearch::find_letters(const record::Strea
                                                              const ConnectorCopies& sink) {
     std::vector<std::int64_t> numbers;
     if (sink.letters.empty() || names_places()) return numbers;
-    query::TableRows table{"sys.letters", query::typed_columns("number INTEGER, raw TEXT, key TEXT"), {}};
+    query::TableRows table{"sys.letters", query::typed_columns("number INTEGER, raw TEXT, _key TEXT"), {}};
     for (const ConnectorCopies::Letter& letter : sink.letters)
         table.rows.push_back({query::number_or_null(letter.number), query::text_or_null(letter.json), {}});
     TRY(select(

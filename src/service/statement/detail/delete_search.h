@@ -28,6 +28,9 @@ struct Doomed {
     std::vector<record::Fingerprint> keys = {};
 };
 
+// The condition cannot be evaluated over the relation, usually because that lacks a column.
+bool is_unfit(const Error& error);
+
 // Errors of all searches: those of queries, with positions in the DELETE; too_large.
 class DeleteSearch {
   public:
