@@ -170,7 +170,11 @@ class GroupRows final : public store::Scan {
 
     // Finished groups need all their rows, so each quarter of them gets a pass of its own.
     Status divide(HashRange range) {
-        if ((groups_->has_keys() && groups_->size() < 2) || range.last - range.first <= hash_range_min)
+        const auto& outputs = evaluator_->scan().outputs;
+        const bool counts_distinct = std::ranges::count(outputs, sql::PushedScan::Output::Kind::count_distinct,
+                                                        &sql::PushedScan::Output::kind) > 0;
+        if ((groups_->has_keys() ? groups_->size() < 2 : !counts_distinct) ||
+            range.last - range.first <= hash_range_min)
             return Error{Errc::unsupported, "one group needs more memory than a query has"};
         groups_.reset();
         blocks_.reset();

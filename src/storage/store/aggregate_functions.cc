@@ -11,6 +11,8 @@
 //
 // Scans keep the same states (GroupStates) and add rows in the same order, so their results are equal to the last bit.
 #include "store/detail/function_table.h"
+#include "store/detail/kept_numbers.h"
+#include "store/detail/source_module.h"
 #include "store/detail/value_order.h"
 #include "store/native_functions.h"
 
@@ -62,6 +64,16 @@ long double wide(const Value& number) {
                                           : static_cast<long double>(number.integer);
 }
 
+SourceRegistry& registry_of(sqlite3_context* context) {
+    return *static_cast<AggregateContext*>(static_cast<Warnings*>(sqlite3_user_data(context)))->registry;
+}
+
+void report(sqlite3_context* context, const Status& status) {
+    if (status) return;
+    registry_of(context).error = status.error();
+    fail_with(context, status.error().detail);
+}
+
 template <Rank rank>
 class Percentile {
   public:
@@ -76,28 +88,27 @@ class Percentile {
         const Value number = number_argument(context, arguments[0]);
         if (number.type == ValueType::null) return;
         are_whole_ = are_whole_ && number.type == ValueType::integer;
-        numbers_.push_back(wide(number));
+        if (!numbers_) numbers_ = std::make_unique<KeptNumbers>(*registry_of(context).spill);
+        report(context, numbers_->add(wide(number)));
     }
     void remove(sqlite3_context* context, Arguments arguments) {
         const Value number = number_argument(context, arguments[0]);
-        const auto found = std::ranges::find(numbers_, wide(number));
-        if (number.type == ValueType::null || found == numbers_.end()) return;
-        if (static_cast<std::size_t>(found - numbers_.begin()) < sorted_) --sorted_;
-        numbers_.erase(found);
+        if (numbers_ && number.type != ValueType::null) report(context, numbers_->remove(wide(number)));
     }
     void show(sqlite3_context* context) {
-        if (numbers_.empty()) return;
-        const auto unsorted = numbers_.begin() + static_cast<std::ptrdiff_t>(sorted_);
-        std::sort(unsorted, numbers_.end());
-        std::inplace_merge(numbers_.begin(), unsorted, numbers_.end());
-        sorted_ = numbers_.size();
-        const auto at = [this](std::uint64_t i) { return numbers_[is_descending_ ? numbers_.size() - 1 - i : i]; };
-        set_result(context, percentile_of(rank, share_, numbers_.size(), are_whole_, at), false);
+        if (!numbers_ || numbers_->size() == 0) return;
+        Status status;
+        const auto at = [this, &status](std::uint64_t i) {
+            const Result<long double> number = numbers_->at(is_descending_ ? numbers_->size() - 1 - i : i);
+            if (!number) status = number.error();
+            return number ? number.value() : 0;
+        };
+        set_result(context, percentile_of(rank, share_, numbers_->size(), are_whole_, at), false);
+        report(context, status);
     }
 
   private:
-    std::vector<long double> numbers_;
-    std::size_t sorted_ = 0;  // so many of the first
+    std::unique_ptr<KeptNumbers> numbers_;
     double share_ = 0.5;
     bool is_descending_ = false;
     bool are_whole_ = true;
@@ -431,14 +442,14 @@ constexpr SharedAggregate shared_aggregates[] = {
 
 }  // namespace
 
-Status register_aggregate_functions(sqlite3* db, Warnings* warnings) {
-    TRY(add_aggregate<Percentile<Rank::continuous>>(db, warnings, "median", {1}));
-    TRY(add_aggregate<Percentile<Rank::continuous>>(db, warnings, "percentile_cont", {2, 3}));
-    TRY(add_aggregate<Percentile<Rank::discrete>>(db, warnings, "percentile_disc", {2, 3}));
-    TRY(add_aggregate<Percentile<Rank::discrete_real>>(db, warnings, "approx_quantile", {2}));
+Status register_aggregate_functions(sqlite3* db, AggregateContext* shared) {
+    TRY(add_aggregate<Percentile<Rank::continuous>>(db, shared, "median", {1}));
+    TRY(add_aggregate<Percentile<Rank::continuous>>(db, shared, "percentile_cont", {2, 3}));
+    TRY(add_aggregate<Percentile<Rank::discrete>>(db, shared, "percentile_disc", {2, 3}));
+    TRY(add_aggregate<Percentile<Rank::discrete_real>>(db, shared, "approx_quantile", {2}));
     for (const SharedAggregate& each : shared_aggregates)
-        TRY(each.add_to(db, warnings, each.name, {each.arguments}));
-    return add_aggregate<OnlyRow>(db, warnings, "weir_only", {1});
+        TRY(each.add_to(db, shared, each.name, {each.arguments}));
+    return add_aggregate<OnlyRow>(db, shared, "weir_only", {1});
 }
 
 }  // namespace weir::store::detail

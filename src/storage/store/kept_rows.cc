@@ -192,8 +192,12 @@ void KeptRows::append(Scan& row, std::uint32_t hash) {
 void KeptRows::arrange() {
     starts_.assign(buckets_ + 3, 0);
     const char* const end = bytes_.data() + bytes_.size();
-    for (const char* row = bytes_.data(); row < end; row += size_of_kept(row))
-        starts_[bucket_of(hash_of_kept(row)) + 2] += size_of_kept(row);
+    filter_.resize(buckets_ / 4 + 1);
+    for (const char* row = bytes_.data(); row < end; row += size_of_kept(row)) {
+        const std::uint32_t hash = hash_of_kept(row);
+        starts_[bucket_of(hash) + 2] += size_of_kept(row);
+        filter_[word_of(hash)] |= bits_of(hash);
+    }
     std::partial_sum(starts_.begin(), starts_.end(), starts_.begin());
     std::string arranged(bytes_.size(), '\0');
     for (const char* row = bytes_.data(); row < end; row += size_of_kept(row)) {
@@ -287,6 +291,7 @@ KeptRows::Found::Found(std::shared_ptr<const KeptRows> rows)
 
 void KeptRows::Found::find(const std::vector<Value>& values) {
     hash_ = rows_->hash(values, key_);
+    if (hash_ != 0 && (bits_of(hash_) & ~rows_->filter_[rows_->word_of(hash_)]) != 0) return cursor_.seek(0, 0);
     const std::size_t bucket = rows_->bucket_of(hash_);
     cursor_.seek(rows_->starts_[bucket], hash_ == 0 ? rows_->starts_.back() : rows_->starts_[bucket + 1]);
 }

@@ -226,7 +226,7 @@ class SqliteReader final : public Reader {
     Result<bool> run(const std::string& sql, const std::vector<Value>& parameters, const ReadLimits& limits,
                      RowSink& sink) override {
         registry_.error.reset();
-        warnings_ = {};
+        warnings_ = {{}, &registry_};
         // Inside a snapshot the names are those of its beginning.
         if (sqlite3_get_autocommit(db_.get()) != 0) TRY(load_internal_names());
         // What the statement names and nobody added is no view of ours, kept or not.
@@ -620,7 +620,7 @@ class SqliteReader final : public Reader {
     }
 
     std::function<std::int64_t()> now_us_;
-    detail::Warnings warnings_;
+    detail::AggregateContext warnings_{{}, &registry_};
     QueryClock clock_;  // all these before db_: functions and module point to them
     SpillSpace only_memory_{nullptr, 0};
     detail::SourceRegistry registry_;

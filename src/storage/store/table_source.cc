@@ -334,9 +334,9 @@ Result<bool> find_kept(SourceTable& table, SourceCursor& cursor, const std::vect
         cursor.pays = &kept.rows_read;
         if (kept.rows_read <= table.source->estimated_rows()) return false;
     } else if (!kept.rows) {
-        // Finding one row by the key costs as much as some thousand of a scan of column files.
+        // Finding one row by the key costs as much as putting some hundred into the hash table.
         const auto rows = static_cast<std::uint64_t>(std::max<std::int64_t>(0, table.source->estimated_rows()));
-        if (kept.asked++ < (plan.is_by_key ? std::max<std::uint64_t>(64, rows / 2048) : 1)) return false;
+        if (kept.asked++ < (plan.is_by_key ? std::max<std::uint64_t>(64, rows / 512) : 1)) return false;
     }
     if (kept.rows && !kept.is_unconstrained && text_of(constraints) != kept.constraints) {
         kept.is_unconstrained = true;

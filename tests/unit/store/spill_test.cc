@@ -1,7 +1,8 @@
-// Spill files, and the hash table of a join that lives in them.
+// Spill files, and what lives in them: the hash table of a join, and the numbers of a percentile.
 #include "store/spill.h"
 
 #include "base/prng.h"
+#include "store/detail/kept_numbers.h"
 #include "store/detail/kept_rows.h"
 
 #include <catch2/catch_test_macros.hpp>
@@ -30,11 +31,12 @@ struct StringDisk final : SpillDisk {
         return {};
     }
     Status read(std::uint64_t offset, std::span<char> to) override {
+        ++reads;
         bytes.copy(to.data(), to.size(), offset);
         return {};
     }
     std::string bytes;
-    std::size_t bytes_max = SIZE_MAX;
+    std::size_t bytes_max = SIZE_MAX, reads = 0;
 };
 
 // Rows of a key and a text. Half of them have the key 7; some have none, or one that may equal anything.
@@ -107,5 +109,52 @@ TEST_CASE("spill: a join finds the same rows in memory and in merged runs") {
                 got.push_back(shown(found));
             CHECK((got == all));
         }
+    }
+}
+
+TEST_CASE("spill: a join seldom reads the disk for a key that it lacks") {
+    struct EvenRows final : Scan {
+        Result<bool> next() override { return (number += 2) <= 4'000; }
+        Value column(int) override { return Value::of(number); }
+        std::int64_t row_id() override { return number; }
+        std::int64_t number = 0;
+    } rows;
+    StringDisk disk;
+    SpillSpace space(&disk, 0);
+    const auto kept =
+        std::make_shared<store::detail::KeptRows>(std::vector{0}, std::vector{true}, record::FingerprintKey{1}, space);
+    REQUIRE(kept->fill(rows, 64 * limits::kib, {}));
+    store::detail::KeptRows::Found found(kept);
+    disk.reads = 0;
+    for (std::int64_t key = 1; key <= 4'000; ++key) {
+        found.find({Value::of(key)});
+        REQUIRE(found.next().value() == (key % 2 == 0));
+    }
+    CHECK(disk.reads >= 2'000);
+    CHECK(disk.reads < 2'200);
+}
+
+TEST_CASE("spill: the numbers of a percentile have their order across runs, also after one is removed") {
+    for (const std::uint64_t distinct : {1U, 5U, 100'000U}) {
+        StringDisk disk;
+        SpillSpace space(&disk, 0);
+        store::detail::KeptNumbers numbers(space, 16);
+        std::vector<long double> wanted;
+        Prng prng(distinct);
+        for (int step = 0; step < 150; ++step) {
+            if (step > 100 && step % 3 == 0) {
+                const auto gone = wanted.begin() + static_cast<std::ptrdiff_t>(prng.below(wanted.size()));
+                REQUIRE(numbers.remove(*gone));
+                wanted.erase(gone);
+            }
+            wanted.push_back(static_cast<long double>(prng.below(distinct)) - 2.5L);
+            REQUIRE(numbers.add(wanted.back()));
+            std::ranges::sort(wanted);
+            std::vector<long double> got(numbers.size());
+            for (std::size_t place = 0; place < got.size(); ++place)
+                got[place] = numbers.at(place).value();
+            REQUIRE(got == wanted);
+        }
+        CHECK(disk.reads > 0);
     }
 }

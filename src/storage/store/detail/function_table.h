@@ -27,6 +27,12 @@ class Warnings {
     std::vector<std::string> texts_;
 };
 
+struct SourceRegistry;
+// The user data of the aggregates of queries. They spill where the sources do, and leave their errors there.
+struct AggregateContext : Warnings {
+    SourceRegistry* registry = nullptr;
+};
+
 struct ScalarFunction {
     const char* name;
     int arguments;  // -1: any number
@@ -80,7 +86,7 @@ Status register_time_functions(sqlite3* db, Warnings* warnings, bool bad_time_is
 Status register_value_functions(sqlite3* db, Warnings* warnings);
 Status register_string_functions(sqlite3* db);
 Status register_regex_functions(sqlite3* db);
-Status register_aggregate_functions(sqlite3* db, Warnings* warnings);  // for queries
+Status register_aggregate_functions(sqlite3* db, AggregateContext* shared);  // for queries
 
 // How every error about a regular expression begins.
 inline constexpr std::string_view regex_fault = "regular expression: ";

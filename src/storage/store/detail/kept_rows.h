@@ -6,6 +6,7 @@
 //
 // Rows lie one after the other, bucket by bucket, and within a bucket in the order in which they came. If they do not
 // fit into memory, they are arranged in runs, which are merged into a spill file. A look-up is then one read.
+// A Bloom filter in memory saves most of the look-ups that find nothing.
 //
 // What is found may hold rows that are not equal, never lacks one that is: SQLite compares each again, by rules of
 // types that make '07' equal to 7 in one place and not in the next.
@@ -49,7 +50,10 @@ class KeptRows {
     // Reads `rows` to their end, once, in about `bytes_max` of memory. `go_on` is asked every few thousand rows.
     // Errors: its own, the scan's and the spill file's.
     Status fill(Scan& rows, std::size_t bytes_max, const std::function<Status()>& go_on);
-    std::size_t bytes() const { return bytes_.capacity() + starts_.capacity() * sizeof(std::uint64_t); }  // in memory
+    // In memory.
+    std::size_t bytes() const {
+        return bytes_.capacity() + (starts_.capacity() + filter_.size()) * sizeof(std::uint64_t);
+    }
 
     class Found final : public Scan {
       public:
@@ -75,6 +79,9 @@ class KeptRows {
     std::uint32_t hash(const std::vector<Value>& values, std::string& scratch) const;
     // Bucket 0 has the hash 0.
     std::size_t bucket_of(std::uint32_t hash) const { return hash == 0 ? 0 : 1 + (hash * buckets_ >> 32); }
+    // A hash sets two bits of one word of the filter.
+    std::size_t word_of(std::uint32_t hash) const { return std::uint64_t{hash} * filter_.size() >> 32; }
+    static std::uint64_t bits_of(std::uint32_t hash) { return 1ULL << (hash >> 1 & 63) | 1ULL << (hash >> 7 & 63); }
     void append(Scan& row, std::uint32_t hash);
     void arrange();
     Status merge(const SpillFile& runs, const std::vector<std::uint64_t>& ends, const std::function<Status()>& go_on);
@@ -85,6 +92,7 @@ class KeptRows {
     SpillSpace& space_;
     std::uint64_t buckets_ = 1;
     std::vector<std::uint64_t> starts_;  // by bucket, and the end
+    std::vector<std::uint64_t> filter_;
     std::string bytes_;
     SpillFile file_;  // has the rows unless it is empty
 };
