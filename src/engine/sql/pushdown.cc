@@ -341,14 +341,18 @@ class ScanPlanner {
         if (select_.having != nullptr) edit({select_.select.group_end, select_.select.group_end + 1}, "WHERE");
         // SQLite gives groups in the order of their keys, which also decides ties. It takes the directions from ORDER
         // BY if that has as many terms.
+        // A subquery must not be merged into a join, which would scan again for each row. An OFFSET prevents that, but
+        // makes SQLite sort in a B-tree, which is slow once it spills. GROUP BY does both, with a merge sort.
+        const bool stays_apart = is_nested && select_.limit == nullptr;
+        const bool regroups = stays_apart && select_.order_by.empty() && !grouped_.empty();
+        const char* const clause = regroups ? " GROUP BY " : " ORDER BY ";
         std::string end;
         for (std::size_t i = 0; i < grouped_.size(); ++i) {
-            end += (i == 0 && select_.order_by.empty() ? " ORDER BY " : ", ") + quoted_name(table_alias()) + "." +
+            end += (i == 0 && select_.order_by.empty() ? clause : ", ") + quoted_name(table_alias()) + "." +
                    quoted_name(grouped_[i].name);
             if (select_.order_by.size() == grouped_.size() && select_.query.order_by[i].is_descending) end += " DESC";
         }
-        // An OFFSET keeps SQLite from merging the subquery into a join, which would scan again for each row.
-        if (is_nested && select_.limit == nullptr) end += " LIMIT -1 OFFSET 0";
+        if (stays_apart && !regroups) end += " LIMIT -1 OFFSET 0";
         const std::size_t position = statement_.tree.tokens[select_.query.order_end - 1].end();
         edits_.push_back({Edit::Order::closes_query, position, position, end});
         return !scan_.outputs.empty();

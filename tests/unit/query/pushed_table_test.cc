@@ -472,6 +472,10 @@ TEST_CASE("pushed scans: groups that do not fit into memory come in passes or in
     answers_alike(both, "SELECT a, stddev(b), arg_max(text, b), mode(b), group_concat(b) FROM s GROUP BY a");
     answers_alike(both, "SELECT count(DISTINCT a), sum(DISTINCT b), var_pop(a), last(a ORDER BY b) FROM s");
     answers_alike(both, "SELECT a, count(*), rank() OVER (ORDER BY a) FROM s GROUP BY a");
+    answers_alike(both, "SELECT * FROM (SELECT b, a % 7, sum(a) AS n FROM s GROUP BY 2, 1 HAVING n > 9) WHERE b > 0");
+    answers_alike(both, "SELECT group_concat(n) FROM (SELECT sum(b) AS n FROM s GROUP BY -a)");
+    answers_alike(
+        both, "WITH g AS (SELECT b, min(a) AS m FROM s GROUP BY b) SELECT sum(m), count(*) FROM s JOIN g USING (b)");
 }
 
 TEST_CASE("pushed scans: a block of large values is read in pieces", "[large]") {
