@@ -43,7 +43,8 @@ enum class Wait : std::uint8_t { ready, deadline, gone, unwanted };
 // What became of one exchange with a worker.
 struct Exchange {
     Result<QuerySummary> result = Error{};
-    bool reusable = false;  // at a frame's border, waiting for the next query
+    bool reusable = false;      // at a frame's border, waiting for the next query
+    bool only_scanned = false;  // it had a pushed scan, and the caller has got nothing yet
 };
 
 class WorkerPool final : public Pool {
@@ -70,11 +71,10 @@ class WorkerPool final : public Pool {
         bounded.timeout_ms = std::clamp<std::int64_t>(request.timeout_ms, 1, timeout_ms_max);
         const std::int64_t deadline_us = now_us() + bounded.timeout_ms * 1000;
         const CallGuard guard(*this);
-        Worker* worker = TRY(acquire(deadline_us, sink));
-        bounded.timeout_ms = std::max<std::int64_t>((deadline_us - now_us()) / 1000, 1);
-        Exchange exchange = converse(*worker, bounded, deadline_us + options_.grace_ms * 1000, sink);
-        worker->frames.clear();
-        release(worker, exchange.reusable && (!worker->spill || worker->spill->clear(worker->child)));
+        Exchange exchange = TRY(ask(bounded, true, deadline_us, sink));
+        // A scan works on whole blocks and cannot spill them. SQLite alone is slower, but needs less memory.
+        if (!exchange.result && exchange.only_scanned && exchange.result.error().detail == out_of_query_memory().detail)
+            exchange = TRY(ask(bounded, false, deadline_us, sink));
         if (!exchange.result && ends_worker(exchange.result.error().code)) tell_operator(exchange.result.error());
         if (!exchange.result && options_.on_damage) {
             const Error& error = exchange.result.error();
@@ -305,6 +305,17 @@ class WorkerPool final : public Pool {
         return true;
     }
 
+    Result<Exchange> ask(QueryRequest& request, bool pushes_down, std::int64_t deadline_us, ResultSink& sink) {
+        Worker* worker = TRY(acquire(deadline_us, sink));
+        request.timeout_ms = std::max<std::int64_t>((deadline_us - now_us()) / 1000, 1);
+        const std::int64_t kill_us = deadline_us + options_.grace_ms * 1000;
+        if (!pushes_down) (void)send_all(*worker, scan_frame({}), kill_us);  // if it is gone, converse() says why
+        Exchange exchange = converse(*worker, request, kill_us, sink);
+        worker->frames.clear();
+        release(worker, exchange.reusable && (!worker->spill || worker->spill->clear(worker->child)));
+        return exchange;
+    }
+
     Exchange converse(Worker& worker, const QueryRequest& request, std::int64_t kill_us, ResultSink& sink) {
         Exchange exchange;
         if (!send_all(worker, query_frame(request), kill_us)) {
@@ -334,6 +345,7 @@ class WorkerPool final : public Pool {
                     auto read = read_columns(frame.body);
                     if (!read || !columns.empty()) return failed(worker, read ? unexpected() : std::move(read).error());
                     columns = std::move(read).value();
+                    exchange.only_scanned = false;
                     if (!sink.columns(columns)) return failed(worker, cancelled());
                     break;
                 }
@@ -358,6 +370,7 @@ class WorkerPool final : public Pool {
                 }
                 case FrameType::scan:
                     if (frame.body.size() != sizeof(std::uint64_t)) return failed(worker, unexpected());
+                    exchange.only_scanned = columns.empty();
                     if (options_.on_scan) options_.on_scan(ObjectId::from_packed(WireReader(frame.body).u64()));
                     break;
                 case FrameType::spill:
@@ -430,8 +443,7 @@ class WorkerPool final : public Pool {
         const os::ExitStatus status = *ended.value();
         const bool memory = !status.signalled && status.code == exit_out_of_memory;
         // A SIGKILL that is not ours is the kernel's, for memory.
-        if (memory || (status.signalled && status.code == SIGKILL))
-            return {Errc::too_large, "the query exceeded its memory limit"};
+        if (memory || (status.signalled && status.code == SIGKILL)) return out_of_query_memory();
         if (status.signalled && status.code == SIGXCPU)
             return {Errc::deadline, "the query exceeded its CPU time limit and was killed"};
         if (status.signalled && status.code == SIGSYS)

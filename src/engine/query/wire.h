@@ -2,6 +2,7 @@
 //
 //   frame: length u32 (of type and body) | type u8 | body         all little-endian, base/wire.h
 //   parent to worker   hello: memory bytes u64, fingerprint seed u64     once, first
+//                      scan: 0 u64                                 before a query that SQLite alone is to run
 //                      query: sql, timeout ms i64, rows max i64, now ms i64, append ms i64, leader, is admin u8,
 //                             count u32 of the scope's patterns (0: all streams), patterns,
 //                             parameter count u32, values, table count u32,
@@ -42,6 +43,12 @@ constexpr std::size_t row_bytes_max = 32 * limits::mib;
 constexpr std::size_t column_names_bytes_max = limits::mib;  // a short SELECT may repeat a long name
 constexpr std::size_t request_bytes_max = 16 * limits::mib;  // statement and parameters
 constexpr std::size_t result_columns_max = 2'000;
+
+inline Error out_of_query_memory() {
+    return {Errc::too_large,
+            "the query exceeded its memory limit: read fewer events with WHERE, aggregate in a view, or raise "
+            "limits.query_memory"};
+}
 
 enum class FrameType : std::uint8_t {
     hello = 1,

@@ -1,7 +1,7 @@
 // The child side: one query after the other, each in one snapshot.
 //
 // Nothing here tries to survive what a query does to its own process: an allocation that fails ends it, and the parent
-// reports that and spawns another.
+// spawns another.
 #include "base/check.h"
 #include "base/sanitizer.h"
 #include "os/clock.h"
@@ -271,10 +271,15 @@ class QueryWorker {
         while (true) {
             const auto frame = channel_.receive();
             if (!frame) return exit_ok;
+            if (frame->type == FrameType::scan) {
+                pushes_down_ = false;
+                continue;
+            }
             if (frame->type != FrameType::query) return exit_protocol;
             auto request = read_query(frame->body);
             if (!request) return exit_protocol;
             auto done = ready ? run(request.value()) : Result<Done>(ready.error());
+            pushes_down_ = true;
             spill_.forget_disk();  // the parent empties it
             if (done) {
                 channel_.send(done_frame(done.value().applied, done.value().truncated, done.value().warnings,
@@ -449,7 +454,8 @@ class QueryWorker {
             parameters.push_back(borrow(value));
         if (explain && explain->lists_columns) return describe(query, parameters);
         const std::optional<std::string> by_members = TRY(catalog_->look_up_members(query.sql));
-        std::optional<sql::Pushdown> pushed = TRY(catalog_->push_down(query, parameters));
+        std::optional<sql::Pushdown> pushed;
+        if (pushes_down_) pushed = TRY(catalog_->push_down(query, parameters));
         // A join that scans once for each row costs more than any pushdown saves.
         if (by_members && pushed && pushed->misses_join_key) pushed.reset();
         // Before it runs, because without the files it may run out of time.
@@ -481,10 +487,7 @@ class QueryWorker {
         };
         if (pushed && by_members && may_repeat()) ran = reader_->run(*by_members, parameters, read_limits, sink);
         if (is_changed && may_repeat()) ran = reader_->run(query.sql, parameters, read_limits, sink);
-        if (!ran && ran.error().detail == "out of memory")
-            return Error{Errc::too_large,
-                         "the query exceeded its memory limit: read fewer events with WHERE, use approx_quantile for "
-                         "percentiles, or aggregate in a view"};
+        if (!ran && ran.error().detail == "out of memory") return out_of_query_memory();
         if (!ran) return in_text_of(query, std::move(ran).error());
         if (!sink.fault().empty()) return Error{Errc::too_large, sink.fault()};
         sink.finish();
@@ -504,6 +507,7 @@ class QueryWorker {
     store::SpillSpace spill_{nullptr, 0};
     std::unique_ptr<store::Reader> reader_;
     std::unique_ptr<CatalogReader> catalog_;  // refers to reader_
+    bool pushes_down_ = true;                 // the next query
     std::uint64_t mask_secret_ = 0;
 };
 
