@@ -112,8 +112,9 @@ class Over final : public EventOperator, private detail::WaitingInput {
         std::vector<std::string> texts;
         return frames_->walk_keys("", [&](const std::string& key) -> Status {
             const std::size_t number = key.size() < 2 ? SIZE_MAX : static_cast<std::uint8_t>(key[1]);
-            if (number >= plan_.calls.size() || !detail::decode_key(row_key_from(0) + key.substr(2), values_, texts))
-                return malformed();
+            if (number >= plan_.calls.size()) return malformed();
+            const std::string whole = row_key_from(0) + key.substr(2);  // the values point into it
+            if (!detail::decode_key(whole, values_, texts)) return malformed();
             std::vector<Value> row(plan_.source.columns.size());
             for (std::size_t part = 0; part < values_.size(); ++part) {
                 const int column = plan_.values[plan_.calls[number].keys.at(part)].column;
