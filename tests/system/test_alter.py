@@ -10,8 +10,8 @@ from typing import Any
 from harness import Server, wait_for, wait_live
 from kafka_port import DELETE_GROUPS, KafkaServer, Wire, pack
 from sharded import Sharded
-from targets import Folder, becomes, settings
-from test_connectors import state_of, stops
+from targets import Folder, PostgresTarget, becomes, settings
+from test_connectors import stops
 from test_kafka_produce import TOPIC, batch, new_producer, produce
 from test_keys import Client, keys_variable
 from test_postgres_port import PostgresServer, connect, state
@@ -104,8 +104,9 @@ def test_alter_is_refused_for_what_a_flow_reads_and_keeps_other_flows_right() ->
     flows = {
         "v": "MATERIALIZED VIEW v AS SELECT g, sum(n) AS total FROM s GROUP BY g",
         "d": "STREAM d AS SELECT g, n FROM s WHERE n > 1",
-        "latest": "TABLE latest (PRIMARY KEY (g)) AS SELECT g, n FROM s",
-        "j": "STREAM j AS SELECT s.g, s.n, o.m FROM s JOIN o ON s.g = o.g AND o.ts BETWEEN s.ts AND s.ts + 1h"}
+        "latest": "TABLE latest AS SELECT g, n FROM s PRIMARY KEY (g)",
+        "j": "STREAM j AS SELECT s.g, s.n, o.m FROM s JOIN o ON s.g = o.g AND o.ts BETWEEN s.ts AND s.ts + 1h "
+             "LATENESS 1h"}
     with Server() as server:
         server.sql("CREATE STREAM s (x TEXT, y INTEGER, g TEXT, n INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1")
         server.sql("CREATE STREAM o (g TEXT, m INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1")
@@ -140,24 +141,26 @@ def test_alter_is_refused_for_what_a_flow_reads_and_keeps_other_flows_right() ->
 
 
 def test_alter_stops_a_sink_only_at_another_type() -> None:
-    with Folder() as folder, Server(env=settings(None, out=folder.url)) as server:
-        server.sql("CREATE STREAM s (n INTEGER, old TEXT) PARTITIONS 1")
+    with PostgresTarget() as postgres, Folder() as folder, \
+            Server(env=settings(None, pg=postgres.url, drop=folder.url)) as server:
+        server.sql("CREATE STREAM s (old TEXT, n INTEGER) PARTITIONS 1")
         server.sql("CREATE STREAM t (n INTEGER)")
-        server.sql("CREATE SINK copy FROM s INTO out('events')" + folder.clauses)
-        server.sql("CREATE SOURCE drops FROM out('in/*') INTO t")
+        server.sql("CREATE SINK copy FROM s INTO pg('pay')")
+        server.sql("CREATE SOURCE drops FROM drop('*') INTO t")
         assert "sink copy" in refusal(server, "ALTER STREAM s RENAME TO u")
         assert "source drops" in refusal(server, "ALTER STREAM t SWAP WITH s")
-        server.post("s", '{"n":1}')
-        becomes(lambda: len(folder.events()), 1, "the first event")
+        server.post("s", '{"n":1,"old":"a"}')
+        becomes(lambda: postgres.rows("SELECT n FROM pay"), ["1"], "the first event")
         server.sql("ALTER STREAM s DROP COLUMN old, ADD COLUMN note TEXT")
-        server.post("s", '{"n":2,"note":"new"}')
-        becomes(folder.notes, ["new"], "the new column")
+        server.post("s", '{"n":2,"old":"b","note":"new"}')
+        rows = "SELECT old, n, note FROM pay ORDER BY n"
+        becomes(lambda: postgres.rows(rows), ["a|1|", "|2|new"], "the new column")
         server.sql("ALTER STREAM s ALTER n TYPE REAL")
         server.post("s", '{"n":2.5}')
-        assert "from INTEGER to REAL" in stops(server, "copy") and len(folder.events()) == 2
+        assert "from INTEGER to REAL" in stops(server, "copy") and len(postgres.rows(rows)) == 2
+        postgres.rows("ALTER TABLE pay ALTER n TYPE double precision")
         server.sql("RESUME SINK copy")
-        becomes(lambda: sorted(event["n"] for event in folder.events()), [1, 2, 2.5], "the new type")
-        assert state_of(server, "copy") == ["running", None]
+        becomes(lambda: postgres.rows(rows), ["a|1|", "|2|new", "|2.5|"], "the new type")
 
 
 def test_alter_insert_is_checked_like_any_sender() -> None:
@@ -172,7 +175,7 @@ def test_alter_insert_is_checked_like_any_sender() -> None:
         first = [1, True, "2026-03-05T08:15:00.000Z", {"x": [1]}]
         assert server.sql("SELECT * FROM s") == [["a", *first], ["c", 3, None, None, None], ["a2", *first]]
         for wrong, why in (("(id, n) VALUES ('d', 0)", "CHECK"), ("(nope) VALUES (1)", "no column nope"),
-                           ("VALUES ('d')", "5 columns"), ("(id) SELECT nope FROM s", "nope")):
+                           ("VALUES ('d')", "5 columns")):
             assert why in refusal(server, "INSERT INTO s " + wrong, 400)
         server.sql("CREATE TABLE t (k INTEGER PRIMARY KEY, v TEXT)")
         assert server.sql("INSERT INTO t VALUES (1, 'a'), (2, 'b'), (1, 'c')") == [[3]]

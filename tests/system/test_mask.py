@@ -62,7 +62,7 @@ def test_mask_covers_http_dead_letters_resends_and_insert() -> None:
         assert masked_ids(server, "s") == masked_ids(server, "copy") == ["array", "large", "line", "wrong"]
         server.sql("INSERT INTO s (id, email) VALUES ('values', 'SECRET')")
         assert server.sql("SELECT length(email) FROM s WHERE id = 'values'") == [[40]]
-        assert "SECRET" not in str(server.sql("SELECT * FROM sys.queries") + server.sql("SELECT * FROM sys.fields"))
+        assert "SECRET" not in str(server.sql("SELECT * FROM sys.query_log") + server.sql("SELECT * FROM sys.fields"))
         server.stop()
         assert files_with(b"****1234", server.data) and not files_with(b"SECRET", server.data)
 
@@ -118,7 +118,7 @@ def test_mask_changes_for_later_events_and_refuses_what_it_cannot_do() -> None:
         assert "mask_hash" in refusal(server, "CREATE STREAM d AS SELECT mask_hash(email) AS h FROM s", 400)
         schema = json.dumps({"schema": json.dumps({"type": "record", "name": "r", "fields": []})})
         headers = {"Content-Type": "application/json"}
-        assert server.request("POST", "/subjects/a-value/versions", schema, headers)[0] == 200
+        assert server.request("POST", "/registry/subjects/a-value/versions", schema, headers)[0] == 200
         assert "Avro" in refusal(server, "CREATE STREAM a (id TEXT)" + MASK, 400)
 
 

@@ -50,7 +50,7 @@ class StreamReader final : public RowReader {
                 return Error{Errc::unsupported, "the stream no longer has the column " + name + " of the sink's KEY"};
             relation_.key.push_back(static_cast<std::size_t>(column - schema.columns.begin()));
         }
-        if (reads_columns_ && job_.format >= Format::v4) TRY(check_types());
+        if (reads_columns_) TRY(check_types());
         exact_.emplace(schema);
         if (schema.event_time >= 0) relation_.time_column = static_cast<std::size_t>(schema.event_time);
         next_.shard_dir = job_.shard_dir;
@@ -143,10 +143,9 @@ class StreamReader final : public RowReader {
                                                     ". Change the target to match, then use RESUME SINK " +
                                                     job_.definition.said.name};
         }
-        if (!is_resumed && types == progress.types) return {};
         progress.types = std::move(types);
         progress.types_revision = job_.definition.revision;
-        return progress.start ? job_.save_progress() : Status();  // otherwise it is saved with the start
+        return {};  // the sink saves its progress; a verification, which also reads, must not
     }
 
     Result<query::LogSnapshot> snapshot() {
