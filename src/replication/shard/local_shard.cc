@@ -844,22 +844,14 @@ Status Shard::run_apply() {
             read_back_bytes_ = 0;
             os::let_others_run();
             // Rows are due however many entries wait. But a commit after the first would make the others wait for the
-<<<<<<< Updated upstream
             // next one. A replay has no readers yet.
             if (recovered_ && clock_.monotonic_us() - settled_us < settle_every_us) continue;
-=======
-            // next one.
-            if (clock_.monotonic_us() - settled_us < settle_every_us) continue;
->>>>>>> Stashed changes
             TRY(applier_->settle(false));
             settled_us = clock_.monotonic_us();
         }
         if (is_last && entries.empty()) applier_->want_checkpoint();  // the one that was may have come before the end
         wait_us = TRY(settle_rows(entries.empty() && apply_inbox_.bytes() == 0));
-<<<<<<< Updated upstream
         propose_compactions();
-=======
->>>>>>> Stashed changes
         // A query would get deferred rows at once, so their wait is no lag.
         if (const auto lag =
                 applier_->defers_rows() ? query_lag_.on_visible(applier_->applied(), clock_) : std::nullopt)

@@ -538,11 +538,7 @@ std::optional<IndexEntry> SegmentReader::bisect_index(std::uint64_t log_bytes) {
         const auto got = file.read_at(position, std::span(reinterpret_cast<char*>(&out), sizeof out));
         return got && got.value() == sizeof out;
     };
-<<<<<<< Updated upstream
     const auto index = disk_.open(index_path(dir_, segment()), os::OpenMode::read);
-=======
-    const auto index = disk_.open(dir_ + "/" + index_name(segments_[at_segment_]), os::OpenMode::read);
->>>>>>> Stashed changes
     if (!index) return std::nullopt;
     const auto bytes = index.value()->size();
     std::optional<IndexEntry> found;
@@ -565,11 +561,7 @@ std::optional<IndexEntry> SegmentReader::bisect_index(std::uint64_t log_bytes) {
 
 Status SegmentReader::plan_ranges(std::uint64_t log_bytes) {
     const bool reads_on = range_.min_time_ms == INT64_MIN && range_.max_time_ms == INT64_MAX &&
-<<<<<<< Updated upstream
                           range_.to_offset == bound_.end_offset && range_.from_offset > segment().base_offset;
-=======
-                          range_.to_offset == bound_.end_offset && range_.from_offset > segments_[at_segment_];
->>>>>>> Stashed changes
     if (const auto first = reads_on ? bisect_index(log_bytes) : std::nullopt) {
         ranges_.push_back({first->position, log_bytes, first->base_offset});
         return {};

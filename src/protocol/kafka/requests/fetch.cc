@@ -62,7 +62,6 @@ Status read_batches(os::Disk& disk, const query::StoredPartition& stored, const 
             if (into.records.empty()) into.code = Code::unsupported_compression_type;
             break;
         }
-<<<<<<< Updated upstream
         if (into.records.empty()) {
             // Room for as many such batches as are left and fit, so that nothing is copied again. The usual limit
             // itself, 1 MiB, would be mapped anew for each fetch.
@@ -70,14 +69,6 @@ Status read_batches(os::Disk& disk, const query::StoredPartition& stored, const 
             const auto count = static_cast<std::size_t>(std::max(std::int32_t{batch.header.count}, 1));
             into.records.reserve(std::min(left / count, limit.bytes / bytes->size()) * bytes->size());
         }
-=======
-        // As many more bytes as the offsets that are left suggest, so that nothing is copied again.
-        const auto left = static_cast<double>(stored.bound.end_offset - batch.header.base_offset);
-        const double expected =
-            left / std::max(std::int32_t{batch.header.count}, 1) * static_cast<double>(bytes->size());
-        if (into.records.empty())
-            into.records.reserve(static_cast<std::size_t>(std::min(expected, static_cast<double>(limit.bytes))));
->>>>>>> Stashed changes
         into.records += *bytes;
     }
     return {};
