@@ -27,6 +27,7 @@ TOTALS = "CREATE MATERIALIZED VIEW {} AS SELECT customer, sum(n) AS n FROM order
 ERASE = f"DELETE FROM orders WHERE customer = '{ANN}' CASCADE"
 MINUTE = 60_000
 FRAME_BYTES_MAX = 1 << 20
+ZEROS = bytes(1 << 20)  # most of a write-ahead file
 zstd = ctypes.CDLL("libzstd.so.1")
 zstd.ZSTD_findFrameCompressedSize.restype = zstd.ZSTD_decompress.restype = ctypes.c_ssize_t
 
@@ -50,7 +51,8 @@ def files_with(server: Any, value: str = ANN) -> list[str]:
     for folder, _, names in os.walk(server.data):
         for name in names:
             with contextlib.suppress(FileNotFoundError), open(os.path.join(folder, name), "rb") as file:
-                if any(value.encode() in part for part in unpacked(file.read())):
+                data = b"".join(part for part in iter(lambda: file.read(len(ZEROS)), b"") if part != ZEROS)
+                if any(value.encode() in part for part in unpacked(data)):
                     found.append(os.path.relpath(file.name, server.data))
     return found
 
@@ -181,7 +183,7 @@ def test_delete_from_a_table_a_view_dead_letters_and_late_rows() -> None:
         for statement, want, words in (("DELETE FROM orders", 400, "needs WHERE"),
                                        ("DELETE FROM orders WHERE n = 1) OR (1", 400, "without"),
                                        ("DELETE FROM orders WHERE nobody = 1", 404, "nobody"),
-                                       ("DELETE FROM nothing WHERE n = 1", 404, "nothing")):
+                                       ("DELETE FROM orders_late WHERE n = 1", 404, "named orders_late")):
             status, _, body = server.sql_answer(statement)
             assert status == want and words in body.decode(), (statement, status, body)
         check_doctor(server)
@@ -243,7 +245,8 @@ def test_delete_a_kill_at_any_step_loses_no_other_event() -> None:
             server.kill()
             deleting.join()
             server.start()
-            delete(server)
+            if server.sql("SELECT count(*) FROM sys.deletions") == [[turn]]:
+                delete(server)  # else its last entry is in the log, and the node goes on by itself
             wait_until_done(server)
             others = [number for number in range(turn * 20 + 20) if number % 5]
             assert server.sql("SELECT id FROM orders ORDER BY 1") == [[number] for number in others]

@@ -108,8 +108,9 @@ class Deletion {
         const record::StreamPtr owner = visible_->source(std::string_view(name).substr(0, name.size() - suffix.size()));
         if (owner == nullptr && !run_.caller.streams.is_limited() && apply::find_plain_view(*all_->objects, name))
             return Error{Errc::conflict, name + " is a plain view, which stores nothing: delete from what it reads"};
-        if (owner == nullptr) return Error{Errc::not_found, "there is no stream, table or view named " + name};
         const bool is_late = suffix == sql::late_suffix;
+        if (owner == nullptr || (is_late && all_->flow(owner->name) == nullptr))
+            return Error{Errc::not_found, "there is no stream, table or view named " + name};
         Doomed doomed{owner->name + std::string(suffix), is_late ? "late rows" : "dead letters", owner->id};
         TRY(is_late ? search_.find_rows(doomed, nullptr) : search_.find_dead_letters(doomed));
         streams_.push_back(owner->name);
