@@ -196,4 +196,15 @@ TEST_CASE("an entry that is cut or changed anywhere is corrupt or another entry,
     CHECK_FALSE(decode_entry(entry_of({Leap{INT64_MIN, 1}})).has_value());
 }
 
+TEST_CASE("an Erase keeps its step and keys, and refuses keys that are out of order") {
+    const ObjectId flow{ShardId(0), LogIndex(7)};
+    const std::string bytes = entry_of({Erase{flow, Erase::Step::late_rows, {{1, 2}, {3, 4}}}});
+    const auto entry = decode_entry(bytes);
+    REQUIRE(entry.has_value());
+    const auto& erase = std::get<Erase>(entry.value().sections.at(0));
+    CHECK((erase.flow == flow && erase.step == Erase::Step::late_rows));
+    CHECK(erase.keys == std::vector<record::Fingerprint>{{1, 2}, {3, 4}});
+    CHECK_FALSE(decode_entry(entry_of({Erase{flow, Erase::Step::rows, {{3, 4}, {1, 2}}}})).has_value());
+}
+
 }  // namespace weir::log
