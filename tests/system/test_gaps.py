@@ -6,7 +6,7 @@ import os
 import signal
 import threading
 
-from harness import wait_for, wait_live
+from harness import Server, wait_for, wait_live
 from kafka_port import PATIENCE, KafkaServer, Wire, kcat
 from targets import Folder, PostgresTarget, Receiver, becomes, settings, workers_of
 from test_doctor import diagnosis
@@ -208,3 +208,21 @@ def test_gaps_a_logged_range_keeps_its_id_after_a_rewrite():
                 for headers, body in hook.messages]
         assert sent[0] == (["0", "6"], [0, 1, 2, 3, 4, 5])
         assert sent[-2:] == [(["0", "6"], [1, 2, 4]), (["6", "9"], [6, 7, 8])]
+
+
+def test_gaps_after_delete_in_many_partitions_and_in_dead_letters():
+    with Server() as server:
+        server.sql("CREATE STREAM s (n INTEGER, status INTEGER NOT NULL) PARTITIONS 20 BY n")
+        for first in range(0, 300, 100):
+            server.post("s", "".join(f'{{"n":{n},"status":1}}\n' for n in range(first, first + 100)))
+        server.post("s", "".join(f'{{"n":{n},"status":"?"}}\n' for n in range(1000, 1006)))
+        server.sql("DELETE FROM s WHERE n < 1000 AND (n >= 190 OR n % 3 = 0)")
+        server.sql("DELETE FROM s_dead_letters WHERE id IN (0, 3, 5)")
+        left = [n for n in range(190) if n % 3]
+        in_order = [event["value"]["n"] for event in get(server, "/s/events?limit=1000")["events"]]
+        assert sorted(in_order) == left
+        assert [event["value"]["n"] for event in get(server, "/s/events?last=70")["events"]] == in_order[-70:]
+        exported = server.cli("sql", "-o", "csv", "SELECT n FROM s ORDER BY n").stdout.split()
+        assert list(map(int, exported[1:])) == left
+        assert server.cli("dead-letters", "resend", "s", "--set", "status=1").returncode == 0
+        assert server.sql("SELECT n FROM s WHERE n >= 190 ORDER BY n") == [[1001], [1002], [1004]]
