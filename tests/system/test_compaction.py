@@ -4,13 +4,14 @@ import gzip
 import json
 import struct
 import tempfile
+from collections.abc import Callable
 from typing import Any
 
 from harness import wait_for
 from kafka_port import KafkaServer, kafka_address, kcat
 from targets import Folder, settings, workers_of
 from test_damage import flip, segments
-from test_kafka_produce import TOPIC, batch, crc32c, produce
+from test_kafka_produce import TOPIC, batch, crc32c, new_producer, produce, retried
 from three_nodes import PATIENCE, Cluster
 
 CREATE = "CREATE STREAM t " + TOPIC.format(1) + " WITH ('cleanup.policy' = 'compact'{})"
@@ -25,23 +26,21 @@ def gzipped(plain: bytes) -> bytes:
 class Topic:
     """Sends updates, and knows the last one of each key."""
 
-    def __init__(self) -> None:
+    def __init__(self, address: Callable[[], str]) -> None:
+        self.address = address
+        self.producer = retried(lambda: new_producer(address()))[1]
         self.end = 0
         self.last: dict[str, int] = {}
 
-    def send(self, address: str, batches: int, size: int = 20, padding: int = 0) -> None:
+    def send(self, batches: int, size: int = 20, padding: int = 0) -> None:
         for number in range(batches):
             offsets = range(self.end, self.end + size)
             keys = [f"once{n}" if n % 97 == 0 else f"k{n * n % 53}" for n in offsets]
             values = [json.dumps({"n": n, "pad": "x" * padding}) for n in offsets]
-            plain = batch([(key.encode(), value.encode()) for key, value in zip(keys, values)])
-            answers = []
-
-            def is_answered() -> bool:
-                answers.append(produce(address, "t", gzipped(plain) if number % 3 == 1 else plain))
-                return answers[-1][0] not in (3, 5, 6)  # no leader yet, so nothing was stored
-            wait_for(is_answered, "a leader takes the batch", PATIENCE)
-            assert answers[-1] == (0, self.end), answers
+            records = [(key.encode(), value.encode()) for key, value in zip(keys, values)]
+            plain = batch(records, (self.producer, 0, self.end))
+            packed = gzipped(plain) if number % 3 == 1 else plain
+            assert retried(lambda: produce(self.address(), "t", packed)) == (0, self.end)
             self.last.update(zip(keys, offsets))
             self.end += size
 
@@ -64,13 +63,13 @@ def check_with_doctor(node: Any, data: str) -> None:
 
 
 def test_compaction_runs_by_itself_and_goes_on_in_a_restored_backup() -> None:
-    topic = Topic()
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
         with KafkaServer(data=folder) as server:
+            topic = Topic(lambda: server.kafka)
             server.sql("CREATE STREAM plain (n INTEGER)")
             assert b"keeps every version" in server.sql_answer("ALTER STREAM plain COMPACT")[2]
             server.sql(CREATE.format(", 'max.compaction.lag.ms' = '1'"))
-            topic.send(server.kafka, 10)
+            topic.send(10)
             topic.wait_for(server)
             removed = topic.end - len(topic.last)
             assert server.sql("SELECT stream, compacted_below, removed FROM sys.compactions") == [["t", 200, removed]]
@@ -78,7 +77,7 @@ def test_compaction_runs_by_itself_and_goes_on_in_a_restored_backup() -> None:
             topic.check_consumer(server.kafka)
 
             server.sql("ALTER STREAM t SET ('max.compaction.lag.ms' = DEFAULT)")
-            topic.send(server.kafka, 200, size=1)
+            topic.send(200, size=1)
             server.sql("ALTER STREAM t COMPACT")
             assert server.cli("backup", "create", folder + "/backup").returncode == 0
             assert server.cli("backup", "verify", folder + "/backup").returncode == 0
@@ -99,8 +98,9 @@ def test_compaction_runs_by_itself_and_goes_on_in_a_restored_backup() -> None:
 
 
 def test_compaction_lets_a_sink_that_is_behind_count_its_lag() -> None:
-    topic = Topic()
     with Folder() as files, KafkaServer(env=settings(None, out=files.url)) as server:
+        topic = Topic(lambda: server.kafka)
+
         def written() -> list[int]:
             lines = []
             for path in glob.glob(files.path + "/**/[!._]*.ndjson", recursive=True):
@@ -116,31 +116,30 @@ def test_compaction_lets_a_sink_that_is_behind_count_its_lag() -> None:
 
         server.sql(CREATE.format(""))
         server.sql("CREATE SINK k FROM t INTO out('t') FORMAT NDJSON EVERY 1s")
-        topic.send(server.kafka, 10, size=3)
+        topic.send(10, size=3)
         catch_up(list(range(30)))
-        topic.send(server.kafka, 50, size=3)
+        topic.send(50, size=3)
         server.sql("ALTER STREAM t COMPACT")
         topic.wait_for(server)
         wait_for(lambda: glob.glob(server.data + "/d/shards/0/streams/*/journal/*_*.jnl"), "a thin journal", PATIENCE)
         server.sql("RESUME SINK k")
         catch_up(sorted({*range(30), *topic.last.values()}))
-        topic.send(server.kafka, 1, size=7)
+        topic.send(1, size=7)
         wait_for(lambda: server.sql("SELECT lag FROM sys.sinks") == [[7]], "its lag", PATIENCE)
 
 
 def test_compaction_leaves_the_same_records_on_nodes_that_die_are_away_or_damaged() -> None:
-    topic = Topic()
     with Cluster({"WEIR_STORAGE_WAL_KEEP": "1MiB"}, with_faults=True) as cluster:
         for node in cluster.nodes:
             node.extra = ["--kafka", "127.0.0.1:0"]
         cluster.start()
+        wait_for(lambda: cluster.nodes[0].sql("SELECT min(format) FROM sys.nodes") == [[4]], "format 4", PATIENCE)
+        topic = Topic(lambda: kafka_address(cluster.leader().output()))
 
         def send(*words: int) -> None:
-            leader = cluster.leader()
-            topic.send(kafka_address(leader.output()), *words)
-            leader.sql("ALTER STREAM t COMPACT")
+            topic.send(*words)
+            wait_for(lambda: cluster.leader().sql_answer("ALTER STREAM t COMPACT")[0] == 200, "COMPACT", PATIENCE)
 
-        wait_for(lambda: cluster.nodes[0].sql("SELECT min(format) FROM sys.nodes") == [[4]], "format 4", PATIENCE)
         cluster.nodes[0].sql(CREATE.format(""))
         # Killed while it writes the new segment, and before the checkpoint lists that.
         for step in "being-rewritten", "data.mdb":
@@ -158,7 +157,7 @@ def test_compaction_leaves_the_same_records_on_nodes_that_die_are_away_or_damage
 
         away = cluster.roles()[1]
         away.kill()
-        send(3, 20, 40_000)
+        send(4, 20, 40_000)
         for node in cluster.others(away):  # a stop makes a checkpoint, and that cuts the log
             node.stop()
             node.start()
@@ -170,7 +169,7 @@ def test_compaction_leaves_the_same_records_on_nodes_that_die_are_away_or_damage
         away.stop()
         flip(segments(away.dir)[0])
         cluster.start()
-        away.cli("node", "scrub")
+        wait_for(lambda: away.cli("node", "scrub").returncode == 0, "a scrub", PATIENCE)
         wait_for(lambda: "file_healed" in away.output() or "copy_installed" in away.output(), "healing", PATIENCE)
         cluster.wait_until_whole()
         topic.wait_for(*cluster.nodes)

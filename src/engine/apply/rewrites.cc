@@ -313,9 +313,9 @@ void Applier::Rewrites::begin_thinning() {
         const bool is_compacted =
             std::ranges::all_of(stream.partitions, [](const auto& log) { return log->rewrites().waiting.empty(); });
         const bool is_overdue = at->second.compactions >= stream.partitions.size();
-        if (at++->second.from_us > self_.clock_.monotonic_us() || !(is_compacted || is_overdue) ||
-            Flows::build_that_needs(stream) != nullptr)
-            continue;
+        const bool is_early = at->second.from_us > self_.clock_.monotonic_us();
+        ++at;
+        if (is_early || !(is_compacted || is_overdue) || Flows::build_that_needs(stream) != nullptr) continue;
         job_ = std::make_shared<Job>();
         job_->place = {stream.def->id, 0};
         job_->dir = stream.dir + "/journal";
