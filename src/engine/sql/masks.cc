@@ -16,7 +16,8 @@ constexpr std::int64_t last_characters_max = 64;
 // Whether one of the two paths leads through the other.
 bool overlaps(const Mask& mask, const record::Column& column) {
     const auto is_same = [](const record::PathStep& masked, const record::PathStep& read) {
-        return masked == read || (masked.index == record::PathStep::any_index && read.index >= 0);
+        return (masked.index == read.index && same_word(masked.name, read.name)) ||
+               (masked.index == record::PathStep::any_index && read.index >= 0);
     };
     const auto steps = static_cast<std::ptrdiff_t>(std::min(mask.path.size(), column.path.size()));
     return column.source == record::ColumnSource::value &&

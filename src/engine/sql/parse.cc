@@ -187,6 +187,7 @@ Result<Statement> parse_delete(Cursor& cursor, std::string_view text) {
     DeleteRows deletion;
     deletion.is_explained = cursor.accept({"EXPLAIN"});
     TRY(cursor.expect({"DELETE", "FROM"}));
+    if (cursor.peek(1).is(".") && cursor.accept({"public"})) cursor.advance();
     deletion.name = TRY(cursor.name("a stream, table or view after DELETE FROM"));
     if (!cursor.accept({"WHERE"}))
         return cursor.error(cursor.peek(), place_of(cursor.peek()) + ": DELETE needs WHERE and a condition");

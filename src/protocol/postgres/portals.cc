@@ -211,12 +211,13 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     Command command = portal.prepared->command;
     if (command.kind == Verb::own_change) command.text = portal.translation.sql;
     const bool is_change = command.kind == Verb::own_change && command.tag != "CANCEL";
+    const std::string verb = command.tag.starts_with("INSERT") ? "INSERT" : command.tag;  // its tag has a number
     if (is_change && variables_.value("transaction_read_only") == "on")
-        return Problem{"25006", "cannot execute " + command.tag + " in a read-only transaction"};
+        return Problem{"25006", "cannot execute " + verb + " in a read-only transaction"};
     if (command.is_destructive && caller_.role == auth::Role::reader)
         return Problem{"42501", "permission denied: a reader's key cannot change anything"};
     if (command.is_destructive && !savepoints_.empty())
-        return Problem{"25001", command.tag +
+        return Problem{"25001", verb +
                                     " cannot run inside a transaction block, because ROLLBACK could not undo "
                                     "it; switch autocommit on"};
     const Job job = TRY(begin_job());

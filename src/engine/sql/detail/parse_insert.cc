@@ -9,6 +9,7 @@ namespace weir::sql {
 Result<Insert> parse_insert(Cursor& cursor, std::string_view text) {
     Insert insert;
     TRY(cursor.expect({"INTO"}));
+    if (cursor.peek(1).is(".") && cursor.accept({"public"})) cursor.advance();
     insert.name = TRY(cursor.name("a stream or table after INSERT INTO"));
     if (cursor.accept_op("(")) {
         do {

@@ -1,5 +1,6 @@
 #include "intake/detail/masker.h"
 
+#include "base/ascii.h"
 #include "base/limits.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
@@ -125,7 +126,7 @@ void Masker::walk(JsonCursor& in, const Masks& masks, std::size_t depth) {
         inner.clear();
         for (const record::Mask* mask : masks) {
             const record::PathStep& step = mask->path[depth];
-            if (is_object ? step.index == -1 && step.name == name
+            if (is_object ? step.index == -1 && same_text(step.name, name)
                           : step.index == index || step.index == record::PathStep::any_index)
                 inner.push_back(mask);
         }

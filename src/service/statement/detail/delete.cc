@@ -143,6 +143,7 @@ class Deletion {
         if (!relation.primary_key.empty() && !relation.view) TRY(search_.find_changes(relation, doomed));
         if (all_->flow(relation.name) != nullptr && !follows_only(relation.name) && !statement_.is_explained)
             TRY(search_state(relation, doomed));
+        if (doomed.count == 0) doomed.note = search_.mask_hint(relation.schema);
         const std::size_t at = parts_.size();
         parts_.push_back({std::move(doomed), is_row_view(relation.name)});
         if (!relation.view) {
@@ -195,6 +196,8 @@ class Deletion {
 
     // The flows below the target, in the order of their creation. So each comes after its sources.
     Status search_below() {
+        if (reached_.empty()) return {};
+        Lineage lineage(*all_, *all_->source(parts_[0].doomed.name));
         std::vector<apply::ViewPtr> flows;
         for (const auto& flow : all_->views)
             flows.push_back(flow.value);
@@ -204,6 +207,7 @@ class Deletion {
             if (std::ranges::find_first_of(flow->sources, reached_) == flow->sources.end()) continue;
             if (std::ranges::count(reached_, flow->id) > 0) continue;
             reached_.push_back(flow->id);
+            const ColumnOrigins& origins = lineage.add(*flow);
             const record::StreamPtr relation = visible_->source(flow->name);
             if (relation == nullptr) {
                 hidden++;
@@ -213,7 +217,8 @@ class Deletion {
             if (statement_.cascade && search_.names_places()) {
                 why = "its offsets are those of other events";
             } else if (statement_.cascade) {
-                const Status found = search(*relation);
+                Status found = search_.check_meaning(*relation, origins);
+                if (found) found = search(*relation);
                 if (found) continue;
                 if (!is_unfit(found.error())) return found;
                 why = found.error().detail;

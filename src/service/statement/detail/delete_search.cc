@@ -62,6 +62,16 @@ bool DeleteSearch::names(std::string_view column) const {
     return names_.contains(lower_ascii(column));
 }
 
+std::string DeleteSearch::mask_hint(const record::Schema& schema) const {
+    for (const record::Column& column : schema.columns) {
+        const auto mask = std::ranges::find(schema.masks, column.path, &record::Mask::path);
+        if (mask != schema.masks.end() && mask->kind == record::Mask::Kind::hash && names(column.name) &&
+            !names("mask_hash"))
+            return column.name + " is stored as a hash: compare it with mask_hash('...')";
+    }
+    return {};
+}
+
 // Every relation has the name that the condition may use for its columns.
 std::string DeleteSearch::from(const std::string& table) const {
     return " FROM " + table + " AS " + sql::quoted_name(deletion_.name) + " WHERE ";
@@ -143,6 +153,30 @@ Result<std::int64_t> DeleteSearch::count(const std::string& name) {
     return rows;
 }
 
+// The condition is bound over the faithful columns alone, so names that belong to its subqueries do not count.
+Status DeleteSearch::check_meaning(const record::Stream& flow, const ColumnOrigins& origins) {
+    std::string faithful = origins.has_root_events ? "_key, _headers, _append_time" : "1", others;
+    bool is_whole = origins.has_root_events;
+    for (const record::Column& column : flow.schema.columns) {
+        if (same_text(origins.of(column.name), column.name)) {
+            faithful += ", " + sql::quoted_name(column.name);
+            continue;
+        }
+        is_whole = false;
+        if (names(column.name)) others += (others.empty() ? "" : ", ") + column.name;
+    }
+    const auto bind = [&](const std::string& table) {
+        return select("SELECT 1" + from(table), " LIMIT 0", [](const Values&) {});
+    };
+    const std::string name = sql::quoted_name(flow.name);
+    const Status bound = is_whole ? Status() : bind("(SELECT " + faithful + " FROM " + name + ")");
+    if (bound || !is_unfit(bound.error())) return bound;
+    TRY(bind(name));
+    return Error{Errc::invalid_argument, (others.empty() ? "what the condition reads" : others) +
+                                             " may mean something else here than in " + deletion_.name +
+                                             ". If it does not, DELETE FROM " + sql::quoted_if_needed(flow.name)};
+}
+
 Status DeleteSearch::find_dead_letters(Doomed& doomed) {
     TRY(select_offsets("SELECT -1, id, message" + from(sql::quoted_name(doomed.name)), "", doomed));
     doomed.count = std::ssize(doomed.offsets);
@@ -184,7 +218,7 @@ Status DeleteSearch::find_dead_letters(const record::Stream& stream, Doomed& doo
     Request request = request_;
     request.parameters.clear();
     TRY(read_rows({run_.context, run_.caller, request, counts}, run_.context.queries,
-                  "SELECT count(*), count(*) FILTER (WHERE json_valid(raw))" + letters, counts));
+                  "SELECT count(*), count(*) FILTER (WHERE json_valid(raw) OR length(raw) = 0)" + letters, counts));
     if (all == 0) return {};
     Status found = Error{Errc::invalid_argument, "the condition is about offsets"};
     if (!names_places()) {

@@ -3,6 +3,7 @@
 
 #include "apply/definitions.h"
 #include "record/fingerprint.h"
+#include "statement/detail/lineage.h"
 #include "statement/detail/run.h"
 
 #include <cstdint>
@@ -44,11 +45,15 @@ class DeleteSearch {
     Status find_dead_letters(Doomed& doomed);                       // by the columns of dead letters
     Status find_dead_letters(const record::Stream& stream, Doomed& doomed);
     Result<std::int64_t> count(const std::string& name);
+    // Unfit, unless each column of the flow that the condition reads repeats the target's column of that name.
+    Status check_meaning(const record::Stream& flow, const ColumnOrigins& origins);
     // The numbers of those that the condition names, as events or rows of `relation`.
     Result<std::vector<std::int64_t>> find_letters(const record::Stream& relation, const ConnectorCopies& sink);
 
     // The condition is about places, which mean other events in another stream.
     bool names_places() const { return names("_partition") || names("_offset"); }
+    // Why the condition may have found nothing; empty: it reads no column that the stream masks.
+    std::string mask_hint(const record::Schema& schema) const;
     // Texts of the condition, and error messages of the dead letters that were found.
     std::vector<std::string> quoted_values() const { return {values_.begin(), values_.end()}; }
 

@@ -274,6 +274,7 @@ class Inserter {
         };
         const std::string source = " FROM " + sql::quoted_name(insert_.source);
         const std::string condition = insert_.condition.empty() ? "" : " AND (" + insert_.condition + "\n)";
+        warn_of_other_paths();
         std::deque<Range> ranges;
         RowTaker ends = taker([&](const std::vector<Value>& row) {
             ranges.push_back({static_cast<PartitionNo>(row[0].integer), row[1].integer, row[2].integer});
@@ -300,6 +301,22 @@ class Inserter {
             if (range.from <= range.last) ranges.push_back(range);
         }
         return {};
+    }
+
+    // After RENAME COLUMN, for example, the same name does not mean the same member.
+    void warn_of_other_paths() {
+        const auto visible = catalog::within(run_.context.catalog.snapshot(), run_.caller.streams);
+        const record::StreamPtr source = visible->stream(visible->declared_name(insert_.source));
+        if (source == nullptr) return;
+        for (const record::Column& old : source->schema.columns) {
+            const int own = stream_->schema.column(old.name);
+            if (own < 0) continue;
+            const record::Column& column = stream_->schema.columns[static_cast<std::size_t>(own)];
+            if (column.path != old.path)
+                summary_.warnings.push_back("a copy keeps each event's bytes, and the column " + column.name +
+                                            " is FROM " + old.path_text + " in " + source->name + ", but FROM " +
+                                            column.path_text + " in " + stream_->name);
+        }
     }
 
     // What a column FROM TIMESTAMP gets: the source's column of that name, or else the source's event time.

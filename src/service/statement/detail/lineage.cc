@@ -1,0 +1,189 @@
+#include "statement/detail/lineage.h"
+
+#include "base/ascii.h"
+#include "sql/row_plan.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace weir::statement {
+namespace {
+
+using KnownOrigins = std::map<ObjectId, ColumnOrigins>;
+using OriginList = std::vector<std::string>;  // by position
+
+ColumnOrigins origins_in(const KnownOrigins& known, const record::StreamPtr& relation) {
+    const auto found = relation == nullptr ? known.end() : known.find(relation->id);
+    return found == known.end() ? ColumnOrigins() : found->second;
+}
+
+// Two columns that a join makes equal.
+void share_origin(std::string& a, std::string& b) {
+    if (a.empty()) a = b;
+    if (b.empty()) b = a;
+}
+
+// What FROM gives to a derived stream, a table, or a view that groups one stream.
+class FromOrigins {
+  public:
+    FromOrigins(const apply::Definitions& all, const KnownOrigins& known, const std::string& stream,
+                const std::string& alias, const std::vector<sql::Join>& joins) {
+        const auto add = [&](const record::StreamPtr& relation, const std::string& name) {
+            sources_.push_back({name, relation, origins_in(known, relation)});
+        };
+        add(all.source(stream), alias.empty() ? stream : alias);
+        for (const sql::Join& join : joins) {
+            add(join.kind == sql::Join::Kind::each ? nullptr : all.source(join.name), join.alias);
+            for (const sql::Placed& test : sql::conjuncts(join.on)) {
+                const auto sides = sql::comparison(test);
+                if (!sides || sides->op != "=") continue;
+                std::string *const left = find(sides->left.sql), *const right = find(sides->right.sql);
+                if (left != nullptr && right != nullptr) share_origin(*left, *right);
+            }
+        }
+    }
+
+    bool has_root_events() const { return sources_[0].origins.has_root_events; }
+
+    std::string of(const std::string& expression) {
+        const std::string* const origin = find(expression);
+        return origin == nullptr ? "" : *origin;
+    }
+
+    OriginList of(const std::vector<sql::FlowItem>& items) {
+        OriginList list;
+        for (const sql::FlowItem& item : items) {
+            if (!item.is_star) list.push_back(of(item.value.sql));
+            for (const Source& source : sources_) {
+                if (!item.is_star || source.relation == nullptr || !source.is_called(item.name)) continue;
+                for (const record::Column& column : source.relation->schema.columns)
+                    if (column.name != sql::deleted_column) list.push_back(source.origins.of(column.name));
+            }
+        }
+        return list;
+    }
+
+  private:
+    struct Source {
+        std::string alias;
+        record::StreamPtr relation;  // null: json_each
+        ColumnOrigins origins;
+        bool is_called(const std::string& name) const { return name.empty() || same_text(name, alias); }
+    };
+
+    // Of `name`, `alias.name` and `payload ->> '$.name'`. Null: the expression is something else.
+    std::string* find(std::string_view expression) {
+        sql::Token token = sql::next_token(expression, 0), next = sql::next_token(expression, token.end());
+        std::string alias;
+        if (next.is(".")) {
+            alias = sql::token_value(token);
+            token = sql::next_token(expression, next.end());
+            next = sql::next_token(expression, token.end());
+        }
+        if (!token.is_name()) return nullptr;
+        std::string name = lower_ascii(sql::token_value(token));
+        const bool is_member = name == "payload" && next.is("->>");
+        if (is_member) {
+            token = sql::next_token(expression, next.end());
+            next = sql::next_token(expression, token.end());
+            name = lower_ascii(sql::token_value(token));
+            if (name.starts_with("$.")) name.erase(0, 2);
+        }
+        if (next.kind != sql::TokenKind::end) return nullptr;
+        for (Source& source : sources_)
+            if (!is_member && source.relation != nullptr && source.is_called(alias) &&
+                source.relation->schema.column(name) >= 0)
+                return &source.origins.columns[name];
+        // A query may name a member of the event as if it were a column.
+        Source& first = sources_[0];
+        if (!first.is_called(alias) || first.origins.of("payload") != "payload") return nullptr;
+        return &first.origins.columns.try_emplace(name, name).first->second;
+    }
+
+    std::vector<Source> sources_;
+};
+
+OriginList step_origins(const sql::RowStep& step, const std::vector<OriginList>& earlier, const KnownOrigins& known) {
+    using Kind = sql::RowStep::Kind;
+    OriginList in = step.inputs.empty() ? OriginList() : earlier[step.inputs[0]], out;
+    in.resize(step.schema.columns.size());
+    if (step.kind == Kind::source) {
+        const ColumnOrigins origins = origins_in(known, step.source);
+        for (std::size_t c = 0; c < step.used.size(); ++c)
+            out.push_back(origins.of(step.source->schema.columns[c].name));
+    } else if (step.kind == Kind::map) {
+        for (const sql::RowTerm& term : step.terms)
+            out.push_back(term.column < 0 ? "" : in[static_cast<std::size_t>(term.column)]);
+    } else if (step.kind == Kind::group) {
+        for (const std::size_t key : step.keys)
+            out.push_back(in[key]);
+    } else if (step.kind == Kind::join) {
+        OriginList right = earlier[step.inputs[1]];
+        right.resize(step.right_schema.columns.size());
+        for (std::size_t k = 0; k < step.keys.size(); ++k)
+            share_origin(in[step.keys[k]], right[step.right_keys[k]]);
+        in.insert(in.end(), right.begin(), right.end());
+    }
+    return step.kind == Kind::join || step.kind == Kind::top ? in : out;
+}
+
+OriginList view_origins(const sql::CreateView& view, const apply::Definitions& all, const KnownOrigins& known) {
+    if (view.is_row_view) {
+        const auto plan = sql::plan_rows(
+            view, [&all](std::string_view name) { return all.source(name); },
+            [](const record::Schema&, const std::string&) { return Status(); });
+        if (!plan) return {};
+        std::vector<OriginList> steps;
+        for (const sql::RowStep& step : plan.value().steps)
+            steps.push_back(step_origins(step, steps, known));
+        return steps.back();
+    }
+    FromOrigins from(all, known, view.stream, view.alias, view.joins);
+    OriginList list;
+    for (const sql::ViewItem& item : view.items)
+        list.push_back(item.key < 0 ? "" : from.of(view.keys[static_cast<std::size_t>(item.key)].sql));
+    return list;
+}
+
+}  // namespace
+
+std::string ColumnOrigins::of(std::string_view column) const {
+    const auto found = columns.find(lower_ascii(column));
+    return found == columns.end() ? "" : found->second;
+}
+
+Lineage::Lineage(const apply::Definitions& all, const record::Stream& root) : all_(all) {
+    ColumnOrigins& origins = known_[root.id];
+    origins.has_root_events = !root.is_table();
+    for (const record::Column& column : root.schema.columns)
+        origins.columns[lower_ascii(column.name)] = lower_ascii(column.name);
+}
+
+const ColumnOrigins& Lineage::add(const apply::ViewDefinition& flow) {
+    ColumnOrigins& origins = known_[flow.id];
+    OriginList list;
+    if (flow.kind == apply::FlowKind::view) {
+        if (const auto view = sql::stored_view(flow.statement)) list = view_origins(view.value(), all_, known_);
+    } else if (const auto parsed = sql::parse(flow.statement)) {
+        const auto* const stream = std::get_if<sql::CreateStream>(&parsed.value());
+        if (stream == nullptr || !stream->query) return origins;
+        const sql::FlowQuery& query = *stream->query;
+        origins.has_root_events = flow.kind == apply::FlowKind::stream;
+        for (const sql::FlowQuery* select : query.selects()) {
+            FromOrigins from(all_, known_, select->stream, select->alias, select->joins);
+            origins.has_root_events = origins.has_root_events && from.has_root_events();
+            const OriginList own = from.of(select->items);
+            if (select == &query) list = own;
+            for (std::size_t c = 0; c < list.size(); ++c)
+                if (c >= own.size() || own[c] != list[c]) list[c].clear();
+        }
+    }
+    const record::StreamPtr relation = all_.source(flow.name);
+    for (std::size_t c = 0; relation != nullptr && c < std::min(list.size(), relation->schema.columns.size()); ++c)
+        origins.columns[lower_ascii(relation->schema.columns[c].name)] = list[c];
+    return origins;
+}
+
+}  // namespace weir::statement

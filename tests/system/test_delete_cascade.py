@@ -1,0 +1,74 @@
+"""DELETE ... CASCADE follows what a column means, and not only its name."""
+import json
+
+from harness import Server, wait_live
+
+FLOWS = {
+    "named": "STREAM {} AS SELECT o.id, o.total, c.name FROM orders o JOIN people c ON c.id = o.person",
+    "by_order": "MATERIALIZED VIEW {} AS SELECT id, count(*) AS n FROM named GROUP BY id",
+    "by_buyer": "MATERIALIZED VIEW {} AS SELECT o.person AS id, count(*) AS n FROM orders o "
+                "JOIN people c ON c.id = o.person GROUP BY o.person",
+    "spent": "MATERIALIZED VIEW {} AS SELECT person, sum(total) AS total FROM orders GROUP BY person",
+    "nested": "MATERIALIZED VIEW {} AS SELECT total, person FROM "
+              "(SELECT person, sum(total) AS total FROM orders GROUP BY person) WHERE total > 0",
+    "joined": "MATERIALIZED VIEW {} AS SELECT c.name, s.n, s.person FROM "
+              "(SELECT person, count(*) AS n FROM orders GROUP BY person) s JOIN people c ON c.id = s.person",
+    "halves": "STREAM {} AS SELECT person, total / 2 AS total FROM orders",
+    "copies": "STREAM {} AS SELECT * FROM orders",
+    "moves": "STREAM {} AS SELECT id, total FROM orders UNION ALL SELECT id, total FROM refunds",
+}
+
+
+def deleted(server: Server, statement: str) -> dict[str, int]:
+    return {name: count for name, _, count, _ in server.sql(statement, timeout_ms=60_000) if count is not None}
+
+
+def test_cascade_leaves_flows_in_which_a_name_means_something_else() -> None:
+    with Server() as server:
+        server.sql("CREATE TABLE people (id INTEGER PRIMARY KEY, name TEXT)")
+        server.sql("CREATE STREAM orders (id INTEGER, person INTEGER, total REAL)")
+        server.sql("CREATE STREAM refunds (id INTEGER, total REAL)")
+        for name, flow in FLOWS.items():
+            server.sql("CREATE " + flow.format(name))
+            wait_live(server, name)
+        server.sql("INSERT INTO public.people VALUES (1, 'ann'), (2, 'bob')")
+        server.sql("INSERT INTO orders VALUES (1, 2, 600), (2, 1, 5), (3, 2, 600), (4, 1, 2000)")
+        server.sql("INSERT INTO refunds VALUES (1, 5000)")
+
+        # The subquery's total is its own.
+        large = "person IN (SELECT person FROM orders WHERE total > 1000)"
+        assert deleted(server, f"EXPLAIN DELETE FROM orders WHERE {large} CASCADE") == \
+            {"orders": 2, "spent": 1, "nested": 1, "joined": 1, "halves": 2, "copies": 2}
+        assert deleted(server, "EXPLAIN DELETE FROM orders WHERE _append_time > '2000-01-01' CASCADE") == \
+            {"orders": 4, "named": 4, "halves": 4, "copies": 4}
+        assert deleted(server, "DELETE FROM public.people WHERE id = 1 CASCADE") == {"people": 1, "by_buyer": 1}
+        assert deleted(server, "DELETE FROM orders WHERE total > 1000 CASCADE") == \
+            {"orders": 1, "named": 1, "copies": 1}
+        assert server.sql("SELECT id FROM named ORDER BY id") == [[1], [2], [3]]
+        assert server.sql("SELECT total FROM spent WHERE person = 2") == [[1200]]
+
+
+def test_cascade_follows_the_members_of_an_undeclared_stream() -> None:
+    with Server() as server:
+        server.post("visits", '{"event_id":"1","mail":"ann"}\n{"event_id":"2","mail":"bob"}')
+        server.sql("CREATE STREAM copies AS SELECT * FROM visits")
+        wait_live(server, "copies")
+        server.sql("CREATE MATERIALIZED VIEW seen AS SELECT payload ->> '$.mail' AS mail, count(*) AS n FROM copies "
+                   "GROUP BY 1")
+        wait_live(server, "seen")
+        assert deleted(server, "DELETE FROM visits WHERE mail = 'ann' CASCADE") == {"visits": 1, "copies": 1, "seen": 1}
+
+
+def test_masks_match_any_letter_case_and_statements_say_what_may_surprise() -> None:
+    with Server() as server:
+        server.sql("CREATE STREAM signups (mail TEXT) MASK ('$.mail' AS HASH, '$.password' AS NULL)")
+        server.post("signups", '{"mail":"ann","Password":"secret"}\nnot JSON')
+        assert json.loads(server.sql("SELECT _value FROM signups")[0][0])["Password"] is None
+        assert server.sql_answer("CREATE STREAM s (id TEXT, DEDUP KEY (id) WITHIN 1d) MASK ('$.ID' AS NULL)")[0] == 400
+
+        events, letters, _ = server.sql("EXPLAIN DELETE FROM signups WHERE mail = 'ann'")
+        assert "mask_hash" in events[3] and letters[3] is None, (events, letters)
+
+        server.sql("ALTER STREAM signups RENAME COLUMN mail TO address")
+        server.sql("CREATE STREAM other (address TEXT)")
+        assert b"address is FROM $.mail in signups" in server.sql_answer("INSERT INTO other SELECT * FROM signups")[2]
