@@ -1,5 +1,6 @@
 """DELETE ... CASCADE follows what a column means, and not only its name."""
 import json
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import Server, wait_live
 
@@ -72,3 +73,28 @@ def test_masks_match_any_letter_case_and_statements_say_what_may_surprise() -> N
         server.sql("ALTER STREAM signups RENAME COLUMN mail TO address")
         server.sql("CREATE STREAM other (address TEXT)")
         assert b"address is FROM $.mail in signups" in server.sql_answer("INSERT INTO other SELECT * FROM signups")[2]
+
+
+def test_delete_leaves_rows_that_are_replaced_meanwhile() -> None:
+    """In either order of a replacement and the DELETE, the row is there afterwards."""
+    with Server() as server, ThreadPoolExecutor(1) as pool:
+        server.sql("CREATE TABLE jobs (id INTEGER PRIMARY KEY, state TEXT, cost REAL, doc JSON, due TIMESTAMP)")
+        rest = {"cost": 0.1, "doc": {"text": "\u00e4" * 20_000}, "due": "2026-01-01"}
+        server.post("jobs", json.dumps({"id": -1, "state": "open", **rest}))
+        server.post("jobs", "\n".join(json.dumps({"id": number, "state": "open"}) for number in range(200)))
+        deleting = pool.submit(deleted, server, "DELETE FROM jobs WHERE state = 'open'")
+        done = 0
+        while done < 200 and not deleting.done():
+            assert server.post("jobs", json.dumps({"id": done, "state": "done"}))[0] == 200
+            done += 1
+        deleting.result()
+        assert server.sql("SELECT id, state FROM jobs ORDER BY id") == [[number, "done"] for number in range(done)]
+
+
+def test_delete_says_that_no_event_moves_up_among_the_first_rows() -> None:
+    with Server() as server:
+        server.sql("CREATE STREAM bids (n INTEGER)")
+        server.sql("CREATE MATERIALIZED VIEW best AS SELECT n FROM bids ORDER BY n DESC LIMIT 1")
+        wait_live(server, "best")
+        server.sql("INSERT INTO bids VALUES (1), (2)")
+        assert "create the view again" in server.sql("EXPLAIN DELETE FROM bids WHERE n = 2 CASCADE")[1][3]

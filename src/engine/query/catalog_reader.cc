@@ -1,5 +1,6 @@
 #include "query/catalog_reader.h"
 
+#include "apply/row_version.h"
 #include "apply/tables.h"
 #include "base/ascii.h"
 #include "query/compactor.h"
@@ -572,8 +573,9 @@ Status CatalogReader::add_with_keys(const Table& table) {
         select += "c" + std::to_string(i) + " AS " + store::quote_name(table.shape.columns[i].first) + ", ";
     const std::string state = select + "_k AS _row_key, 1 AS _is_state FROM main." + keys;
     if (table.kind != Kind::view) return reader_.add_view(table.shape.name, state);
+    const std::string key = table.object.is_view ? "_k" : apply::row_version_sql(table.shape.columns.size() - 2);
     return reader_.add_view(table.shape.name, state + " WHERE _k NOT IN (SELECT _k FROM main." + rows + ") UNION ALL " +
-                                                  select + "_k, 0 FROM main." + rows);
+                                                  select + key + ", 0 FROM main." + rows);
 }
 
 Status CatalogReader::add_source(const std::string& name, const std::string& shown,

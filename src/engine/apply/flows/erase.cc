@@ -5,6 +5,7 @@
 // the state in view.db, where the query finds them.
 #include "apply/field_sampler.h"
 #include "apply/flows/flows.h"
+#include "apply/row_version.h"
 #include "apply/tables.h"
 #include "record/fingerprint.h"
 
@@ -78,10 +79,11 @@ Status Applier::Flows::erase_rows(View& view, const stream::IsErased& is_erased)
     if (self_.writes_rows()) {
         if (view.op) TRY(self_.remove_old_rows(view));
         TRY(database.exec("CREATE TABLE IF NOT EXISTS " + seed + "(_k BLOB)"));
-        const auto rows = TRY(database.prepare("SELECT _k FROM " + view_table(view.id)));
+        const std::string key = view.table ? row_version_sql(view.plan.columns.size()) : "_k";
+        const auto rows = TRY(database.prepare("SELECT _k, " + key + " FROM " + view_table(view.id)));
         const auto insert = TRY(database.prepare("INSERT INTO " + seed + " VALUES (?)"));
         while (TRY(rows->step())) {
-            if (!is_erased(rows->column(0).text)) continue;
+            if (!is_erased(rows->column(1).text)) continue;
             insert->bind(1, rows->column(0));
             TRY(insert->step());
         }

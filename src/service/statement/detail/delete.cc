@@ -9,6 +9,7 @@
 #include "log/staging.h"
 #include "os/progress.h"
 #include "query/answers.h"
+#include "sql/row_plan.h"
 #include "sql/tokens.h"
 #include "statement/detail/delete_search.h"
 #include "statement/detail/plain_views.h"
@@ -125,6 +126,18 @@ class Deletion {
         return view && view.value().is_row_view;
     }
 
+    // Of a stream's events it remembers only the first, so no other can take the place of one that goes.
+    bool keeps_first_events(const std::string& name) const {
+        if (!is_row_view(name)) return false;
+        const auto plan = sql::plan_rows(
+            sql::stored_view(all_->flow(name)->statement).value(),
+            [this](std::string_view source) { return all_->source(source); },
+            [](const record::Schema&, const std::string&) { return Status(); });
+        return plan && std::ranges::any_of(plan.value().steps, [](const sql::RowStep& step) {
+                   return step.kind == sql::RowStep::Kind::top && step.only_grows;
+               });
+    }
+
     // It reads no events, so it has no data of its own.
     bool follows_only(const std::string& name) const {
         const auto is_read = [&](const auto& stream) {
@@ -144,6 +157,8 @@ class Deletion {
         if (all_->flow(relation.name) != nullptr && !follows_only(relation.name) && !statement_.is_explained)
             TRY(search_state(relation, doomed));
         if (doomed.count == 0) doomed.note = search_.mask_hint(relation.schema);
+        if (doomed.count > 0 && keeps_first_events(relation.name))
+            doomed.note = "older events do not take the places of these rows. For that, create the view again";
         const std::size_t at = parts_.size();
         parts_.push_back({std::move(doomed), is_row_view(relation.name)});
         if (!relation.view) {
