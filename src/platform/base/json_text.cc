@@ -2,6 +2,7 @@
 
 #include "base/encodings.h"
 #include "base/number_text.h"
+#include "base/utf8.h"
 
 #include <algorithm>
 #include <cmath>
@@ -11,26 +12,6 @@ namespace weir {
 namespace {
 
 constexpr std::string_view replacement_character = "\xEF\xBF\xBD";  // U+FFFD
-
-// Bytes of the UTF-8 sequence at `p` (RFC 3629: no overlong forms, no surrogates, nothing above U+10FFFF); 0: not one.
-std::size_t utf8_length(const char* p, std::size_t left) {
-    auto byte = [&](std::size_t i) { return static_cast<unsigned char>(p[i]); };
-    auto tail = [&](std::size_t i) { return i < left && (byte(i) & 0xC0) == 0x80; };
-    const unsigned lead = byte(0);
-    if (lead < 0x80) return 1;
-    if (lead < 0xC2) return 0;
-    if (lead < 0xE0) return tail(1) ? 2 : 0;
-    if (lead < 0xF0) {
-        if (!tail(1) || !tail(2)) return 0;
-        if (lead == 0xE0 && byte(1) < 0xA0) return 0;
-        if (lead == 0xED && byte(1) > 0x9F) return 0;
-        return 3;
-    }
-    if (lead > 0xF4 || !tail(1) || !tail(2) || !tail(3)) return 0;
-    if (lead == 0xF0 && byte(1) < 0x90) return 0;
-    if (lead == 0xF4 && byte(1) > 0x8F) return 0;
-    return 4;
-}
 
 }  // namespace
 

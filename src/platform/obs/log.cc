@@ -27,24 +27,13 @@ bool is_plain(char c) {
 
 // Length of the UTF-8 sequence at the front of `text` that is safe to show; 0: escape its first byte.
 std::size_t showable(std::string_view text) {
-    const auto byte = [&](std::size_t i) { return i < text.size() ? static_cast<unsigned char>(text[i]) : 0u; };
-    const auto follows = [&](std::size_t i) { return (byte(i) & 0xC0u) == 0x80u; };
-    const unsigned first = byte(0);
-    if (first < 0x80) return first >= 0x20 && first != 0x7F ? 1 : 0;
+    const std::string_view one = text.substr(0, utf8_length(text.data(), text.size()));
     // C1 controls (U+0080 to U+009F) steer terminals as the escape byte does.
-    if (first >= 0xC2 && first <= 0xDF) return follows(1) && !(first == 0xC2 && byte(1) < 0xA0) ? 2 : 0;
-    if (first >= 0xE0 && first <= 0xEF) {
-        const bool overlong = first == 0xE0 && byte(1) < 0xA0, surrogate = first == 0xED && byte(1) > 0x9F;
-        // U+2028 and U+2029 end a line for some readers; U+202A to U+202E and U+2066 to U+2069 reorder it.
-        const bool line_end = first == 0xE2 && byte(1) == 0x80 && byte(2) >= 0xA8 && byte(2) <= 0xAE;
-        const bool reorders = first == 0xE2 && byte(1) == 0x81 && byte(2) >= 0xA6 && byte(2) <= 0xA9;
-        return follows(1) && follows(2) && !overlong && !surrogate && !line_end && !reorders ? 3 : 0;
-    }
-    if (first >= 0xF0 && first <= 0xF4) {
-        const bool overlong = first == 0xF0 && byte(1) < 0x90, too_high = first == 0xF4 && byte(1) > 0x8F;
-        return follows(1) && follows(2) && follows(3) && !overlong && !too_high ? 4 : 0;
-    }
-    return 0;
+    const bool is_control = one < " " || (one >= "\x7F" && one <= "\xC2\x9F");
+    // U+2028 and U+2029 end a line for some readers; U+202A to U+202E and U+2066 to U+2069 reorder it.
+    const bool breaks_line =
+        (one >= "\xE2\x80\xA8" && one <= "\xE2\x80\xAE") || (one >= "\xE2\x81\xA6" && one <= "\xE2\x81\xA9");
+    return is_control || breaks_line ? 0 : one.size();
 }
 
 // Appends one token that ends where it seems to end. False: `out` has reached the limit and the rest was left out.

@@ -31,8 +31,8 @@ void Warnings::add(Kind kind, std::string_view value) {
     texts_.push_back(std::move(text));
 }
 
-Status register_scalars(sqlite3* db, std::span<const ScalarFunction> functions, Warnings* warnings) {
-    constexpr int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS;
+Status register_scalars(sqlite3* db, std::span<const ScalarFunction> functions, Warnings* warnings, int more_flags) {
+    const int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS | more_flags;
     for (const ScalarFunction& f : functions) {
         const int code =
             sqlite3_create_function_v2(db, f.name, f.arguments, flags, warnings, f.call, nullptr, nullptr, nullptr);

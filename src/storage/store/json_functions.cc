@@ -1,6 +1,7 @@
 #include "store/detail/json_functions.h"
 
 #include "record/json_look_up.h"
+#include "store/detail/function_table.h"
 #include "store/native_functions.h"
 
 #include <memory>
@@ -125,23 +126,12 @@ void json_like(sqlite3_context* context, int, sqlite3_value** arguments) {
 }  // namespace
 
 Status register_json_functions(sqlite3* db) {
-    struct Function {
-        const char* name;
-        int arguments;
-        void (*call)(sqlite3_context*, int, sqlite3_value**);
-    };
-    constexpr Function json_functions[] = {{"->>", 2, read_json<Gives::value>},
-                                           {"->", 2, read_json<Gives::json>},
-                                           {"json_extract", 2, read_json<Gives::extract>},
-                                           {"weir_json_number", 1, json_number},
-                                           {"weir_json_like", 2, json_like}};
-    constexpr int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS | gives_subtype;
-    for (const Function& f : json_functions) {
-        const int code =
-            sqlite3_create_function_v2(db, f.name, f.arguments, flags, nullptr, f.call, nullptr, nullptr, nullptr);
-        if (code != SQLITE_OK) return error_of(db, code, "register function");
-    }
-    return {};
+    constexpr ScalarFunction json_functions[] = {{"->>", 2, read_json<Gives::value>},
+                                                 {"->", 2, read_json<Gives::json>},
+                                                 {"json_extract", 2, read_json<Gives::extract>},
+                                                 {"weir_json_number", 1, json_number},
+                                                 {"weir_json_like", 2, json_like}};
+    return register_scalars(db, json_functions, nullptr, gives_subtype);
 }
 
 }  // namespace weir::store::detail

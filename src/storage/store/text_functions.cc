@@ -220,39 +220,28 @@ void match_pattern(sqlite3_context* context, int count, sqlite3_value** argument
 }  // namespace
 
 Status register_text_functions(sqlite3* db, Semantics semantics) {
-    struct Function {
-        const char* name;
-        int arguments;
-        void (*call)(sqlite3_context*, int, sqlite3_value**);
-    };
-    constexpr Function text_functions[] = {
+    constexpr ScalarFunction text_functions[] = {
         {"instr", 2, find_text}, {"replace", 3, replace_text}, {"trim", 1, trim_both},   {"trim", 2, trim_both},
         {"ltrim", 1, trim_left}, {"ltrim", 2, trim_left},      {"rtrim", 1, trim_right}, {"rtrim", 2, trim_right}};
-    constexpr Function first_functions[] = {{"like", 2, match_pattern<PatternKind::like, true>},
-                                            {"like", 3, match_pattern<PatternKind::like, true>},
-                                            {"glob", 2, match_pattern<PatternKind::glob, true>}};
+    constexpr ScalarFunction first_functions[] = {{"like", 2, match_pattern<PatternKind::like, true>},
+                                                  {"like", 3, match_pattern<PatternKind::like, true>},
+                                                  {"glob", 2, match_pattern<PatternKind::glob, true>}};
     // SQLite's end a text at its first zero byte.
-    constexpr Function whole_text_functions[] = {{"like", 2, match_pattern<PatternKind::like, false>},
-                                                 {"like", 3, match_pattern<PatternKind::like, false>},
-                                                 {"glob", 2, match_pattern<PatternKind::glob, false>},
-                                                 {"length", 1, count_characters},
-                                                 {"substr", 2, cut_text},
-                                                 {"substr", 3, cut_text},
-                                                 {"substring", 2, cut_text},
-                                                 {"substring", 3, cut_text}};
-    constexpr int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS;
-    const auto add = [db](std::span<const Function> functions) -> Status {
-        for (const Function& f : functions) {
-            const int code =
-                sqlite3_create_function_v2(db, f.name, f.arguments, flags, nullptr, f.call, nullptr, nullptr, nullptr);
-            if (code != SQLITE_OK) return error_of(db, code, "register function");
-        }
-        return {};
+    constexpr ScalarFunction whole_text_functions[] = {{"like", 2, match_pattern<PatternKind::like, false>},
+                                                       {"like", 3, match_pattern<PatternKind::like, false>},
+                                                       {"glob", 2, match_pattern<PatternKind::glob, false>},
+                                                       {"length", 1, count_characters},
+                                                       {"substr", 2, cut_text},
+                                                       {"substr", 3, cut_text},
+                                                       {"substring", 2, cut_text},
+                                                       {"substring", 3, cut_text}};
+    const auto add = [db](std::span<const ScalarFunction> functions) {
+        return register_scalars(db, functions, nullptr);
     };
     TRY(add(text_functions));
     TRY(semantics == Semantics::first ? add(first_functions) : add(whole_text_functions));
-    constexpr Function unicode_functions[] = {{"like", 2, match_pattern<PatternKind::unicode_like, false>},
-                                              {"like", 3, match_pattern<PatternKind::unicode_like, false>}};
+    constexpr ScalarFunction unicode_functions[] = {{"like", 2, match_pattern<PatternKind::unicode_like, false>},
+                                                    {"like", 3, match_pattern<PatternKind::unicode_like, false>}};
     return semantics >= Semantics::third ? add(unicode_functions) : Status();
 }
 

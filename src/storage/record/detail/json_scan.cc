@@ -93,23 +93,10 @@ void unescape(std::string_view inside, std::string& out) {
 }
 
 std::size_t first_bad_utf8(std::string_view text) {
-    std::size_t i = 0;
-    const auto byte = [text](std::size_t at) { return static_cast<unsigned char>(text[at]); };
-    while (i < text.size()) {
-        const unsigned lead = byte(i);
-        if (lead < 0x80) {
-            ++i;
-            continue;
-        }
-        const std::size_t size = lead >= 0xF0 ? 4 : lead >= 0xE0 ? 3 : 2;
-        if (lead < 0xC2 || lead > 0xF4 || text.size() - i < size) return i;
-        // What the second byte may be excludes overlong forms, surrogates and what lies beyond U+10FFFF.
-        const unsigned low = lead == 0xE0 ? 0xA0 : lead == 0xF0 ? 0x90 : 0x80;
-        const unsigned high = lead == 0xED ? 0x9F : lead == 0xF4 ? 0x8F : 0xBF;
-        if (byte(i + 1) < low || byte(i + 1) > high) return i;
-        for (std::size_t k = 2; k < size; ++k)
-            if ((byte(i + k) & 0xC0) != 0x80) return i;
-        i += size;
+    for (std::size_t at = 0; at < text.size();) {
+        const std::size_t size = utf8_length(text.data() + at, text.size() - at);
+        if (size == 0) return at;
+        at += size;
     }
     return std::string_view::npos;
 }

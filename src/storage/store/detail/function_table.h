@@ -39,8 +39,8 @@ struct ScalarFunction {
     void (*call)(sqlite3_context*, int, sqlite3_value**);
 };
 
-// `warnings` outlives the connection. Null: nobody reads them.
-Status register_scalars(sqlite3* db, std::span<const ScalarFunction> functions, Warnings* warnings);
+// `warnings` outlives the connection. Null: nobody reads them. `more_flags`: those of sqlite3_create_function().
+Status register_scalars(sqlite3* db, std::span<const ScalarFunction> functions, Warnings* warnings, int more_flags = 0);
 
 // For a function that was registered with its Warnings as user data.
 void warn(sqlite3_context* context, Warnings::Kind kind, std::string_view value);
