@@ -168,6 +168,11 @@ endfunction()
 add_library(test_strings OBJECT EXCLUDE_FROM_ALL tests/support/strings.cc)
 target_link_libraries(test_strings PRIVATE weir_flags)
 
+# The simulated disk, for each test program and fuzz target that uses the room os.
+add_library(test_sim_disk STATIC EXCLUDE_FROM_ALL tests/support/sim_disk.cc)
+target_include_directories(test_sim_disk PUBLIC tests PRIVATE ${CMAKE_BINARY_DIR}/rooms/base ${CMAKE_BINARY_DIR}/rooms/os)
+target_link_libraries(test_sim_disk PRIVATE weir_flags weir_os weir_base)
+
 # room_test(NAME SOURCES a_test.cc ... USES room ... LIBS library ... [READS_REPOSITORY a_test.cc ...]): one Catch2 program
 # and one ctest entry. READS_REPOSITORY: those that know where the sources lie, by WEIR_SOURCE_DIR. They alone: whatever holds
 # an absolute path must be compiled again for each checkout.
@@ -184,6 +189,9 @@ function(room_test name)
     target_include_directories(${name} PRIVATE ${used_root})
     target_link_libraries(${name} PRIVATE weir_${used})
   endforeach()
+  if("os" IN_LIST T_USES)
+    target_link_libraries(${name} PRIVATE test_sim_disk)
+  endif()
   target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests)
   if(T_READS_REPOSITORY)
     set_source_files_properties(${T_READS_REPOSITORY} PROPERTIES COMPILE_DEFINITIONS "WEIR_SOURCE_DIR=\"${CMAKE_SOURCE_DIR}\"")
@@ -216,6 +224,9 @@ function(fuzz_target name)
     target_include_directories(fuzz_${name} PRIVATE ${used_root})
     target_link_libraries(fuzz_${name} PRIVATE weir_${used})
   endforeach()
+  if("os" IN_LIST F_USES)
+    target_link_libraries(fuzz_${name} PRIVATE test_sim_disk)
+  endif()
   list(TRANSFORM F_LIBS PREPEND ext_)
   target_link_libraries(fuzz_${name} PRIVATE weir_flags Threads::Threads ${F_LIBS})
   target_compile_options(fuzz_${name} PRIVATE -fsanitize=fuzzer-no-link)

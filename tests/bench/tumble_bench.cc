@@ -4,6 +4,7 @@
 #include "record/columns.h"
 #include "store/expression.h"
 #include "stream/aggregation.h"
+#include "support/memory_store.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -4,7 +4,7 @@
 #include "base/crc32c.h"
 #include "base/wire.h"
 #include "dedup/run.h"
-#include "os/sim_disk.h"
+#include "support/sim_disk.h"
 
 #include <algorithm>
 #include <cstdint>

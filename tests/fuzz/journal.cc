@@ -5,8 +5,8 @@
 
 #include "base/crc32c.h"
 #include "base/wire.h"
-#include "os/sim_disk.h"
 #include "require.h"
+#include "support/sim_disk.h"
 
 #include <algorithm>
 #include <cstdint>

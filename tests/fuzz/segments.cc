@@ -7,9 +7,9 @@
 #include "base/crc32c.h"
 #include "base/wire.h"
 #include "log/partition.h"
-#include "os/sim_disk.h"
 #include "record/batch.h"
 #include "sim_file.h"
+#include "support/sim_disk.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,8 +1,8 @@
 // What the targets that read files need: the input as a file of a simulated disk.
 #pragma once
 
-#include "os/sim_disk.h"
 #include "require.h"
+#include "support/sim_disk.h"
 
 #include <string>
 #include <string_view>

@@ -6,8 +6,8 @@
 #include "log/wal.h"
 
 #include "log/detail/wal_format.h"
-#include "os/sim_disk.h"
 #include "sim_file.h"
+#include "support/sim_disk.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -4,6 +4,7 @@
 #include "dedup/known_ids.h"
 #include "record/batch.h"
 #include "support/entry_buffer.h"
+#include "support/memory_store.h"
 
 #include <algorithm>
 #include <optional>

@@ -9,13 +9,14 @@
 #include "base/prng.h"
 #include "log/wal.h"
 #include "os/clock.h"
-#include "os/sim_disk.h"
 #include "replica/flusher.h"
 #include "replica/leadership.h"
 #include "replica/raft_loop.h"
 #include "shard/copy_server.h"
 #include "stream/state_store.h"
 #include "support/lying_disk.h"
+#include "support/sim_clock.h"
+#include "support/sim_disk.h"
 #include "support/sim_vfs.h"
 
 #include <deque>

@@ -1,7 +1,7 @@
 // The power is cut at the 1st, the 2nd, the 3rd ... operation on a simulated disk, until a round comes through whole.
 #pragma once
 
-#include "os/sim_disk.h"
+#include "support/sim_disk.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -2,6 +2,7 @@
 
 #include "base/crc32c.h"
 #include "base/wire.h"
+#include "support/memory_store.h"
 
 #include <utility>
 #include <vector>

@@ -1,7 +1,6 @@
-// Operator state and checkpoint facts as of the last checkpoint: LMDB behind an interface, and a twin for simulation.
-// Default LMDB flags only (NOSYNC reopened empty after a power cut). A commit error must end the process.
-// Reads: any time, one thread (the apply thread). Writes: one write transaction, on the thread that runs the
-// checkpoint.
+// Operator state and checkpoint facts as of the last checkpoint: LMDB behind an interface, so that tests can simulate
+// it. Default LMDB flags only (NOSYNC reopened empty after a power cut). A commit error must end the process. Reads:
+// any time, one thread (the apply thread). Writes: one write transaction, on the thread that runs the checkpoint.
 #pragma once
 
 #include "base/result.h"
@@ -57,8 +56,5 @@ class StateStore : public StateReader {
 // much it changes. Errors: corrupt, io.
 Result<std::unique_ptr<StateStore>> open_lmdb(const std::string& dir, std::uint64_t map_bytes,
                                               std::uint64_t commit_bytes = 16u << 20);
-
-// The twin: commit is atomic and durable or, after the disk's power cut hook says no, not done at all.
-std::unique_ptr<StateStore> make_memory_store();
 
 }  // namespace weir::stream

@@ -1,5 +1,5 @@
 // Files as an interface, so that simulation can lose, tear and reorder what was not flushed. Real: os::RealDisk
-// (POSIX). Simulated twin: os::SimDisk. Paths are relative to nothing: as the caller gives them.
+// (POSIX). Simulated twin: tests/support/sim_disk.h. Paths are relative to nothing: as the caller gives them.
 #pragma once
 
 #include "base/limits.h"

@@ -1,8 +1,8 @@
 // The applier on a simulated disk: entries in, tables and files out; crashes between.
 #include "apply/applier.h"
 
-#include "os/sim_disk.h"
 #include "record/json.h"
+#include "support/sim_disk.h"
 #include "unit/apply/bench.h"
 
 #include <catch2/catch_test_macros.hpp>

@@ -8,6 +8,8 @@
 #include "record/batch.h"
 #include "store/database.h"
 #include "support/entry_buffer.h"
+#include "support/memory_store.h"
+#include "support/sim_clock.h"
 #include "support/temp_dir.h"
 
 #include <catch2/catch_test_macros.hpp>

@@ -1,6 +1,6 @@
 // Views over events that are there already, built beside the entries that go on coming in.
 #include "log/wal.h"
-#include "os/sim_disk.h"
+#include "support/sim_disk.h"
 #include "unit/apply/bench.h"
 
 #include <catch2/catch_test_macros.hpp>

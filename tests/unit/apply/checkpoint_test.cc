@@ -2,9 +2,10 @@
 
 #include "base/prng.h"
 #include "dedup/run.h"
-#include "os/sim_disk.h"
 #include "support/lying_disk.h"
+#include "support/memory_store.h"
 #include "support/power_cut.h"
+#include "support/sim_disk.h"
 #include "support/sim_state_store.h"
 #include "support/sync_vfs.h"
 #include "unit/apply/bench.h"

@@ -1,5 +1,7 @@
 #include "apply/group_store.h"
 
+#include "support/memory_store.h"
+
 #include <catch2/catch_test_macros.hpp>
 
 #include <string>

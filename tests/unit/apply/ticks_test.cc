@@ -1,5 +1,6 @@
 #include "apply/detail/ticks.h"
 
+#include "support/memory_store.h"
 #include "unit/stream/tumble_fixture.h"
 
 #include <catch2/catch_test_macros.hpp>

@@ -1,7 +1,7 @@
 #include "dedup/index.h"
 
 #include "base/prng.h"
-#include "os/sim_disk.h"
+#include "support/sim_disk.h"
 #include "unit/dedup/ids.h"
 
 #include <catch2/catch_test_macros.hpp>

@@ -4,6 +4,7 @@
 #include "replica/admission.h"
 #include "replica/request_wire.h"
 #include "support/fake_catalog.h"
+#include "support/sim_clock.h"
 
 #include <catch2/catch_test_macros.hpp>
 

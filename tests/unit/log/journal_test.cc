@@ -1,9 +1,9 @@
 #include "log/journal.h"
 
 #include "base/prng.h"
-#include "os/sim_disk.h"
 #include "support/ok.h"
 #include "support/power_cut.h"
+#include "support/sim_disk.h"
 
 #include <catch2/catch_test_macros.hpp>
 

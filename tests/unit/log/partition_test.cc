@@ -3,10 +3,10 @@
 #include "base/limits.h"
 #include "base/prng.h"
 #include "log/blank.h"
-#include "os/sim_disk.h"
 #include "record/batch.h"
 #include "support/ok.h"
 #include "support/power_cut.h"
+#include "support/sim_disk.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -1,8 +1,8 @@
 #include "log/rewrite.h"
 
 #include "base/prng.h"
-#include "os/sim_disk.h"
 #include "support/ok.h"
+#include "support/sim_disk.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -1,9 +1,9 @@
 #include "log/segment_file.h"
 
 #include "log/partition.h"
-#include "os/sim_disk.h"
 #include "record/batch.h"
 #include "support/ok.h"
+#include "support/sim_disk.h"
 
 #include <catch2/catch_test_macros.hpp>
 

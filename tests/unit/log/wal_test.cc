@@ -2,8 +2,8 @@
 
 #include "base/crc32c.h"
 #include "base/prng.h"
-#include "os/sim_disk.h"
 #include "support/power_cut.h"
+#include "support/sim_disk.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -1,5 +1,7 @@
 #include "os/clock.h"
 
+#include "support/sim_clock.h"
+
 #include <catch2/catch_test_macros.hpp>
 
 #include <set>

@@ -1,8 +1,8 @@
 #include "os/disk.h"
 
 #include "os/real_disk.h"
-#include "os/sim_disk.h"
 #include "support/power_cut.h"
+#include "support/sim_disk.h"
 #include "support/temp_dir.h"
 
 #include <catch2/catch_test_macros.hpp>

@@ -1,6 +1,7 @@
 #include "os/free_memory.h"
 
 #include "os/clock.h"
+#include "support/sim_clock.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -1,7 +1,7 @@
 #include "os/real_disk.h"
 
 #include "os/process.h"
-#include "os/sim_disk.h"
+#include "support/sim_disk.h"
 #include "support/temp_dir.h"
 
 #include <catch2/catch_test_macros.hpp>

@@ -1,4 +1,4 @@
-#include "os/sim_disk.h"
+#include "support/sim_disk.h"
 
 #include <catch2/catch_test_macros.hpp>
 

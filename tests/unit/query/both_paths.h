@@ -5,6 +5,7 @@
 #include "os/task_pool.h"
 #include "query/compactor.h"
 #include "small_shard.h"
+#include "support/sim_clock.h"
 
 #include <array>
 #include <cstdio>

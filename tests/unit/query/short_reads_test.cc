@@ -2,6 +2,7 @@
 
 #include "os/clock.h"
 #include "small_shard.h"
+#include "support/sim_clock.h"
 
 #include <catch2/catch_test_macros.hpp>
 

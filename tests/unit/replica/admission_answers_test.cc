@@ -2,7 +2,7 @@
 #include "admission_bench.h"
 #include "base/limits.h"
 #include "dedup/run.h"
-#include "os/sim_disk.h"
+#include "support/sim_disk.h"
 
 namespace weir::replica::test {
 namespace {

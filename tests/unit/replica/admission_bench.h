@@ -5,6 +5,7 @@
 #include "os/clock.h"
 #include "record/json.h"
 #include "replica/admission.h"
+#include "support/sim_clock.h"
 
 #include <catch2/catch_test_macros.hpp>
 

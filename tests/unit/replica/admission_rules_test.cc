@@ -1,6 +1,7 @@
 // What the leader alone decides: times, counts, expiry, whom it answers and when.
 #include "admission_bench.h"
 #include "dedup/index.h"
+#include "support/sim_clock.h"
 
 #include <algorithm>
 

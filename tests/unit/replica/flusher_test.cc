@@ -1,7 +1,8 @@
 #include "replica/flusher.h"
 
 #include "os/clock.h"
-#include "os/sim_disk.h"
+#include "support/sim_clock.h"
+#include "support/sim_disk.h"
 
 #include <catch2/catch_test_macros.hpp>
 

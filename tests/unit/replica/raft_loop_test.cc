@@ -2,7 +2,8 @@
 
 #include "log/entry.h"
 #include "os/clock.h"
-#include "os/sim_disk.h"
+#include "support/sim_clock.h"
+#include "support/sim_disk.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -4,10 +4,11 @@
 
 #include "log/entry.h"
 #include "os/clock.h"
-#include "os/sim_disk.h"
 #include "replica/flusher.h"
 #include "replica/raft_loop.h"
 #include "support/ok.h"
+#include "support/sim_clock.h"
+#include "support/sim_disk.h"
 
 #include <array>
 #include <deque>

@@ -2,9 +2,10 @@
 #pragma once
 
 #include "os/clock.h"
-#include "os/sim_disk.h"
 #include "shard/copy_server.h"
 #include "support/ok.h"
+#include "support/sim_clock.h"
+#include "support/sim_disk.h"
 
 #include <map>
 #include <string>

@@ -1,6 +1,6 @@
 #include "shard/disk_reserve.h"
 
-#include "os/sim_disk.h"
+#include "support/sim_disk.h"
 
 #include <catch2/catch_test_macros.hpp>
 

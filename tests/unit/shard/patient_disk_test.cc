@@ -1,7 +1,7 @@
 #include "shard/patient_disk.h"
 
 #include "os/disk.h"
-#include "os/sim_disk.h"
+#include "support/sim_disk.h"
 
 #include <catch2/catch_test_macros.hpp>
 

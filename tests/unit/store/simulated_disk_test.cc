@@ -1,7 +1,7 @@
 // Database on a disk that loses power: what was committed durably is there, and what is there is sound.
 #include "base/prng.h"
-#include "os/sim_disk.h"
 #include "store/database.h"
+#include "support/sim_disk.h"
 #include "support/sim_vfs.h"
 #include "unit/store/batch_builder.h"
 

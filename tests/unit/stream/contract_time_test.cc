@@ -1,4 +1,5 @@
 // What stands in for an event time that is not there.
+#include "support/memory_store.h"
 #include "unit/stream/tumble_fixture.h"
 
 #include <catch2/catch_test_macros.hpp>

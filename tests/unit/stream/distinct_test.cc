@@ -2,6 +2,7 @@
 #include "stream/detail/distinct.h"
 
 #include "base/prng.h"
+#include "support/memory_store.h"
 #include "unit/stream/tumble_fixture.h"
 
 #include <catch2/catch_test_macros.hpp>

@@ -1,6 +1,7 @@
 // Properties of EMIT, HAVING and the aggregates that need more than sums, over random streams: the table agrees with a
 // naive model, whatever the cut into batches, the interleaving of partitions, restarts, and however little memory.
 #include "base/prng.h"
+#include "support/memory_store.h"
 #include "unit/stream/random_log.h"
 #include "unit/stream/restarts.h"
 #include "unit/stream/tumble_fixture.h"

@@ -1,6 +1,7 @@
 // When rows are written: EMIT CHANGES, EVERY and FINAL, and HAVING.
 #include "stream/detail/emission.h"
 
+#include "support/memory_store.h"
 #include "unit/stream/tumble_fixture.h"
 
 #include <catch2/catch_test_macros.hpp>

@@ -1,4 +1,5 @@
 // What a view may hold, and what closes when it holds more. KEEP.
+#include "support/memory_store.h"
 #include "unit/stream/tumble_fixture.h"
 
 #include <catch2/catch_test_macros.hpp>

@@ -1,6 +1,7 @@
 // The limits and the memory of OVER. tests/system/test_stream_steps.py compares its functions with queries.
 #include "stream/over.h"
 
+#include "support/memory_store.h"
 #include "unit/stream/tumble_fixture.h"
 
 #include <catch2/catch_test_macros.hpp>

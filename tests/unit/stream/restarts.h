@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/prng.h"
+#include "support/memory_store.h"
 #include "unit/stream/random_log.h"
 #include "unit/stream/tumble_fixture.h"
 

@@ -1,6 +1,7 @@
 // The semantics of windows, rule by rule. Tests of other rooms that show a rule have its number, too: S1, S2 and S5 in
 // tests/system, S7's ticks in tests/unit/apply.
 #include "base/prng.h"
+#include "support/memory_store.h"
 #include "unit/stream/random_log.h"
 #include "unit/stream/tumble_fixture.h"
 

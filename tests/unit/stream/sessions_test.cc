@@ -1,5 +1,6 @@
 // Sessions: each rule by example, then random logs against a computation that sorts all events.
 #include "base/prng.h"
+#include "support/memory_store.h"
 #include "unit/stream/restarts.h"
 #include "unit/stream/tumble_fixture.h"
 

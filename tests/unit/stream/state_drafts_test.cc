@@ -1,6 +1,7 @@
 // Changes that wait for their checkpoint outside of memory.
 #include "stream/state_drafts.h"
 
+#include "support/memory_store.h"
 #include "support/temp_dir.h"
 
 #include <catch2/catch_test_macros.hpp>

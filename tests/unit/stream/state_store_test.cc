@@ -3,6 +3,7 @@
 
 #include "base/prng.h"
 #include "stream/detail/lmdb_free_pages.h"
+#include "support/memory_store.h"
 #include "support/temp_dir.h"
 
 #include <catch2/catch_test_macros.hpp>

@@ -2,6 +2,7 @@
 #include "stream/timeline.h"
 
 #include "base/prng.h"
+#include "support/memory_store.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -1,6 +1,7 @@
 // Properties over random streams: the view agrees with a naive model, does not depend on how records were cut into
 // batches, nor on restarts, nor on how little memory it has.
 #include "base/prng.h"
+#include "support/memory_store.h"
 #include "unit/stream/random_log.h"
 #include "unit/stream/restarts.h"
 #include "unit/stream/tumble_fixture.h"

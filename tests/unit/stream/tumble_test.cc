@@ -1,4 +1,5 @@
 #include "stream/aggregation.h"
+#include "support/memory_store.h"
 #include "unit/stream/tumble_fixture.h"
 
 #include <catch2/catch_test_macros.hpp>

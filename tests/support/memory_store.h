@@ -1,11 +1,17 @@
 // The state store of simulation: a map. Single-threaded; what was committed stays as long as the object lives.
+#pragma once
+
 #include "stream/state_store.h"
 
+#include <functional>
 #include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
 
 namespace weir::stream {
-
-namespace {
 
 class MemoryStore final : public StateStore {
   public:
@@ -44,7 +50,9 @@ class MemoryStore final : public StateStore {
         return {};
     }
 
-    Result<std::unique_ptr<StateStore>> make_scratch() override { return make_memory_store(); }
+    Result<std::unique_ptr<StateStore>> make_scratch() override {
+        return std::unique_ptr<StateStore>(std::make_unique<MemoryStore>());
+    }
 
   private:
     void change(std::string_view key, std::optional<std::string_view> value) {
@@ -58,9 +66,7 @@ class MemoryStore final : public StateStore {
     std::map<std::string, std::string, std::less<>> items_;
 };
 
-}  // namespace
-
-std::unique_ptr<StateStore> make_memory_store() {
+inline std::unique_ptr<StateStore> make_memory_store() {
     return std::make_unique<MemoryStore>();
 }
 
