@@ -31,7 +31,7 @@ bool percent_decode(std::string_view text, std::string& out) {
             continue;
         }
         if (text.size() - i < 3) return false;
-        const int hi = weir::hex_value(text[i + 1]), lo = weir::hex_value(text[i + 2]);
+        const int hi = hex_value(text[i + 1]), lo = hex_value(text[i + 2]);
         if (hi < 0 || lo < 0 || (hi == 0 && lo == 0)) return false;
         out += static_cast<char>(hi << 4 | lo);
         i += 2;

@@ -317,7 +317,6 @@ struct Match {
 // `path` is the target up to '?'.
 Match match_route(std::string_view method, std::string_view path);
 
-int hex_value(char c);  // of one digit, -1: it is none
 // "%41+b" -> "A+b". False: a '%' without two hex digits, or a NUL comes out.
 bool percent_decode(std::string_view text, std::string& out);
 
