@@ -76,7 +76,7 @@ target_compile_options(weir_flags INTERFACE
   $<$<CXX_COMPILER_ID:Clang>:-Wno-gnu-statement-expression>
   # g++ 12 sees overlapping copies in std::string where there are none (GCC bug 105329).
   # And where files are compiled together it takes them for headers, whose types should not hold what is private to a file.
-  $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict -Wno-subobject-linkage>
+  $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-restrict -Wno-subobject-linkage>
   # g++ collects its own garbage less often, which saves a tenth of its time.
   $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>
   -fno-omit-frame-pointer -ffp-contract=off
