@@ -34,6 +34,10 @@ Result<std::string> read_answer(os::Disk& disk, const std::string& shard_dir, Sh
     const log::ReadBound bound = TRY(bound_of_answers(shard_dir, stream));
     if (auto answer = TRY(log::read_value(disk, apply::partition_dir(shard_dir, stream, 0), bound, offset)))
         return std::move(*answer);
+    if (offset >= bound.start_offset && offset < bound.end_offset)
+        return Error{Errc::conflict,
+                     "the request with this Idempotency-Key was processed, and its response was deleted because it "
+                     "quoted deleted data; do not send it again"};
     return Error{Errc::not_found, "the answer at offset " + std::to_string(offset) + " is not there any more"};
 }
 

@@ -126,10 +126,7 @@ std::string encode_kept_answer(const Answer& answer, const record::Fingerprint& 
 Answer replayed_answer(const Result<std::string>& kept, const record::Fingerprint& body_print) {
     Error unreadable{Errc::overloaded,
                      "the stored response for this Idempotency-Key cannot be read now; try again later"};
-    if (!kept && kept.error().code == Errc::not_found)
-        return refused({Errc::conflict,
-                        "the request with this Idempotency-Key was processed, and its response was deleted because it "
-                        "quoted deleted data; do not send it again"});
+    if (!kept && kept.error().code == Errc::conflict) return refused(kept.error());  // DELETE has removed it
     if (!kept) {
         unreadable.detail += "; " + kept.error().detail;
         return refused(unreadable);
