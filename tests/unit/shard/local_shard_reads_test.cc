@@ -73,7 +73,7 @@ TEST_CASE(
     "rule: a large SQLite log holds new reads: they wait until those that run have ended, the log is emptied, all "
     "go on",
     "[rule]") {
-    constexpr std::uint64_t bound = 512 << 10;  // in a server 256 MiB
+    constexpr std::uint64_t bound = 1536 << 10;  // in a server 256 MiB
     weir::test::TempDir dir;
     Life::Start start;
     start.options.sqlite_log_bytes_max = bound;
@@ -97,6 +97,7 @@ TEST_CASE(
     CHECK(node.holds == 0);
 
     const std::string log = dir.path() + "/shards/0/view.db-wal";
+    REQUIRE(std::filesystem::file_size(log) < bound / 2);  // so no hold is on its way
     std::atomic<bool> first_ended{false};
     bool second_came_after = false;
     std::string second_answer;
