@@ -169,7 +169,7 @@ Status DeleteSearch::check_meaning(const record::Stream& flow, const ColumnOrigi
         return select("SELECT 1" + from(table), " LIMIT 0", [](const Values&) {});
     };
     const std::string name = sql::quoted_name(flow.name);
-    const Status bound = is_whole ? Status() : bind("(SELECT " + faithful + " FROM " + name + ")");
+    Status bound = is_whole ? Status() : bind("(SELECT " + faithful + " FROM " + name + ")");
     if (bound || !is_unfit(bound.error())) return bound;
     TRY(bind(name));
     return Error{Errc::invalid_argument, (others.empty() ? "what the condition reads" : others) +
