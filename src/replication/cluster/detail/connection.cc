@@ -53,7 +53,6 @@ os::Digest random_nonce() {
 
 Connection::Connection(int socket, bool is_dialed, std::string address, const Terms& terms)
     : socket_(socket),
-      is_dialed_(is_dialed),
       is_connecting_(is_dialed),
       address_(std::move(address)),
       own_(terms.own),

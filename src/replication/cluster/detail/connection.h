@@ -67,7 +67,6 @@ class Connection {
     Result<FrameWriter::Weight> encrypt_frames();
 
     const int socket_;
-    const bool is_dialed_;
     bool is_connecting_;
     bool is_greeting_ = true;
     std::uint32_t watched_ = 0;
