@@ -319,3 +319,4 @@ def test_delete_needs_an_admin_and_stays_within_its_scope() -> None:
         assert ops.sql("SELECT (SELECT count(*) FROM secret_pay), (SELECT count(*) FROM secret_copy)") == [[1, 1]]
         ops.sql("DELETE FROM secret_pay WHERE id = 0")
         assert "secret" not in shop.attempt("SELECT * FROM sys.deletions")[1]
+        assert shop.sql("SELECT count(done) > 0, count(statement) FROM sys.deletions") == [[1, 0]]

@@ -130,7 +130,7 @@ query::ServerTable shards_table(cluster::ReadShards shards) {
 
 query::ServerTable deletions_table(std::function<std::shared_ptr<const apply::ObjectMap>()> objects,
                                    cluster::ReadState state) {
-    return {
+    query::ServerTable table{
         "sys.deletions", query::RowsFrom::every_shard,
         query::typed_columns("id TEXT, time TIMESTAMP, key TEXT, relation TEXT, statement TEXT, deleted INTEGER, "
                              "node TEXT, done BOOLEAN, to_do TEXT"),
@@ -152,6 +152,16 @@ query::ServerTable deletions_table(std::function<std::shared_ptr<const apply::Ob
             }
             return rows;
         }};
+    // A flow with a name in the scope may read other streams, so a limited key sees only how far the nodes are.
+    table.rows_within = [all = table.rows](const sql::StreamScope& scope) {
+        constexpr std::size_t key = 2, relation = 3, statement = 4, deleted = 5;
+        Rows rows = all();
+        std::erase_if(rows, [&](const std::vector<query::OwnedValue>& row) { return !scope.has(row[relation].text); });
+        for (auto& row : rows)
+            row[key] = row[statement] = row[deleted] = text_or_null("");
+        return rows;
+    };
+    return table;
 }
 
 query::ServerTable metrics_table(const obs::Metrics& metrics) {
