@@ -25,7 +25,7 @@ std::string Report::encode() const {
     std::string bytes;
     MessageWriter out(bytes);
     report_fields(out, *this);
-    if (scrub == shard::ScrubState() && history.epochs.empty()) return bytes;
+    if (scrub == shard::ScrubState() && history == log::History()) return bytes;
     scrub.encode(out);
     history.encode(out);
     return bytes;

@@ -42,6 +42,12 @@ TEST_CASE("report: every field arrives, and fields of a later version are ignore
     }
 }
 
+TEST_CASE("report: a history without epochs keeps its other fields") {
+    Report report;
+    report.history.end = weir::LogIndex(7);
+    CHECK(weir::test::ok(Report::decode(report.encode())) == report);
+}
+
 TEST_CASE("report: one that is cut, or has an unknown phase, is corrupt") {
     std::string bytes = full_report().encode();
     for (std::size_t size = 0; size < bytes.size(); size++) {
