@@ -1,318 +1,259 @@
 #!/usr/bin/python3
-"""Three nodes with every feature in use, and kills: the counts must be exact, and memory and open files stay level.
+"""Two shards with every feature in use, kills and flipped bits: exact answers, and level memory and open files.
 
 usage: soak.py path/to/weir [MINUTES [RATE]]
 
-The default is 60 minutes, with 100 events per second through each of eight ways in. Every few minutes n1 or n2 is
-killed, mostly as the leader. n3 is never killed and leads for the rest of the time, so a leak shows there: its last
-quarter is compared with its second. Needs Debian's postgresql, redis-server, python3-confluent-kafka and
-python3-pymongo, and `mongod` in PATH.
+The default is 60 minutes, with 100 events per second through each way in; soak_load.py has the clients. The shards
+take turns: a leader or a follower is killed, and bits are flipped in one node at a time. The last node of each shard is
+left alone and leads for the rest of the time, so a leak shows there: its last quarter is compared with its second.
+A failed check does not stop the run, and the nodes' data and logs are then kept. Needs Debian's postgresql,
+redis-server, python3-confluent-kafka, python3-psycopg and python3-pymongo, and `mongod` in PATH.
 """
-import concurrent.futures
+import collections
 import contextlib
 import glob
-import gzip
 import hashlib
-import http.client
 import itertools
-import json
 import os
+import random
 import re
-import secrets
 import shutil
-import socket
 import statistics
-import struct
 import subprocess
 import sys
 import tempfile
 import threading
 import time
-
-import confluent_kafka
+import traceback
+from collections.abc import Callable, Iterator
 
 TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path[:0] = os.path.join(TESTS, "system"), os.path.join(TESTS, "interop")
 import harness  # noqa: E402
 from connectors import Mongo  # noqa: E402
-from targets import PostgresTarget, Receiver, Redis, becomes, settings  # noqa: E402
-from three_nodes import PATIENCE, Cluster, reserve_port  # noqa: E402
+from sharded import Sharded  # noqa: E402
+from soak_load import KEY, OPS_KEY, PATIENCE, Load, becomes  # noqa: E402
+from targets import Receiver, Redis, settings  # noqa: E402
+from test_damage import flip  # noqa: E402
+from test_mirrors import LogicalPostgres  # noqa: E402
+from three_nodes import Node, reserve_port  # noqa: E402
 
-KEY = secrets.token_hex(16)
-AVRO = json.dumps({"type": "record", "name": "Order", "fields": [{"name": "n", "type": "long"}]})
-BROKEN = (OSError, http.client.HTTPException)
-
-# Each of these streams gets every number n once. Events, ids and windows expire within the first quarter of an hour.
-FED = ["clicks", "imports", "logs", "documents", "points", "lines", "orders", "drops"]
-ONCE = "DEDUP KEY (n) WITHIN 5m"
-TIMED = f"ts TIMESTAMP, EVENT TIME ts DELAY 5s IDLE AFTER 10s, {ONCE}"
-PIPELINE = f"""
-CREATE STREAM clicks (n INTEGER CHECK (n >= 0), user INTEGER, {TIMED}) PARTITIONS 4 BY user RETAIN 10m;
-CREATE STREAM imports (n INTEGER) RETAIN 10m;
-CREATE STREAM logs (n INTEGER FROM '$.attributes.n', {ONCE}) RETAIN 10m;
-CREATE STREAM documents (n INTEGER, {ONCE}) RETAIN 10m;
-CREATE STREAM points (n INTEGER FROM '$.fields.n', {ONCE}) RETAIN 10m;
-CREATE STREAM lines (n INTEGER, {TIMED}) RETAIN 10m;
-CREATE STREAM orders (n INTEGER) PARTITIONS 2 RETAIN 10m SCHEMA 'orders-value';
-CREATE STREAM drops (n INTEGER) RETAIN 10m;
-CREATE STREAM copies (n INTEGER) RETAIN 10m;
-CREATE STREAM echoes (n INTEGER, {ONCE}) RETAIN 10m;
-CREATE STREAM otel_traces (name TEXT) RETAIN 10m;
-CREATE STREAM syslog (message TEXT) RETAIN 10m;
-CREATE TABLE users (id INTEGER PRIMARY KEY, tier INTEGER);
-CREATE STREAM enriched AS SELECT c.n, u.tier FROM clicks c LEFT JOIN users u ON u.id = c.user;
-CREATE STREAM rare AS SELECT n FROM clicks WHERE n % 100 = 0;
-CREATE STREAM pairs AS SELECT c.n FROM clicks c JOIN lines l ON l.n = c.n AND l.ts BETWEEN c.ts AND c.ts LATENESS 2m;
-CREATE MATERIALIZED VIEW by_user AS SELECT user, count(*) AS events FROM clicks GROUP BY user;
-CREATE MATERIALIZED VIEW hops AS SELECT window_start, count(DISTINCT user) AS users, approx_quantile(n, 0.9) AS p90
-  FROM HOP(clicks, 1m, 10s) GROUP BY window_start LATENESS 1m KEEP 5m;
-CREATE MATERIALIZED VIEW visits AS SELECT window_start, user, count(*) AS events
-  FROM SESSION(clicks, 2s) GROUP BY window_start, user LATENESS 1m KEEP 5m;
-CREATE SOURCE files FROM lake('in/*.csv') INTO drops;
-CREATE SOURCE from_kafka FROM broker('imports') INTO copies FROM BEGINNING;
-CREATE SINK to_kafka FROM imports INTO broker('echoes');
-CREATE SINK to_mongodb FROM rare INTO mongodb('rare');
-CREATE SINK to_postgres FROM enriched INTO postgres('enriched');
-CREATE SINK to_redis FROM by_user INTO redis('user');
-CREATE SINK to_webhook FROM rare INTO hook;
-CREATE SINK to_iceberg FROM orders INTO lake('orders') FORMAT ICEBERG EVERY 10s;
-CREATE ALERT flapping AS SELECT events FROM clicks_total WHERE events / 1000 % 2 = 1 TO ops
-"""
-COUNTED = FED + ["enriched", "pairs", "copies", "echoes"]
-TOTALS = "".join(f"CREATE MATERIALIZED VIEW {name}_total AS SELECT count(*) AS events, sum(n) AS total FROM {name};"
-                 for name in COUNTED)
-QUERIES = ["SELECT user, count(*) FROM clicks GROUP BY 1", "SELECT * FROM hops ORDER BY window_start DESC LIMIT 5",
-           "SELECT tier, count(*) FROM clicks JOIN users ON id = user GROUP BY 1", "SELECT max(n) FROM orders",
-           "SELECT * FROM sys.fields", "SELECT * FROM sys.group_offsets", "SELECT count(*) FROM sys.audit"]
-UNBALANCED = "SELECT stream FROM sys.counters WHERE received <> stored + duplicate + dead_lettered + refused"
+# The files of each kind, below a data directory. Only the first two kinds are flipped while the node runs.
+FILES = {"sealed segment": "shards/*/streams/*/p*/*.log*", "index": "shards/*/streams/*/p*/*.idx",
+         "newest segment": "shards/*/streams/*/p*/*.log", "WAL": "wal/*.wal", "view.db": "shards/*/view.db",
+         "journal": "shards/*/streams/*/journal/*", "dedup ids": "shards/*/streams/*/dedup/*"}
+HEALING = r"damage_found|file_healed|copy_installed|dedup_run_mended"
 
 
-def ndjson(events):
-    return "".join(json.dumps(event) + "\n" for event in events).encode()
+def read(path: str, start: int = 0, size: int = -1) -> bytes:
+    with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
+        file.seek(start)
+        return file.read(size)
+    return b""
 
 
-def varint(n):
-    return bytes([n]) if n < 128 else bytes([n & 127 | 128]) + varint(n >> 7)
+def choose_byte(node: Node, kind: str) -> tuple[str, int] | None:
+    """In the newest file of that kind in some folder, away from the zeros of unused space."""
+    folders = collections.defaultdict(list)
+    for path in sorted(glob.glob(f"{node.dir}/{FILES[kind]}")):
+        folders[os.path.dirname(path)].append(path)
+    age = 2 if kind in ("sealed segment", "index") else 1
+    paths = [files[-age] for files in folders.values() if len(files) >= age]
+    for path in random.sample(paths, len(paths)):
+        content = read(path).rstrip(b"\0")
+        for at in random.sample(range(len(content)), min(len(content), 20)):
+            if content[at]:
+                return path, at
+    return None
 
 
 class Soak:
-    def __init__(self, cluster, lake, seconds, rate):
-        self.cluster, self.lake, self.seconds, self.rate = cluster, lake, seconds, rate
-        self.count = seconds * rate
-        self.has_failed = threading.Event()
-        self.turn = itertools.count()
-        self.samples = []  # of n3: bytes, open files
-        self.kills = 0
+    def __init__(self, cluster: Sharded, load: Load) -> None:
+        self.cluster, self.load = cluster, load
         self.began = time.time()
-        self.kafka = {"bootstrap.servers": ",".join(f"127.0.0.1:{node.kafka_port}" for node in cluster.nodes),
-                      "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.username": "soak",
-                      "sasl.password": KEY, "log_level": 0}
+        self.failures = 0
+        self.faults: collections.Counter[str] = collections.Counter()
+        self.samples: dict[Node, list[tuple[int, int]]] = {shard[-1]: [] for shard in cluster.shards}  # KiB, files
+        self.processes = threading.Lock()  # held while a node is down on purpose
 
-    def ticks(self):
-        """Once a second: the next numbers, and their time."""
-        for second in range(self.seconds):
-            if self.has_failed.wait(max(0, self.began + second - time.time())):
+    def say(self, text: str) -> None:
+        print(f"{time.strftime('%T', time.gmtime())} {time.time() - self.began:5.0f} s: {text}", flush=True)
+
+    @contextlib.contextmanager
+    def noting(self, what: str) -> Iterator[None]:
+        try:
+            yield
+        except Exception:
+            self.failures += 1
+            self.say(f"FAILED {what}\n{traceback.format_exc(limit=-3, chain=False)}")
+
+    def repeat(self, job: Callable[[range, int], None], step: int) -> None:
+        seconds, rate = self.load.seconds, self.load.rate
+        for second in range(0, seconds, step):
+            time.sleep(max(0, self.began + second - time.time()))
+            with self.noting(job.__name__):
+                job(range(second * rate, min(second + step, seconds) * rate), int(self.began + second) * 1000)
+
+    def once(self, job: Callable[[], None]) -> None:
+        with self.noting(job.__name__):
+            job()
+
+    def restart_ended_nodes(self) -> None:
+        """As a service manager does. Only damage may end a node."""
+        while not self.load.is_over.wait(1):
+            with self.processes:
+                for node in self.cluster.nodes:
+                    if not node.is_running():
+                        with self.noting(f"{node.name} ended with {node.process.returncode}"):
+                            assert node.process.returncode == 74 and self.load.is_damaged, node.output()[-2000:]
+                        node.start()
+
+    def sample(self, _numbers: range, _ts: int) -> None:
+        for node, samples in self.samples.items():
+            memory = re.findall(rb"RssAnon:\s+(\d+)", read(f"/proc/{node.process.pid}/status"))
+            samples.append((int(memory[0]), len(os.listdir(f"/proc/{node.process.pid}/fd"))))
+
+    def wait_until_well(self) -> None:
+        def problems() -> list[object]:
+            states = {node.name: node.is_ready() and node.state() for node in self.cluster.nodes}
+            return [name for name, state in states.items() if not state] or [
+                one for state in states.values() for one in state["nodes"] if "problem" in one or not one["voter"]]
+        becomes(problems, [], "nodes that are not well")
+
+    def make_leader(self, node: Node) -> None:
+        becomes(lambda: node.request("POST", f"/v1/cluster/nodes/{node.name}/lead")[0], 200, f"{node.name} leads")
+
+    def damage(self, node: Node, kind: str) -> Callable[[], None]:
+        """Flips a bit. Returns the function that waits until the node has healed."""
+        if not (chosen := choose_byte(node, kind)):
+            return self.wait_until_well
+        path, at = chosen
+        log_start, self.load.is_damaged = os.path.getsize(node.log_path), True
+        with contextlib.suppress(FileNotFoundError):  # it was just compressed or rewritten
+            flip(path, at)
+        around = (path, max(0, at - 32), 64)
+        damaged = read(*around)
+
+        def is_clean() -> bool:
+            self.wait_until_well()
+            start = os.path.getsize(node.log_path)
+            self.load.command("node", "scrub", node=node)
+            becomes(lambda: bool(re.search(b"scrub_f|copy_installed|ready in", read(node.log_path, start))), True,
+                    f"the scrub of {node.name} ends")
+            return bool(re.search(rb"scrub_finished.*damaged=0", read(node.log_path, start)))
+
+        def heal() -> None:
+            becomes(is_clean, True, f"{node.name} has healed {path}")
+            self.load.is_damaged = False
+            how = sorted(set(re.findall(HEALING, read(node.log_path, log_start).decode(errors="replace"))))
+            is_there = bool(damaged) and read(*around) == damaged
+            self.faults["flips, " + ("healed" if how else "in unused space" if is_there else "overwritten")] += 1
+            self.say(f"{node.name}, {kind}, byte {at} of {os.path.relpath(path, node.dir)}: {how}"
+                     + (", still flipped" if is_there else ""))
+            assert not is_there or kind in ("WAL", "view.db"), "the scrub has missed it"
+        return heal
+
+    def kill(self, node: Node, leads: bool, kind: str | None, pause: float) -> None:
+        if leads:
+            self.make_leader(node)
+            time.sleep(pause)
+        with self.processes:
+            node.kill()
+            self.faults[f"kills of a {'leader' if leads else 'follower'}"] += 1
+            self.say(f"killed {node.name}, a {'leader' if leads else 'follower'}")
+            recover = self.damage(node, kind) if kind else self.wait_until_well
+            time.sleep(pause)
+            node.start()
+        recover()
+
+    def back_up(self) -> None:
+        self.load.change("CREATE MATERIALIZED VIEW passing AS SELECT user, max(n) AS n FROM clicks GROUP BY user")
+        backup = f"{self.load.lake}/backup"
+        try:
+            for verb in "create", "verify":
+                self.load.command("backup", verb, backup)
+        finally:
+            shutil.rmtree(backup, ignore_errors=True)
+            self.load.sql("DROP VIEW IF EXISTS passing")
+
+    def disturb(self) -> None:
+        period = min(100, self.load.seconds / 6)
+        live, stored = itertools.cycle(list(FILES)[:2]), itertools.cycle([*list(FILES)[2:], None, None])
+        for turn in itertools.count(1):
+            time.sleep(max(period / 3, self.began + turn * period - time.time()))
+            if time.time() + period / 2 > self.began + self.load.seconds:
                 return
-            yield range(second * self.rate, (second + 1) * self.rate), int(self.began + second) * 1000
+            *victims, steady = self.cluster.shards[turn % 2]
+            random.shuffle(victims)
+            with self.noting("a fault"):
+                self.wait_until_well()
+                self.kill(victims[0], turn % 3 != 0, next(stored), period / 10)
+                if turn % 5 == 0:
+                    self.make_leader(victims[1])
+                self.damage(victims[1], next(live) if turn % 3 else "sealed segment")()
+                self.make_leader(steady)
+                if turn % 4 == 1:
+                    self.back_up()
+            self.say("; ".join(f"{node.name} has {samples[-1][0] >> 10} MiB, {samples[-1][1]} files"
+                               for node, samples in self.samples.items()))
 
-    def on_any_node(self, attempt):
-        """Until the attempt returns something."""
-        end, last = time.monotonic() + PATIENCE, None
-        while time.monotonic() < end:
-            try:
-                return attempt(self.cluster.nodes[next(self.turn) % 3])
-            except BROKEN as error:
-                last = error
-                time.sleep(0.1)
-        raise AssertionError(f"no node answers: {last!r}")
+    def check_level(self) -> None:
+        growing = []
+        for node, samples in self.samples.items():
+            size = len(samples) // 4
+            memory, files = ([statistics.median(column[at * size:(at + 1) * size]) for at in range(4)]
+                             for column in zip(*samples))
+            self.say(f"{node.name}, by quarter: {[round(kib / 1024) for kib in memory]} MiB, {files} open files")
+            if memory[3] > memory[1] * 1.1 + 16 * 1024 or files[3] > files[1] * 1.1 + 16:
+                growing.append(node.name)
+        assert not growing, f"memory or open files grow on {growing}"
 
-    def post(self, path, body, kind="application/x-ndjson", **headers):
-        headers = {"Content-Type": kind, **{name.replace("_", "-"): value for name, value in headers.items()}}
+    def check_files(self) -> None:
+        for node in self.cluster.nodes:
+            node.stop()
+        for node in self.cluster.nodes:
+            with self.noting(f"weir doctor on {node.name}"):
+                doctor = subprocess.run([harness.WEIR, "doctor", "--data", node.dir], capture_output=True, text=True)
+                assert doctor.returncode == 0, (doctor.stdout + doctor.stderr)[-4000:]
 
-        def attempt(node):
-            status, answer_headers, answer = node.request("POST", path, body, headers)
-            if status == 504 or "retry-after" in answer_headers:
-                raise ConnectionError(answer)
-            assert status < 300, (node.name, path, body[:100], status, answer)
-            return answer
-        return self.on_any_node(attempt)
+    def run(self) -> None:
+        def start(target: Callable[..., None], *arguments: object) -> threading.Thread:
+            thread = threading.Thread(target=target, args=arguments, daemon=True)
+            thread.start()
+            return thread
 
-    def sql(self, statement):
-        return json.loads(self.post("/v1/sql", statement, "text/plain"))["rows"]
-
-    def send_native(self):
-        for numbers, ts in self.ticks():
-            clicks = [{"n": n, "user": n * n % 997, "ts": ts, "agent": "x" * 150} for n in numbers]
-            body = gzip.compress(ndjson([*clicks, clicks[0], {"n": -1, "ts": ts}]))  # a duplicate and a dead letter
-            self.post("/v1/streams/clicks/events", body, Content_Encoding="gzip")
-            self.post("/v1/streams/users/events", ndjson({"id": n % 997, "tier": n % 3} for n in numbers[::20]))
-            table = "n\n" + "".join(f"{n}\n" for n in numbers)
-            self.post("/v1/streams/imports/events", table, "text/csv", Idempotency_Key=str(ts))
-
-    def send_dialects(self):
-        for numbers, ts in self.ticks():
-            records = [{"attributes": [{"key": "n", "value": {"intValue": n}}]} for n in numbers]
-            body = json.dumps({"resourceLogs": [{"scopeLogs": [{"logRecords": records}]}]})
-            self.post("/v1/logs", body, "application/json", Weir_Stream="logs")
-            self.post("/es/documents/_bulk", ndjson(line for n in numbers for line in ({"index": {}}, {"n": n})))
-            self.post("/write?db=points&precision=ms", "".join(f"m n={n}i {ts}\n" for n in numbers), "text/plain")
-
-    def send_lines(self):
-        for numbers, ts in self.ticks():
-            def attempt(node):
-                with socket.create_connection(("127.0.0.1", node.lines_port), PATIENCE) as connection:
-                    connection.sendall(ndjson({"n": n, "ts": ts} for n in numbers))
-                    connection.shutdown(socket.SHUT_WR)
-                    if b'{"received":%d}' % len(numbers) not in connection.makefile("rb").read():
-                        raise ConnectionError("not all lines were acknowledged")
-                with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", node.syslog_port)) as log:
-                    log.sendall(b"<13>1 - host soak - - - a second has passed\n")
-            self.on_any_node(attempt)
-
-    def send_files(self):
-        waiting = []
-        for numbers, ts in self.ticks():
-            waiting += numbers
-            if len(waiting) >= 10 * self.rate or numbers.stop == self.count:
-                with open(f"{self.lake}/in/{ts}.csv", "w") as file:
-                    file.write("n\n" + "".join(f"{n}\n" for n in waiting))
-                waiting = []
-
-    def produce(self):
-        """The stream has no DEDUP KEY, so only the idempotent producer keeps it exact."""
-        schema = json.loads(self.post("/registry/subjects/orders-value", json.dumps({"schema": AVRO}),
-                                      "application/json"))["id"]
-        producer = confluent_kafka.Producer({**self.kafka, "enable.idempotence": True, "compression.type": "lz4"})
-        for numbers, _ in self.ticks():
-            for n in numbers:
-                producer.produce("orders", struct.pack(">bI", 0, schema) + varint(2 * n), str(n))
-            producer.poll(0)
-        assert producer.flush(PATIENCE) == 0, "records were not acknowledged"
-
-    def is_in_time(self):
-        assert time.time() < self.began + self.seconds + 3 * PATIENCE, "a reader has not seen all events"
-        return not self.has_failed.is_set()
-
-    def consume(self):
-        consumer = confluent_kafka.Consumer({**self.kafka, "group.id": "soak", "auto.offset.reset": "earliest"})
-        consumer.subscribe(["orders"])
-        seen = bytearray(self.count)
-        while 0 in seen and self.is_in_time():
-            for record in consumer.consume(10_000, 0.5):
-                if not record.error():
-                    seen[int(record.key())] = 1
-        consumer.close()
-
-    def follow(self):
-        """A tail that continues on the next node must neither miss nor repeat an event."""
-        cursor, wanted = "beginning", set(range(0, self.count, 100))
-        for node in itertools.cycle(self.cluster.nodes):
-            if not wanted or not self.is_in_time():
-                return
-            connection = http.client.HTTPConnection("127.0.0.1", node.port, timeout=10)
-            with contextlib.suppress(*BROKEN), contextlib.closing(connection):
-                connection.request("GET", f"/v1/streams/rare/tail?from={cursor}", headers=node.headers)
-                message = b""
-                for line in connection.getresponse():
-                    message += line
-                    if line == b"\n":
-                        for n in re.findall(rb'"n":(\d+)', message):
-                            wanted.remove(int(n))
-                        cursor = ([cursor] + re.findall(r"^id: ?(\S+)", message.decode(), re.M))[-1]
-                        message = b""
-                        if not wanted or self.has_failed.is_set():
-                            break
-            time.sleep(0.1)
-
-    def ask(self):
-        for query, _ in zip(itertools.cycle(QUERIES), self.ticks()):
-            self.sql(query)
-            assert self.sql(UNBALANCED) == [], "counters do not add up"
-
-    def sample(self):
-        steady = self.cluster.nodes[2]
-        for _ in self.ticks():
-            assert steady.is_running(), f"n3 ended with {steady.process.returncode}"
-            with open(f"/proc/{steady.process.pid}/status") as status:
-                memory = int(re.search(r"RssAnon:\s+(\d+)", status.read())[1]) << 10
-            self.samples.append((memory, len(os.listdir(f"/proc/{steady.process.pid}/fd"))))
-
-    def disturb(self):
-        *victims, steady = self.cluster.nodes
-        pause = min(180, self.seconds / 4)
-        while time.time() + 1.5 * pause < self.began + self.seconds and not self.has_failed.wait(pause):
-            victim = victims[self.kills % 2]
-            if self.kills % 3 < 2:
-                self.cluster.make_leader(victim)
-                time.sleep(pause / 10)
-            assert all(node.is_running() for node in victims), "a node has ended by itself"
-            victim.kill()
-            self.kills += 1
-            time.sleep(pause / 10)
-            self.cluster.start()
-            self.cluster.make_leader(steady)
-            steady.sql("CREATE MATERIALIZED VIEW passing AS SELECT user, max(n) AS n FROM clicks GROUP BY user")
-            for words in ("create", f"{self.lake}/backup"), ("verify", f"{self.lake}/backup"):
-                steady.command("backup", *words)
-            shutil.rmtree(f"{self.lake}/backup")
-            self.sql("DROP VIEW IF EXISTS passing")
-            memory, files = self.samples[-1]
-            print(f"{time.time() - self.began:5.0f} s: killed {victim.name}; n3 has {memory >> 20} MiB, {files} files",
-                  flush=True)
-
-    def run(self):
-        jobs = (self.send_native, self.send_dialects, self.send_lines, self.send_files, self.produce, self.consume,
-                self.follow, self.ask, self.sample, self.disturb)
-        with concurrent.futures.ThreadPoolExecutor(len(jobs)) as pool:
-            try:
-                for done in concurrent.futures.as_completed([pool.submit(job) for job in jobs]):
-                    done.result()
-            finally:
-                self.has_failed.set()
-
-    def check(self, postgres, redis, mongo, hook, ops):
-        count, total = self.count, sum(range(self.count))
-        for name in COUNTED:
-            becomes(lambda: self.cluster.same_rows(f"SELECT * FROM {name}_total"), [[count, total]], name)
-        self.cluster.same_rows("SELECT * FROM sys.counters WHERE stream NOT IN ('syslog', 'otel_traces') ORDER BY 1")
-        self.cluster.same_rows("SELECT * FROM users ORDER BY 1")
-        assert self.sql("SELECT count(*) > 0 FROM otel_traces") == [[1]], "no trace"
-        assert self.sql(UNBALANCED) == [] and self.sql("SELECT name FROM sys.views WHERE state <> 'live'") == []
-        [counters] = self.sql("SELECT duplicate, dead_lettered FROM sys.counters WHERE stream = 'clicks'")
-        assert min(counters) >= self.seconds, counters
-        becomes(lambda: postgres.rows("SELECT count(*), sum(n) FROM enriched"), [f"{count}|{total}"], "PostgreSQL")
-        script = "local n = 0 for _, k in ipairs(redis.call('KEYS', 'user:*')) do " \
-                 "n = n + redis.call('HGET', k, 'events') end return n"
-        becomes(lambda: redis.ask("EVAL", script, "0"), count, "Redis")
-        becomes(hook.numbers, list(range(0, count, 100)), "the webhook")
-        becomes(lambda: sorted(row["n"] for row in mongo.database.rare.find()), list(range(0, count, 100)), "MongoDB")
-        becomes(self.iceberg_rows, count, "Iceberg")
-        assert count < 3000 or any(json.loads(body)["alert"] == "flapping" for _, body in ops.messages), "no alert"
-
-    def iceberg_rows(self):
-        newest = max(glob.glob(f"{self.lake}/orders/metadata/v*.json"), key=lambda p: int(re.findall(r"\d+", p)[-1]))
-        with open(newest) as file:
-            return int(json.load(file)["snapshots"][-1]["summary"]["total-records"])
-
-    def is_level(self):
-        quarter = len(self.samples) // 4
-        early, late = ([statistics.median(column) for column in zip(*part)]
-                       for part in (self.samples[quarter:2 * quarter], self.samples[-quarter:]))
-        print(f"n3, second and last quarter: {early[0] / 2**20:.0f} and {late[0] / 2**20:.0f} MiB, "
-              f"{early[1]:.0f} and {late[1]:.0f} open files")
-        return late[0] <= early[0] * 1.1 + (16 << 20) and late[1] <= early[1] * 1.1 + 16
+        load = self.load
+        readers = [start(self.once, job) for job in (*load.readers, self.restart_ended_nodes)]
+        for thread in [start(self.once, self.disturb), start(self.repeat, self.sample, 1),
+                       *(start(self.repeat, job, step) for job, step in load.jobs.items())]:
+            thread.join()
+        for check in (load.check_totals, load.check_counters, load.check_views, load.check_mirror,
+                      load.check_compaction, load.check_refused_rows, load.check_sinks, load.check_spill,
+                      load.check_erasure, self.check_level):
+            self.once(check)
+        with self.noting("the readers"):
+            becomes(lambda: [thread.is_alive() for thread in readers[:-1]], [False] * len(load.readers), "unfinished")
+        load.is_over.set()
+        for thread in readers:
+            thread.join(PATIENCE)
+        self.once(self.check_files)
+        logs = b"".join(read(node.log_path) for node in self.cluster.nodes).decode(errors="replace")
+        logged = collections.Counter(re.findall(r"(?im)^\S+ (?:warn\w*|error) +(\w+)", logs))
+        self.say(f"{load.count} events through each way in\nfaults: {dict(self.faults)}\n"
+                 f"retries: {dict(load.retries)}\nwarnings and errors in the logs: {dict(logged)}")
 
 
-def add_listeners(node):
-    node.held += [reserve_port() for _ in range(3)]
-    node.kafka_port, node.lines_port, node.syslog_port = (held.getsockname()[1] for held in node.held[-3:])
-    node.extra = ["--kafka", f"127.0.0.1:{node.kafka_port}"]
+def add_listeners(node: Node) -> None:
+    node.held += [reserve_port() for _ in range(4)]
+    node.kafka_port, node.postgres_port, node.lines_port, node.syslog_port = (
+        held.getsockname()[1] for held in node.held[-4:])
+    node.extra += ["--kafka", f"127.0.0.1:{node.kafka_port}", "--postgres", f"127.0.0.1:{node.postgres_port}"]
     node.env["WEIR_TCP_LISTENERS"] = (
         f'[{{ address = "127.0.0.1:{node.lines_port}", stream = "lines" }}, '
         f'{{ address = "127.0.0.1:{node.syslog_port}", stream = "syslog", format = "syslog" }}]')
 
 
-def main():
+def main() -> int:
     if len(sys.argv) not in (2, 3, 4):
         print(__doc__, file=sys.stderr)
         return 2
@@ -320,39 +261,38 @@ def main():
     seconds = round(60 * float(sys.argv[2])) if len(sys.argv) > 2 else 3600
     rate = int(sys.argv[3]) if len(sys.argv) > 3 else 100
     os.environ["WEIR_API_KEY"] = KEY
-    with tempfile.TemporaryDirectory(prefix="weir-soak-") as lake, PostgresTarget() as postgres, Redis() as redis, \
-            Mongo() as mongo, Receiver() as hook, Receiver() as ops:
-        os.mkdir(f"{lake}/in")
-        config = f"{lake}/weir.toml"
-        with open(config, "w") as file:
-            file.write(f'alerts.to = "ops"\naudit.reads = true\ntraces = {{ to = "otel", one_in = 10 }}\n'
-                       f'cluster.secret_file = "{lake}/otel.secret"\nauth.keys = [{{ name = "soak", role = "admin", '
-                       f'sha256 = "{hashlib.sha256(KEY.encode()).hexdigest()}", events_per_second = {50 * rate} }}]\n')
-        with Cluster({"WEIR_CONFIG": config}, {"Authorization": f"Bearer {KEY}"}) as cluster:
-            steady = cluster.nodes[2]
-            for node in cluster.nodes:
-                add_listeners(node)
-            # The cluster is its own Kafka and its own collector of traces, and its one key is also its secret.
-            env = settings(lake, postgres=postgres.url, redis=redis.url, mongodb=mongo.url, hook=hook.url, ops=ops.url,
-                           lake=f"file://{lake}", broker=(f"kafka://soak@127.0.0.1:{steady.kafka_port}", KEY),
-                           otel=(f"http://127.0.0.1:{steady.port}", KEY))
-            for node in cluster.nodes:
-                node.env.update(env)
-            cluster.start()
-            cluster.make_leader(steady)
-            assert steady.cli("schema", "register", "orders-value", "-", "--type", "avro", input=AVRO.encode()).stdout
-            steady.command("sql", PIPELINE.replace("CREATE SOURCE", TOTALS + "CREATE SOURCE", 1))
-            soak = Soak(cluster, lake, seconds, rate)
-            soak.run()
-            soak.check(postgres, redis, mongo, hook, ops)
-            for node in cluster.nodes:
-                node.stop()
-                doctor = subprocess.run([harness.WEIR, "doctor", "--data", node.dir], capture_output=True, text=True)
-                assert doctor.returncode == 0, doctor.stdout + doctor.stderr
-    print(f"{soak.count} events through each of {len(FED)} ways in, {soak.kills} kills: all counts are exact")
-    is_level = soak.is_level()
-    print("passed" if is_level else "FAILED: memory or open files grow")
-    return 0 if is_level else 1
+    with contextlib.ExitStack() as stack:
+        lake = stack.enter_context(tempfile.TemporaryDirectory(prefix="weir-soak-"))
+        others = {name: stack.enter_context(kind()) for name, kind in dict(
+            postgres=LogicalPostgres, redis=Redis, mongodb=Mongo, hook=Receiver, ops=Receiver).items()}
+        with open(f"{lake}/weir.toml", "w") as file:
+            file.write('alerts.to = "ops"\naudit.reads = true\ntraces = { to = "otel", one_in = 10 }\n'
+                       f'limits.query_memory = "128MiB"\ncluster.secret_file = "{lake}/otel.secret"\n'
+                       f'auth.keys = [{{ name = "soak", role = "admin", events_per_second = {500 * rate}, '
+                       f'sha256 = "{hashlib.sha256(KEY.encode()).hexdigest()}" }}, {{ name = "ops", role = "admin", '
+                       f'sha256 = "{hashlib.sha256(OPS_KEY.encode()).hexdigest()}" }}]\n')
+        cluster = stack.enter_context(Sharded((3, 3), prepare=add_listeners, env={"WEIR_CONFIG": f"{lake}/weir.toml"},
+                                              headers={"Authorization": f"Bearer {KEY}"}))
+        # The cluster is its own Kafka and its own collector of traces, and its first key is also its secret.
+        own = cluster.nodes[-1]
+        cluster.env.update(settings(lake, lake=f"file://{lake}", otel=(f"http://127.0.0.1:{own.port}", KEY),
+                                    broker=(f"kafka://soak@127.0.0.1:{own.kafka_port}", KEY),
+                                    **{name: other.url for name, other in others.items()}))
+        for node in cluster.nodes:
+            node.env.update(cluster.env)
+        cluster.start()
+        load = Load(cluster, lake, others, seconds, rate)
+        load.create()
+        soak = Soak(cluster, load)
+        for node in soak.samples:
+            soak.make_leader(node)
+        soak.run()
+        if soak.failures:
+            os.rename(cluster.folder, cluster.folder + "-failed")
+            print(f"FAILED {soak.failures} checks; data and logs are in {cluster.folder}-failed")
+            return 1
+    print("passed")
+    return 0
 
 
 if __name__ == "__main__":
