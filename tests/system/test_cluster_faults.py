@@ -74,6 +74,25 @@ def test_cluster_links_are_cut():
         load.check()
 
 
+def test_cluster_a_node_that_is_behind_inserts_no_part_of_a_query() -> None:
+    with Cluster() as cluster:
+        cluster.start()
+        for name in "source", "target":
+            cluster.leader().sql(f"CREATE STREAM {name} (n INTEGER)")
+        cluster.restart_behind_proxies()
+        leader, follower, other = cluster.roles()
+        cluster.same_rows("SELECT count(*) FROM source, target")
+        inserts = "INSERT INTO target SELECT n FROM source", "INSERT INTO target SELECT * FROM source"
+        with cluster.cut(follower, leader, other):
+            assert leader.post("source", '{"n":1}\n' * 10)[1]["accepted"] == 10
+            for insert in inserts:
+                status, _, body = follower.sql_answer(insert)
+                assert status == 503 and b"nothing was inserted" in body, body
+        cluster.wait_until_whole()
+        assert cluster.same_rows("SELECT count(*) FROM source") == [[10]]
+        assert [follower.sql(insert) for insert in inserts] == [[[10]], [[10]]]
+
+
 def test_cluster_a_minority_reads_and_says_who_is_missing():
     with Cluster(with_faults=True) as cluster:
         cluster.start()

@@ -45,7 +45,7 @@ class RowTaker final : public query::ResultSink {
         return true;
     }
     bool row(const std::vector<Value>& values) override {
-        status = take_(values);
+        if (status) status = take_(values);
         return status.has_value();
     }
     bool part(const query::RowPart& part) override {
@@ -222,6 +222,13 @@ class Inserter {
         const bool is_page = purpose != Purpose::own_query;
         Request request = run_.request;
         request.on_read = nullptr;
+        // A query that is behind would leave out events. A copy's pages are within what its first look has seen.
+        if (purpose != Purpose::page && !sql::same_word(sql::next_token(text, 0).text, "VALUES"))
+            request.on_read = [&rows](const Freshness& freshness, std::int64_t) {
+                if (freshness.is_current()) return;
+                rows.status = Error{Errc::recovering,
+                                    "this node is behind; nothing was inserted: send it again, or to another node"};
+            };
         request.may_pass = false;
         request.rows_max = INT32_MAX;
         if (purpose == Purpose::look) request.parameters.clear();
