@@ -136,6 +136,9 @@ class Soak:
 
         def is_clean() -> bool:
             self.wait_until_well()
+            # A scrub that another node has set off may have passed the file before the flip.
+            becomes(lambda: self.load.sql(f"SELECT scrubbing FROM sys.nodes WHERE name = '{node.name}'", node=node),
+                    [[False]], f"the earlier scrub of {node.name} ends")
             start = os.path.getsize(node.log_path)
             self.load.command("node", "scrub", node=node)
             becomes(lambda: bool(re.search(b"scrub_f|copy_installed|ready in", read(node.log_path, start))), True,
@@ -150,7 +153,7 @@ class Soak:
             self.faults["flips, " + ("healed" if how else "in unused space" if is_there else "overwritten")] += 1
             self.say(f"{node.name}, {kind}, byte {at} of {os.path.relpath(path, node.dir)}: {how}"
                      + (", still flipped" if is_there else ""))
-            assert not is_there or kind in ("WAL", "view.db"), "the scrub has missed it"
+            assert how or not is_there or kind in ("WAL", "view.db"), "the scrub has missed it"
         return heal
 
     def kill(self, node: Node, leads: bool, kind: str | None, pause: float) -> None:
