@@ -153,7 +153,8 @@ class Soak:
             self.faults["flips, " + ("healed" if how else "in unused space" if is_there else "overwritten")] += 1
             self.say(f"{node.name}, {kind}, byte {at} of {os.path.relpath(path, node.dir)}: {how}"
                      + (", still flipped" if is_there else ""))
-            assert how or not is_there or kind in ("WAL", "view.db"), "the scrub has missed it"
+            is_replaced = kind == "dedup ids" and "dedup_run_mended" in how  # the old file stays until a checkpoint
+            assert is_replaced or not is_there or kind in ("WAL", "view.db"), "the scrub has missed it"
         return heal
 
     def kill(self, node: Node, leads: bool, kind: str | None, pause: float) -> None:
