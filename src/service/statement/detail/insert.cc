@@ -18,10 +18,12 @@
 #include "statement/other_shards.h"
 
 #include <algorithm>
+#include <chrono>
 #include <deque>
 #include <functional>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -33,6 +35,7 @@ using store::ValueType;
 
 constexpr std::size_t insert_batch_bytes = limits::mib, insert_batch_rows = 10'000;
 constexpr std::int64_t copy_page_offsets = 20'000, copy_page_ms = 60'000;
+constexpr std::int64_t leader_patience_us = 3'000'000;
 
 // Gives whole rows to a function, which may refuse one.
 class RowTaker final : public query::ResultSink {
@@ -171,9 +174,9 @@ class Inserter {
     Outcome run() {
         const bool is_copy = copies();
         const Status status = listed_.end(is_copy ? copy() : add_rows());
-        const std::string leader = run_.context.leader();
-        if (is_copy && !status && status.error().code == Errc::not_leader && done() == 0 && run_.request.may_pass &&
-            run_.context.shards != nullptr && !leader.empty())
+        const bool is_for_leader = is_copy && !status && status.error().code == Errc::not_leader && done() == 0 &&
+                                   run_.request.may_pass && run_.context.shards != nullptr;
+        if (const std::string leader = is_for_leader ? wait_for_leader() : ""; !leader.empty())
             return {change_on_node(*run_.context.shards, leader, run_.caller, run_.request.text, {},
                                    run_.request.parameters)};
         const bool has_changed = done() > duplicates_;
@@ -205,6 +208,16 @@ class Inserter {
     bool is_wanted() const { return !listed_.is_cancelled() && !run_.context.stopping && run_.sink.wanted(); }
     RowTaker taker(RowTaker::Take take) const {
         return {std::move(take), [this] { return is_wanted(); }};
+    }
+
+    // A node names its leader only at its next report, though it may read through it already. "": there is none.
+    std::string wait_for_leader() const {
+        const std::int64_t until_us = run_.context.clock.monotonic_us() + leader_patience_us;
+        std::string leader = run_.context.leader();
+        for (; leader.empty() && is_wanted() && run_.context.clock.monotonic_us() < until_us;
+             leader = run_.context.leader())
+            std::this_thread::sleep_for(std::chrono::milliseconds(10));
+        return leader;
     }
 
     bool copies() const {
