@@ -8,7 +8,7 @@
 function(archive name)
   add_library(archive_${name} STATIC ${ARGN})
   set_target_properties(archive_${name} PROPERTIES CXX_STANDARD 17)
-  target_compile_options(archive_${name} PRIVATE -w -march=x86-64)  # simdjson chooses by CPU at run time
+  target_compile_options(archive_${name} PRIVATE -w)  # no -march: simdjson chooses by CPU at run time
 endfunction()
 
 set(sources ${WEIR_LIBRARY_SOURCES})

@@ -1,29 +1,38 @@
 #!/usr/bin/env bash
 # Builds what people install: weir_VERSION_amd64.deb for Debian 12 and 13, and weir-VERSION-linux-x86_64.tar.gz with a
-# program that needs no library at all.
+# program that needs no library at all. For arm64, they end in _arm64.deb and -aarch64.tar.gz.
 set -euo pipefail
 umask 022  # the packages must not inherit a stricter one
 
 usage() {
   cat <<'TEXT'
-usage: packaging/build.sh [GIT-URL] [--out DIR]
+usage: packaging/build.sh [GIT-URL] [--out DIR] [--arch amd64|arm64]
 
-  GIT-URL    build a fresh clone of this repository; default: this checkout
-  --out DIR  where the two files go; default: here
+  GIT-URL      build a fresh clone of this repository; default: this checkout
+  --out DIR    where the two files go; default: here
+  --arch NAME  the processor that they are for; default: this machine's. arm64 can also be built on amd64
 TEXT
 }
 
 url=""
 out=.
+own_arch=$(dpkg --print-architecture 2>/dev/null || echo amd64)  # without dpkg, install-deps.sh says what to do
+arch=$own_arch
 while [ $# -gt 0 ]; do
   case "$1" in
     --out) [ $# -ge 2 ] || { usage >&2; exit 2; }; out=$2; shift ;;
+    --arch) [ $# -ge 2 ] || { usage >&2; exit 2; }; arch=$2; shift ;;
     -h | --help) usage; exit 0 ;;
     -*) echo "error: unknown option $1" >&2; usage >&2; exit 2 ;;
     *) [ -z "$url" ] || { usage >&2; exit 2; }; url=$1 ;;
   esac
   shift
 done
+case "$arch on $own_arch" in
+  "amd64 on amd64") processor=x86_64 ;;
+  "arm64 on amd64" | "arm64 on arm64") processor=aarch64 ;;
+  *) echo "error: cannot build for $arch on $own_arch. Build amd64 on amd64, and arm64 on amd64 or arm64" >&2; exit 2 ;;
+esac
 mkdir -p "$out"
 out=$(cd "$out" && pwd)
 
@@ -33,59 +42,98 @@ trap 'rm -rf "$work"' EXIT
 
 if [ -n "$url" ]; then
   git clone --quiet --depth 1 "$url" "$work/weirhouse"
-  "$work/weirhouse/packaging/build.sh" --out "$out"
+  "$work/weirhouse/packaging/build.sh" --out "$out" --arch "$arch"
   exit 0
 fi
 
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-build=build/package
-libraries=$PWD/$build/libraries
-packaging/install-deps.sh --package
 
 # Runs a command and shows its output only if it fails.
 quietly() {
   "$@" >"$work/log" 2>&1 || { tail -n 40 "$work/log" >&2; return 1; }
 }
 
-# The machine's own sources of Debian, asked for source packages, with lists of their own: apt's configuration stays as it is.
-apt_source() {
-  local file
-  mkdir -p "$work/apt/parts" "$work/apt/lists/partial"
+# The machine's own sources of Debian, with lists of their own: apt's configuration stays as it is. $1: deb or deb-src.
+# Sets `apt_options`.
+read_apt_lists() {
+  local file folder=$work/$1
+  mkdir -p "$folder/parts" "$folder/lists/partial" "$folder/archives/partial"
   for file in /etc/apt/sources.list /etc/apt/sources.list.d/*.list; do
-    [ ! -f "$file" ] || sed -nE 's#^deb([[:space:]].*/debian.*)#deb-src\1#p' "$file" >>"$work/apt/parts/debian.list"
+    [ ! -f "$file" ] || sed -nE "s#^deb([[:space:]].*/debian.*)#$1\\1#p" "$file" >>"$folder/parts/debian.list"
   done
   for file in /etc/apt/sources.list.d/*.sources; do
-    [ ! -f "$file" ] || ! grep -q '^URIs:.*/debian' "$file" || sed 's/^Types:.*/Types: deb-src/' "$file" >"$work/apt/parts/$(basename "$file")"
+    [ ! -f "$file" ] || ! grep -q '^URIs:.*/debian' "$file" || sed "s/^Types:.*/Types: $1/" "$file" >"$folder/parts/$(basename "$file")"
   done
-  local options=(-qq -o Dir::Etc::sourcelist=/dev/null -o "Dir::Etc::sourceparts=$work/apt/parts" -o "Dir::State::lists=$work/apt/lists"
-    -o APT::Sandbox::User=root)
-  quietly apt-get "${options[@]}" update
+  apt_options=(-qq -o Dir::Etc::sourcelist=/dev/null -o "Dir::Etc::sourceparts=$folder/parts" -o "Dir::State::lists=$folder/lists"
+    -o "Dir::Cache=$folder" -o Dir::State::status=/dev/null -o Debug::NoLocking=1 -o APT::Sandbox::User=root
+    -o "APT::Architecture=$arch" -o "APT::Architectures=$arch")
+  quietly apt-get "${apt_options[@]}" update
+}
+
+# Unpacks the libraries of `arch` below `root`. Installed beside the machine's own, some of them would conflict with those.
+unpack_libraries() {
+  local names deb link
+  mapfile -t names < <(packaging/install-deps.sh --libraries)
+  [ "$(cat "$root/names" 2>/dev/null)" != "${names[*]}" ] || return 0
+  echo "== libraries for $arch" >&2
+  read_apt_lists deb
+  local wanted=("${names[@]}")
+  ! grep -qx VERSION_CODENAME=bookworm /etc/os-release || wanted=("${names[@]/libraft-dev/libraft-dev/bookworm-backports}")
+  quietly apt-get "${apt_options[@]}" install -y --download-only --no-install-recommends "${wanted[@]}"
+  rm -rf "$root"
+  mkdir -p "$root/usr/lib" "$root/var/lib/dpkg"
+  ln -s usr/lib "$root/lib"
+  for deb in "$work"/deb/archives/*.deb; do
+    dpkg-deb --fsys-tarfile "$deb" | tar -x --keep-directory-symlink -C "$root"
+    printf '%s\nStatus: install ok installed\n\n' "$(dpkg-deb -f "$deb" Package Source Version Architecture Maintainer Description)"
+  done >"$root/var/lib/dpkg/status"
+  find "$root" -lname '/*' | while read -r link; do ln -sfn "$root$(readlink "$link")" "$link"; done
+  echo "${names[*]}" >"$root/names"
+}
+
+apt_source() {
+  read_apt_lists deb-src
   local source versions version
   for source in "$@"; do
     # A mirror may lack the source of a security update. libpq's interface is the same within a major version.
     versions=("${source#*=}")
-    [[ $source != postgresql-* ]] || mapfile -tO 1 versions < <(apt-cache "${options[@]}" madison "${source%=*}" | awk '{print $3}')
+    [[ $source != postgresql-* ]] || mapfile -tO 1 versions < <(apt-cache "${apt_options[@]}" madison "${source%=*}" | awk '{print $3}')
     for version in "${versions[@]}"; do
-      (cd "$work/apt" && apt-get "${options[@]}" source "${source%=*}=$version") >"$work/log" 2>&1 && continue 2
+      (cd "$work/deb-src" && apt-get "${apt_options[@]}" source "${source%=*}=$version") >"$work/log" 2>&1 && continue 2
     done
     tail -n 40 "$work/log" >&2
     return 1
   done
 }
 
+# `root`: where the libraries and their package database are. `tools`: how the names of the binary tools begin.
+if [ "$arch" = "$own_arch" ]; then
+  build=build/package root="" tools="" emulator=()
+  packaging/install-deps.sh --package
+else
+  build=build/package-$arch root=$PWD/build/package-$arch/root tools=$processor-linux-gnu-
+  emulator=("qemu-$processor" -L "$root")
+  packaging/install-deps.sh --package --cross
+  unpack_libraries
+  export WEIR_SYSROOT=$root CMAKE_TOOLCHAIN_FILE=$PWD/packaging/arm64.cmake CHOST=${tools%-} CC="${tools}gcc --sysroot=$root"
+  export PKG_CONFIG_SYSROOT_DIR=$root PKG_CONFIG_LIBDIR=$root/usr/lib/$CHOST/pkgconfig:$root/usr/lib/pkgconfig:$root/usr/share/pkgconfig
+fi
+libraries=$PWD/$build/libraries
+source_of() { dpkg-query --admindir="$root/var/lib/dpkg" -W -f '${source:Package}=${source:Version}' "$1"; }
+
 # Debian has no static archives of these, or none that can be linked. Their sources must be of the version whose headers are installed.
 declare -A headers=([cpp-httplib]=libcpp-httplib-dev [prometheus-cpp]=prometheus-cpp-dev [simdjson]=libsimdjson-dev
   [postgresql]=libpq-dev [mongo-c-driver]=libmongoc-dev [librdkafka]=librdkafka-dev)
 wanted=()
 for name in "${!headers[@]}"; do
-  wanted+=("$(dpkg-query -W -f '${source:Package}=${source:Version}' "${headers[$name]}")")
+  wanted+=("$(source_of "${headers[$name]}")")
 done
 if [ "$(cat "$libraries/versions" 2>/dev/null)" != "${wanted[*]}" ]; then
   echo "== sources of ${wanted[*]}" >&2
   apt_source "${wanted[@]}"
   rm -rf "$libraries"
   mkdir -p "$libraries"
-  for name in "${!headers[@]}"; do mv "$work/apt/$name"-*/ "$libraries/$name"; done
+  for name in "${!headers[@]}"; do mv "$work/deb-src/$name"-*/ "$libraries/$name"; done
   (cd "$libraries/cpp-httplib" && quietly python3 ./split.py)
   CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1 quietly packaging/client-libraries.sh "$libraries"
   echo "${wanted[*]}" >"$libraries/versions"
@@ -95,7 +143,7 @@ echo "== build (about ten minutes on two cores, unless the program was built bef
 quietly cmake --preset release -B "$build" -DWEIR_TESTS=OFF -DWEIR_LIBRARY_SOURCES="$libraries"
 quietly cmake --build "$build" --target weir weir_static
 
-version=$("$build/weir" version | cut -d ' ' -f 2)
+version=$("${emulator[@]}" "$build/weir" version | cut -d ' ' -f 2)
 # The same sources give the same bytes: files carry the commit's time.
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct 2>/dev/null || date +%s)
 export SOURCE_DATE_EPOCH
@@ -108,9 +156,9 @@ third_party() {
     libre2-dev libprotobuf-dev libedit-dev libbsd-dev libmd-dev libncurses-dev prometheus-cpp-dev \
     libspdlog-dev libfmt-dev nlohmann-json3-dev libtomlplusplus-dev libcli11-dev libboost-dev \
     libpq-dev libmongoc-dev libhiredis-dev librdkafka-dev libmpfr-dev libgmp-dev; do
-    file=/usr/share/doc/$package/copyright
+    file=$root/usr/share/doc/$package/copyright
     [ -f "$file" ] || { echo "error: $file is missing; the packages must contain it. Reinstall $package with its documentation" >&2; return 1; }
-    printf '\n======== %s\n\n' "$(dpkg-query -W -f '${source:Package} ${source:Version}' "$package")"
+    printf '\n======== %s\n\n' "$(source_of "$package" | tr '=' ' ')"
     cat "$file"
   done
   cat <<'TEXT'
@@ -128,11 +176,11 @@ TEXT
 }
 
 # --- the portable program
-name=weir-$version-linux-x86_64
+name=weir-$version-linux-$processor
 folder=$work/$name
 mkdir -p "$folder/data"
 install -m 755 "$build/weir_static" "$folder/weir"
-strip "$folder/weir"
+"${tools}strip" "$folder/weir"
 cp LICENSE config/{weir.toml,prometheus-rules.yml,grafana-dashboard.json} packaging/Dockerfile "$folder/"
 for unit in weir.service weir-follow@.service; do
   sed 's#^ExecStart=/usr/bin/weir #ExecStart=/usr/local/bin/weir #' "systemd/$unit" >"$folder/$unit"
@@ -141,7 +189,7 @@ third_party >"$folder/THIRD-PARTY"
 tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -c "$name" | gzip -9n >"$out/$name.tar.gz"
 
 # --- the package
-deb=$work/deb
+deb=$work/package
 DESTDIR=$deb quietly cmake --install "$build" --prefix /usr --strip
 mkdir -p "$deb/usr/share/zsh/vendor-completions" "$deb/usr/share/doc/weir" "$deb/usr/share/weir" "$deb/usr/lib/systemd/system" "$deb/DEBIAN"
 mv "$deb/usr/share/zsh/site-functions/_weir" "$deb/usr/share/zsh/vendor-completions/"
@@ -155,11 +203,11 @@ install -m 644 config/{prometheus-rules.yml,grafana-dashboard.json} "$deb/usr/sh
 install -m 755 packaging/deb/* "$deb/DEBIAN/"
 
 # The oldest glibc that has every function the program takes from it.
-glibc=$(objdump -T "$deb/usr/bin/weir" | grep -oE 'GLIBC_[0-9.]+' | sort -uV | tail -n 1)
+glibc=$("${tools}objdump" -T "$deb/usr/bin/weir" | grep -oE 'GLIBC_[0-9.]+' | sort -uV | tail -n 1)
 cat >"$deb/DEBIAN/control" <<TEXT
 Package: weir
 Version: $version
-Architecture: amd64
+Architecture: $arch
 Maintainer: Weirhouse
 Section: database
 Priority: optional
@@ -170,6 +218,6 @@ Description: real-time data ingestion in one program
  duplicates, counts them in event-time windows and answers SQL.
 TEXT
 (cd "$deb" && find usr -type f -print0 | sort -z | xargs -0 md5sum) >"$deb/DEBIAN/md5sums"
-dpkg-deb --root-owner-group -Zxz --build "$deb" "$out/weir_${version}_amd64.deb" >/dev/null
+dpkg-deb --root-owner-group -Zxz --build "$deb" "$out/weir_${version}_$arch.deb" >/dev/null
 
-ls -lh "$out/$name.tar.gz" "$out/weir_${version}_amd64.deb" >&2
+ls -lh "$out/$name.tar.gz" "$out/weir_${version}_$arch.deb" >&2

@@ -5,6 +5,7 @@
 #   packaging/client-libraries.sh FOLDER [JOBS]
 #
 # FOLDER has the sources in postgresql/, mongo-c-driver/ and librdkafka/. The archives go to FOLDER/clients/.
+# For another architecture, the caller sets CC, CHOST and CMAKE_TOOLCHAIN_FILE.
 set -euo pipefail
 cd "$1"
 jobs=${2:-$(nproc)}
@@ -13,7 +14,8 @@ flags="-w -fPIE -fstack-protector-strong"
 
 (
   cd postgresql
-  ./configure CC="ccache gcc" CFLAGS="$flags -O1" --with-ssl=openssl --without-readline --without-zlib --sysconfdir=/etc/postgresql-common
+  ./configure ${CHOST:+"--host=$CHOST"} CC="ccache ${CC:-gcc}" CFLAGS="$flags -O1" \
+    --with-ssl=openssl --without-readline --without-zlib --sysconfdir=/etc/postgresql-common
   make -C src/backend generated-headers
   make -j"$jobs" -C src/port libpgport_shlib.a
   make -j"$jobs" -C src/common libpgcommon_shlib.a

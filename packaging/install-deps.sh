@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what building needs, from Debian 12 or 13 alone; with --tests also what testing needs, with --package what
-# packaging/build.sh needs. Says what it does, and does nothing when all is there. On Debian 12, libraft 0.22 and Catch2 3
-# come from bookworm-backports, taken from the mirror that apt uses already.
+# packaging/build.sh needs, with --cross what it needs to build for arm64 on x86-64. Says what it does, and does nothing when
+# all is there. On Debian 12, libraft 0.22 and Catch2 3 come from bookworm-backports, taken from the mirror that apt uses already.
 set -euo pipefail
 
 build_packages=(g++ cmake ninja-build ccache pkg-config libuv1-dev liblmdb-dev libsqlite3-dev libre2-dev nlohmann-json3-dev
@@ -18,6 +18,7 @@ clang_packages=(clang-14 lld-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev
 neighbour_packages=(nginx-light rsyslog rsyslog-elasticsearch rsyslog-openssl bsdutils postgresql redis-server prometheus)
 test_backports_packages=(catch2)
 package_packages=(dpkg-dev git python3)
+cross_packages=(g++-aarch64-linux-gnu qemu-user)
 
 trap 'echo "error: ${BASH_SOURCE[0]}:$LINENO: a command failed" >&2' ERR
 
@@ -38,17 +39,24 @@ if [ "${1:-}" = --debian-uri ]; then
   debian_uri "${2:-}"
   exit 0
 fi
+if [ "${1:-}" = --libraries ]; then  # their names, for a build that needs them in another architecture
+  printf '%s\n' "${build_packages[@]}" "${backports_packages[@]}" | grep -e '-dev$'
+  exit 0
+fi
 
+usage="usage: packaging/install-deps.sh [--tests] [--package] [--cross] [--neighbours]"
 tests=0
 packaging=0
+cross=0
 neighbours=0
 for argument in "$@"; do
   case "$argument" in
     --tests) tests=1 ;;
     --package) packaging=1 ;;
     --neighbours) neighbours=1 ;;
-    -h | --help) echo "usage: packaging/install-deps.sh [--tests] [--package] [--neighbours]"; exit 0 ;;
-    *) echo "usage: packaging/install-deps.sh [--tests] [--package] [--neighbours]" >&2; exit 2 ;;
+    --cross) cross=1 ;;
+    -h | --help) echo "$usage"; exit 0 ;;
+    *) echo "$usage" >&2; exit 2 ;;
   esac
 done
 
@@ -59,6 +67,7 @@ packages=("${build_packages[@]}" "${run_packages[@]}")
 backports=("${backports_packages[@]}")
 [ "$neighbours" = 0 ] || packages+=("${neighbour_packages[@]}")
 [ "$packaging" = 0 ] || packages+=("${package_packages[@]}")
+[ "$cross" = 0 ] || packages+=("${cross_packages[@]}")
 if [ "$tests" = 1 ]; then
   packages+=("${test_packages[@]}")
   backports+=("${test_backports_packages[@]}")
@@ -103,7 +112,7 @@ Build it in a container instead:
 
   docker run --rm -it -v "\$PWD:/weirhouse" -w /weirhouse debian:12 packaging/build.sh --out packages
 
-The archive in packages/ then has a portable program for any x86-64 Linux. See web-ui/manual/install.md.
+The archive in packages/ then has a portable program for any Linux on this kind of processor. See web-ui/manual/install.md.
 TEXT
   exit 1
 fi

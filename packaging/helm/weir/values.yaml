@@ -1,5 +1,7 @@
 # An image built from packaging/Dockerfile, in a registry that your cluster can reach.
-image: weir:0.2.0
+image: weir:0.3.0
+# That of the image: amd64 or arm64. The pods run only on such machines.
+architecture: amd64
 
 # A Secret that you create, with two entries:
 #   cluster.secret  random text by which the nodes recognise each other
