@@ -9,6 +9,7 @@
 #include "base/json_text.h"
 #include "base/text.h"
 #include "cluster/directory.h"
+#include "os/progress.h"
 #include "record/batch.h"
 #include "record/json_look_up.h"
 #include "record/json_syntax.h"
@@ -23,7 +24,6 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -214,9 +214,10 @@ class Inserter {
     std::string wait_for_leader() const {
         const std::int64_t until_us = run_.context.clock.monotonic_us() + leader_patience_us;
         std::string leader = run_.context.leader();
+        os::Progress never;
         for (; leader.empty() && is_wanted() && run_.context.clock.monotonic_us() < until_us;
              leader = run_.context.leader())
-            std::this_thread::sleep_for(std::chrono::milliseconds(10));
+            (void)never.wait_for(1, std::chrono::milliseconds(10));
         return leader;
     }
 
