@@ -174,12 +174,12 @@ TEST_CASE("shard: SQLite's log, kept long by a reader, is copied only once the d
     send();
     Sink first;
     first.on_first = [&] {
-        while (node.holds == 0)
+        while (node.holds == node.releases)  // the first events may have caused a hold that is over
             send();
         copied = size("view.db");
         life.disk.free_bytes_max = min_free + (bound >> 2);
         // Who would wait for the log would wait for the disk.
-        REQUIRE(node.released.wait_for(1, std::chrono::seconds(60)));
+        REQUIRE(node.released.wait_for(node.holds, std::chrono::seconds(60)));
     };
     REQUIRE(node.pool->run(
         request_for("SELECT a.n, a.id, 'and some text to make it long' FROM v a, (SELECT 1 FROM v LIMIT 100) b"),
