@@ -24,6 +24,7 @@
 #include "stream/state_store.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <cstring>
 #include <filesystem>
@@ -117,6 +118,8 @@ struct Order {
     }
 };
 
+constexpr std::uint64_t map_bytes_small = 128 << 20;
+
 class LmdbStore final : public StateStore {
   public:
     explicit LmdbStore(std::uint64_t commit_bytes) : commit_bytes_(commit_bytes) {}
@@ -127,7 +130,13 @@ class LmdbStore final : public StateStore {
         if (made) return Error{Errc::io, "state store: make " + dir + ": " + made.message(), made.value()};
         dir_ = dir;
         map_bytes_ = map_bytes;
-        TRY(open_environment(map_bytes));
+        // An emulator or `ulimit -v` may refuse so many addresses. A smaller map grows when it is full.
+        Status opened = open_environment(map_bytes_);
+        while (!opened && opened.error().os_errno == ENOMEM && map_bytes_ > map_bytes_small) {
+            map_bytes_ /= 8;
+            opened = open_environment(map_bytes_);
+        }
+        TRY(std::move(opened));
         TRY(check_end(dir + "/data.mdb"));
         return with_disk_space([this] { return finish_commit(); });
     }

@@ -159,6 +159,13 @@ TEST_CASE("the LMDB store, and again after a restart") {
     CHECK(before.size() > 5000);
 }
 
+TEST_CASE("a map that is larger than the process may have is made smaller") {
+    const test::TempDir dir;
+    const auto store = open_lmdb(dir.file("state"), 1ull << 57);
+    REQUIRE(store);
+    behaves(*store.value());
+}
+
 TEST_CASE("a commit that is larger than a transaction's memory ends as one that is not") {
     const test::TempDir dir;
     const auto small = open_lmdb(dir.file("small"), map_bytes, 16 << 10);
