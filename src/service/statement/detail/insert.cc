@@ -295,7 +295,7 @@ class Inserter {
         };
         const std::string source = " FROM " + sql::quoted_name(insert_.source);
         const std::string condition = insert_.condition.empty() ? "" : " AND (" + insert_.condition + "\n)";
-        warn_of_other_paths();
+        warn_of_differences();
         std::deque<Range> ranges;
         RowTaker ends = taker([&](const std::vector<Value>& row) {
             ranges.push_back({static_cast<PartitionNo>(row[0].integer), row[1].integer, row[2].integer});
@@ -324,11 +324,14 @@ class Inserter {
         return {};
     }
 
-    // After RENAME COLUMN, for example, the same name does not mean the same member.
-    void warn_of_other_paths() {
+    void warn_of_differences() {
         const auto visible = catalog::within(run_.context.catalog.snapshot(), run_.caller.streams);
         const record::StreamPtr source = visible->stream(visible->declared_name(insert_.source));
         if (source == nullptr) return;
+        if (stream_->retain_ms < source->retain_ms)
+            summary_.warnings.push_back(stream_->name + " keeps events for a shorter time than " + source->name +
+                                        ": if the copy replaces the original, raise its RETAIN");
+        // After RENAME COLUMN, for example, the same name does not mean the same member.
         for (const record::Column& old : source->schema.columns) {
             const int own = stream_->schema.column(old.name);
             if (own < 0) continue;
