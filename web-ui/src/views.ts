@@ -115,7 +115,7 @@ export function reason(s: Standing): Reason {
   const who = `partition ${holder.partition}`;
   const window = `The window ${span(firstOpen)} is open`;
   if (!holder.watermark)
-    return { tone: "warn", head: `${window}:`, text: `${who} has had no event yet, so there is no watermark. 30 s after the stream's first event it takes the lowest watermark of the others.` };
+    return { tone: "warn", head: `${window}: it waits for ${who}.`, text: `That partition has had no event yet, so there is no watermark. 30 s after the stream's first event it takes the lowest watermark of the others.` };
   const gap = about(f.millis(firstOpen.window_end)! - f.millis(holder.watermark)!);
   const silent = s.lastAppend ? serverNow() - f.millis(s.lastAppend)! : 0;
   // So far FLUSH brings them all. Of several that go on side by side one is always the last by a little.
