@@ -386,7 +386,7 @@ def test_one_directory_one_server_and_foreign_files_stay():
 def test_a_server_whose_data_are_removed_ends_instead_of_answering():
     with Server() as server:
         assert server.post("t", '{"event_id":"a"}')[0] == 200
-        shutil.rmtree(os.path.join(server.data, "d"))
+        shutil.rmtree(os.path.join(server.data, "d"), ignore_errors=True)  # the server may be making a file in it
         assert server.process.wait(timeout=20) == 74
         assert "/d/wal is gone: the data directory was removed" in open(server.log.name).read()
 
