@@ -7,7 +7,6 @@
 #include "base/json_text.h"
 #include "base/utf8.h"
 #include "log/staging.h"
-#include "os/progress.h"
 #include "query/answers.h"
 #include "sql/row_plan.h"
 #include "sql/tokens.h"
@@ -28,11 +27,6 @@ constexpr std::chrono::seconds deletion_entry_patience{30};
 constexpr std::int64_t purge_patience_us = 30'000'000;
 constexpr std::int64_t build_patience_us = 3'000'000;
 constexpr int list_tries = 3;
-
-void pause_deletion() {
-    os::Progress never;
-    (void)never.wait_for(1, std::chrono::milliseconds(20));
-}
 
 class Deletion {
   public:
@@ -87,7 +81,7 @@ class Deletion {
             return flow.value->state == "building" || !flow.value->replacement.is_null();
         };
         const std::int64_t until_us = run_.context.clock.monotonic_us() + build_patience_us;
-        for (;; pause_deletion()) {
+        for (;; pause_statement()) {
             const auto present = run_.context.catalog.snapshot();
             if (std::none_of(present->views.begin(), present->views.end(), is_built)) return {};
             if (run_.context.clock.monotonic_us() >= until_us)
@@ -392,7 +386,7 @@ class Deletion {
         const std::int64_t until_us = std::min(run_.request.deadline_us(), clock.monotonic_us() + purge_patience_us);
         std::vector<cluster::NodeState> nodes;
         const auto is_away = [](const cluster::NodeState& node) { return node.role == "away"; };
-        for (;; pause_deletion()) {
+        for (;; pause_statement()) {
             nodes = run_.context.cluster_state().nodes;
             std::erase_if(nodes, [index](const cluster::NodeState& node) { return node.scrub.erased >= index.value; });
             if (std::ranges::all_of(nodes, is_away) || clock.monotonic_us() >= until_us || run_.context.stopping) break;

@@ -9,7 +9,6 @@
 #include "base/json_text.h"
 #include "base/text.h"
 #include "cluster/directory.h"
-#include "os/progress.h"
 #include "record/batch.h"
 #include "record/json_look_up.h"
 #include "record/json_syntax.h"
@@ -19,7 +18,6 @@
 #include "statement/other_shards.h"
 
 #include <algorithm>
-#include <chrono>
 #include <deque>
 #include <functional>
 #include <optional>
@@ -214,10 +212,9 @@ class Inserter {
     std::string wait_for_leader() const {
         const std::int64_t until_us = run_.context.clock.monotonic_us() + leader_patience_us;
         std::string leader = run_.context.leader();
-        os::Progress never;
         for (; leader.empty() && is_wanted() && run_.context.clock.monotonic_us() < until_us;
              leader = run_.context.leader())
-            (void)never.wait_for(1, std::chrono::milliseconds(10));
+            pause_statement();
         return leader;
     }
 

@@ -2,9 +2,11 @@
 #pragma once
 
 #include "apply/plain_view.h"
+#include "os/progress.h"
 #include "sql/statement.h"
 #include "statement/execute.h"
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -76,5 +78,11 @@ void account(const Run& run, const sql::Statement& statement, const Outcome& out
 
 // The outcome of a statement without rows.
 Outcome changed(const Run& run, const Result<catalog::Changed>& change);
+
+// Between two looks at something that tells nobody when it changes.
+inline void pause_statement() {
+    os::Progress never;
+    (void)never.wait_for(1, std::chrono::milliseconds(20));
+}
 
 }  // namespace weir::statement
