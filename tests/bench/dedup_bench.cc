@@ -75,7 +75,7 @@ struct Bench {
             add_run(std::move(list), bucket);
         }
         const double written = now();
-        runs = require(open_runs(*disk, dir, states, {}, SIZE_MAX));
+        runs = require(open_runs(*disk, dir, states, SIZE_MAX));
         index.adopt(runs, LogIndex(0));
         std::printf("%llu ids in %zu runs: written in %.2f s, opened in %.2f s, index memory %.0f MB\n",
                     static_cast<unsigned long long>(next_id), runs.size(), written - start, now() - written,
@@ -104,7 +104,8 @@ struct Bench {
             merged += to.count;
         }
         merge_s += now() - start;
-        runs = require(open_runs(*disk, dir, states, runs, SIZE_MAX));
+        const auto before = runs;  // freeing their filters is no part of what adopt() costs
+        runs = require(open_runs(*disk, dir, states, SIZE_MAX));
         start = cpu_s();
         index.adopt(runs, LogIndex(entry));
         adopt_worst_s = std::max(adopt_worst_s, cpu_s() - start);

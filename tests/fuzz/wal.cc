@@ -50,8 +50,8 @@ void repair(std::string& bytes) {
         RecordHeader record;
         std::memcpy(&record, bytes.data() + at, sizeof record);
         if (record.length > bytes.size() - at - sizeof record) return;
-        record.type = static_cast<std::uint8_t>(record.type % 5);
-        if (static_cast<RecordType>(record.type) == RecordType::mark && record.length == sizeof(MarkPayload)) {
+        record.type = static_cast<RecordType>(static_cast<int>(record.type) % 5);
+        if (record.type == RecordType::mark && record.length == sizeof(MarkPayload)) {
             MarkPayload mark;
             char* payload = bytes.data() + at + sizeof record;
             std::memcpy(&mark, payload, sizeof mark);

@@ -31,8 +31,7 @@ std::string read(std::string_view bytes, std::size_t cut, std::size_t bound) {
             require(put.message->bytes.size() <= std::max<std::size_t>(bound, 125));
             out += std::to_string(static_cast<int>(put.message->opcode)) + ":" + put.message->bytes + ";";
             // What a server says of it is well-formed too.
-            std::string frame;
-            append_ws_frame(frame, put.message->opcode, put.message->bytes);
+            const std::string frame = ws_frame(put.message->opcode, put.message->bytes);
             require(frame.size() >= put.message->bytes.size() + 2);
         }
         require(piece.empty());

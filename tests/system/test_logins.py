@@ -192,6 +192,21 @@ def test_a_server_with_stored_keys_does_not_fall_open():
             assert status_for(server, {}) == 200
 
 
+def test_a_restored_backup_with_stored_keys_does_not_fall_open():
+    with tempfile.TemporaryDirectory() as folder, Server(env=KEYS) as server:
+        for name in ("plain", "keyed"):
+            if name == "keyed":
+                add_key(server, "team?role=reader")
+            backup, data = f"{folder}/{name}.backup", f"{folder}/{name}"
+            env = dict(os.environ, WEIR_SERVER=f"http://127.0.0.1:{server.port}", WEIR_API_KEY="ops")
+            for words in (["create", backup], ["restore", backup, "--data", data]):
+                subprocess.run([harness.WEIR, "backup", *words], env=env, capture_output=True, timeout=120, check=True)
+        assert not os.path.exists(f"{folder}/plain/weir.keys-required")
+        refused = subprocess.run([harness.WEIR, "serve", "--data", f"{folder}/keyed", "--http", "127.0.0.1:0"],
+                                 capture_output=True, text=True, timeout=120)
+        assert refused.returncode != 0 and "has stored API keys" in refused.stderr, refused.stderr
+
+
 def test_a_key_with_a_removed_name_does_not_see_its_queries():
     seen = "SELECT count(*) FROM sys.query_log WHERE sql = 'SELECT 4711'"
     with Server(env=KEYS) as server:

@@ -1,6 +1,6 @@
 #include "cli/cli.h"
 
-#include "cli/detail/parse.h"
+#include "cli/command.h"
 #include "cli/help.h"
 #include "os/clock.h"
 #include "os/signals.h"
@@ -16,8 +16,7 @@ namespace weir::cli {
 namespace {
 
 int usage_error(const Console& console, const std::string& text, const std::string& command) {
-    console.error(text, command.empty() ? "weir --help" : "weir " + command + " --help");
-    return code_of(Exit::usage);
+    return code_of(console.fail(Exit::usage, text, command.empty() ? "weir --help" : "weir " + command + " --help"));
 }
 
 // A command whose output did not arrive has failed, whatever it did.
@@ -25,7 +24,7 @@ int delivered(const Console& console, int code) {
     console.flush();
     const int failure = console.write_error;
     if (failure == 0 || failure == EPIPE) return code;
-    console.error(std::string("cannot write the output: ") + std::strerror(failure));
+    console.error(concat("cannot write the output: ", std::strerror(failure)));
     if (code != 0) return code;
     const bool is_disk = failure == ENOSPC || failure == EDQUOT || failure == EFBIG || failure == EIO;
     return code_of(is_disk ? Exit::disk : Exit::failed);

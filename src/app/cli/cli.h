@@ -6,7 +6,6 @@
 
 #include <functional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 namespace weir::cli {
@@ -15,6 +14,11 @@ namespace weir::cli {
 using ServeFn = std::function<int(const server::LoadedSettings&, const server::ReadSettings& read_again)>;
 // `weir sql-worker`, for the server's own use
 using WorkerFn = std::function<int(int fd, const std::string& shard_dir)>;
+
+// `weir serve`: a node in the foreground until SIGTERM or SIGINT. SIGHUP has it read its settings again, and ends
+// nothing where it comes of a terminal that closed.
+// Returns the exit code.
+int serve(const server::LoadedSettings& loaded, const server::ReadSettings& read_again);
 
 // Everything from argv to the exit code, on the process's own streams and environment. SIGPIPE is ignored from here on.
 int run_cli(int argc, char** argv, const ServeFn& serve, const WorkerFn& sql_worker);

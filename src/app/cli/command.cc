@@ -2,6 +2,7 @@
 
 #include "record/time.h"
 #include "server/root_key.h"
+#include "sql/statement.h"
 
 #include <algorithm>
 #include <optional>
@@ -48,7 +49,7 @@ Command& Command::with_data_dir() {
     return *this;
 }
 
-void Command::asks(std::function<Result<Exit>(const Asking&)> ask) {
+void Command::asks(Ask ask) {
     with_server().action = [ask = std::move(ask)](const Call& call) -> Result<Exit> {
         Client client(TRY(call.server()));
         const OutputFormat format = TRY(call.format());
@@ -56,8 +57,16 @@ void Command::asks(std::function<Result<Exit>(const Asking&)> ask) {
     };
 }
 
-std::string Call::variable(const char* name) const {
-    return server::variable_of(environment, name);
+void Command::asks_about(const std::string& object, Ask ask) {
+    asks([&object, ask = std::move(ask)](const Asking& asking) -> Result<Exit> {
+        TRY(sql::check_name(object));
+        return ask(asking);
+    });
+}
+
+std::string Call::variable(const char* name, const char* otherwise) const {
+    const std::string value = server::variable_of(environment, name);
+    return value.empty() ? otherwise : value;
 }
 
 std::string Call::output(const char* otherwise) const {
@@ -71,16 +80,14 @@ Result<OutputFormat> Call::format() const {
 Result<ServerChoice> Call::server() const {
     const auto& words = command.shared;
     const auto value_of = [&](const std::string& flag, const char* name, const char* otherwise) {
-        if (!flag.empty()) return flag;
-        const std::string value = variable(name);
-        return value.empty() ? std::string(otherwise) : value;
+        return flag.empty() ? variable(name, otherwise) : flag;
     };
     ServerChoice choice;
     choice.address = TRY(
         parse_server(value_of(words.server, "WEIR_SERVER", default_server), value_of(words.ca_file, "WEIR_CA", "")));
     // Whoever names a certificate expects encryption, and must not send a key without it by mistake.
     if (!words.ca_file.empty() && !choice.address.trust)
-        return Error{Errc::invalid_argument, "--ca needs an https:// server, not " + choice.address.text()};
+        return make_error(Errc::invalid_argument, "--ca needs an https:// server, not ", choice.address.text());
     const std::string file = value_of(words.api_key_file, "WEIR_API_KEY_FILE", "");
     const bool by_file =
         words.api_key.empty() && (!words.api_key_file.empty() || !environment.contains("WEIR_API_KEY"));
@@ -93,9 +100,7 @@ Result<ServerChoice> Call::server() const {
 }
 
 std::string Call::data_dir() const {
-    if (!command.shared.data_dir.empty()) return command.shared.data_dir;
-    const std::string folder = variable("WEIR_NODE_DATA_DIR");
-    return folder.empty() ? "./weir-data" : folder;
+    return command.shared.data_dir.empty() ? variable("WEIR_NODE_DATA_DIR", "./weir-data") : command.shared.data_dir;
 }
 
 Result<Exit> unless_stopped(os::StopSignals& stop, Exit exit) {
@@ -114,15 +119,9 @@ Result<os::StopSignals> take_stop_signals() {
 Result<std::int64_t> duration_of(const std::string& text, const char* option) {
     const std::optional<std::int64_t> ms = record::parse_duration_ms(text);
     if (!ms || *ms == 0)
-        return Error{Errc::invalid_argument,
-                     std::string(option) + " takes a duration such as 30s, not \"" + printable(text) + "\""};
+        return make_error(Errc::invalid_argument, option, " takes a duration such as 30s, not \"", printable(text),
+                          "\"");
     return *ms;
-}
-
-Exit print_text(const Console& console, std::string_view text) {
-    console.write(text);
-    console.flush();
-    return Exit::ok;
 }
 
 }  // namespace weir::cli

@@ -49,7 +49,7 @@ struct Call {
     const ServeFn& serve;
     const WorkerFn& sql_worker;
 
-    std::string variable(const char* name) const;  // of the environment; "": not set
+    std::string variable(const char* name, const char* otherwise = "") const;  // of the environment, unless it is empty
     // These read the shared options below, and fall back on the environment and the defaults.
     std::string output(const char* otherwise = "table") const;
     Result<OutputFormat> format() const;
@@ -101,8 +101,11 @@ struct Command {
     Command& with_output(const char* text = "table (default), json, ndjson, csv");
     Command& with_server();
     Command& with_data_dir();
+    using Ask = std::function<Result<Exit>(const Asking&)>;
     // with_server(), and an action that gets a client.
-    void asks(std::function<Result<Exit>(const Asking&)> ask);
+    void asks(Ask ask);
+    // The same, if `object` is a valid name when the command runs.
+    void asks_about(const std::string& object, Ask ask);
 
   private:
     std::vector<std::shared_ptr<void>> kept_;
@@ -111,6 +114,17 @@ struct Command {
 // weir itself, with all commands below it.
 std::unique_ptr<Command> declare_commands();
 
+struct ParsedWords {
+    enum class Wish : std::uint8_t { run, help, version, wrong };
+    Wish wish = Wish::run;
+    const Command* command = nullptr;  // the last one that the words name
+    std::string path;                  // its name, such as "stream ls"
+    std::string text;                  // help: "all" of --help=all, "" of --help alone. wrong: why, for people
+};
+
+// Reads the words of a command line into the options of the tree. parse.cc is the only user of CLI11.
+ParsedWords parse_words(const Command& weir, const std::vector<std::string>& words);
+
 // Ctrl-C and SIGTERM end a command in order, with Exit::interrupted. This takes the signal: if it stayed pending, it
 // would end the process when the mask is restored.
 Result<Exit> unless_stopped(os::StopSignals& stop, Exit exit);
@@ -118,7 +132,5 @@ Result<Exit> unless_stopped(os::StopSignals& stop, Exit exit);
 Result<os::StopSignals> take_stop_signals();
 // In milliseconds. Errors: invalid_argument, which names `option`.
 Result<std::int64_t> duration_of(const std::string& text, const char* option);
-// Prints `text` and returns Exit::ok.
-Exit print_text(const Console& console, std::string_view text);
 
 }  // namespace weir::cli

@@ -75,36 +75,25 @@ bool takes_file(const OptionInfo& option) {
            (option.is_positional && option.names.front() == "FILE");
 }
 
+bool takes(const CommandInfo& command, std::string_view argument) {
+    return std::ranges::any_of(command.options,
+                               [&](const OptionInfo& o) { return o.is_positional && o.names.front() == argument; });
+}
+
 // What asks the server for the names that the command's argument may be; "" where it is no such name.
 std::string names_for(const CommandInfo& command) {
-    const auto takes = [&](std::string_view argument) {
-        return std::ranges::any_of(command.options,
-                                   [&](const OptionInfo& o) { return o.is_positional && o.names.front() == argument; });
-    };
-    if (takes("STREAM")) return "_weir_names 'SELECT name FROM sys.streams ORDER BY 1'";
-    if (takes("GROUP")) return "_weir_names 'SELECT group_name FROM sys.groups ORDER BY 1'";
-    if (command.name.starts_with("node ") && command.name != "node add" && takes("NAME"))
+    if (takes(command, "STREAM")) return "_weir_names 'SELECT name FROM sys.streams ORDER BY 1'";
+    if (takes(command, "GROUP")) return "_weir_names 'SELECT group_name FROM sys.groups ORDER BY 1'";
+    if (command.name.starts_with("node ") && command.name != "node add" && takes(command, "NAME"))
         return "_weir_names 'SELECT name FROM sys.nodes ORDER BY 1'";
-    const bool is_query = command.name.starts_with("query ") && takes("NAME");
+    const bool is_query = command.name.starts_with("query ") && takes(command, "NAME");
     return is_query ? "_weir_names 'SELECT name FROM sys.queries ORDER BY 1'" : "";
 }
 
-std::vector<std::string> flags_of(const CommandInfo& command) {
-    std::vector<std::string> flags;
-    for (const OptionInfo& option : command.options) {
-        if (!option.is_positional) flags.insert(flags.end(), option.names.begin(), option.names.end());
-    }
-    return flags;
-}
-
-// What may stand as a word of its own behind a command: its parts, what its argument may be.
-std::vector<std::string> words_behind(const std::vector<CommandInfo>& commands, const CommandInfo& command) {
+std::vector<std::string> part_names(const std::vector<CommandInfo>& commands, const CommandInfo& command) {
     std::vector<std::string> words;
     for (const CommandInfo* part : parts_of(commands, command.name))
         words.push_back(last_word(part->name));
-    for (const OptionInfo& option : command.options) {
-        if (option.is_positional) words.insert(words.end(), option.choices.begin(), option.choices.end());
-    }
     return words;
 }
 
@@ -114,52 +103,51 @@ std::string path_case(const std::vector<CommandInfo>& commands, const char* firs
     for (const CommandInfo& command : commands) {
         if (command.name.find(' ') != std::string::npos) doubles.push_back(in_single_quotes(command.name));
     }
-    return std::string("    case \"") + first + " " + second + "\" in\n        " + join_with(doubles, "|") +
-           ") path=\"" + first + " " + second + "\" ;;\n        *) path=\"" + first + "\" ;;\n    esac\n";
+    return concat("    case \"", first, " ", second, "\" in\n        ", join_with(doubles, "|"), ") path=\"", first,
+                  " ", second, "\" ;;\n        *) path=\"", first, "\" ;;\n    esac\n");
 }
 
-// The pattern of a `case` over "command previous-word": what stands behind this option is completed.
-std::string option_case(const CommandInfo& command, const OptionInfo& option) {
-    std::vector<std::string> patterns;
-    for (const std::string& name : option.names)
-        patterns.push_back(in_single_quotes(command.name + " " + name));
-    return "        " + join_with(patterns, "|") + ") ";
+// The branches of a `case` over "command previous-word": `complete` gives the code for what stands behind an option.
+std::string option_cases(const std::vector<CommandInfo>& commands, std::string (*complete)(const OptionInfo&)) {
+    std::string text;
+    for (const CommandInfo& command : commands) {
+        for (const OptionInfo& option : command.options) {
+            if (option.is_positional || option.argument.empty()) continue;
+            std::vector<std::string> patterns;
+            for (const std::string& name : option.names)
+                patterns.push_back(in_single_quotes(command.name + " " + name));
+            append_all(text, "        ", join_with(patterns, "|"), ") ", complete(option), "return ;;\n");
+        }
+    }
+    return text;
 }
 
 std::string bash_script(const std::vector<CommandInfo>& commands) {
     std::string text =
-        "# weir completion for bash: source it, or put it into /usr/share/bash-completion/completions/weir\n" +
-        std::string(bash_names) +
-        "_weir() {\n"
-        "    local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD-1]} path= words=\n"
-        "    local first=${COMP_WORDS[1]} second=\n"
-        "    [ \"$COMP_CWORD\" -gt 1 ] || first=\n"
-        "    [ \"$COMP_CWORD\" -lt 3 ] || second=${COMP_WORDS[2]}\n" +
-        path_case(commands, "$first", "$second") + "    COMPREPLY=()\n    case \"$path $previous\" in\n";
-    for (const CommandInfo& command : commands) {
-        for (const OptionInfo& option : command.options) {
-            if (option.is_positional || option.argument.empty()) continue;
-            text += option_case(command, option);
-            if (takes_file(option)) {
-                text += "COMPREPLY=($(compgen -f -- \"$current\")); ";
-            } else if (!option.choices.empty()) {
-                text += "COMPREPLY=($(compgen -W " + in_single_quotes(join_with(option.choices, " ")) +
-                        " -- \"$current\")); ";
-            }
-            text += "return ;;\n";
-        }
-    }
+        concat("# weir completion for bash: source it, or put it into /usr/share/bash-completion/completions/weir\n",
+               bash_names,
+               "_weir() {\n"
+               "    local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD-1]} path= words=\n"
+               "    local first=${COMP_WORDS[1]} second=\n"
+               "    [ \"$COMP_CWORD\" -gt 1 ] || first=\n"
+               "    [ \"$COMP_CWORD\" -lt 3 ] || second=${COMP_WORDS[2]}\n",
+               path_case(commands, "$first", "$second"), "    COMPREPLY=()\n    case \"$path $previous\" in\n");
+    text += option_cases(commands, [](const OptionInfo& option) -> std::string {
+        if (takes_file(option)) return "COMPREPLY=($(compgen -f -- \"$current\")); ";
+        if (option.choices.empty()) return "";
+        return "COMPREPLY=($(compgen -W " + in_single_quotes(join_with(option.choices, " ")) + " -- \"$current\")); ";
+    });
     text += "    esac\n    case \"$path\" in\n";
     for (const CommandInfo& command : commands) {
-        std::vector<std::string> words = words_behind(commands, command);
-        std::ranges::move(flags_of(command), std::back_inserter(words));
-        text += "        " + in_single_quotes(command.name) + ") words=" + in_single_quotes(join_with(words, " "));
+        // Its parts, what its arguments may be, and its flags: arguments come first among the options.
+        std::vector<std::string> words = part_names(commands, command);
+        for (const OptionInfo& option : command.options)
+            std::ranges::copy(option.is_positional ? option.choices : option.names, std::back_inserter(words));
+        text += concat("        ", in_single_quotes(command.name), ") words=", in_single_quotes(join_with(words, " ")));
         if (const std::string names = names_for(command); !names.empty())
             text += "\n            [ \"${current#-}\" != \"$current\" ] || words=\"$words $(" + names + ")\"";
-        if (std::ranges::any_of(command.options,
-                                [](const OptionInfo& o) { return o.is_positional && takes_file(o); })) {
+        if (takes(command, "FILE"))
             text += "\n            [ \"${current#-}\" != \"$current\" ] || COMPREPLY=($(compgen -f -- \"$current\"))";
-        }
         text += " ;;\n";
     }
     return text +
@@ -174,54 +162,37 @@ std::string zsh_item(const std::string& name, std::string text) {
 }
 
 std::string zsh_script(const std::vector<CommandInfo>& commands) {
-    std::string text =
+    std::string text = concat(
         "#compdef weir\n"
-        "# weir completion for zsh: source it after compinit, or save it as _weir in a folder of $fpath\n" +
-        std::string(zsh_names) +
+        "# weir completion for zsh: source it after compinit, or save it as _weir in a folder of $fpath\n",
+        zsh_names,
         "_weir() {\n"
         "    local first='' second='' where previous=${words[CURRENT-1]}\n"
         "    local -a items\n"
         "    (( CURRENT > 2 )) && first=${words[2]}\n"
-        "    (( CURRENT > 3 )) && second=${words[3]}\n" +
-        path_case(commands, "$first", "$second") + "    case \"$where $previous\" in\n";
+        "    (( CURRENT > 3 )) && second=${words[3]}\n",
+        path_case(commands, "$first", "$second"), "    case \"$where $previous\" in\n");
     // In zsh `path` is the search path.
     for (std::size_t at = 0; (at = text.find("path=\"", at)) != std::string::npos; at += 5)
         text.replace(at, 4, "where");
-    for (const CommandInfo& command : commands) {
-        for (const OptionInfo& option : command.options) {
-            if (option.is_positional || option.argument.empty()) continue;
-            text += option_case(command, option);
-            if (takes_file(option)) {
-                text += "_files; ";
-            } else if (!option.choices.empty()) {
-                text += "compadd -- " + join_with(option.choices, " ") + "; ";
-            } else {
-                text += "_message " + in_single_quotes(option.argument) + "; ";
-            }
-            text += "return ;;\n";
-        }
-    }
+    text += option_cases(commands, [](const OptionInfo& option) -> std::string {
+        if (takes_file(option)) return "_files; ";
+        if (option.choices.empty()) return "_message " + in_single_quotes(option.argument) + "; ";
+        return "compadd -- " + join_with(option.choices, " ") + "; ";
+    });
     text += "    esac\n    case \"$where\" in\n";
     for (const CommandInfo& command : commands) {
         text += "        " + in_single_quotes(command.name) + ")\n            items=(";
         for (const CommandInfo* part : parts_of(commands, command.name))
             text += "\n                " + zsh_item(last_word(part->name), part->summary);
         for (const OptionInfo& option : command.options) {
-            if (option.is_positional) {
-                for (const std::string& choice : option.choices)
-                    text += "\n                " + zsh_item(choice, "");
-                continue;
-            }
-            for (const std::string& name : option.names)
-                text += "\n                " + zsh_item(name, option.text);
+            for (const std::string& word : option.is_positional ? option.choices : option.names)
+                text += "\n                " + zsh_item(word, option.is_positional ? "" : option.text);
         }
         text += ")\n";
         if (const std::string names = names_for(command); !names.empty())
             text += "            compadd -- ${(f)\"$(" + names + ")\"}\n";
-        if (std::ranges::any_of(command.options,
-                                [](const OptionInfo& o) { return o.is_positional && takes_file(o); })) {
-            text += "            _files\n";
-        }
+        if (takes(command, "FILE")) text += "            _files\n";
         text += "            ;;\n";
     }
     // From $fpath the file is the function's first call. Sourced, it is to say whom the function is for, and a shell
@@ -237,8 +208,8 @@ std::string zsh_script(const std::vector<CommandInfo>& commands) {
 }
 
 std::string fish_script(const std::vector<CommandInfo>& commands) {
-    std::string text = "# weir completion for fish: put it into ~/.config/fish/completions/weir.fish\n" +
-                       std::string(fish_names) + "complete -c weir -f\n";
+    std::string text = concat("# weir completion for fish: put it into ~/.config/fish/completions/weir.fish\n",
+                              fish_names, "complete -c weir -f\n");
     for (const CommandInfo& command : commands) {
         // A command's options stand behind its words, its parts where none of them stands yet.
         std::string condition = "__fish_use_subcommand";
@@ -248,9 +219,7 @@ std::string fish_script(const std::vector<CommandInfo>& commands) {
             if (gap != std::string::npos) seen.replace(gap, 1, "; and __fish_seen_subcommand_from ");
             condition = "__fish_seen_subcommand_from " + seen;
         }
-        std::vector<std::string> parts;
-        for (const CommandInfo* part : parts_of(commands, command.name))
-            parts.push_back(last_word(part->name));
+        const std::vector<std::string> parts = part_names(commands, command);
         const std::string head = "complete -c weir -n " + in_single_quotes(condition);
         std::string part_head = head;
         if (!command.name.empty() && !parts.empty()) {
@@ -258,14 +227,14 @@ std::string fish_script(const std::vector<CommandInfo>& commands) {
                         in_single_quotes(condition + "; and not __fish_seen_subcommand_from " + join_with(parts, " "));
         }
         for (const CommandInfo* part : parts_of(commands, command.name))
-            text += part_head + " -a " + last_word(part->name) + " -d " + in_single_quotes(part->summary) + "\n";
+            text += concat(part_head, " -a ", last_word(part->name), " -d ", in_single_quotes(part->summary), "\n");
         if (const std::string names = names_for(command); !names.empty())
-            text += head + " -a " + in_single_quotes("(" + names + ")") + "\n";
+            text += concat(head, " -a ", in_single_quotes("(" + names + ")"), "\n");
         for (const OptionInfo& option : command.options) {
             if (option.is_positional) {
                 if (takes_file(option)) text += head + " -F\n";
                 if (!option.choices.empty()) {
-                    text += head + " -a " + in_single_quotes(join_with(option.choices, " ")) + "\n";
+                    text += concat(head, " -a ", in_single_quotes(join_with(option.choices, " ")), "\n");
                 }
                 continue;
             }
@@ -280,6 +249,36 @@ std::string fish_script(const std::vector<CommandInfo>& commands) {
     return text;
 }
 
+// Text for man(7): a backslash and a hyphen are characters, and no line is taken for a macro.
+std::string escaped(std::string_view text) {
+    std::string out;
+    bool at_line_start = true;
+    for (const char c : text) {
+        if (at_line_start && (c == '.' || c == '\'')) out += "\\&";
+        if (c == '\\') {
+            out += "\\e";
+        } else if (c == '-') {
+            out += "\\-";
+        } else {
+            out += c;
+        }
+        at_line_start = c == '\n';
+    }
+    return out;
+}
+
+std::string literal(std::string_view lines) {
+    return ".PP\n.nf\n" + escaped(lines) + ".fi\n";
+}
+
+std::string option_paragraph(const OptionInfo& option) {
+    std::string left;
+    for (const std::string& name : option.names)
+        left += (left.empty() ? "\\fB" : ", \\fB") + escaped(name) + "\\fR";
+    if (!option.argument.empty()) left += " \\fI" + escaped(option.argument) + "\\fR";
+    return concat(".TP\n", left, "\n", escaped(option.text), "\n");
+}
+
 }  // namespace
 
 Result<std::string> completion_script(std::string_view shell) {
@@ -287,7 +286,32 @@ Result<std::string> completion_script(std::string_view shell) {
     if (shell == "bash") return bash_script(commands);
     if (shell == "zsh") return zsh_script(commands);
     if (shell == "fish") return fish_script(commands);
-    return Error{Errc::invalid_argument, "expected bash, zsh or fish, not \"" + std::string(shell) + "\""};
+    return make_error(Errc::invalid_argument, "expected bash, zsh or fish, not \"", shell, "\"");
+}
+
+std::string man_page() {
+    const std::vector<CommandInfo> commands = describe_commands();
+    const CommandInfo& weir = commands.front();
+    std::string page = ".TH WEIR 1 \"\" \"weir " WEIR_VERSION "\" \"User Commands\"\n.SH NAME\nweir \\- " +
+                       escaped(weir.summary.substr(weir.summary.find(' ') + 1)) + "\n.SH SYNOPSIS\n";
+    for (const CommandInfo& command : commands) {
+        if (!command.name.empty() && command.name.find(' ') == std::string::npos) {
+            page += ".B " + escaped(command.usage) + "\n.br\n";
+        }
+    }
+    page += ".SH EXAMPLES\n" + literal(weir.examples) + ".SH OPTIONS\n";
+    for (const OptionInfo& option : weir.options)
+        page += option_paragraph(option);
+    page += ".SH COMMANDS\n";
+    for (const CommandInfo& command : commands) {
+        if (command.name.empty()) continue;
+        page += concat(".SS ", escaped("weir " + command.name), "\n", escaped(command.summary), "\n");
+        if (!command.examples.empty()) page += literal(command.examples);
+        for (const OptionInfo& option : command.options)
+            page += option_paragraph(option);
+        if (!command.notes.empty()) page += ".PP\n" + escaped(command.notes);
+    }
+    return page + ".SH EXIT STATUS\n" + literal(exit_codes_text());
 }
 
 void declare_completion(Command& weir) {
@@ -303,6 +327,13 @@ void declare_completion(Command& weir) {
     completion.action = [&](const Call& call) -> Result<Exit> {
         return print_text(call.console, TRY(completion_script(shell)));
     };
+}
+
+void declare_man(Command& weir) {
+    Command& man = weir.add("man", "print the man page");
+    man.help = {"", "  weir man | man -l -\n"};
+    man.is_minor = true;
+    man.action = [](const Call& call) { return print_text(call.console, man_page()); };
 }
 
 }  // namespace weir::cli

@@ -1,11 +1,10 @@
 #include "cli/config_command.h"
 
+#include "base/encodings.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
 
 #include <algorithm>
-#include <array>
-#include <cstdio>
 #include <filesystem>
 #include <utility>
 
@@ -18,41 +17,22 @@ constexpr std::size_t origin_column = 44;
 std::string in_quotes(std::string_view text) {
     std::string out = "\"";
     for (const char c : text) {
-        if (c == '"' || c == '\\') {
-            out += '\\';
+        if (c == '"' || c == '\\') out += '\\';
+        if (static_cast<unsigned char>(c) < 0x20 || c == 0x7f)
+            out += "\\u00" + to_hex({&c, 1});
+        else
             out += c;
-        } else if (static_cast<unsigned char>(c) < 0x20 || c == 0x7f) {
-            std::array<char, 8> escape{};
-            std::snprintf(escape.data(), escape.size(), "\\u%04x", static_cast<unsigned>(c));
-            out += escape.data();
-        } else {
-            out += c;
-        }
     }
     return out + '"';
 }
 
 std::string toml_value(server::SettingType type, const std::string& value) {
-    switch (type) {
-        case server::SettingType::boolean:
-        case server::SettingType::integer:
-        case server::SettingType::listeners:
-            return value;
-        case server::SettingType::list: {
-            std::string out;
-            for (const std::string& item : server::parse_list(value))
-                out += (out.empty() ? "" : ", ") + in_quotes(item);
-            return '[' + out + ']';
-        }
-        case server::SettingType::text:
-        case server::SettingType::size:
-        case server::SettingType::choice:
-        case server::SettingType::address:
-        case server::SettingType::keys:
-        case server::SettingType::connections:
-            return in_quotes(value);
-    }
-    return in_quotes(value);
+    using enum server::SettingType;
+    if (type == boolean || type == integer || type == listeners) return value;
+    if (type != list) return in_quotes(value);
+    std::vector<std::string> items = server::parse_list(value);
+    std::ranges::transform(items, items.begin(), in_quotes);
+    return '[' + join_with(items, ", ") + ']';
 }
 
 std::string origin_text(const server::EffectiveSetting& setting) {
@@ -60,14 +40,10 @@ std::string origin_text(const server::EffectiveSetting& setting) {
 }
 
 RowSet rows_of(const server::LoadedSettings& loaded) {
-    RowSet rows;
-    rows.names = {"key", "value", "origin", "source"};
-    rows.types = {"TEXT", "TEXT", "TEXT", "TEXT"};
-    for (const server::EffectiveSetting& setting : loaded.effective) {
-        const auto text = [](const std::string& value) { return Cell{Cell::Kind::text, value}; };
-        rows.rows.push_back(
-            {text(setting.name), text(setting.value), text(server::origin_name(setting.origin)), text(setting.source)});
-    }
+    RowSet rows{.names = {"key", "value", "origin", "source"}};
+    for (const server::EffectiveSetting& setting : loaded.effective)
+        rows.rows.push_back({text_cell(setting.name), text_cell(setting.value),
+                             text_cell(server::origin_name(setting.origin)), text_cell(setting.source)});
     return rows;
 }
 
@@ -88,33 +64,28 @@ Json choices_of(const server::SettingRecord& record) {
 
 Json schema_of(const server::SettingRecord& record) {
     Json schema = Json::object();
-    schema["description"] = std::string(record.help) + " (" + record.allowed + ")";
+    schema["description"] = concat(record.help, " (", record.allowed, ")");
     switch (record.type) {
         case server::SettingType::integer:
-            schema["type"] = "integer";
-            schema["default"] = Json::parse(record.default_text);
-            return schema;
         case server::SettingType::boolean:
-            schema["type"] = "boolean";
-            schema["default"] = std::string_view(record.default_text) == "true";
+            schema["type"] = record.type == server::SettingType::integer ? "integer" : "boolean";
+            schema["default"] = Json::parse(record.default_text);
             return schema;
         case server::SettingType::list:
             schema["type"] = "array";
             schema["items"]["type"] = "string";
             return schema;
-        case server::SettingType::keys: {
-            Json key = Json::parse(R"({"type": "object", "additionalProperties": false, "properties": {
+        case server::SettingType::keys:
+            schema["type"] = "array";
+            schema["items"] = Json::parse(R"({"type": "object", "additionalProperties": false, "properties": {
                 "name": {"type": "string"}, "role": {"enum": []}, "sha256": {"type": "string"},
                 "events_per_second": {"type": "integer"}, "bytes_per_second": {"type": ["integer", "string"]},
                 "groups": {"type": "array", "items": {"type": "string"}, "minItems": 1},
                 "streams": {"type": "array", "items": {"type": "string"}, "minItems": 1}},
                 "required": ["name", "role", "sha256"]})");
             for (const auth::Role role : auth::roles)
-                key["properties"]["role"]["enum"].push_back(auth::role_name(role));
-            schema["type"] = "array";
-            schema["items"] = std::move(key);
+                schema["items"]["properties"]["role"]["enum"].push_back(auth::role_name(role));
             return schema;
-        }
         case server::SettingType::listeners:
             schema["type"] = "array";
             schema["items"] = Json::parse(R"({"type": "object", "additionalProperties": false, "properties": {
@@ -165,12 +136,11 @@ std::string config_schema() {
     return schema.dump(2) + '\n';
 }
 
-Result<PrintFormat> parse_print_format(std::string_view text) {
-    for (const auto& [word, format] : {std::pair{"toml", PrintFormat::toml}, std::pair{"table", PrintFormat::table},
-                                       std::pair{"json", PrintFormat::json}, std::pair{"ndjson", PrintFormat::ndjson},
-                                       std::pair{"csv", PrintFormat::csv}})
-        if (text == word) return format;
-    return Error{Errc::invalid_argument, "-o takes toml, table, json, ndjson or csv, not \"" + printable(text) + "\""};
+Result<std::optional<OutputFormat>> parse_print_format(std::string_view text) {
+    if (text == "toml") return std::optional<OutputFormat>();
+    if (const Result<OutputFormat> format = parse_output_format(text)) return std::optional(format.value());
+    return make_error(Errc::invalid_argument, "-o takes toml, table, json, ndjson or csv, not \"", printable(text),
+                      "\"");
 }
 
 std::string settings_as_toml(const server::LoadedSettings& loaded, bool origin) {
@@ -195,27 +165,9 @@ std::string settings_as_toml(const server::LoadedSettings& loaded, bool origin) 
 }
 
 Exit run_config_print(const Console& console, const server::LoadedSettings& loaded, const ConfigPrintOptions& options) {
-    std::string text;
-    switch (options.format) {
-        case PrintFormat::toml:
-            text = settings_as_toml(loaded, options.origin);
-            break;
-        case PrintFormat::table:
-            text = format_table(rows_of(loaded), 0, console.line_width_max());
-            break;
-        case PrintFormat::json:
-            text = format_rows(rows_of(loaded), OutputFormat::json);
-            break;
-        case PrintFormat::ndjson:
-            text = format_ndjson(rows_of(loaded));
-            break;
-        case PrintFormat::csv:
-            text = format_csv(rows_of(loaded));
-            break;
-    }
-    console.write(text);
-    console.flush();
-    if (options.format == PrintFormat::toml && !console.out_is_terminal && !loaded.settings.auth_keys.empty())
+    if (options.format) return print_rows(console, rows_of(loaded), *options.format);
+    print_text(console, settings_as_toml(loaded, options.origin));
+    if (!console.out_is_terminal && !loaded.settings.auth_keys.empty())
         console.say(
             "warning: the API keys are only a comment in this output; add them, or a server that uses it will not "
             "require a key");
@@ -226,13 +178,13 @@ Exit run_config_check(const Console& console, const server::LoadedSettings& load
     const auto told = [&](server::Origin origin) {
         return std::ranges::count(loaded.effective, origin, &server::EffectiveSetting::origin);
     };
-    console.say("good: " +
-                (path.empty()
-                     ? std::string()
-                     : people_count_of(told(server::Origin::file), "setting") + " from " + printable(path) + ", ") +
-                people_count(told(server::Origin::environment)) + " from the environment, " +
-                people_count(told(server::Origin::flag)) + " from flags, " +
-                people_count(told(server::Origin::built_in)) + " by default");
+    console.say("good: ",
+                path.empty()
+                    ? std::string()
+                    : concat(people_count_of(told(server::Origin::file), "setting"), " from ", printable(path), ", "),
+                people_count(told(server::Origin::environment)), " from the environment, ",
+                people_count(told(server::Origin::flag)), " from flags, ", people_count(told(server::Origin::built_in)),
+                " by default");
     return Exit::ok;
 }
 
@@ -246,24 +198,17 @@ Exit run_config_reload(const Console& console, Client& client, OutputFormat form
         }
     }
     if (!answer.ok()) return report(console, answer.problem);
-    const Result<Json> parsed = parse_json(answer.answer.body);
-    RowSet rows;
-    rows.names = {"key", "counts"};
-    rows.types = {"TEXT", "TEXT"};
+    const Json changes = parse_or_null(answer.answer.body);
+    RowSet rows{.names = {"key", "counts"}};
     for (const auto& [list, counts] :
          {std::pair{"changed", "now"}, std::pair{"at_next_start", "from the next start"}}) {
-        if (!parsed || !member(parsed.value(), list).is_array()) {
-            console.error("the server's response does not list the changed settings");
-            return Exit::failed;
-        }
-        for (const Json& name : member(parsed.value(), list))
-            rows.rows.push_back({{Cell::Kind::text, string_of(name)}, {Cell::Kind::text, counts}});
+        if (!member(changes, list).is_array())
+            return console.fail(Exit::failed, "the server's response does not list the changed settings");
+        for (const Json& name : member(changes, list))
+            rows.rows.push_back({text_cell(string_of(name)), text_cell(counts)});
     }
-    if (rows.rows.empty() && format == OutputFormat::table)
-        console.say("settings reloaded; nothing has changed");
-    else
-        console.write(format_rows(rows, format, console.line_width_max()));
-    console.flush();
+    if (!rows.rows.empty() || format != OutputFormat::table) return print_rows(console, rows, format);
+    console.say("settings reloaded; nothing has changed");
     return Exit::ok;
 }
 
@@ -284,8 +229,8 @@ struct SettingSources {
             std::error_code ignored;
             const auto facts = std::filesystem::status(file, ignored);
             if (file == "-" || (std::filesystem::exists(facts) && !std::filesystem::is_regular_file(facts)))
-                return Error{Errc::invalid_argument,
-                             file + " is not a regular file and cannot be read again; restart the server"};
+                return make_error(Errc::invalid_argument, file,
+                                  " is not a regular file and cannot be read again; restart the server");
         }
         return read();
     }
@@ -301,9 +246,9 @@ void reads_settings(Command& command, SettingsAction act) {
         if (record.flag[0] == '\0') continue;
         std::string text = record.help;
         if (record.default_text[0] != '\0' && record.type != server::SettingType::boolean)
-            text += "; default " + std::string(record.default_text);
+            text += concat("; default ", record.default_text);
         const auto note = [&sources, flag = record.flag](const std::string& said) { sources.flags[flag] = said; };
-        command.option(record.flag, note, record.argument, text + " (" + server::setting_name(record) + ")");
+        command.option(record.flag, note, record.argument, concat(text, " (", server::setting_name(record), ")"));
     }
     command.action = [&sources, act = std::move(act)](const Call& call) -> Result<Exit> {
         sources.environment = call.environment;

@@ -7,17 +7,17 @@
 #include "cli/console.h"
 #include "server/settings.h"
 
+#include <optional>
 #include <string>
 
 namespace weir::cli {
 
-enum class PrintFormat : std::uint8_t { toml, table, json, ndjson, csv };
-// Errors: invalid_argument, lists the formats.
-Result<PrintFormat> parse_print_format(std::string_view text);
+// nullopt: toml. Errors: invalid_argument, lists the formats.
+Result<std::optional<OutputFormat>> parse_print_format(std::string_view text);
 
 struct ConfigPrintOptions {
-    bool origin = false;  // in toml: say behind each value where it came from
-    PrintFormat format = PrintFormat::toml;
+    bool origin = false;                   // in toml: say behind each value where it came from
+    std::optional<OutputFormat> format{};  // nullopt: toml
 };
 
 // A line a setting, each `section.key = value`: a file that `weir serve --config` takes (API keys are a comment: their

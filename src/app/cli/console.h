@@ -8,9 +8,7 @@
 
 #include <cstdint>
 #include <cstdio>
-#include <string>
 #include <string_view>
-#include <vector>
 
 namespace weir::cli {
 
@@ -33,10 +31,22 @@ struct Console {
     // What a line may take; 0: as much as it wants, in pipes and files.
     int line_width_max() const { return out_is_terminal ? columns() : 0; }
     void say(std::string_view line) const;  // one line to err
+    void say(const auto& first, const auto& second, const auto&... more) const { say(concat(first, second, more...)); }
     // "error: ..." and, where `next` is not empty, "  try: ...".
     void error(std::string_view text, std::string_view next = {}) const;
+    Exit fail(Exit exit, std::string_view text, std::string_view next = {}) const;  // error(), and returns `exit`
     // An error a line, made printable(); `next` stands behind the last.
     void errors(std::string_view lines, std::string_view next = {}) const;
 };
+
+// Write and flush, and return Exit::ok. The second adds a line feed unless `text` ends in one.
+Exit print_text(const Console& console, std::string_view text);
+Exit print_lines(const Console& console, std::string_view text);
+
+// For text that somebody else saved: on a terminal it must not move the cursor; a pipe gets it as it is.
+Exit print_foreign_lines(const Console& console, std::string_view text);
+
+// Whether `stop_fd` is readable, or becomes so within that time: somebody wants the end. Of -1 it never is.
+bool is_stopped(int stop_fd, std::int64_t within_ms = 0);
 
 }  // namespace weir::cli

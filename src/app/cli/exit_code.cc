@@ -5,39 +5,28 @@ namespace weir::cli {
 Exit exit_of(Errc code) {
     switch (code) {
         case Errc::invalid_argument:
+        case Errc::too_large:
+        case Errc::overloaded:
+        case Errc::unsupported:
+        case Errc::io:
             return Exit::failed;
         case Errc::not_found:
             return Exit::not_found;
         case Errc::already_exists:
-            return Exit::conflict;
         case Errc::conflict:
-            return Exit::conflict;
-        case Errc::too_large:
-            return Exit::failed;
-        case Errc::overloaded:
-            return Exit::failed;
-        case Errc::disk_full:
-            return Exit::disk;
         case Errc::not_leader:
-            return Exit::conflict;
         case Errc::recovering:
-            return Exit::conflict;
         case Errc::building:
             return Exit::conflict;
+        case Errc::disk_full:
+        case Errc::corrupt:
+            return Exit::disk;
         case Errc::timed_out:
-            return Exit::timeout;
         case Errc::deadline:
             return Exit::timeout;
         case Errc::unauthorised:
-            return Exit::unauthorised;
         case Errc::forbidden:
             return Exit::unauthorised;
-        case Errc::unsupported:
-            return Exit::failed;
-        case Errc::corrupt:
-            return Exit::disk;
-        case Errc::io:
-            return Exit::failed;
         case Errc::cancelled:
             return Exit::interrupted;
         case Errc::shutting_down:

@@ -1,7 +1,7 @@
 #include "cli/help.h"
 
+#include "cli/command.h"
 #include "cli/detail/json.h"
-#include "cli/detail/parse.h"
 #include "cli/exit_code.h"
 #include "server/setting_values.h"
 
@@ -35,27 +35,18 @@ OptionInfo describe(const Option& option) {
     return info;
 }
 
-// "  -o, --output FORMAT"
-std::string left_of(const OptionInfo& option) {
-    std::string left = "  ";
-    for (const std::string& name : option.names)
-        left += (left.size() > 2 ? ", " : "") + name;
-    if (!option.argument.empty()) left += " " + option.argument;
-    return left;
-}
-
 struct Line {
     std::string left, text;
 };
 
 // Left sides padded to the widest of them.
-std::string aligned(const std::vector<Line>& lines, std::size_t least) {
-    std::size_t width = least;
+std::string aligned(const std::vector<Line>& lines) {
+    std::size_t width = 0;
     for (const Line& line : lines)
         width = std::max(width, line.left.size() + 2);
     std::string text;
     for (const Line& line : lines) {
-        text += line.left + std::string(width - line.left.size(), ' ') + line.text + "\n";
+        text += concat(line.left, std::string(width - line.left.size(), ' '), line.text, "\n");
     }
     return text;
 }
@@ -65,7 +56,8 @@ std::vector<Line> option_lines(const std::vector<OptionInfo>& options) {
     for (const OptionInfo& option : options) {
         const bool is_help = std::ranges::find(option.names, "--help") != option.names.end();
         if (option.is_positional || is_help) continue;
-        lines.push_back({left_of(option), option.text});
+        const std::string names = "  " + join_with(option.names, ", ");
+        lines.push_back({option.argument.empty() ? names : names + " " + option.argument, option.text});
     }
     return lines;
 }
@@ -97,15 +89,12 @@ std::vector<OptionInfo> options_of_parts(const std::vector<CommandInfo>& command
             if (std::ranges::any_of(options, same)) continue;
             const auto has = [&](const CommandInfo* other) { return std::ranges::any_of(other->options, same); };
             options.push_back(option);
-            if (!std::ranges::all_of(parts, has)) {
-                std::string names;
-                for (const CommandInfo* other : parts) {
-                    if (has(other)) names += (names.empty() ? "" : ", ") + other->name.substr(name.size() + 1);
-                }
-                if (parts.size() > 5 && std::ranges::count_if(parts, has) + 1 == std::ssize(parts))  // too long a list
-                    names = "not " + (*std::ranges::find_if_not(parts, has))->name.substr(name.size() + 1);
-                options.back().text = names + ": " + option.text;
-            }
+            if (std::ranges::all_of(parts, has)) continue;
+            std::vector<std::string> with, without;
+            for (const CommandInfo* other : parts)
+                (has(other) ? with : without).push_back(other->name.substr(name.size() + 1));
+            const bool is_too_long = parts.size() > 5 && without.size() == 1;
+            options.back().text = (is_too_long ? "not " + without[0] : join_with(with, ", ")) + ": " + option.text;
         }
     }
     return options;
@@ -122,7 +111,7 @@ std::string command_list(const std::vector<CommandInfo>& commands) {
             others += (others.empty() ? "  " : ", ") + command.name;
         }
     }
-    return "Commands (`weir COMMAND --help` shows examples and options)\n" + aligned(lines, 0) + others + "\n";
+    return concat("Commands (`weir COMMAND --help` shows examples and options)\n", aligned(lines), others, "\n");
 }
 
 void describe_below(const Command& command, const std::string& path, std::vector<CommandInfo>& into) {
@@ -130,8 +119,8 @@ void describe_below(const Command& command, const std::string& path, std::vector
     CommandInfo& info = into.emplace_back();
     info.name = path;
     info.summary = command.summary;
-    info.usage = std::string(path.empty() ? "weir" : "weir ") + path;
-    if (command.help.usage[0] != '\0') info.usage += std::string(" ") + command.help.usage;
+    info.usage = concat(path.empty() ? "weir" : "weir ", path);
+    if (command.help.usage[0] != '\0') info.usage += concat(" ", command.help.usage);
     info.examples = command.help.examples;
     info.notes = command.help.notes;
     info.has_children = !command.parts.empty();
@@ -210,17 +199,16 @@ std::string help_text(std::string_view command) {
     const std::string first(command.substr(0, command.find(' ')));
     const CommandInfo& info = *std::ranges::find(commands, first, &CommandInfo::name);
     if (first.empty()) {
-        return info.summary + "\n\n" + info.examples + "\n" + command_list(commands) + info.notes;
+        return concat(info.summary, "\n\n", info.examples, "\n", command_list(commands), info.notes);
     }
-    std::string text = info.usage + "     " + info.summary + "\n\n" + info.examples;
+    std::string text = concat(info.usage, "     ", info.summary, "\n\n", info.examples);
     if (first == "serve") {
-        return text +
-               "\nOptions. An option overrides its variable (http.listen: WEIR_HTTP_LISTEN), which overrides the "
-               "file.\n" +
-               aligned(option_lines(info.options), 0) + "\n" + settings_without_option();
+        text +=
+            "\nOptions. An option overrides its variable (http.listen: WEIR_HTTP_LISTEN), which overrides the file.\n";
+        return concat(text, aligned(option_lines(info.options)), "\n", settings_without_option());
     }
     const std::vector<Line> lines = option_lines(info.has_children ? options_of_parts(commands, first) : info.options);
-    if (!lines.empty()) text += "\nOptions\n" + aligned(lines, 0);
+    if (!lines.empty()) text += "\nOptions\n" + aligned(lines);
     if (!info.notes.empty()) text += "\n" + info.notes;
     return text;
 }
@@ -276,43 +264,33 @@ std::string folded(std::string_view help, std::size_t width) {
 std::string help_as_json() {
     Json commands = Json::array();
     for (const CommandInfo& info : describe_commands()) {
-        Json command = Json::object();
-        command["name"] = info.name;
-        command["usage"] = info.usage;
-        command["summary"] = info.summary;
+        Json command = {{"name", info.name}, {"usage", info.usage}, {"summary", info.summary}};
         if (!info.effect.empty()) command["effect"] = info.effect;
         command["examples"] = info.examples;
         command["notes"] = info.notes;
         command["options"] = Json::array();
-        for (const OptionInfo& said : info.options) {
-            Json option = Json::object();
-            option["names"] = said.names;
-            option["positional"] = said.is_positional;
-            option["argument"] = said.argument;
-            option["text"] = said.text;
-            option["choices"] = said.choices;
-            command["options"].push_back(std::move(option));
-        }
+        for (const OptionInfo& option : info.options)
+            command["options"].push_back({{"names", option.names},
+                                          {"positional", option.is_positional},
+                                          {"argument", option.argument},
+                                          {"text", option.text},
+                                          {"choices", option.choices}});
         commands.push_back(std::move(command));
     }
-    Json document = Json::object();
-    document["version"] = WEIR_VERSION;
-    document["commands"] = std::move(commands);
-    return to_text(document) + "\n";
+    return to_text({{"version", WEIR_VERSION}, {"commands", std::move(commands)}}) + "\n";
 }
 
 Exit print_help(const Console& console, const std::string& topic, const std::string& form) {
     if (form == "json") return print_text(console, help_as_json());
     const std::string text = form == "all" ? help_of_all() : help_text(topic);
-    if (!form.empty() && form != "all") {
-        console.error("expected --help, --help=all or --help=json, not \"" + printable(form) + "\"", "weir --help");
-        return Exit::usage;
-    }
+    if (!form.empty() && form != "all")
+        return console.fail(Exit::usage, "expected --help, --help=all or --help=json, not \"" + printable(form) + "\"",
+                            "weir --help");
     if (text.empty()) {
         std::vector<std::string> topics = command_names();
         topics.emplace_back("exit-codes");
-        console.error("no help for \"" + printable(topic) + "\"" + did_you_mean(topic, topics), "weir --help");
-        return Exit::usage;
+        const std::string hint = server::did_you_mean(nearest(topic, topics));
+        return console.fail(Exit::usage, concat("no help for \"", printable(topic), "\"", hint), "weir --help");
     }
     // The help of all commands is paged through: in a pipe it is as wide as most terminals.
     const int width = console.out_is_terminal ? console.columns() : form == "all" ? console.width : 0;

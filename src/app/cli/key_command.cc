@@ -22,7 +22,7 @@ struct NewKey {
 
 Result<Exit> run_key_add(const Asking& ask, const NewKey& key) {
     TRY(auth::check_key_name(key.name));
-    std::string path = "/v1/keys/" + key.name + "?role=" + percent_encoded(key.role);
+    std::string path = concat("/v1/keys/", key.name, "?role=", percent_encoded(key.role));
     if (key.streams) path += "&streams=" + percent_encoded(*key.streams);
     for (const auto& [name, value] : key.parameters)
         path += '&' + name + '=' +
@@ -30,23 +30,17 @@ Result<Exit> run_key_add(const Asking& ask, const NewKey& key) {
     const Client::Outcome answer = ask.client.post(path, "text/plain", "");
     if (!answer.ok()) return report(ask.console, answer.problem);
     const Json added = TRY(parse_json(answer.answer.body));
-    ask.console.write(ask.format == OutputFormat::table
-                          ? printable(string_of(member(added, "key"))) + '\n'
-                          : format_rows(TRY(parse_object(answer.answer.body)), ask.format));
-    ask.console.flush();
-    if (ask.format == OutputFormat::table)
-        ask.console.say("That is the key: keep it now, the server stores only its digest.");
+    if (ask.format != OutputFormat::table)
+        return print_rows(ask.console, TRY(parse_object(answer.answer.body)), ask.format);
+    print_text(ask.console, printable(string_of(member(added, "key"))) + '\n');
+    ask.console.say("That is the key: keep it now, the server stores only its digest.");
     return Exit::ok;
 }
 
 Exit run_key_list(const Asking& ask) {
-    SqlOptions options;
-    options.format = ask.format;
-    options.statement =
-        std::string("SELECT ") +
-        (ask.format == OutputFormat::table ? "name, role, streams, origin, state, expires_at, user_name" : "*") +
-        " FROM sys.keys ORDER BY name";
-    return run_sql(ask.console, ask.client, options);
+    const char* columns =
+        ask.format == OutputFormat::table ? "name, role, streams, origin, state, expires_at, user_name" : "*";
+    return run_select(ask, concat("SELECT ", columns, " FROM sys.keys ORDER BY name"));
 }
 
 Result<Exit> run_key_remove(const Asking& ask, const std::string& name) {
@@ -63,35 +57,25 @@ Result<Exit> run_key_create(const Console& console, const std::string& name, con
                             OutputFormat format, const std::optional<std::string>& streams) {
     TRY(auth::check_key_name(name));
     if (!auth::parse_role(role))
-        return Error{Errc::invalid_argument,
-                     "--role takes sender, reader, writer or admin, not \"" + printable(role) + "\""};
-    sql::StreamScope scope;
-    if (streams) {
-        auto limited = sql::StreamScope::of(server::parse_list(*streams));
-        if (!limited) return Error{Errc::invalid_argument, "--streams: " + limited.error().detail};
-        scope = std::move(limited).value();
-    }
+        return make_error(Errc::invalid_argument, "--role takes sender, reader, writer or admin, not \"",
+                          printable(role), "\"");
+    const auto scope = streams ? sql::StreamScope::of(server::parse_list(*streams)) : sql::StreamScope();
+    if (!scope) return make_error(Errc::invalid_argument, "--streams: ", scope.error().detail);
     const std::string key = os::random_secret();
     const std::string sha256 = os::hex_of(os::Sha256().of(key));
+    const sql::StreamScope& within = scope.value();
     if (format != OutputFormat::table) {
-        const auto text = [](const std::string& value) { return Cell{Cell::Kind::text, value}; };
-        RowSet row;
-        row.names = {"name", "role", "key", "sha256"};
-        row.types = {"TEXT", "TEXT", "TEXT", "TEXT"};
-        row.rows = {{text(name), text(role), text(key), text(sha256)}};
-        if (scope.is_limited()) {
+        RowSet row{.names = {"name", "role", "key", "sha256"}};
+        row.rows = {{text_cell(name), text_cell(role), text_cell(key), text_cell(sha256)}};
+        if (within.is_limited()) {
             row.names.emplace_back("streams");
-            row.types.emplace_back("TEXT");
-            row.rows[0].push_back(text(scope.text(",")));
+            row.rows[0].push_back(text_cell(within.text(",")));
         }
-        console.write(format_rows(row, format));
-        console.flush();
-        return Exit::ok;
+        return print_rows(console, row, format);
     }
-    const std::string limit = scope.is_limited() ? ", streams = [\"" + scope.text("\", \"") + "\"]" : "";
-    console.write(key + "\n{ name = \"" + name + "\", role = \"" + role + "\", sha256 = \"" + sha256 + '"' + limit +
-                  " },\n");
-    console.flush();
+    const std::string limit = within.is_limited() ? ", streams = [\"" + within.text("\", \"") + "\"]" : "";
+    print_text(console, concat(key, "\n{ name = \"", name, "\", role = \"", role, "\", sha256 = \"", sha256, '"', limit,
+                               " },\n"));
     console.say(
         "The first line is the key: keep it now, it is stored nowhere.\n"
         "The second line belongs in `keys` under [auth] in the configuration file. Then: weir config reload");

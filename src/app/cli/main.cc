@@ -1,6 +1,5 @@
 // weir: hands the command line its server half.
 #include "cli/cli.h"
-#include "cli/serve.h"
 #include "query/pool.h"
 
 int main(int argc, char** argv) {

@@ -1,4 +1,4 @@
-#include "cli/detail/parse.h"
+#include "cli/command.h"
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -17,7 +17,7 @@ CLI::Validator between(T least, T most) {
     wanted << "expected " << (std::is_integral_v<T> ? "a whole number" : "a number") << " from " << least << " to "
            << most;
     const auto check = [range = CLI::Range(least, most), wanted = wanted.str()](std::string& said) {
-        return range(said).empty() ? std::string() : wanted + ", not \"" + said + "\"";
+        return range(said).empty() ? std::string() : concat(wanted, ", not \"", said, "\"");
     };
     return CLI::Validator(check, "");
 }
@@ -62,8 +62,9 @@ std::string hint_at_sql(const std::string& word) {
                                       {"sink", "SINKS"},
                                       {"source", "SOURCES"},
                                       {"alert", "ALERTS"}}) {
-        const std::string plural = std::string(thing) + "s";
-        if (word == thing || word == plural) return "; " + plural + " are managed in SQL: weir sql 'SHOW " + list + "'";
+        const std::string plural = concat(thing, "s");
+        if (word == thing || word == plural)
+            return concat("; ", plural, " are managed in SQL: weir sql 'SHOW ", list, "'");
     }
     return {};
 }
@@ -96,10 +97,10 @@ ParsedWords wrong_command(const CLI::App& app, const std::vector<std::string>& w
         const auto found = std::ranges::find(parts, word, [](const CLI::App* part) { return part->get_name(); });
         if (found == parts.end()) {
             std::string hint = path.empty() ? hint_at_sql(word) : "";
-            if (hint.empty()) hint = did_you_mean(word, names_of(*at));
+            if (hint.empty()) hint = server::did_you_mean(nearest(word, names_of(*at)));
             if (hint.empty()) hint = hint_at_sql(at->get_name());
             return {ParsedWords::Wish::wrong, nullptr, path.substr(0, path.size() - (path.empty() ? 0 : 1)),
-                    "unknown command \"" + path + printable(word) + "\"" + hint};
+                    concat("unknown command \"", path, printable(word), "\"", hint)};
         }
         at = *found;
         path += word + " ";
@@ -130,15 +131,10 @@ std::string explain(const CLI::ParseError& failure, const CLI::App& app) {
         for (const std::string& name : option->get_lnames())
             known.push_back("--" + name);
     }
-    return "unknown option " + printable(word) + did_you_mean(word, known);
+    return "unknown option " + printable(word) + server::did_you_mean(nearest(word, known));
 }
 
 }  // namespace
-
-std::string did_you_mean(std::string_view word, const std::vector<std::string>& candidates) {
-    const std::string meant = nearest(word, candidates);
-    return meant.empty() ? std::string() : "; did you mean " + meant + "?";
-}
 
 ParsedWords parse_words(const Command& weir, const std::vector<std::string>& words) {
     using Wish = ParsedWords::Wish;

@@ -51,7 +51,7 @@ std::string listener_on(const std::string& address, std::uint16_t port) {
             const std::size_t colon = std::min(local.find(':'), local.size());
             const std::string host = local.substr(0, colon);
             const bool is_there = is_any(host) || is_any(address) || host == address;
-            if (state == listening && is_there && local.substr(colon) == std::string(":") + port_text.data())
+            if (state == listening && is_there && local.substr(colon) == concat(":", port_text.data()))
                 return "socket:[" + inode + "]";
         }
     }
@@ -81,7 +81,7 @@ std::string port_holder(const std::string& listen) {
         if (pid.find_first_not_of("0123456789") != std::string::npos || !has_open(at->path(), socket)) continue;
         std::string name;
         std::getline(std::ifstream(at->path() / "comm"), name);
-        return printable(name) + " (pid " + pid + ")";
+        return concat(printable(name), " (pid ", pid, ")");
     }
     return {};
 }

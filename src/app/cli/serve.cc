@@ -1,6 +1,6 @@
-#include "cli/serve.h"
-
+// `weir serve`.
 #include "base/limits.h"
+#include "cli/cli.h"
 #include "cli/client/client.h"
 #include "cli/console.h"
 #include "cli/exit_code.h"
@@ -12,7 +12,6 @@
 #include "os/clock.h"
 #include "os/service_manager.h"
 #include "os/signals.h"
-#include "server/monitor_settings.h"
 #include "server/node.h"
 
 #include <algorithm>
@@ -24,7 +23,6 @@
 #include <signal.h>
 #include <string>
 #include <sys/socket.h>
-#include <unistd.h>
 #include <utility>
 
 namespace weir::cli {
@@ -49,8 +47,7 @@ void print_banner(const server::Settings& settings, const std::string& http, con
     const bool wants_key = !settings.door.keys.empty();
     const char* const bearer = wants_key ? "-H \"Authorization: Bearer $WEIR_API_KEY\" " : "";
     const std::string keys =
-        wants_key ? "  API keys   " + std::to_string(settings.door.keys.size()) + "; without one nothing is served\n"
-                  : "";
+        wants_key ? concat("  API keys   ", settings.door.keys.size(), "; without one nothing is served\n") : "";
     const std::string kind = settings.is_clustered() ? "node of a cluster, replicated" : "single node, durable";
     std::fprintf(stderr,
                  "weir %s  node %s  data %s  (%s)\n\n"
@@ -84,8 +81,8 @@ std::string full_disk(const Error& error, const std::string& data_dir) {
     const auto space = std::filesystem::space(data_dir, failed);
     const std::uint64_t free_bytes = failed ? 0 : space.available;
     if (free_bytes >= wanted) return error.detail;  // a quota, or a limit of files
-    return "the disk of " + printable(data_dir) + " is full, and a start has to write there: free " +
-           std::to_string((wanted - free_bytes + limits::mib - 1) / limits::mib) + " MiB, then start again";
+    return concat("the disk of ", printable(data_dir), " is full, and a start has to write there: free ",
+                  (wanted - free_bytes + limits::mib - 1) / limits::mib, " MiB, then start again");
 }
 
 std::string why_not_started(const Error& error, const server::Settings& settings) {
@@ -95,7 +92,7 @@ std::string why_not_started(const Error& error, const server::Settings& settings
     const std::string holder = error.os_errno == EADDRINUSE ? port_holder(settings.http_listen) : "";
     if (holder.empty()) return error.detail;
     const std::string port = settings.http_listen.substr(settings.http_listen.rfind(':') + 1);
-    return "port " + port + " is in use by " + holder + "\n  try: stop it, or choose another address with --http";
+    return concat("port ", port, " is in use by ", holder, "\n  try: stop it, or choose another address with --http");
 }
 
 os::ServiceManager service_manager() {
@@ -186,7 +183,7 @@ class Process {
             if (!is_ready && node.ready()) {
                 is_ready = true;
                 say_or_log(obs::Level::info, "ready",
-                           "ready in " + std::to_string((clock_.monotonic_us() - started_us_) / 1000) + " ms");
+                           concat("ready in ", (clock_.monotonic_us() - started_us_) / 1000, " ms"));
                 const std::string scheme = loaded_.settings.door.tls ? "https://" : "http://";
                 manager_.tell("READY=1\nSTATUS=serving " + scheme + node.http_address());
             }
@@ -270,8 +267,9 @@ int serve(const server::LoadedSettings& loaded, const server::ReadSettings& read
     std::error_code ignored;
     if (const auto facts = std::filesystem::status(loaded.settings.data_dir, ignored);
         std::filesystem::exists(facts) && !std::filesystem::is_directory(facts)) {
-        say_or_log(obs::Level::error, "failed",
-                   data_dir_source(loaded) + ' ' + printable(loaded.settings.data_dir) + " is a file, not a folder");
+        say_or_log(
+            obs::Level::error, "failed",
+            concat(data_dir_source(loaded), ' ', printable(loaded.settings.data_dir), " is a file, not a folder"));
         return code_of(Exit::usage);
     }
     const std::string as_damage =

@@ -89,19 +89,4 @@ bool ActivityWriter::send_unsent() {
     return true;
 }
 
-void register_key_metrics(obs::Metrics& metrics, const auth::Activity& activity) {
-    const auto add = [&](const char* name, const char* help, std::uint64_t Usage::*member, double unit) {
-        metrics.on_scrape(name, help, true, [&activity, member, unit] {
-            std::vector<obs::Metrics::Sample> samples;
-            for (const UsageRow& row : activity.totals())
-                samples.push_back({{{"key", row.key}}, static_cast<double>(row.usage.*member) * unit});
-            return samples;
-        });
-    };
-    add("weir_key_events_total", "Events that an API key has sent to this node.", &Usage::events, 1);
-    add("weir_key_bytes_total", "Bytes of events that an API key has sent to this node.", &Usage::bytes, 1);
-    add("weir_key_query_seconds_total", "Time that an API key's queries have taken.", &Usage::query_us, 1e-6);
-    add("weir_key_throttled_total", "Times that a rate limit has refused or delayed an API key.", &Usage::throttled, 1);
-}
-
 }  // namespace weir::server

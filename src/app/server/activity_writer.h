@@ -8,7 +8,6 @@
 #include "auth/activity.h"
 #include "base/clock.h"
 #include "catalog/catalog.h"
-#include "obs/metrics.h"
 #include "os/progress.h"
 
 #include <atomic>
@@ -45,8 +44,5 @@ class ActivityWriter {
     std::atomic<bool> is_ending_{false}, has_ended_{false};
     std::jthread thread_;
 };
-
-// weir_key_*: the meters. `activity` must be there for as long as somebody scrapes.
-void register_key_metrics(obs::Metrics& metrics, const auth::Activity& activity);
 
 }  // namespace weir::server

@@ -36,11 +36,9 @@ Error stopped_early() {
 
 std::string contradicted(const std::string& node) {
     return "this node has acknowledged entries that the leader does not have, because another node's data directory "
-           "was "
-           "put back to an older copy. Its own files are intact, and may be the only ones with those events. To "
-           "continue "
-           "from them, run `weir node force-reconfigure` on this directory. To give them up, move it away, start the "
-           "node with an empty one, and run `weir node replace " +
+           "was put back to an older copy. Its own files are intact, and may be the only ones with those events. To "
+           "continue from them, run `weir node force-reconfigure` on this directory. To give them up, move it away, "
+           "start the node with an empty one, and run `weir node replace " +
            node + "`";
 }
 
@@ -112,18 +110,19 @@ Result<cluster::Listener> ClusterMember::listen(const Starting& starting) {
     for (std::string told;;) {  // until the process is asked to stop
         Result<cluster::Listener> listener = cluster::Listener::open(settings_.peer_listen);
         if (listener && is_name && os::is_loopback(TRY(os::parse_host_port(listener.value().address())).host)) {
-            listen_warning_ = "this node listens on " + listener.value().address() + ", because " + wanted.host +
-                              " resolves to that here, and other machines cannot reach it: correct /etc/hosts, or set "
-                              "cluster.listen (--peer) to 0.0.0.0:" +
-                              std::to_string(wanted.port);
+            listen_warning_ =
+                concat("this node listens on ", listener.value().address(), ", because ", wanted.host,
+                       " resolves to that here, and other machines cannot reach it: correct /etc/hosts, or set "
+                       "cluster.listen (--peer) to 0.0.0.0:",
+                       wanted.port);
             obs::log(obs::Level::warning, "listens_on_loopback", {{"what", listen_warning_}});
         }
         if (listener || !is_name) return listener;
         const Error& error = listener.error();
         if (error.code != Errc::not_found && error.os_errno != EADDRNOTAVAIL) return listener;
         if (std::exchange(told, error.detail) != error.detail)
-            starting.waits_for("this node's own name, " + wanted.host +
-                               ", does not resolve to this machine yet: " + told);
+            starting.waits_for(
+                concat("this node's own name, ", wanted.host, ", does not resolve to this machine yet: ", told));
         if (starting.pause(look_up_again_after_ms)) return stopped_early();
     }
 }
@@ -261,7 +260,8 @@ Status ClusterMember::enter(const Starting& starting) {
                 Status copied = copy_from(*sender, at_least, !log_start, starting);
                 if (copied || copied.error().code == Errc::cancelled) return copied;
                 failed_sender = sender->name;
-                waits_for = "the copy from " + sender->name + " failed and is tried again: " + copied.error().detail;
+                waits_for =
+                    concat("the copy from ", sender->name, " failed and is tried again: ", copied.error().detail);
                 pause_ms = copy_again_after_ms;
             }
         }
@@ -294,10 +294,10 @@ Result<std::optional<LogIndex>> ClusterMember::own_log_start() const {
     const bool is_lost = !own || own.value().start.incarnation == 0;
     if (is_lost && log::can_restart_wal(disk_, settings_.data_dir + "/wal")) return std::optional<LogIndex>();
     if (!own) {
-        return Error{Errc::corrupt, own.error().detail +
-                                        ". To mend it: move the data directory away, start the node "
-                                        "with an empty one, and run `weir node replace " +
-                                        settings_.node_id + "`"};
+        return make_error(Errc::corrupt, own.error().detail,
+                          ". To mend it: move the data directory away, start the node "
+                          "with an empty one, and run `weir node replace ",
+                          settings_.node_id, "`");
     }
     TRY(check_log(settings_.node_id, identity_, own.value().start.incarnation));
     return std::optional(own.value().start.checkpoint_index);
@@ -323,16 +323,16 @@ Status ClusterMember::copy_from(const cluster::SeenNode& sender, LogIndex at_lea
     std::uint64_t told_percent = 0;
     const shard::Download download{
         .dir = shard::incoming_dir(data_dir),
-        .name = settings_.node_id + ' ' + std::to_string(os::random_u64()),
+        .name = concat(settings_.node_id, ' ', os::random_u64()),
         .at_least = at_least,
         .own_files = shard::shard_dir(data_dir, identity_.shard),
         .progress =
             [&](std::uint64_t bytes, std::uint64_t total) {
                 const std::uint64_t percent = total == 0 ? 0 : bytes * 100 / total;
                 if (std::exchange(told_percent, percent) != percent) {
-                    controller_->tell_waiting(Phase::copying, "it is getting a copy from " + sender.name + ": " +
-                                                                  std::to_string(percent) + "% of " +
-                                                                  std::to_string(total / limits::mib + 1) + " MiB");
+                    controller_->tell_waiting(Phase::copying,
+                                              concat("it is getting a copy from ", sender.name, ": ", percent, "% of ",
+                                                     total / limits::mib + 1, " MiB"));
                 }
                 return !starting.pause(total == 0 ? member_look_every_ms : 0);
             },
@@ -354,7 +354,7 @@ Status ClusterMember::copy_from(const cluster::SeenNode& sender, LogIndex at_lea
     const cluster::Hello& theirs = *std::ranges::find(peers, sender.name, &cluster::PeerStatus::name)->hello;
     const cluster::ClusterIdentity shared{theirs.cluster_id, manifest.hash_seed, theirs.home_id};
     if (shared.cluster_id.empty() || theirs.shard != identity_.shard)
-        return Error{Errc::conflict, sender.name + " is no longer in a cluster"};
+        return make_error(Errc::conflict, sender.name, " is no longer in a cluster");
     if (identity_.cluster_id.empty()) {  // what an empty node has from the time when it ran alone
         TRY(disk_.remove_tree(shard::shard_dir(data_dir, identity_.shard)));
         TRY(disk_.sync_dir(data_dir + "/shards"));
@@ -398,7 +398,7 @@ void ClusterMember::set_up(shard::LocalShardOptions& options, bool may_repair) {
         .check_log = [this](std::uint64_t incarnation) -> Status {
             const std::string wal_dir = settings_.data_dir + "/wal";
             if (incarnation == 0 && !identity_.cluster_id.empty() && log::can_restart_wal(disk_, wal_dir))
-                return Error{Errc::corrupt, "the files of the write-ahead log " + wal_dir + " are missing or empty"};
+                return make_error(Errc::corrupt, "the files of the write-ahead log ", wal_dir, " are missing or empty");
             return check_log(settings_.node_id, identity_, incarnation);
         },
         .start = hello_.start,
@@ -450,7 +450,7 @@ void ClusterMember::on_call(cluster::IncomingCall call) {
     const auto kind = static_cast<cluster::LinkKind>(call.request.kind);
     shard::LocalShard* shard = shard_;
     cluster::Links& links = peers_->links();
-    if (shard == nullptr) return links.answer(call, Error{Errc::not_leader, settings_.node_id + " is not serving"});
+    if (shard == nullptr) return links.answer(call, make_error(Errc::not_leader, settings_.node_id, " is not serving"));
     if (kind == cluster::LinkKind::shard_call) return shards_->on_call(std::move(call));
     if (kind == cluster::LinkKind::command) return controller_->called(call);
     if (kind != cluster::LinkKind::copy) return leader_proxy_->called(std::move(call));

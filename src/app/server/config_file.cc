@@ -4,6 +4,7 @@
 #include "server/text_file.h"
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <optional>
 #include <sstream>
@@ -36,26 +37,12 @@ std::string text_of(const toml::node& node) {
 }
 
 FileKind kind_of(const toml::node& node) {
-    switch (node.type()) {
-        case toml::node_type::string:
-            return FileKind::text;
-        case toml::node_type::integer:
-            return FileKind::integer;
-        case toml::node_type::floating_point:
-            return FileKind::real;
-        case toml::node_type::boolean:
-            return FileKind::boolean;
-        case toml::node_type::date:
-        case toml::node_type::time:
-        case toml::node_type::date_time:
-            return FileKind::time;
-        case toml::node_type::array:
-            return FileKind::list;
-        case toml::node_type::table:
-        case toml::node_type::none:
-            return FileKind::table;
-    }
-    return FileKind::table;
+    if (node.is_string()) return FileKind::text;
+    if (node.is_integer()) return FileKind::integer;
+    if (node.is_floating_point()) return FileKind::real;
+    if (node.is_boolean()) return FileKind::boolean;
+    if (node.is_date() || node.is_time() || node.is_date_time()) return FileKind::time;
+    return node.is_array() ? FileKind::list : FileKind::table;
 }
 
 FileScalar scalar_of(const toml::node& node, std::size_t line) {
@@ -146,30 +133,15 @@ std::optional<Stray> stray_byte(std::string_view text) {
 }
 
 Error not_toml(const std::string& path, std::size_t line, std::size_t column, std::string_view why) {
-    return Error{Errc::invalid_argument, printable(path) + ":" + std::to_string(line) + ":" + std::to_string(column) +
-                                             ": not TOML: " + printable(why)};
+    return make_error(Errc::invalid_argument, printable(path), ":", line, ":", column, ": not TOML: ", printable(why));
 }
 
 }  // namespace
 
 const char* file_kind_name(FileKind kind) {
-    switch (kind) {
-        case FileKind::text:
-            return "a string";
-        case FileKind::integer:
-            return "an integer";
-        case FileKind::real:
-            return "a number with a fraction";
-        case FileKind::boolean:
-            return "a boolean";
-        case FileKind::time:
-            return "a date or time";
-        case FileKind::list:
-            return "a list";
-        case FileKind::table:
-            return "a table";
-    }
-    return "a table";
+    constexpr std::array names{"a string", "an integer", "a number with a fraction", "a boolean", "a date or time",
+                               "a list",   "a table"};
+    return names.at(static_cast<std::size_t>(kind));
 }
 
 Result<ConfigFile> parse_config(std::string_view text, const std::string& path) {
@@ -216,7 +188,7 @@ Result<ConfigFile> parse_config(std::string_view text, const std::string& path) 
 Result<ConfigFile> read_config(const std::string& path) {
     std::error_code ignored;
     if (std::filesystem::is_directory(path, ignored))
-        return Error{Errc::invalid_argument, path + " is a folder, not a configuration file"};
+        return make_error(Errc::invalid_argument, path, " is a folder, not a configuration file");
     return parse_config(TRY(read_text_file(path, config_bytes_max, "a configuration")), path);
 }
 

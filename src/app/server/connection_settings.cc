@@ -1,8 +1,9 @@
-#include "server/connection_settings.h"
-
+// The tables [connections.NAME] of the settings, and the secrets that they name.
 #include "base/text.h"
+#include "connection/connection.h"
 #include "connection/webhook.h"
 #include "server/root_key.h"
+#include "server/settings_parts.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -99,8 +100,8 @@ Status apply_connections(const SettingInput& input, Settings& settings) {
         const bool is_full = connections->all.size() == connection::connections_max;
         auto read = is_full ? bad_connection("there can be at most 100 connections") : read_connection(table);
         if (!read) {
-            return Error{Errc::invalid_argument, "; " + printable(table.value.text) + ": " + read.error().detail, 0,
-                         static_cast<std::int64_t>(connections->all.size())};
+            return Error{Errc::invalid_argument, concat("; ", printable(table.value.text), ": ", read.error().detail),
+                         0, std::ssize(connections->all)};
         }
         connections->all.push_back(std::move(read).value());
     }
@@ -134,6 +135,14 @@ Status read_connection_secrets(Settings& settings) {
     }
     settings.connections = std::move(connections);
     return {};
+}
+
+Status check_http_connection(const Settings& settings, const std::string& name) {
+    if (name.empty()) return {};
+    const connection::Connection* to = settings.connections->find(name);
+    if (to == nullptr) return connection::no_connection(name);
+    if (to->kind == connection::Kind::webhook) return {};
+    return make_error(Errc::invalid_argument, "the url of the connection ", to->name, " must begin with http or https");
 }
 
 }  // namespace weir::server

@@ -46,8 +46,8 @@ Result<http::Reloaded> CurrentSettings::take(const LoadedSettings& read, std::in
     if (tls_reloads && certificate_of(now) != certificate_of(read.settings)) {
         const std::string_view fault = read.settings.door.tls->certificate().fault_at(now_ms);
         if (!fault.empty())
-            return Error{Errc::invalid_argument, "the new certificate in " + printable(read.settings.tls_cert_file) +
-                                                     ' ' + std::string(fault) + "; the old one stays in use"};
+            return make_error(Errc::invalid_argument, "the new certificate in ", printable(read.settings.tls_cert_file),
+                              ' ', fault, "; the old one stays in use");
     }
     http::Reloaded out;
     const auto all = setting_records();

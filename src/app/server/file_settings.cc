@@ -1,48 +1,34 @@
-#include "server/file_settings.h"
-
+// From the entries of a configuration file to the inputs of settings.
 #include "base/ascii.h"
 #include "base/text.h"
-#include "server/monitor_settings.h"
 #include "server/setting_values.h"
+#include "server/settings_parts.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 namespace weir::server {
 namespace {
-
-constexpr std::array<std::pair<const char*, std::string KeyInput::*>, 3> key_fields{
-    {{"name", &KeyInput::name}, {"role", &KeyInput::role}, {"sha256", &KeyInput::sha256}}};
 
 Error mistake(const ConfigFile& file, std::size_t line, std::string text) {
     return Error{Errc::invalid_argument, place_in(file, line) + ": " + std::move(text), 0,
                  static_cast<std::int64_t>(line)};
 }
 
-std::string did_you_mean(const std::string& meant) {
-    return meant.empty() ? std::string() : "; did you mean " + meant + "?";
+FileKind kind_in_file(SettingType type) {
+    using enum SettingType;
+    if (type == integer) return FileKind::integer;
+    if (type == boolean) return FileKind::boolean;
+    if (type == list || type == keys || type == listeners) return FileKind::list;
+    return type == connections ? FileKind::table : FileKind::text;
 }
 
-FileKind kind_in_file(SettingType type) {
-    switch (type) {
-        case SettingType::integer:
-            return FileKind::integer;
-        case SettingType::boolean:
-            return FileKind::boolean;
-        case SettingType::list:
-        case SettingType::keys:
-        case SettingType::listeners:
-            return FileKind::list;
-        case SettingType::connections:
-            return FileKind::table;
-        case SettingType::text:
-        case SettingType::size:
-        case SettingType::choice:
-        case SettingType::address:
-            return FileKind::text;
-    }
-    return FileKind::text;
+const char* expected_in_file(SettingType type) {
+    using enum SettingType;
+    if (type == size) return "a size in quotes, with its unit";
+    if (type == list) return "a list of strings";
+    if (type == keys || type == listeners) return "a list of tables";
+    return type == connections ? "tables" : file_kind_name(kind_in_file(type));
 }
 
 Result<std::vector<std::string>> streams_of(const ConfigFile& file, const FileField& field) {
@@ -60,8 +46,8 @@ Result<std::vector<std::string>> streams_of(const ConfigFile& file, const FileFi
 Result<KeyInput> key_of(const ConfigFile& file, const FileItem& item) {
     if (item.value.kind != FileKind::table)
         return mistake(file, item.value.line,
-                       std::string("auth.keys: expected { name = \"...\", role = \"...\", sha256 = \"...\" }, not ") +
-                           file_kind_name(item.value.kind));
+                       concat("auth.keys: expected { name = \"...\", role = \"...\", sha256 = \"...\" }, not ",
+                              file_kind_name(item.value.kind)));
     KeyInput key;
     for (const FileField& field : item.fields) {
         if (field.key == "streams" || field.key == "groups") {
@@ -72,22 +58,22 @@ Result<KeyInput> key_of(const ConfigFile& file, const FileItem& item) {
             key.rates.emplace_back(field.key, field.value.text);
             continue;
         }
-        const auto known =
-            std::ranges::find(key_fields, field.key, [](const auto& pair) { return std::string_view(pair.first); });
-        if (known == key_fields.end()) {
-            std::vector<std::string> names{"streams", "groups", "events_per_second", "bytes_per_second"};
-            names.reserve(key_fields.size() + 1);
-            for (const auto& [name, member] : key_fields)
-                names.emplace_back(name);
-            return mistake(file, field.value.line,
-                           "unknown key auth.keys." + printable(field.key) + did_you_mean(nearest(field.key, names)) +
-                               " (an API key has name, role, sha256 and optionally streams, groups, events_per_second "
-                               "and bytes_per_second)");
+        if (field.key != "name" && field.key != "role" && field.key != "sha256") {
+            const std::vector<std::string> names{"streams", "groups", "events_per_second", "bytes_per_second", "name",
+                                                 "role",    "sha256"};
+            return mistake(
+                file, field.value.line,
+                concat("unknown key auth.keys.", printable(field.key), did_you_mean(nearest(field.key, names)),
+                       " (an API key has name, role, sha256 and optionally streams, groups, events_per_second "
+                       "and bytes_per_second)"));
         }
         if (field.value.kind != FileKind::text)
-            return mistake(file, field.value.line,
-                           "auth.keys." + field.key + ": expected a string, not " + file_kind_name(field.value.kind));
-        key.*(known->second) = field.value.text;
+            return mistake(
+                file, field.value.line,
+                concat("auth.keys.", field.key, ": expected a string, not ", file_kind_name(field.value.kind)));
+        if (field.key == "name") key.name = field.value.text;
+        if (field.key == "role") key.role = field.value.text;
+        if (field.key == "sha256") key.sha256 = field.value.text;
     }
     return key;
 }
@@ -106,7 +92,7 @@ std::string unknown_key(const FileEntry& entry) {
     const std::string says = "unknown key " + printable(name);
     const std::vector<std::string> sections = section_names();
     if (entry.section.empty() && std::ranges::find(sections, entry.key) != sections.end())
-        return printable(entry.key) + " is a section: write [" + entry.key + "], once";
+        return concat(printable(entry.key), " is a section: write [", entry.key, "], once");
     // A section that resembles none is not one of these, misspelt.
     if (!entry.section.empty() && std::ranges::find(sections, entry.section) == sections.end() &&
         nearest(entry.section, sections).empty())
@@ -123,7 +109,7 @@ std::string unknown_key(const FileEntry& entry) {
 }  // namespace
 
 std::string place_in(const ConfigFile& file, std::size_t line) {
-    return printable(file.path) + ':' + std::to_string(line);
+    return concat(printable(file.path), ':', line);
 }
 
 const FileEntry* entry_of(const ConfigFile& file, const SettingRecord& record) {
@@ -136,17 +122,16 @@ const FileEntry* entry_of(const ConfigFile& file, const SettingRecord& record) {
 FileInput input_of(const ConfigFile& file, const FileEntry& entry, const SettingRecord& record) {
     const FileKind kind = entry.value.kind;
     const std::string name = setting_name(record);
+    FileInput found;
     if (kind != kind_in_file(record.type)) {
         const bool is_long = kind == FileKind::list || kind == FileKind::table || record.type == SettingType::keys ||
                              record.type == SettingType::connections;
-        return {{},
-                {},
-                {mistake(file, entry.value.line,
-                         name + (is_long ? "" : " = " + printable(entry.value.text)) + ": expected " +
-                             setting_type_in_file(record.type) + " (" + record.allowed + "), not " +
-                             file_kind_name(kind))}};
+        const std::string text =
+            concat(name, is_long ? "" : " = " + printable(entry.value.text), ": expected ",
+                   expected_in_file(record.type), " (", record.allowed, "), not ", file_kind_name(kind));
+        found.mistakes.push_back(mistake(file, entry.value.line, text));
+        return found;
     }
-    FileInput found;
     SettingInput& input = found.input;
     if (kind != FileKind::list) input.text = trimmed(entry.value.text);
     for (std::size_t i = 0; i < entry.items.size(); ++i) {
@@ -164,9 +149,9 @@ FileInput input_of(const ConfigFile& file, const FileEntry& entry, const Setting
         } else if (item.value.kind == FileKind::text) {
             input.items.emplace_back(trimmed(item.value.text));
         } else {
-            found.mistakes.push_back(
-                mistake(file, item.value.line,
-                        name + ": expected strings (" + record.allowed + "), not " + file_kind_name(item.value.kind)));
+            found.mistakes.push_back(mistake(
+                file, item.value.line,
+                concat(name, ": expected strings (", record.allowed, "), not ", file_kind_name(item.value.kind))));
             continue;
         }
         found.lines.push_back(item.value.line);
@@ -192,8 +177,8 @@ std::vector<Error> unknown_names(const ConfigFile& file) {
         const std::string meant = nearest(section.name, sections);
         mistakes.push_back(
             mistake(file, section.line,
-                    "unknown section [" + printable(section.name) + "]" +
-                        (meant.empty() ? "; there are " + list_text(sections) : did_you_mean('[' + meant + ']'))));
+                    concat("unknown section [", printable(section.name), "]",
+                           meant.empty() ? "; there are " + list_text(sections) : did_you_mean('[' + meant + ']'))));
     }
     return mistakes;
 }

@@ -2,14 +2,15 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/encodings.h"
 #include "base/number_text.h"
+#include "base/wire.h"
 #include "obs/log.h"
 #include "os/clock.h"
 #include "shard/copy.h"
 
 #include <algorithm>
 #include <charconv>
-#include <cstdio>
 #include <string_view>
 
 namespace weir::server {
@@ -18,9 +19,7 @@ namespace {
 constexpr std::string_view identity_head = "weirhouse data directory, format ";
 
 std::string hex(std::uint64_t value) {
-    char text[17];
-    std::snprintf(text, sizeof text, "%016llx", static_cast<unsigned long long>(value));
-    return text;
+    return to_hex(bytes_of(beu64(value)));
 }
 
 std::string identity_file(const std::string& data_dir) {
@@ -29,21 +28,18 @@ std::string identity_file(const std::string& data_dir) {
 
 std::string identity_text(const Identity& identity) {
     const bool is_first = identity.format == Format::v2 && identity.directory_id.empty();
-    std::string text(identity_head);
-    text += std::to_string(is_first ? 1 : static_cast<std::uint32_t>(identity.format)) + "\n";
-    text += "id " + identity.id + "\nhash_seed " + hex(identity.hash_seed) + "\n";
+    std::string text = concat(identity_head, is_first ? 1 : static_cast<std::uint32_t>(identity.format), "\nid ",
+                              identity.id, "\nhash_seed ", hex(identity.hash_seed), "\n");
     if (!identity.directory_id.empty()) text += "directory " + identity.directory_id + "\n";
     if (!identity.cluster_id.empty()) text += "cluster " + identity.cluster_id + "\n";
-    if (identity.shard != ShardId()) text += "shard " + std::to_string(identity.shard.value) + "\n";
+    if (identity.shard != ShardId()) text += concat("shard ", identity.shard.value, "\n");
     if (!identity.home_id.empty()) text += "home " + identity.home_id + "\n";
     return text;
 }
 
 // One flipped digit of the seed would turn deduplication off, and nothing else would tell.
 std::string with_checksum(const std::string& text) {
-    char line[24];
-    std::snprintf(line, sizeof line, "crc32c %08x\n", crc32c(0, text));
-    return text + line;
+    return concat(text, "crc32c ", to_hex(bytes_of(beu32(crc32c(0, text)))), "\n");
 }
 
 std::string identity_copy(const std::string& data_dir) {
@@ -64,6 +60,13 @@ Status save(os::Disk& disk, const std::string& data_dir, const Identity& identit
     return os::replace_file(disk, identity_file(data_dir), text);
 }
 
+// `identity` changes only if that is durable.
+Status change_to(os::Disk& disk, const std::string& data_dir, Identity changed, Identity& identity) {
+    TRY(save(disk, data_dir, changed));
+    identity = std::move(changed);
+    return {};
+}
+
 // The value of the line `name`, "" if there is none.
 std::string value_of(std::string_view text, const std::string& name) {
     const std::size_t line = text.find('\n' + name + ' ');
@@ -78,10 +81,8 @@ ShardId shard_in_identity(std::string_view text) {
 
 // What the first line says; format 1 counts as 2.
 Format format_of(std::string_view text) {
-    std::uint32_t number = 0;
-    if (text.starts_with(identity_head))
-        std::from_chars(text.data() + identity_head.size(), text.data() + text.size(), number);
-    return std::max(static_cast<Format>(number), Format::v2);
+    if (!text.starts_with(identity_head)) return Format::v2;
+    return std::max(static_cast<Format>(leading_number<std::uint32_t>(text.substr(identity_head.size()))), Format::v2);
 }
 
 }  // namespace
@@ -104,8 +105,8 @@ Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir, cons
                   cluster_node + "`";
     if (!TRY(disk.exists(path))) {
         if (TRY(disk.exists(data_dir + "/wal"))) {
-            return Error{Errc::corrupt, path + " is missing, but " + data_dir + "/wal is there: " + advice +
-                                            "; without it the dedup index cannot be read"};
+            return make_error(Errc::corrupt, path, " is missing, but ", data_dir, "/wal is there: ", advice,
+                              "; without it the dedup index cannot be read");
         }
         return make_identity(disk, data_dir, os::random_u64());
     }
@@ -113,9 +114,8 @@ Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir, cons
     Identity identity;
     identity.format = format_of(text);
     if (identity.format > format_newest && text == with_checksum(text.substr(0, text.rfind("crc32c ")))) {
-        return Error{Errc::unsupported, data_dir + " has data " + format_text(identity.format) +
-                                            ", and this version reads only up to " + format_text(format_newest) +
-                                            ": upgrade Weirhouse"};
+        return make_error(Errc::unsupported, data_dir, " has data ", format_text(identity.format),
+                          ", and this version reads only up to ", format_text(format_newest), ": upgrade Weirhouse");
     }
     identity.id = value_of(text, "id");
     identity.directory_id = value_of(text, "directory");
@@ -129,9 +129,9 @@ Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir, cons
                               (identity.directory_id.empty() || cluster::is_random_id(identity.directory_id)) &&
                               (identity.cluster_id.empty() || cluster::is_random_id(identity.cluster_id));
     if (has_good_ids && text == with_checksum(identity_text(identity))) return identity;
-    return Error{Errc::corrupt,
-                 path + " is not what was written there (its checksum differs), or not readable by this version: " +
-                     advice + "; with another hash_seed the dedup index would know no event"};
+    return make_error(Errc::corrupt, path,
+                      " is not what was written there (its checksum differs), or not readable by this version: ",
+                      advice, "; with another hash_seed the dedup index would know no event");
 }
 
 Status restore_identity(os::Disk& disk, const std::string& data_dir) {
@@ -152,9 +152,7 @@ Status allow_format(os::Disk& disk, const std::string& data_dir, Format format, 
     if (format <= identity.format) return {};
     Identity raised = identity;
     raised.format = format;
-    TRY(save(disk, data_dir, raised));
-    identity = std::move(raised);
-    return {};
+    return change_to(disk, data_dir, std::move(raised), identity);
 }
 
 std::uint64_t incarnation_of(const Identity& identity) {
@@ -173,9 +171,7 @@ Status make_directory_id(os::Disk& disk, const std::string& data_dir, std::uint6
     if (!identity.directory_id.empty() && (incarnation == 0 || incarnation == incarnation_of(identity))) return {};
     Identity with_id = identity;
     with_id.directory_id = hex(incarnation != 0 ? incarnation : os::random_u64() | 1) + hex(os::random_u64());
-    TRY(save(disk, data_dir, with_id));
-    identity = std::move(with_id);
-    return {};
+    return change_to(disk, data_dir, std::move(with_id), identity);
 }
 
 Status change_shard(os::Disk& disk, const std::string& data_dir, ShardId shard, Identity& identity) {
@@ -188,9 +184,7 @@ Status change_shard(os::Disk& disk, const std::string& data_dir, ShardId shard, 
     Identity changed = identity;
     changed.shard = shard;
     changed.format = std::max(changed.format, Format::v3);
-    TRY(save(disk, data_dir, changed));
-    identity = std::move(changed);
-    return {};
+    return change_to(disk, data_dir, std::move(changed), identity);
 }
 
 ShardId shard_of_directory(os::Disk& disk, const std::string& data_dir) {
@@ -202,19 +196,17 @@ Status enter_cluster(os::Disk& disk, const std::string& data_dir, const cluster:
                      Identity& identity) {
     CHECK(!identity.directory_id.empty());
     if (!identity.cluster_id.empty() && identity.cluster_id != shared.cluster_id)
-        return Error{Errc::conflict, data_dir + " belongs to the cluster " + identity.cluster_id + " and cannot join " +
-                                         shared.cluster_id + ": start this node with an empty data directory"};
+        return make_error(Errc::conflict, data_dir, " belongs to the cluster ", identity.cluster_id,
+                          " and cannot join ", shared.cluster_id, ": start this node with an empty data directory");
     if (!is_empty && identity.hash_seed != shared.hash_seed)
-        return Error{Errc::conflict, data_dir +
-                                         " holds events that were hashed with another seed, so the cluster could not "
-                                         "recognise duplicates: start this node with an empty data directory"};
+        return make_error(Errc::conflict, data_dir,
+                          " holds events that were hashed with another seed, so the cluster could not "
+                          "recognise duplicates: start this node with an empty data directory");
     Identity entered = identity;
     entered.cluster_id = shared.cluster_id;
     entered.hash_seed = shared.hash_seed;
     entered.home_id = shared.home_id;
-    TRY(save(disk, data_dir, entered));
-    identity = std::move(entered);
-    return {};
+    return change_to(disk, data_dir, std::move(entered), identity);
 }
 
 Result<bool> is_half_restored(os::Disk& disk, const std::string& data_dir) {

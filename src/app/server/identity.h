@@ -71,6 +71,11 @@ ShardId shard_of_directory(os::Disk& disk, const std::string& data_dir);
 Status enter_cluster(os::Disk& disk, const std::string& data_dir, const cluster::ClusterIdentity& shared, bool is_empty,
                      Identity& identity);
 
+// The catalog is read only after the doors have opened, so this file remembers that it has API keys.
+inline std::string stored_keys_file(const std::string& data_dir) {
+    return data_dir + "/weir.keys-required";
+}
+
 // Whether `weir backup restore` was interrupted here. Errors: as load_identity().
 Result<bool> is_half_restored(os::Disk& disk, const std::string& data_dir);
 

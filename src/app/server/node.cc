@@ -10,14 +10,10 @@
 #include "os/address.h"
 #include "os/clock.h"
 #include "os/heap.h"
+#include "os/priority.h"
 #include "os/process.h"
-#include "os/usage.h"
-#include "query/spill_budget.h"
-#include "server/cluster_metrics.h"
-#include "server/compaction.h"
 #include "server/identity.h"
 #include "server/server_tables.h"
-#include "server/stream_metrics.h"
 #include "shard/copy.h"
 #include "statement/other_shards.h"
 #include "statement/schemas.h"
@@ -26,8 +22,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cmath>
-#include <cstdio>
 #include <unistd.h>
 #include <utility>
 
@@ -41,40 +35,31 @@ constexpr std::uint64_t open_files_wanted = 16'384;  // connections_max and some
 constexpr std::uint64_t open_files_min = 64;         // fewer are gone with the first clients, and the log with them
 constexpr std::uint64_t other_files = 128;           // databases, dedup runs, workers
 
-// What the machine says of this process and its disk.
-void register_machine(obs::Metrics& metrics, os::Disk& disk, const std::string& data_dir) {
-    const auto one = [&metrics](const char* name, const char* help, bool is_counter, auto read) {
-        metrics.on_scrape(name, help, is_counter, [read] {
-            return std::vector<obs::Metrics::Sample>{{{}, static_cast<double>(read())}};
-        });
-    };
-    one("process_resident_memory_bytes", "Resident memory of the server process, without its query workers.", false,
-        [] { return os::usage_of_this_process().resident_bytes; });
-    one("process_cpu_seconds_total", "User and system CPU time of the server process.", true,
-        [] { return static_cast<double>(os::usage_of_this_process().cpu_us) / 1e6; });
-    one("weir_disk_free_bytes", "Free space on the disk of the data directory.", false, [&disk, data_dir] {
-        const auto free_bytes = disk.free_bytes(data_dir);
-        return free_bytes ? static_cast<double>(free_bytes.value()) : std::nan("");
-    });
-}
-
 // Null: queries do not spill.
 std::shared_ptr<query::SpillBudget> make_spill_budget(obs::Metrics& metrics, const Settings& settings) {
     auto budget = std::make_shared<query::SpillBudget>();
     budget->dir = settings.data_dir;
     budget->bytes_max = settings.query_spill_bytes;
-    const auto one = [&](const char* name, const char* help, bool is_counter, auto member) {
-        metrics.on_scrape(name, help, is_counter, [budget, member] {
-            return std::vector<obs::Metrics::Sample>{{{}, static_cast<double>(((*budget).*member).load())}};
-        });
-    };
-    one("weir_query_spill_bytes", "Disk space that running queries use for sorts and joins.", false,
-        &query::SpillBudget::bytes);
-    one("weir_query_spilled_bytes_total", "Disk space that queries were given for sorts and joins.", true,
-        &query::SpillBudget::bytes_total);
-    one("weir_query_spill_refused_total", "Times that a query was refused more disk space.", true,
-        &query::SpillBudget::refusals);
+    register_spill_metrics(metrics, budget);
     return budget->bytes_max > 0 ? budget : nullptr;
+}
+
+// All arguments outlive the result, which outlives every scrape.
+std::unique_ptr<query::Compactor> start_compactor(const shard::LocalShard& shard, std::uint64_t memory_bytes,
+                                                  os::Disk& disk, Clock& clock, obs::Metrics& metrics) {
+    query::CompactorOptions options;
+    options.shard_dir = shard.data_dir();
+    // Each may take 64 MiB.
+    options.threads = std::max<std::size_t>(1, std::min(os::usable_cores() / 4, memory_bytes / (512 * limits::mib)));
+    options.shard = [&shard] {
+        const bool has_time = shard.can_read() && shard.backlog_bytes() < limits::apply_queue_bytes_max / 2;
+        return query::CompactorOptions::Shard{has_time, shard.visible(), shard.checkpointed(), shard.format(),
+                                              shard.logged_bytes()};
+    };
+    auto compactor = query::Compactor::make(std::move(options), disk, clock);
+    register_compactor_metrics(metrics, compactor->counters());
+    compactor->start();
+    return compactor;
 }
 
 alert::Reloadable alert_settings(const Settings& settings) {
@@ -107,26 +92,21 @@ http::AccessRules allowing_host(http::AccessRules rules, const std::string& host
     return rules;
 }
 
-// The catalog is read only after the doors have opened, so a file remembers that it has keys.
-std::string stored_keys_file(const Settings& settings) {
-    return settings.data_dir + "/weir.keys-required";
-}
-
 Status check_not_falling_open(os::Disk& disk, const Settings& settings) {
     if (!settings.door.keys.empty() || settings.auth_mode == AuthMode::none ||
-        !TRY(disk.exists(stored_keys_file(settings))))
+        !TRY(disk.exists(stored_keys_file(settings.data_dir))))
         return {};
-    return Error{Errc::conflict, settings.data_dir +
-                                     " has stored API keys, but the settings have no key, so anybody could read and "
-                                     "drop everything: start with the settings that have your admin key, or set "
-                                     "auth.mode = \"none\" if you want that"};
+    return make_error(Errc::conflict, settings.data_dir,
+                      " has stored API keys, but the settings have no key, so anybody could read and "
+                      "drop everything: start with the settings that have your admin key, or set "
+                      "auth.mode = \"none\" if you want that");
 }
 
 Status note_stored_keys(os::Disk& disk, const Settings& settings, const login::InForce& now) {
     if (now.keys.empty() || std::ranges::count(now.listed, "catalog", &login::Listed::origin) == 0 ||
-        TRY(disk.exists(stored_keys_file(settings))))
+        TRY(disk.exists(stored_keys_file(settings.data_dir))))
         return {};
-    return os::replace_file(disk, stored_keys_file(settings), "");
+    return os::replace_file(disk, stored_keys_file(settings.data_dir), "");
 }
 
 }  // namespace
@@ -147,8 +127,8 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     os::begin_heap();
     const std::uint64_t files = os::raise_open_files();
     if (files > 0 && files < open_files_min)
-        return Error{Errc::unsupported, "this process may have " + std::to_string(files) + " files open and needs " +
-                                            std::to_string(open_files_min) + " at least: ulimit -n 65536"};
+        return make_error(Errc::unsupported, "this process may have ", files, " files open and needs ", open_files_min,
+                          " at least: ulimit -n 65536");
     if (files < open_files_wanted) {
         obs::log(obs::Level::warning, "few_open_files",
                  {{"limit", std::to_string(files)},
@@ -165,7 +145,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     node->make_services(opening);
     TRY(node->open_doors(opening));
     node->reloader_ = std::make_unique<Reloader>(node->settings_, *node->activity_, std::move(read_again),
-                                                 [n = node.get()](const Settings&) { n->keyring_->reload(); });
+                                                 [n = node.get()] { n->keyring_->reload(); });
     TRY(node->serve());
     return node;
 }
@@ -190,8 +170,8 @@ Status Node::open_directory(Opening& opening) {
                   {"try", "if it had any, stop it and restore the folder from a backup"}});
     }
     if (TRY(is_half_restored(*disk_, settings.data_dir)))
-        return Error{Errc::conflict,
-                     "a restore to " + settings.data_dir + " was interrupted: run `weir backup restore` again"};
+        return make_error(Errc::conflict, "a restore to ", settings.data_dir,
+                          " was interrupted: run `weir backup restore` again");
     TRY(check_not_falling_open(*disk_, settings));
     opening.identity = TRY(load_identity(*disk_, settings.data_dir, settings.is_clustered() ? settings.node_id : ""));
     catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
@@ -209,9 +189,9 @@ Status Node::open_directory(Opening& opening) {
         if (waiting) waiting->set_reason("this node is opening its data");
         opening.identity = member_->identity();
     } else if (!opening.identity.cluster_id.empty()) {
-        return Error{Errc::conflict, settings.data_dir +
-                                         " belongs to a cluster: start this node with its --node-id and --cluster. To "
-                                         "make a single node of it, run `weir backup create` and restore that backup"};
+        return make_error(Errc::conflict, settings.data_dir,
+                          " belongs to a cluster: start this node with its --node-id and --cluster. To "
+                          "make a single node of it, run `weir backup create` and restore that backup");
     }
     self_ = {.name = settings.node_id,
              .address = {},

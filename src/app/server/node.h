@@ -16,16 +16,15 @@
 #include "server/activity_writer.h"
 #include "server/cluster_member.h"
 #include "server/current_settings.h"
-#include "server/kafka_server.h"
+#include "server/doors.h"
+#include "server/node_metrics.h"
 #include "server/reloader.h"
 #include "server/sampler.h"
 #include "server/settings.h"
-#include "server/tcp_server.h"
 #include "server/tracer.h"
 #include "shard/local_shard.h"
 
 #include <atomic>
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>

@@ -3,13 +3,13 @@
 #include "obs/log.h"
 #include "os/clock.h"
 #include "os/thread.h"
-#include "server/certificate_watch.h"
-#include "server/monitor_settings.h"
 #include "server/setting_values.h"
+#include "tls/context.h"
 
 #include <algorithm>
 #include <chrono>
 #include <string>
+#include <sys/stat.h>
 #include <utility>
 #include <vector>
 
@@ -19,19 +19,49 @@ namespace {
 constexpr std::chrono::seconds patience{30};
 constexpr std::chrono::seconds certificate_look{1};
 
+// Follows links, which is what certbot and Kubernetes replace. The change time covers copies that keep the old
+// modification time, and new permissions.
+std::string file_stamp(const std::string& path) {
+    struct stat facts {};
+    if (::stat(path.c_str(), &facts) != 0) return "missing ";
+    return concat(facts.st_ino, ' ', facts.st_size, ' ', facts.st_ctim.tv_sec, '.', facts.st_ctim.tv_nsec, ' ');
+}
+
+Result<http::Reloaded> load_certificate(CurrentSettings& settings, std::int64_t now_ms) {
+    LoadedSettings next = *settings.now();
+    next.settings.door.tls = TRY(tls::Context::server(next.settings.tls_cert_file, next.settings.tls_key_file));
+    return settings.take(next, now_ms);
+}
+
 }  // namespace
 
+bool CertificateWatch::look(CurrentSettings& settings, std::int64_t now_ms) {
+    const auto before = settings.now();
+    if (before->settings.door.tls == nullptr) return false;
+    const std::string stamp = file_stamp(before->settings.tls_cert_file) + file_stamp(before->settings.tls_key_file);
+    if (std::exchange(seen_, stamp) != stamp || loaded_ == stamp) return false;
+    const Result<http::Reloaded> taken = load_certificate(settings, now_ms);
+    if (!taken) {
+        if (std::exchange(reported_, stamp) != stamp)
+            obs::log(obs::Level::warning, "certificate_not_reloaded", {{"why", taken.error().detail}});
+        return false;
+    }
+    loaded_ = stamp;
+    const auto after = settings.now();
+    const tls::Certificate& certificate = after->settings.door.tls->certificate();
+    if (certificate.sha256 != before->settings.door.tls->certificate().sha256)
+        obs::log(obs::Level::info, "certificate_reloaded",
+                 {{"subject", certificate.subject}, {"sha256", certificate.sha256}});
+    return true;  // the intermediates may be new even if the certificate is not
+}
+
 Reloader::Reloader(CurrentSettings& settings, auth::Activity& activity, ReadSettings read_again,
-                   std::function<void(const Settings&)> change)
+                   std::function<void()> changed)
     : settings_(settings),
       activity_(activity),
       read_again_(std::move(read_again)),
-      change_(std::move(change)),
+      changed_(std::move(changed)),
       thread_(os::start_thread("weir-settings", [this] { run(); })) {}
-
-Reloader::~Reloader() {
-    asked_.close();
-}
 
 Result<http::Reloaded> Reloader::reload() {
     const auto answer = std::make_shared<Answer>(0);
@@ -53,12 +83,12 @@ void Reloader::run() {
         asked_.drain(asked);
         if (asked.empty() && asked_.closed()) return;
         if (asked.empty()) {
-            if (certificate.look(settings_, os::RealClock().wall_ms())) change_(settings_.now()->settings);
+            if (certificate.look(settings_, os::RealClock().wall_ms())) changed_();
             continue;
         }
         // A later request gets a later reading, because the files may have changed in between.
         const Result<http::Reloaded> done = reload_settings(settings_, read_again_);
-        if (done) change_(settings_.now()->settings);
+        if (done) changed_();
         activity_.set_audits_reads(settings_.now()->settings.audits_reads);
         if (done && std::ranges::count(asked, nullptr) > 0) {  // the door audits those who wait for an answer
             activity_.note_change({.peer = {}, .name = {}, .role = auth::Role::admin}, "reload", {},

@@ -6,11 +6,26 @@
 #include "os/inbox.h"
 #include "server/current_settings.h"
 
+#include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 #include <thread>
+#include <unistd.h>
 
 namespace weir::server {
+
+// Notices that the files of the certificate have changed, and loads them. It reads no other setting, so a configuration
+// file that somebody is still editing does not take effect with a renewal.
+class CertificateWatch {
+  public:
+    // True: `settings` has a new certificate. Files are loaded once they are the same in two calls, because a renewal
+    // writes one after the other. Files that cannot be used are logged once, and tried again with each call.
+    bool look(CurrentSettings& settings, std::int64_t now_ms);
+
+  private:
+    std::string seen_, loaded_, reported_;  // stamps of both files
+};
 
 // Reads the settings into `settings`, and logs the result. Errors: invalid_argument: a mistake in the settings, a line
 // each, and nothing has changed.
@@ -18,10 +33,10 @@ Result<http::Reloaded> reload_settings(CurrentSettings& settings, const ReadSett
 
 class Reloader {
   public:
-    // `change` is told the new settings, on that thread. `settings` and `activity` outlive this object.
+    // `changed` is called on that thread when there are new settings. `settings` and `activity` outlive this object.
     Reloader(CurrentSettings& settings, auth::Activity& activity, ReadSettings read_again,
-             std::function<void(const Settings&)> change);
-    ~Reloader();  // whoever waits is answered first
+             std::function<void()> changed);
+    ~Reloader() { asked_.close(); }  // whoever waits is answered first
 
     void ask() { asked_.post(nullptr); }  // the log tells what came of it. Any thread
     // Asks, and waits for what comes of it. Errors: those of reload_settings(), deadline, shutting_down. Any thread.
@@ -34,7 +49,7 @@ class Reloader {
     CurrentSettings& settings_;
     auth::Activity& activity_;
     const ReadSettings read_again_;
-    const std::function<void(const Settings&)> change_;
+    const std::function<void()> changed_;
     os::Inbox<std::shared_ptr<Answer>> asked_{0};  // null: nobody waits. As many as there are threads of the door
     std::jthread thread_;
 };

@@ -25,7 +25,7 @@ Error wrong(const std::string& path, std::string why) {
 
 Result<std::string> read_key_file(const std::string& path) {
     const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (fd < 0) return wrong(path, std::string("cannot be read: ") + std::strerror(errno));
+    if (fd < 0) return wrong(path, concat("cannot be read: ", std::strerror(errno)));
     struct stat facts {};
     std::array<char, key_bytes_max + 2> bytes{};
     ssize_t got = -1;

@@ -6,11 +6,6 @@
 #include <chrono>
 
 namespace weir::server {
-namespace {
-
-constexpr std::int64_t every_us = 1'000'000;
-
-}  // namespace
 
 Sampler::Sampler(obs::History& history, Clock& clock) : history_(history), clock_(clock) {
     thread_ = os::start_thread("weir-sampler", [this] { run(); });
@@ -23,6 +18,7 @@ Sampler::~Sampler() {
 
 // In the middle of each of its seconds, so that a thread that wakes a little early or late still hits every one.
 void Sampler::run() {
+    constexpr std::int64_t every_us = 1'000'000;
     const std::int64_t start_us = clock_.monotonic_us();
     history_.sample(clock_.wall_ms(), start_us);
     while (true) {

@@ -34,21 +34,22 @@ query::OwnedValue real_value(double value) {
 }  // namespace
 
 query::ServerTable config_table(std::function<std::vector<EffectiveSetting>()> effective) {
+    const auto rows_now = [effective = std::move(effective)] {
+        Rows rows;
+        for (const EffectiveSetting& setting : effective()) {
+            const auto known = setting_records();
+            const auto record = std::ranges::find(known, setting.name, setting_name);
+            const bool is_known = record != known.end();
+            rows.push_back({text_value(setting.name), text_value(setting.value),
+                            text_value(origin_name(setting.origin)), text_or_null(setting.source),
+                            is_known ? text_value(record->default_text) : query::OwnedValue(),
+                            is_known ? text_value(record->help) : query::OwnedValue()});
+        }
+        return rows;
+    };
     return {"sys.config", query::RowsFrom::this_node,
             query::typed_columns("key TEXT, value TEXT, origin TEXT, source TEXT, default_value TEXT, about TEXT"),
-            [effective = std::move(effective)] {
-                Rows rows;
-                for (const EffectiveSetting& setting : effective()) {
-                    const auto known = setting_records();
-                    const auto record = std::ranges::find(known, setting.name, setting_name);
-                    const bool is_known = record != known.end();
-                    rows.push_back({text_value(setting.name), text_value(setting.value),
-                                    text_value(origin_name(setting.origin)), text_or_null(setting.source),
-                                    is_known ? text_value(record->default_text) : query::OwnedValue(),
-                                    is_known ? text_value(record->help) : query::OwnedValue()});
-                }
-                return rows;
-            }};
+            rows_now};
 }
 
 query::ServerTable keys_table(std::function<std::shared_ptr<const login::InForce>()> in_force) {
@@ -143,7 +144,7 @@ query::ServerTable deletions_table(std::function<std::shared_ptr<const apply::Ob
                 const auto index = leading_number<std::uint64_t>(name);
                 for (const cluster::NodeState& node : nodes) {
                     const bool is_done = node.scrub.erased >= index;
-                    rows.push_back({text_value(std::to_string(node.shard.value) + ':' + std::to_string(index)),
+                    rows.push_back({text_value(concat(node.shard.value, ':', index)),
                                     number_value(record->created_at_ms), text_or_null(record->body[0]),
                                     text_value(record->body[1]), text_value(record->body[2]),
                                     number_value(leading_number<std::int64_t>(record->body[3])), text_value(node.name),

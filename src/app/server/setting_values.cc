@@ -1,6 +1,7 @@
 #include "server/setting_values.h"
 
 #include "base/ascii.h"
+#include "base/text.h"
 #include "os/address.h"
 
 #include <algorithm>
@@ -13,7 +14,7 @@ namespace weir::server {
 namespace {
 
 Error expected(std::string what) {
-    return Error{Errc::invalid_argument, "expected " + std::move(what)};
+    return make_error(Errc::invalid_argument, "expected ", std::move(what));
 }
 
 bool is_ipv6(std::string_view text) {
@@ -45,6 +46,10 @@ std::string list_text(const std::vector<std::string>& items) {
     for (const std::string& item : items)
         text += (text.empty() ? "" : ", ") + item;
     return text;
+}
+
+std::string did_you_mean(const std::string& meant) {
+    return meant.empty() ? std::string() : "; did you mean " + meant + "?";
 }
 
 Result<std::uint64_t> parse_size(std::string_view text) {
@@ -85,8 +90,7 @@ bool is_host(std::string_view text) {
     if (is_ipv6(text)) return true;
     if (const std::size_t colon = text.find_last_of(":]"); colon != std::string_view::npos && text[colon] == ':') {
         const std::string_view port = text.substr(colon + 1);
-        if (port.empty() || port.size() > 5 || port.find_first_not_of("0123456789") != std::string_view::npos)
-            return false;
+        if (port.size() > 5 || !is_digits(port)) return false;
         text = text.substr(0, colon);
     }
     if (text.starts_with('[')) return text.ends_with(']') && is_ipv6(text.substr(1, text.size() - 2));

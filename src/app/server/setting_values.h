@@ -20,6 +20,8 @@ Result<bool> parse_bool(std::string_view text);
 std::vector<std::string> parse_list(std::string_view text);
 std::string list_text(const std::vector<std::string>& items);  // "a, b"
 
+std::string did_you_mean(const std::string& meant);  // "; did you mean X?"; "" for ""
+
 // Of a node or an API key: 1 to 64 letters, digits, '-', '_' and '.'.
 bool is_name(std::string_view text);
 

@@ -6,11 +6,8 @@
 #include "os/address.h"
 #include "os/clock.h"
 #include "os/usage.h"
-#include "server/connection_settings.h"
-#include "server/file_settings.h"
-#include "server/monitor_settings.h"
-#include "server/oidc_settings.h"
 #include "server/root_key.h"
+#include "server/settings_parts.h"
 #include "server/text_file.h"
 #include "tls/context.h"
 
@@ -40,18 +37,14 @@ std::string file_variable(const SettingRecord& record) {
     return record.type == SettingType::keys ? environment_name(record) + "_FILE" : std::string();
 }
 
-struct UnknownVariable {
-    std::string name;
-    std::string meant;  // "" nothing is like it
-    // Ignored, it would leave a node open that its owner believes to have keys. A slip of two letters counts, and not
-    // every name whose letters stand in a longer one, as WEIR_URL's do.
-    bool is_of_auth() const {
-        return name.starts_with("WEIR_AUTH_") || name.find("KEY") != std::string::npos ||
-               (meant.starts_with("WEIR_AUTH_") && name.size() + 2 >= meant.size());
-    }
-};
+// `meant`: "" where nothing is like it. Ignored, such a variable would leave a node open that its owner believes to
+// have keys. A slip of two letters counts, and not every name whose letters stand in a longer one, as WEIR_URL's do.
+bool is_of_auth(const std::string& name, const std::string& meant) {
+    return name.starts_with("WEIR_AUTH_") || name.find("KEY") != std::string::npos ||
+           (meant.starts_with("WEIR_AUTH_") && name.size() + 2 >= meant.size());
+}
 
-std::vector<UnknownVariable> unknown_variables(const TextMap& environment) {
+std::vector<std::string> known_variables() {
     std::vector<std::string> known;
     for (const SettingRecord& record : setting_records()) {
         known.push_back(environment_name(record));
@@ -59,12 +52,7 @@ std::vector<UnknownVariable> unknown_variables(const TextMap& environment) {
     }
     for (const std::string_view name : other_variables)
         known.emplace_back(name);
-    std::vector<UnknownVariable> unknown;
-    for (const auto& [name, value] : environment) {
-        if (!name.starts_with("WEIR_") || std::ranges::find(known, name) != known.end()) continue;
-        unknown.push_back({name, nearest(name, known)});
-    }
-    return unknown;
+    return known;
 }
 
 SettingInput input_from_text(const SettingRecord& record, std::string_view text) {
@@ -95,6 +83,21 @@ SettingInput input_from_text(const SettingRecord& record, std::string_view text)
     return input;
 }
 
+// Once the keys are settled: checks the whole of single sign-on, and reads the client's secret.
+Status settle_oidc(Settings& settings) {
+    auth::Provider& provider = settings.door.oidc;
+    if (provider.issuer.empty() && provider.client_id.empty() && provider.groups.empty()) return {};
+    if (provider.issuer.empty() || provider.client_id.empty() || provider.groups.empty())
+        return Error{Errc::invalid_argument, "single sign-on needs issuer, client_id and groups"};
+    if (!auth::has_unlimited_admin(settings.door.keys))
+        return Error{
+            Errc::invalid_argument,
+            "single sign-on needs an admin key without `streams` and `groups` in auth.keys or auth.root_key_file, "
+            "and auth.mode must not be none"};
+    if (!provider.secret_file.empty()) provider.secret = TRY(read_key_file(provider.secret_file));
+    return {};
+}
+
 class Loader {
   public:
     Loader(const TextMap& flags, const TextMap& environment, const ConfigFile& file)
@@ -121,16 +124,19 @@ class Loader {
     };
     void add(Error error) { mistakes_.push_back({error.position, std::move(error.detail)}); }
     void add(std::string text) { mistakes_.push_back({-1, std::move(text)}); }
+    void check(std::string_view setting, const Status& good) {
+        if (!good) add(place_of(setting) + ": " + good.error().detail);
+    }
 
     void take_unknown_variables() {
-        for (const UnknownVariable& unknown : unknown_variables(environment_)) {
-            const std::string says = "unknown variable " + unknown.name;
-            if (unknown.is_of_auth()) {
-                add(says + (unknown.meant.empty() ? std::string() : "; did you mean " + unknown.meant + "?"));
-            } else {
-                unknown_.push_back(says + " is ignored" +
-                                   (unknown.meant.empty() ? std::string() : " (did you mean " + unknown.meant + "?)"));
-            }
+        const std::vector<std::string> known = known_variables();
+        for (const auto& [name, value] : environment_) {
+            if (!name.starts_with("WEIR_") || std::ranges::find(known, name) != known.end()) continue;
+            const std::string says = "unknown variable " + name, meant = nearest(name, known);
+            if (is_of_auth(name, meant))
+                add(says + did_you_mean(meant));
+            else
+                unknown_.push_back(says + " is ignored" + (meant.empty() ? "" : " (did you mean " + meant + "?)"));
         }
     }
 
@@ -152,7 +158,7 @@ class Loader {
             return is_secret && !names_a_key(variable->second, variable->first) ? nullptr : &*variable;
         }
         if (variable != environment_.end()) {
-            add(variable->first + " and " + by_file + " are both set; unset one of them");
+            add(concat(variable->first, " and ", by_file, " are both set; unset one of them"));
             return nullptr;
         }
         Result<std::string> text = read_text_file(file->second, config_bytes_max, "a setting");
@@ -188,8 +194,8 @@ class Loader {
             apply_file(record, *entry, effective.origin == Origin::file ? loaded_.settings : other);
             const bool names_root = setting_name(record) == "auth.root_key_file" && !entry->value.text.empty();
             if (names_root && effective.origin == Origin::environment && trimmed(text).empty())  // as names_a_key()
-                add(effective.source + " is empty, but " + place_in(file_, entry->value.line) +
-                    " names a file; unset the variable, or remove that line");
+                add(concat(effective.source, " is empty, but ", place_in(file_, entry->value.line),
+                           " names a file; unset the variable, or remove that line"));
         }
         if (effective.origin != Origin::file) apply_text(record, text, effective);
         loaded_.effective.push_back(std::move(effective));
@@ -200,7 +206,7 @@ class Loader {
         if (applied) return;
         const std::string name = effective.source.empty() ? effective.name : effective.source;
         const bool is_secret = record.type == SettingType::keys || record.type == SettingType::connections;
-        add(name + (is_secret ? "" : " = " + shown(text)) + ": expected " + record.allowed + applied.error().detail);
+        add(concat(name, is_secret ? "" : " = " + shown(text), ": expected ", record.allowed, applied.error().detail));
     }
 
     void apply_file(const SettingRecord& record, const FileEntry& entry, Settings& settings) {
@@ -219,9 +225,9 @@ class Loader {
             std::string value;
             if (!is_list) value = " = " + shown(entry.value.text);
             if (item < found.input.items.size()) value = " = " + shown(found.input.items[item]);
-            mistakes_.push_back({static_cast<std::int64_t>(line), place_in(file_, line) + ": " + setting_name(record) +
-                                                                      value + ": expected " + record.allowed +
-                                                                      applied.error().detail});
+            mistakes_.push_back(
+                {static_cast<std::int64_t>(line), concat(place_in(file_, line), ": ", setting_name(record), value,
+                                                         ": expected ", record.allowed, applied.error().detail)});
             if (!has_item || !found.input.tables.empty()) return;  // an error about a table counts those before it
             const auto at = static_cast<std::ptrdiff_t>(item);
             found.lines.erase(found.lines.begin() + at);
@@ -241,10 +247,10 @@ class Loader {
             loaded_.warnings.push_back(place_of("limits.memory") + " is more than this machine's memory of " +
                                        people_bytes(static_cast<double>(there)));
         if (settings.memory_bytes < large_requests_bytes)
-            loaded_.warnings.push_back(
-                place_of("limits.memory") + " limits caches and queues, but large requests can briefly need another " +
-                people_bytes(static_cast<double>(large_requests_bytes)) + "; allow the server's process at least " +
-                people_bytes(static_cast<double>(settings.memory_bytes + large_requests_bytes)));
+            loaded_.warnings.push_back(concat(
+                place_of("limits.memory"), " limits caches and queues, but large requests can briefly need another ",
+                people_bytes(static_cast<double>(large_requests_bytes)), "; allow the server's process at least ",
+                people_bytes(static_cast<double>(settings.memory_bytes + large_requests_bytes))));
         settle_keys();
         if (const Status good = settle_oidc(settings); !good) add("auth.oidc: " + good.error().detail);
         settle_tls();
@@ -252,12 +258,9 @@ class Loader {
         settle_kafka();
         settle_postgres();
         settle_cluster();
-        if (const Status known = check_http_connection(settings, settings.alerts.to); !known)
-            add(place_of("alerts.to") + ": " + known.error().detail);
-        if (const Status known = check_http_connection(settings, settings.traces_to); !known)
-            add(place_of("traces.to") + ": " + known.error().detail);
-        if (const Status read = read_connection_secrets(settings); !read)
-            add(place_of("connections") + ": " + read.error().detail);
+        check("alerts.to", check_http_connection(settings, settings.alerts.to));
+        check("traces.to", check_http_connection(settings, settings.traces_to));
+        check("connections", read_connection_secrets(settings));
     }
 
     void settle_keys() {
@@ -301,8 +304,8 @@ class Loader {
         settings.door.tls = context.value();
         const std::string_view fault = context.value()->certificate().fault_at(os::RealClock().wall_ms());
         if (!fault.empty())
-            loaded_.warnings.push_back(place_of("tls.cert_file") + ": the certificate " + std::string(fault) +
-                                       ", so clients will refuse it");
+            loaded_.warnings.push_back(
+                concat(place_of("tls.cert_file"), ": the certificate ", fault, ", so clients will refuse it"));
     }
 
     void settle_listener() {
@@ -350,12 +353,13 @@ class Loader {
                 where + ": API keys are sent to this address unencrypted; unless the network is trusted, set " +
                 missing);
         } else if (settings.door.keys.empty() && !settings.insecure && mistakes_.empty()) {
-            add(where +
+            add(concat(
+                where,
                 ": other machines can reach this address and there are no API keys, so anybody could read and delete "
-                "every " +
-                noun +
+                "every ",
+                noun,
                 ". Set auth.keys, listen on 127.0.0.1, or set insecure = true (--insecure) if the network "
-                "is trusted");
+                "is trusted"));
         }
     }
 
@@ -373,17 +377,17 @@ class Loader {
         const cluster::Member* self = nodes.find(settings.node_id);
         const std::string joins_later = ". A node that joins an existing cluster sets --advertise (cluster.advertise)";
         if (self == nullptr && !settings.cluster_advertise)
-            return add(place_of("cluster.nodes") + " does not list this node, " + settings.node_id +
-                       ": set its name with --node-id (node.id)" + joins_later);
+            return add(concat(place_of("cluster.nodes"), " does not list this node, ", settings.node_id,
+                              ": set its name with --node-id (node.id)", joins_later));
         if (!nodes.can_found() && !settings.cluster_advertise)
-            return add(place_of("cluster.nodes") + " lists " + std::to_string(nodes.size()) +
-                       " nodes: a new cluster has three or five, and a single node needs no list" + joins_later);
+            return add(concat(place_of("cluster.nodes"), " lists ", nodes.size(),
+                              " nodes: a new cluster has three or five, and a single node needs no list", joins_later));
         if (settings.peer_listen.empty())
             settings.peer_listen = (settings.cluster_advertise ? *settings.cluster_advertise : self->address).text();
         if (!settings.cluster_secret.empty()) {
             if (!settings.cluster_secret_file.empty())
-                add(place_of("cluster.secret") + " and " + place_of("cluster.secret_file") +
-                    " are both set: remove one");
+                add(concat(place_of("cluster.secret"), " and ", place_of("cluster.secret_file"),
+                           " are both set: remove one"));
             else if (settings.cluster_secret.size() < secret_bytes_min)
                 add(place_of("cluster.secret") + " can be guessed: use at least 20 characters (openssl rand -hex 32)");
             return;
@@ -420,7 +424,7 @@ class Loader {
         for (std::size_t i = 0; i < std::min(mistakes_.size(), mistakes_told_max); ++i)
             text += (i > 0 ? "\n" : "") + mistakes_[i].text;
         if (mistakes_.size() > mistakes_told_max)
-            text += "\nand " + std::to_string(mistakes_.size() - mistakes_told_max) + " more";
+            text += concat("\nand ", mistakes_.size() - mistakes_told_max, " more");
         return text;
     }
 
@@ -436,21 +440,17 @@ class Loader {
 }  // namespace
 
 const char* origin_name(Origin origin) {
-    switch (origin) {
-        case Origin::built_in:
-            return "default";
-        case Origin::file:
-            return "file";
-        case Origin::environment:
-            return "env";
-        case Origin::flag:
-            return "flag";
-    }
-    return "default";
+    return std::array{"default", "file", "env", "flag"}.at(static_cast<std::size_t>(origin));
 }
 
 Result<LoadedSettings> load_settings(const TextMap& flags, const TextMap& environment, const ConfigFile& file) {
     return Loader(flags, environment, file).load();
+}
+
+// Somebody at a terminal wants to see the banner; a log file keeps every line.
+void use_log_level(const Settings& settings) {
+    const bool is_watched = !settings.logs_json && ::isatty(STDERR_FILENO) != 0;
+    obs::set_log_level(settings.log_level.value_or(is_watched ? obs::Level::warning : obs::Level::info));
 }
 
 std::string variable_of(const TextMap& environment, std::string_view name) {

@@ -99,8 +99,6 @@ enum class SettingType : std::uint8_t {
     listeners,
     connections
 };
-// A value of the type as the file has it: "a string", "a size in quotes, such as \"512MiB\"".
-const char* setting_type_in_file(SettingType type);
 
 // One key of auth.keys, unchecked.
 struct KeyInput {
@@ -164,6 +162,8 @@ using TextMap = std::map<std::string, std::string, std::less<>>;
 // detail has a line for each mistake, which names the flag, the variable or file:line, the key, the value (not of keys)
 // and what is expected. An unknown WEIR_ variable is a warning, but a mistake where it seems to be about API keys.
 Result<LoadedSettings> load_settings(const TextMap& flags, const TextMap& environment, const ConfigFile& file = {});
+
+void use_log_level(const Settings& settings);  // for this process
 
 TextMap process_environment();
 std::string variable_of(const TextMap& environment, std::string_view name);  // "": it is not set

@@ -1,7 +1,7 @@
-#include "server/tcp_settings.h"
-
+// The setting tcp.listeners, and the rate limits that listeners and API keys spell alike.
+#include "base/number_text.h"
 #include "base/text.h"
-#include "server/monitor_settings.h"
+#include "server/settings_parts.h"
 #include "sql/statement.h"
 
 #include <algorithm>
@@ -11,6 +11,7 @@ namespace weir::server {
 namespace {
 
 constexpr std::size_t listeners_max = 64;
+constexpr std::string_view events_rate_name = "events_per_second", bytes_rate_name = "bytes_per_second";
 
 Error bad_listener(std::string why) {
     return Error{Errc::invalid_argument, std::move(why)};
@@ -18,11 +19,12 @@ Error bad_listener(std::string why) {
 
 Status expect_kind(const FileField& field, FileKind kind) {
     if (field.value.kind == kind) return {};
-    return bad_listener(field.key + " must be " + file_kind_name(kind) + ", not " + file_kind_name(field.value.kind));
+    return bad_listener(
+        concat(field.key, " must be ", file_kind_name(kind), ", not ", file_kind_name(field.value.kind)));
 }
 
 Error bad_value(const std::string& key, const std::string& value, const std::string& why) {
-    return bad_listener(key + " \"" + printable(value.substr(0, 100)) + "\" " + why);
+    return bad_listener(concat(key, " \"", printable(value.substr(0, 100)), "\" ", why));
 }
 
 Status read_networks(const FileField& field, std::vector<tcp::Network>& out) {
@@ -53,8 +55,7 @@ Status read_listener_field(const FileField& field, tcp::Listener& listener) {
     if (field.key != "address" && field.key != "stream" && field.key != "format") {
         const std::string meant = nearest(field.key, {"address", "stream", "format", "from", "tls", "proxy_protocol",
                                                       "events_per_second", "bytes_per_second"});
-        return bad_listener("unknown key " + printable(field.key) +
-                            (meant.empty() ? "" : "; did you mean " + meant + "?"));
+        return bad_listener("unknown key " + printable(field.key) + did_you_mean(meant));
     }
     TRY(expect_kind(field, FileKind::text));
     if (field.key == "address") {
@@ -76,8 +77,7 @@ Status read_listener_field(const FileField& field, tcp::Listener& listener) {
 
 Result<tcp::Listener> read_listener(const FileItem& table, const std::vector<tcp::Listener>& before) {
     if (before.size() == listeners_max) return bad_listener("there can be at most 64 listeners");
-    if (table.value.kind != FileKind::table)
-        return bad_listener(std::string("it is ") + file_kind_name(table.value.kind));
+    if (table.value.kind != FileKind::table) return bad_listener(concat("it is ", file_kind_name(table.value.kind)));
     tcp::Listener listener;
     for (const FileField& field : table.fields)
         TRY(read_listener_field(field, listener));
@@ -94,33 +94,33 @@ Result<tcp::Listener> read_listener(const FileItem& table, const std::vector<tcp
 
 }  // namespace
 
-Result<std::vector<tcp::Listener>> read_listeners(const std::vector<FileItem>& tables) {
+Status apply_listeners(const SettingInput& input, Settings& settings) {
+    std::vector<FileItem> tables = input.tables;
+    if (tables.empty() && !input.text.empty()) {
+        const Result<ConfigFile> file = parse_config("listeners = " + input.text, "");
+        if (!file || file.value().entries.size() != 1 || file.value().entries[0].value.kind != FileKind::list)
+            return bad_listener("; this is not a list in TOML");
+        tables = file.value().entries[0].items;
+    }
     std::vector<tcp::Listener> listeners;
     for (const FileItem& table : tables) {
         Result<tcp::Listener> listener = read_listener(table, listeners);
         if (!listener)
             return Error{Errc::invalid_argument,
-                         "listener " + std::to_string(listeners.size() + 1) + ": " + listener.error().detail, 0,
-                         static_cast<std::int64_t>(listeners.size())};
+                         concat("; listener ", listeners.size() + 1, ": ", listener.error().detail), 0,
+                         std::ssize(listeners)};
         listeners.push_back(std::move(listener).value());
     }
-    return listeners;
-}
-
-Result<std::vector<tcp::Listener>> parse_listeners(std::string_view text) {
-    if (text.empty()) return std::vector<tcp::Listener>();
-    const Result<ConfigFile> file = parse_config("listeners = " + std::string(text), "");
-    if (!file || file.value().entries.size() != 1 || file.value().entries[0].value.kind != FileKind::list)
-        return bad_listener("this is not a list in TOML");
-    return read_listeners(file.value().entries[0].items);
+    settings.tcp_listeners = std::move(listeners);
+    return {};
 }
 
 // No value needs an escape: addresses, names and networks have no quotes or backslashes.
-std::string listeners_text(const std::vector<tcp::Listener>& listeners) {
+std::string show_listeners(const Settings& settings) {
     std::string text;
-    for (const tcp::Listener& listener : listeners) {
-        text += std::string(text.empty() ? "" : ", ") + "{ address = \"" + listener.address.text() + "\", stream = \"" +
-                listener.stream + "\", format = \"" + tcp::format_name(listener.format) + '"';
+    for (const tcp::Listener& listener : settings.tcp_listeners) {
+        text += concat(text.empty() ? "" : ", ", "{ address = \"", listener.address.text(), "\", stream = \"",
+                       listener.stream, "\", format = \"", tcp::format_name(listener.format), '"');
         for (const tcp::Network& network : listener.from)
             text += (&network == listener.from.data() ? ", from = [\"" : ", \"") + network.text() + '"';
         if (!listener.from.empty()) text += ']';
@@ -129,6 +129,34 @@ std::string listeners_text(const std::vector<tcp::Listener>& listeners) {
         text += listener.uses_tls ? ", tls = true }" : " }";
     }
     return '[' + text + ']';
+}
+
+bool is_rate_name(std::string_view name) {
+    return name == events_rate_name || name == bytes_rate_name;
+}
+
+Status read_rate(std::string_view name, std::string_view value, auth::RateLimit& limit) {
+    if (!is_rate_name(name)) return Error{Errc::invalid_argument, "there are events_per_second and bytes_per_second"};
+    const bool is_events = name == events_rate_name;
+    const Result<std::uint64_t> size = parse_size(value);
+    const std::uint64_t rate = is_events ? number_from<std::uint64_t>(value).value_or(0) : size ? size.value() : 0;
+    if (rate == 0 || rate > auth::RateLimit::rate_max) {
+        return Error{Errc::invalid_argument, is_events
+                                                 ? "events_per_second must be a whole number from 1 to 10^12"
+                                                 : "bytes_per_second must be a size from 1 to 1TB, such as 10MiB"};
+    }
+    (is_events ? limit.events_per_second : limit.bytes_per_second) = rate;
+    return {};
+}
+
+std::string rates_text(const auth::RateLimit& limit, std::string_view before, std::string_view equals) {
+    std::string text;
+    const auto add = [&](std::string_view name, std::uint64_t rate) {
+        if (rate > 0) text.append(before).append(name).append(equals).append(std::to_string(rate));
+    };
+    add(events_rate_name, limit.events_per_second);
+    add(bytes_rate_name, limit.bytes_per_second);
+    return text;
 }
 
 }  // namespace weir::server

@@ -27,14 +27,12 @@ Result<std::string> read_text_file(const std::string& path, std::size_t bytes_ma
     if (!is_stdin) ::close(fd);
     if (got < 0) return Error{Errc::io, path + ": " + std::strerror(failure), failure};
     if (text.size() > bytes_max)
-        return Error{Errc::too_large,
-                     path + ": " + std::string(what) + " may have " + std::to_string(bytes_max / limits::mib) + " MiB"};
+        return make_error(Errc::too_large, path, ": ", what, " may have ", bytes_max / limits::mib, " MiB");
     // Windows marks its UTF-16. Other encodings are not guessed: a wrong guess would change what the text says.
     record::TextDecoder decoder(record::marked_encoding(text).value_or(record::TextEncoding::utf8));
     std::string made;
-    Status decoded = decoder.decode(text, made);
-    if (decoded) decoded = decoder.finish(made);
-    if (!decoded) return Error{decoded.error().code, path + ": " + decoded.error().detail};
+    TRY(prefixed(decoder.decode(text, made), path, ": "));
+    TRY(prefixed(decoder.finish(made), path, ": "));
     return made;
 }
 

@@ -79,7 +79,7 @@ Tracer::Spans Tracer::spans_of(const http::IngestTrace& trace, std::int64_t appl
     Spans spans{{.trace_id = trace.parent.trace_id.empty() ? new_id() + new_id() : trace.parent.trace_id,
                  .id = new_id(),
                  .parent_id = trace.parent.span_id,
-                 .name = "POST " + std::string(trace.route),
+                 .name = concat("POST ", trace.route),
                  .start_us = epoch_us + trace.began_us,
                  .end_us = epoch_us + trace.answered_us,
                  .is_server = true,
@@ -143,7 +143,7 @@ Status Tracer::send(const Spans& spans) {
     if (!to->secret.empty()) request.headers["Authorization"] = "Bearer " + to->secret;
     const connection::HttpResponse response = TRY((*client_.get())->send(std::move(request)));
     if (response.is_success()) return {};
-    return Error{Errc::io, to->address() + " answered " + std::to_string(response.status)};
+    return make_error(Errc::io, to->address(), " answered ", response.status);
 }
 
 }  // namespace weir::server

@@ -1,6 +1,5 @@
 #include "apply/applier.h"
 
-#include "apply/detail/decode.h"
 #include "apply/detail/rewrites.h"
 #include "apply/detail/state.h"
 #include "apply/field_sampler.h"
@@ -27,15 +26,9 @@ namespace {
 constexpr std::int64_t rows_pause_us_max = 2'000'000;
 constexpr std::int64_t deferred_rows_us = 2'000'000;
 constexpr std::uint64_t deferred_bytes_max = 64 * limits::kib;
-constexpr std::size_t part_bytes_max = 4 * limits::mib;  // events that are columns at once, where none came with them
 constexpr std::int64_t rewrite_look_us = 20'000;
 constexpr std::uint64_t replay_entries_max = 200;
 constexpr std::int64_t tick_every_ms = 100;  // a stream's ticks are this far apart, at least
-
-Error disk_error(Error error, const std::string& what) {
-    error.detail = what + ": " + error.detail;
-    return error;
-}
 
 }  // namespace
 
@@ -47,10 +40,10 @@ Applier::Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::Sta
       state_(state),
       drafts_(state),
       outputs_(std::move(outputs)),
+      fields_(std::make_unique<FieldSampler>()),
       flows_(std::make_unique<Flows>(*this)),
       rewrites_(std::make_unique<Rewrites>(*this)),
       purge_(std::make_unique<Purge>(*this)) {
-    fields_ = std::make_unique<FieldSampler>();
     view_cache_->bytes_max = options_.views_cache_bytes;
 }
 
@@ -82,30 +75,22 @@ Status Applier::apply(log::Committed&& committed) {
     busy_ = true;
     unwritten_bytes_ += committed.buffer ? committed.buffer->bytes : committed.place.length;
     const bool is_new_term = committed.term != applied_term_;
-    if (committed.is_command) {
-        if (committed.buffer) {
-            const auto entry = TRY(log::decode_entry(*committed.buffer));
-            applied_ = index;
-            applied_term_ = committed.term;
-            TRY(apply_entry(entry, committed.buffer.get(), committed.done));
-            held_bytes_ += committed.buffer->bytes + committed.buffer->carried_bytes;
-            log_bytes_ += committed.buffer->bytes;
-            held_.push_back(std::move(committed.buffer));
-        } else {
-            counters_.from_wal.fetch_add(1, std::memory_order_relaxed);
-            auto bytes = std::make_shared<std::string>(TRY(log::read_entry(disk_, options_.wal_dir, committed.place)));
-            bytes->reserve(bytes->size() + record::JsonDecoder::padding_bytes);
-            const auto entry = TRY(log::decode_entry(*bytes));
-            applied_ = index;
-            applied_term_ = committed.term;
-            TRY(apply_entry(entry, nullptr, committed.done));
-            held_bytes_ += bytes->size();
-            log_bytes_ += bytes->size();
-            held_strings_.push_back(std::move(bytes));
-        }
+    std::shared_ptr<std::string> bytes;  // of a command that is not in memory
+    if (committed.is_command && !committed.buffer) {
+        counters_.from_wal.fetch_add(1, std::memory_order_relaxed);
+        bytes = std::make_shared<std::string>(TRY(log::read_entry(disk_, options_.wal_dir, committed.place)));
+        bytes->reserve(bytes->size() + record::JsonDecoder::padding_bytes);
     }
+    log::Entry entry;
+    if (committed.is_command) entry = TRY(bytes ? log::decode_entry(*bytes) : log::decode_entry(*committed.buffer));
     applied_ = index;
     applied_term_ = committed.term;
+    if (committed.is_command) {
+        TRY(apply_entry(entry, committed.buffer.get(), committed.done));
+        held_bytes_ += bytes ? bytes->size() : committed.buffer->bytes + committed.buffer->carried_bytes;
+        log_bytes_ += bytes ? bytes->size() : committed.buffer->bytes;
+        held_.push_back(bytes ? std::shared_ptr<const void>(std::move(bytes)) : std::move(committed.buffer));
+    }
     if (present_.format >= Format::v4) {
         if (history_.add(index, applied_term_, committed.is_command ? std::optional(last_append_ms_) : std::nullopt))
             shown_history_.set(std::make_shared<log::History>(history_));
@@ -186,15 +171,14 @@ Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBu
                             std::int64_t append_ms) {
     Stream& stream = *streams_.at(section.stream);
     if (section.partition >= static_cast<PartitionNo>(stream.partitions.size())) {
-        return Error{Errc::corrupt, "entry " + std::to_string(applied_.value) + " has a batch for partition " +
-                                        std::to_string(section.partition) + " of " + stream.def->name +
-                                        ", which has fewer partitions"};
+        return make_error(Errc::corrupt, "entry ", applied_.value, " has a batch for partition ", section.partition,
+                          " of ", stream.def->name, ", which has fewer partitions");
     }
     auto& log = stream.partition(section.partition);
     CHECK(section.base_offset == log.end_offset());
-    const auto appended = log.append(section.batch, section.base_offset, static_cast<std::int32_t>(section.count),
-                                     section.min_time_ms, section.max_time_ms, append_ms);
-    if (!appended) return disk_error(appended.error(), "appending to " + stream.def->name);
+    TRY(prefixed(log.append(section.batch, section.base_offset, static_cast<std::int32_t>(section.count),
+                            section.min_time_ms, section.max_time_ms, append_ms),
+                 "appending to ", stream.def->name, ": "));
     touch(stream);
     stream.touched_partitions.insert(section.partition);
     counters_.records.fetch_add(section.count, std::memory_order_relaxed);
@@ -221,31 +205,6 @@ Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBu
     }
     flows_->add_batch(stream, section, part);
     return {};
-}
-
-Status decode_stored_batch(record::JsonDecoder& decoder, const record::Schema& schema, std::string_view bytes,
-                           record::ColumnBatch& columns, const TakePart& take, PartitionNo partition) {
-    const auto batch = TRY(record::read_batch(bytes));
-    auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
-    columns.reset(schema);
-    record::Record record;
-    std::string padded;
-    std::size_t first = 0, part_bytes = 0;
-    while (TRY(records.next(record))) {
-        padded.assign(record.value);
-        padded.append(record::JsonDecoder::padding_bytes, '\0');
-        record::StoredEvent event = record::stored_event(record, partition);
-        event.bytes = std::string_view(padded).substr(0, record.value.size());
-        decoder.decode_stored(schema, event, columns);
-        part_bytes += padded.size() + record.key.size() + record.headers.size();
-        // Avro and Protobuf can be much larger as JSON.
-        if (part_bytes < part_bytes_max && (!schema.registered || columns.bytes.size() < part_bytes_max)) continue;
-        TRY(take(first));
-        first += columns.rows;
-        columns.reset(schema);
-        part_bytes = 0;
-    }
-    return columns.rows == 0 ? Status() : take(first);
 }
 
 // Checkpoints keep what has changed of views small, where they come in time: not within an entry, which may change any
@@ -295,7 +254,7 @@ void Applier::count_builds() {
         std::count_if(views_.begin(), views_.end(), [](const auto& item) { return item.second->build != nullptr; }));
 }
 
-Status Applier::apply_tick(Stream& stream, std::int64_t append_ms) {
+void Applier::apply_tick(Stream& stream, std::int64_t append_ms) {
     stream.last_tick_ms = append_ms;
     stream.told_due_ms = INT64_MIN;  // the next one is told in any case
     for (auto* view : stream.views) {
@@ -305,7 +264,6 @@ Status Applier::apply_tick(Stream& stream, std::int64_t append_ms) {
         flows_->make_due(*view);
     }
     touch(stream);
-    return {};
 }
 
 // Partitions have been silent for less long than append times say.
@@ -321,11 +279,9 @@ void Applier::pass_leap(std::int64_t append_ms) {
 }
 
 Status Applier::apply_flush(View& view) {
-    if (!view.stateful()) return Error{Errc::conflict, view.name + " has no windows, so there is nothing to FLUSH"};
-    if (view.build) {
-        return Error{Errc::building, "view " + view.name + " is being built; FLUSH it when it is live"};
-    }
-    if (view.stopped()) return Error{Errc::conflict, "view " + view.name + " has stopped: " + view.state};
+    if (!view.stateful()) return make_error(Errc::conflict, view.name, " has no windows, so there is nothing to FLUSH");
+    if (view.build) return make_error(Errc::building, "view ", view.name, " is being built; FLUSH it when it is live");
+    if (view.stopped()) return make_error(Errc::conflict, "view ", view.name, " has stopped: ", view.state);
     Stream& stream = *streams_.at(view.stream);
     std::int64_t highest_ms = INT64_MIN;
     for (const auto& partition : stream.partitions) {
@@ -403,14 +359,9 @@ Status Applier::apply_retain(const log::Retain& retain) {
 
 // Late rows go with their events, and marks of resending with their dead letters.
 void Applier::drop_late_rows(const Stream& stream, PartitionNo partition, std::int64_t start_offset) {
-    if (partition == dead_letter_partition) {
-        if (!writes_rows()) return;
-        row_changes_.emplace_back([this, id = stream.def->id.packed(), start_offset]() -> Status {
-            return database_->exec("DELETE FROM _resent WHERE stream = " + std::to_string(id) + " AND id < " +
-                                   std::to_string(start_offset));
-        });
-        return;
-    }
+    if (partition == dead_letter_partition)
+        return exec_later(
+            concat("DELETE FROM _resent WHERE stream = ", stream.def->id.packed(), " AND id < ", start_offset));
     for (const auto* view : stream.views) {
         // A join's rows say which of its streams they are of.
         const bool is_of_one = view->inputs[0] != view->inputs.back();
@@ -419,11 +370,9 @@ void Applier::drop_late_rows(const Stream& stream, PartitionNo partition, std::i
             return row.view == view && row.partition == partition && row.offset < start_offset &&
                    (!is_of_one || row.window_start_ms == input);
         });
-        if (!writes_rows() || !view->stateful()) continue;
-        row_changes_.emplace_back(
-            [this, sql = "DELETE FROM " + store::quote_name(late_table(view->id)) + " WHERE partition = " +
-                         std::to_string(partition) + " AND \"offset\" < " + std::to_string(start_offset) +
-                         (is_of_one ? " AND input = " + std::to_string(input) : "")] { return database_->exec(sql); });
+        if (!view->stateful()) continue;
+        exec_later(concat("DELETE FROM ", store::quote_name(late_table(view->id)), " WHERE partition = ", partition,
+                          " AND \"offset\" < ", start_offset, is_of_one ? concat(" AND input = ", input) : ""));
     }
 }
 
@@ -440,9 +389,7 @@ log::PartitionOptions Applier::partition_options(const record::Stream& stream) c
 }
 
 log::JournalOptions Applier::journal_options(const record::Stream& stream) const {
-    log::JournalOptions options;
-    options.file_ms = std::clamp<std::int64_t>(stream.retain_ms / 16, 1000, 86'400'000);
-    return options;
+    return {.file_ms = partition_options(stream).segment_ms};
 }
 
 void Applier::unlink_later(std::vector<std::string> paths, bool tree) {
@@ -451,7 +398,7 @@ void Applier::unlink_later(std::vector<std::string> paths, bool tree) {
         unlinks_.push_back({due_us, applied_, std::move(path), tree});
 }
 
-void Applier::unlink_later(const std::vector<std::shared_ptr<const dedup::Run>>& runs) {
+void Applier::unlink_later(const std::vector<dedup::RunPtr>& runs) {
     const std::int64_t due_us = clock_.monotonic_us() + options_.unlink_after_us;
     for (const auto& run : runs)
         unlinks_.push_back({due_us, applied_, run->path(), false, run->use()});
@@ -473,7 +420,6 @@ Status Applier::flush_logs() {
         TRY(flush(*stream->journal));
     }
     held_.clear();
-    held_strings_.clear();
     held_bytes_ = 0;
     return {};
 }
@@ -550,16 +496,13 @@ Result<std::int64_t> Applier::settle(bool force) {
 
 // Without room, nobody waits for readers that may still want the files.
 void Applier::unlink_due(std::int64_t now_us) {
-    while (!unlinks_.empty() && (unlinks_.front().due_us <= now_us || !had_disk_space_) &&
-           unlinks_.front().after <= checkpointed_ && unlinks_.front().use.expired()) {
+    for (; !unlinks_.empty(); unlinks_.pop_front()) {
+        const Unlink& next = unlinks_.front();
+        if ((next.due_us > now_us && had_disk_space_) || next.after > checkpointed_ || !next.use.expired()) return;
         // A file that is left over is removed at the next start: it is in no checkpoint.
-        const auto gone = unlinks_.front().tree ? disk_.remove_tree(unlinks_.front().path)
-                                                : log::remove_log_file(disk_, unlinks_.front().path);
-        if (!gone && gone.error().code != Errc::not_found) {
-            obs::log(obs::Level::warning, "unlink_failed",
-                     {{"path", unlinks_.front().path}, {"error", gone.error().detail}});
-        }
-        unlinks_.pop_front();
+        const Status gone = next.tree ? disk_.remove_tree(next.path) : log::remove_log_file(disk_, next.path);
+        if (!gone && gone.error().code != Errc::not_found)
+            obs::log(obs::Level::warning, "unlink_failed", {{"path", next.path}, {"error", gone.error().detail}});
     }
 }
 
@@ -649,11 +592,8 @@ StreamFacts Applier::facts_of(const Stream& stream, bool with_recent) const {
     const record::Schema& schema = stream.def->schema;
     const bool has_ids = !facts.runs.empty() || !facts.recent.empty();
     if (has_ids && record::guesses_id(schema) && schema.partition_by < 0) {
-        std::vector<log::ReadBound> bounds;
-        for (const auto& partition : stream.partitions)
-            bounds.push_back(log::read_bound(partition->state()));
         facts.stored_event = [&disk = disk_, dir = options_.dir, id = stream.def->id,
-                              bounds = std::move(bounds)](const dedup::Place& place) {
+                              bounds = stream.read_bounds()](const dedup::Place& place) {
             const auto p = static_cast<std::size_t>(place.partition());
             return log::read_value(disk, partition_dir(dir, id, place.partition()), bounds.at(p), place.offset());
         };

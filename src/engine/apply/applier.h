@@ -45,7 +45,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 namespace weir::apply {
@@ -55,7 +54,7 @@ struct StreamFacts {
     record::StreamPtr stream;
     std::vector<std::int64_t> end_offsets;
     std::int64_t dead_end_offset = 0;
-    std::vector<std::shared_ptr<const dedup::Run>> runs;
+    std::vector<dedup::RunPtr> runs;
     // Ids that no run holds yet, ascending by bucket: first those that the checkpoint under way makes runs of, which
     // are of entries up to its index.
     std::vector<dedup::NewIds> recent;
@@ -235,7 +234,6 @@ class Applier {
     Status recover_streams();
     Status recover_views(const std::string& engine);  // SQLite's version as of the checkpoint
     Status recover_catalog();
-    Parts parts(std::string engine) const;
     Status remove_unlisted_files();
     Status open_database();
 
@@ -244,7 +242,9 @@ class Applier {
     Status spill_views();
     Status apply_retain(const log::Retain& retain);
     // definitions.cc
-    Status change_objects(Result<ObjectStore::RowChange> change);
+    Status change_objects(Result<RowWrite> change);
+    const CatalogRecord* catalog_named(const std::string& name) const;  // null: nothing has the name
+    void mark_defined(ObjectId id);
     Status put_catalog(const log::CatalogPut& put);
     Status check_definition_bytes(std::size_t more, std::size_t less) const;
     void drop_catalog(ObjectId id);
@@ -262,7 +262,6 @@ class Applier {
     Status put_claim(const log::ObjectPut& put, std::int64_t append_ms);
     Status put_shard(const log::ObjectPut& put, std::int64_t append_ms);
     // topics.cc
-    Status recover_producers();
     Status trim(const log::Trim& trim, std::int64_t append_ms);
     Status trim_staging(std::int64_t append_ms, bool at_once = false);
     Status add_partitions(Stream& stream, const record::Stream& next);
@@ -283,7 +282,6 @@ class Applier {
     void adopt_repaired();
     static void give_up_run(Stream& stream, const dedup::RunState& lost, const std::string& why);
     Status define_view(const log::DefineView& define, std::int64_t append_ms);
-    View* view_named(const std::string& name) const;
     Status check_replaceable(const View& view, const Stream& stream, const sql::CreateView& create) const;
     Status finish_replacement(View& view);
     Status drop_stream(ObjectId id, bool with_views);
@@ -291,7 +289,7 @@ class Applier {
     static Status check_unread(const View& view, bool is_replaced);
     void record_change(ObjectId stream, const std::string& object, const log::Author& author);  // definitions.cc
 
-    Status apply_tick(Stream& stream, std::int64_t append_ms);
+    void apply_tick(Stream& stream, std::int64_t append_ms);
     void pass_leap(std::int64_t append_ms);
     Status apply_flush(View& view);
     void count_builds();
@@ -305,6 +303,9 @@ class Applier {
     Status add_checksums();
     Status commit_rows(bool durable);
     Status write_rows();
+    // With the next row commit, unless view.db has this entry already.
+    void write_later(RowWrite change);
+    void exec_later(std::string sql);
     Status begin_rows();
     Status spill_late();
     Status write_stream_rows(Stream& stream);
@@ -313,7 +314,6 @@ class Applier {
     Status write_row(View& view, std::string_view key, const std::vector<store::Value>* row);  // null: it is deleted
     Status prepare_row_statements(View& view);
     Status write_flow_counts(View& view);
-    Status write_windows(View& view);
     Status remove_old_rows(View& view);
     Status begin_checkpoint();
     bool is_copy_due() const { return !copy_orders_.empty() && applied_ >= copy_orders_.front().at_least; }
@@ -345,7 +345,7 @@ class Applier {
     log::JournalOptions journal_options(const record::Stream& stream) const;
     void unlink_due(std::int64_t now_us);
     void unlink_later(std::vector<std::string> paths, bool tree);
-    void unlink_later(const std::vector<std::shared_ptr<const dedup::Run>>& runs);
+    void unlink_later(const std::vector<dedup::RunPtr>& runs);
     // Replay below SQLite's index is silent. A view that is being built may have rows where nothing was replayed.
     bool writes_rows() const { return applied_ > rows_index_ || recovered_; }
 
@@ -393,7 +393,7 @@ class Applier {
     std::atomic<std::uint64_t> visible_{0};
     bool recovered_ = false, definitions_changed_ = true;
     std::optional<LogIndex> leader_waits_;
-    std::vector<std::function<Status()>> row_changes_;  // definition changes for the next row commit
+    std::vector<RowWrite> row_changes_;  // definition changes for the next row commit
     std::vector<PendingLate> late_;
     std::size_t late_bytes_ = 0;
     bool readers_held_ = false;
@@ -405,9 +405,8 @@ class Applier {
     std::uint64_t unwritten_bytes_ = 0;  // of the entries since the last row commit
     bool in_transaction_ = false;        // late rows were spilled: the next row commit closes it
     std::vector<std::pair<LogIndex, std::vector<std::pair<log::ControlDone, Status>>>>
-        answers_;                                                // told after the next row commit
-    std::vector<std::shared_ptr<const log::EntryBuffer>> held_;  // bytes that queued appends point into
-    std::vector<std::shared_ptr<std::string>> held_strings_;
+        answers_;                                    // told after the next row commit
+    std::vector<std::shared_ptr<const void>> held_;  // bytes that queued appends point into
     std::size_t held_bytes_ = 0;
     std::int64_t last_rows_us_ = 0, last_checkpoint_us_ = 0;
     bool unsettled_ = false, checkpoint_wanted_ = false, checkpoint_running_ = false;
@@ -424,8 +423,8 @@ class Applier {
     bool busy_ = false;                   // an entry was applied since the last slice of a build
     bool repair_wanted_ = false, repairing_ = false;
     std::int64_t next_repair_us_ = 0;
-    std::optional<RepairDone> repaired_;                            // waits for the end of a checkpoint
-    std::vector<std::shared_ptr<const dedup::Run>> replaced_runs_;  // by repaired ones, since the last checkpoint began
+    std::optional<RepairDone> repaired_;        // waits for the end of a checkpoint
+    std::vector<dedup::RunPtr> replaced_runs_;  // by repaired ones, since the last checkpoint began
     struct Unlink {
         std::int64_t due_us = 0;
         LogIndex after;  // once a checkpoint at or past this index is durable

@@ -12,11 +12,13 @@
 namespace weir::apply {
 
 std::span<const CatalogKind> catalog_kinds() {
-    static const std::vector<CatalogKind> kinds = {
-        saved_query_kind(),    dashboard_kind(), dashboard_link_kind(),  schema_kind(),        subject_kind(),
-        stream_schemas_kind(), connector_kind(), connector_state_kind(), claim_kind(),         claim_epoch_kind(),
-        shard_kind(),          alert_kind(),     alert_state_kind(),     alert_silence_kind(), sink_dead_letter_kind(),
-        plain_view_kind(),     key_kind(),       login_kind(),           deletion_kind()};
+    static const CatalogKinds kinds = [] {
+        CatalogKinds all;
+        for (const CatalogKinds& some : {saved_query_kinds(), dashboard_kinds(), registry_kinds(), revised_kinds(),
+                                         directory_kinds(), plain_view_kinds(), key_kinds(), deletion_kinds()})
+            all.insert(all.end(), some.begin(), some.end());
+        return all;
+    }();
     return kinds;
 }
 
@@ -33,20 +35,22 @@ Status check_object(const CatalogKind& kind, std::string_view name, const Object
     for (std::size_t i = 0; i < body.size(); i++) {
         const CatalogKind::Member& member = kind.members[i];
         if (member.is_required && body[i].find_first_not_of(" \t\r\n") == std::string::npos)
-            return Error{Errc::invalid_argument, "a " + kind.noun + " needs " + member.name};
-        if (body[i].find('\0') != std::string::npos) return Error{Errc::invalid_argument, member.name + " holds a NUL"};
+            return make_error(Errc::invalid_argument, "a ", kind.noun, " needs ", member.name);
+        if (body[i].find('\0') != std::string::npos)
+            return make_error(Errc::invalid_argument, member.name, " holds a NUL");
         if (body[i].size() <= member.bytes_max) continue;
         const bool is_round = member.bytes_max % limits::kib == 0;
-        return Error{Errc::too_large, "the member " + member.name + " of a " + kind.noun + " is limited to " +
-                                          (is_round ? std::to_string(member.bytes_max / limits::kib) + " KiB"
-                                                    : std::to_string(member.bytes_max) + " bytes")};
+        return make_error(
+            Errc::too_large, "the member ", member.name, " of a ", kind.noun, " is limited to ",
+            is_round ? concat(member.bytes_max / limits::kib, " KiB") : concat(member.bytes_max, " bytes"));
     }
     if (kind.check != nullptr) TRY(kind.check(body));
     // Last, because only a valid request is worth sending again.
     TRY(require_format(in_force, kind.since, "a " + kind.noun));
     for (std::size_t i = 0; i < body.size(); i++) {
         if (!body[i].empty())
-            TRY(require_format(in_force, kind.members[i].since, "a " + kind.noun + " with " + kind.members[i].name));
+            TRY(require_format(in_force, kind.members[i].since,
+                               concat("a ", kind.noun, " with ", kind.members[i].name)));
     }
     return {};
 }
@@ -63,7 +67,7 @@ std::string select_objects(const CatalogKind& kind) {
     for (std::size_t i = 0; i < kind.members.size(); i++) {
         const CatalogKind::Member& member = kind.members[i];
         const std::string absent = member.is_json ? "NULL" : "''", name = store::quote_name(member.name);
-        now += ", coalesce(m" + std::to_string(i) + ", " + absent + ") AS " + name;
+        now += concat(", coalesce(m", i, ", ", absent, ") AS ", name);
         before += ", " + (i < log::saved_query_members ? name : absent);
     }
     now += ", created_at, updated_at FROM main._catalog_objects WHERE kind = " + store::quote_text(kind.name);
@@ -71,7 +75,7 @@ std::string select_objects(const CatalogKind& kind) {
 }
 
 Error no_object(const CatalogKind& kind, std::string_view name) {
-    return {Errc::not_found, "there is no " + kind.noun + " named " + std::string(name)};
+    return {Errc::not_found, concat("there is no ", kind.noun, " named ", name)};
 }
 
 std::vector<std::pair<std::string_view, const CatalogObject*>> objects_of(const ObjectMap& all,

@@ -9,7 +9,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -35,7 +34,7 @@ struct CatalogKind {
     };
 
     std::string name;         // as it is stored: "query"
-    std::string plural;       // "queries": sys.queries, /v1/queries. "": it has neither, and any name
+    std::string plural = {};  // "queries": sys.queries, /v1/queries. "": it has neither, and any name
     std::string noun, nouns;  // for messages: "saved query", "saved queries"
     Format since = Format::v3;
     std::vector<Member> members;  // stored by position: add new ones at the end

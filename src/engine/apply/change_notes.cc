@@ -17,14 +17,8 @@ void drop_repeated(std::vector<std::string>& keys) {
 void ChangeNotes::watch(log::Watch&& watch, LogIndex visible) {
     watch_ = std::move(watch);
     std::erase_if(views_, [this](const auto& noted) { return !watch_.views.contains(noted.first); });
-    if (!watch_.told) {
-        streams_.clear();
-        return;
-    }
-    log::Changes begun;
-    begun.watch = watch_.number;
-    begun.visible = visible;
-    watch_.told(std::move(begun));
+    if (!watch_.told) return streams_.clear();
+    watch_.told({watch_.number, visible, {}, {}});
 }
 
 void ChangeNotes::stream(ObjectId id) {
@@ -53,10 +47,7 @@ void ChangeNotes::row(ObjectId view, std::string_view key) {
 
 void ChangeNotes::tell(LogIndex visible) {
     if (!watch_.told) return;
-    log::Changes changes;
-    changes.watch = watch_.number;
-    changes.visible = visible;
-    changes.streams = std::exchange(streams_, {});
+    log::Changes changes{watch_.number, visible, std::exchange(streams_, {}), {}};
     for (auto& [view, noted] : views_) {
         noted.rows.view = view;
         drop_repeated(noted.rows.keys);

@@ -29,7 +29,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <string>
 #include <vector>
 
@@ -54,7 +53,20 @@ struct StreamCounters {
     std::uint64_t bad_times = 0;  // of the stored; absent in records of before it was counted
 };
 
-struct StreamRecord {
+// What apply keeps of a stream in the same form as its record has it.
+struct StreamProgress {
+    StreamCounters counters;
+    std::uint64_t next_run = 1;
+    std::int64_t expired_bucket = INT64_MIN;
+    std::int64_t last_tick_ms = INT64_MIN;
+    std::vector<dedup::RunState> past_runs;  // for look-ups by id (dedup/known_ids.h)
+    std::int64_t past_max_future_ms = 0;     // the widest MAX FUTURE that it had before the present one
+    std::uint32_t buckets_behind = 0;        // how far behind their run's bucket ids may be
+    // The latest append time of an event that MAX removed, and not RETAIN. INT64_MIN: none.
+    std::int64_t cut_by_max_ms = INT64_MIN;
+};
+
+struct StreamRecord : StreamProgress {
     std::uint32_t version = 1;
     std::string name;
     std::string statement;
@@ -62,24 +74,16 @@ struct StreamRecord {
     std::vector<log::PartitionState> partitions;
     log::PartitionState dead;
     log::JournalState journal;
-    StreamCounters counters;
     std::vector<dedup::RunState> runs;
-    std::uint64_t next_run = 1;
-    std::int64_t expired_bucket = INT64_MIN;
     // Append times for ticks.
-    std::int64_t first_arrival_ms = INT64_MIN, last_tick_ms = INT64_MIN;
+    std::int64_t first_arrival_ms = INT64_MIN;
     std::vector<std::int64_t> last_arrival_ms;  // by partition
     // Too few for a run, ascending by bucket.
     std::vector<dedup::NewIds> waiting_ids;
-    // For look-ups by id (dedup/known_ids.h).
-    std::vector<dedup::RunState> past_runs;
     std::vector<std::int64_t> ids_from;  // by partition: ids of events below this offset may be in no run any more
-    // The widest MAX FUTURE that it had before the present one.
-    std::int64_t past_max_future_ms = 0;
-    // How far behind their run's bucket ids may be.
-    std::uint32_t buckets_behind = 0;
-    // The latest append time of an event that MAX removed, and not RETAIN. INT64_MIN: none.
-    std::int64_t cut_by_max_ms = INT64_MIN;
+    const log::PartitionState& partition(PartitionNo p) const {
+        return p == dead_letter_partition ? dead : partitions.at(static_cast<std::size_t>(p));
+    }
     std::string encode() const;
     static Result<StreamRecord> decode(std::string_view bytes);
 };
@@ -134,27 +138,30 @@ struct CatalogRecord {
 
 constexpr std::string_view applied_key = "applied";
 std::string object_key(char kind, ObjectId id);
+Result<ObjectId> id_of_key(std::string_view key);  // errors: corrupt
+// As stream::StateReader::scan(), up to the first error of `on_item`.
+Status scan_state(stream::StateReader& state, std::string_view prefix,
+                  const std::function<Status(std::string_view key, std::string_view value)>& on_item);
 
 // One stream's new dedup ids and what its runs are now.
 struct StreamRuns {
     ObjectId id;
-    std::string dir;                                      // the stream's dedup folder
-    std::vector<dedup::NewIds> fresh;                     // become runs
-    dedup::NewIds expired;                                // to become a past run; its bucket is one of such
-    std::vector<std::shared_ptr<const dedup::Run>> runs;  // before
-    StreamRecord record;                                  // run_checkpoint brings the runs and next_run up to date
+    std::string dir;                   // the stream's dedup folder
+    std::vector<dedup::NewIds> fresh;  // become runs
+    dedup::NewIds expired;             // to become a past run; its bucket is one of such
+    std::vector<dedup::RunPtr> runs;   // before
+    StreamRecord record;               // run_checkpoint brings the runs and next_run up to date
     std::int64_t retain_ms = 0;
     std::size_t kept_bytes = SIZE_MAX;  // of fences and filters, that admission keeps
 };
 
 struct CheckpointJob {
     AppliedRecord applied;
-    log::Unsynced unsynced;                    // of the logs
-    stream::StateSource drafts;                // come first; null: there are none
-    std::vector<stream::StateChange> changes;  // everything but the streams below
-    std::vector<StreamRuns> streams;           // whose records change
-    std::vector<std::shared_ptr<const dedup::Run>>
-        replaced_runs;                           // already (repair.h): from here on nothing lists them
+    log::Unsynced unsynced;                      // of the logs
+    stream::StateSource drafts;                  // come first; null: there are none
+    std::vector<stream::StateChange> changes;    // everything but the streams below
+    std::vector<StreamRuns> streams;             // whose records change
+    std::vector<dedup::RunPtr> replaced_runs;    // already (repair.h): from here on nothing lists them
     std::size_t run_bytes_held = 0;              // fences and filters of all streams' runs, now
     std::function<void()> afterwards = nullptr;  // once it is durable: see copy.h
     std::size_t run_bytes_max = SIZE_MAX;        // what loading filters may bring that to
@@ -165,7 +172,7 @@ struct CheckpointDone {
     AppliedRecord applied;
     struct Stream {
         ObjectId id;
-        std::vector<std::shared_ptr<const dedup::Run>> runs;  // after
+        std::vector<dedup::RunPtr> runs;  // after
         std::vector<dedup::RunState> past_runs, replaced_past_runs;
         // A past run that could not be merged, for it is damaged or gone, has ids of events up to here. INT64_MIN:
         // none.
@@ -174,7 +181,7 @@ struct CheckpointDone {
         bool has_all_ids = true;  // none waits in the stream's record
     };
     std::vector<Stream> streams;
-    std::vector<std::shared_ptr<const dedup::Run>> replaced_runs;  // whose files nothing lists any more
+    std::vector<dedup::RunPtr> replaced_runs;  // whose files nothing lists any more
     bool has_rewritten_state = false;
 };
 

@@ -213,6 +213,7 @@ void Applier::checkpoint_done(CheckpointDone&& done) {
 
 StreamRecord Applier::record_of(const Stream& stream) const {
     StreamRecord record;
+    static_cast<StreamProgress&>(record) = static_cast<const StreamProgress&>(stream);
     record.version = stream.def->version;
     record.name = stream.def->name;
     record.statement = stream.def->statement;
@@ -221,19 +222,12 @@ StreamRecord Applier::record_of(const Stream& stream) const {
         record.partitions.push_back(partition->state());
     record.dead = stream.dead->state();
     record.journal = stream.journal->state();
-    record.counters = stream.counters;
-    record.next_run = stream.next_run;
-    record.expired_bucket = stream.expired_bucket;
-    record.past_runs = stream.past_runs;
     for (const auto& offsets : stream.known)
         record.ids_from.push_back(offsets.from);
     record.first_arrival_ms = stream.arrivals.first_ms;
     record.last_arrival_ms = stream.arrivals.last_ms;
-    record.last_tick_ms = stream.last_tick_ms;
-    record.waiting_ids = stream.recent_ids();
-    record.past_max_future_ms = stream.past_max_future_ms;
-    record.buckets_behind = stream.buckets_behind;
-    record.cut_by_max_ms = stream.cut_by_max_ms;
+    for (const auto& [bucket, ids] : stream.recent)
+        record.waiting_ids.push_back({bucket, ids});
     return record;
 }
 

@@ -4,13 +4,13 @@
 #include "apply/detail/state.h"
 #include "apply/kinds/kinds.h"
 #include "apply/plain_view.h"
+#include "base/ascii.h"
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "sql/statement.h"
 
 #include <algorithm>
 #include <cstddef>
-#include <utility>
 #include <variant>
 
 namespace weir::apply {
@@ -46,43 +46,29 @@ Companions defined_companions(log::ObjectKind kind, const std::string& statement
 
 CatalogKind directory_kind(const char* name, const char* noun, const char* nouns, std::size_t count_max,
                            const std::vector<const char*>& members) {
-    CatalogKind kind;
-    kind.name = name;
-    kind.noun = noun;
-    kind.nouns = nouns;
+    CatalogKind kind{.name = name, .noun = noun, .nouns = nouns, .members = {}, .count_max = count_max};
     for (const char* member : members)
         kind.members.push_back({.name = member, .bytes_max = 8 * limits::kib});
-    kind.count_max = count_max;
     kind.bytes_max = 64 * limits::mib;
     return kind;
 }
 
 }  // namespace
 
-CatalogKind claim_kind() {
-    return directory_kind(claim_kind_name, "name outside of shard 0", "names outside of shard 0", claims_max,
-                          {"shard", "epoch", "type", "spelling"});
-}
-
-CatalogKind claim_epoch_kind() {
-    return directory_kind(epoch_kind_name, "epoch", "epochs", 1, {"epoch"});
-}
-
-CatalogKind shard_kind() {
-    CatalogKind kind = directory_kind(shard_kind_name, "shard", "shards that were ever added", shard_records_max,
-                                      {"revision", "phase", "cluster_id", "nodes"});
-    kind.may_follow = [](const ObjectBody* present, const ObjectBody& next) {
+CatalogKinds directory_kinds() {
+    CatalogKind shard = directory_kind(shard_kind_name, "shard", "shards that were ever added", shard_records_max,
+                                       {"revision", "phase", "cluster_id", "nodes"});
+    shard.may_follow = [](const ObjectBody* present, const ObjectBody& next) {
         return leading_number<std::uint64_t>(next[0]) ==
                (present == nullptr ? 0 : leading_number<std::uint64_t>((*present)[0])) + 1;
     };
-    return kind;
+    return {directory_kind(claim_kind_name, "name outside of shard 0", "names outside of shard 0", claims_max,
+                           {"shard", "epoch", "type", "spelling"}),
+            directory_kind(epoch_kind_name, "epoch", "epochs", 1, {"epoch"}), shard};
 }
 
 std::string Claim::key() const {
-    std::string text = kind + '/' + name;
-    for (char& c : text)
-        if (kind.empty() && c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-    return text;
+    return concat(kind, '/', kind.empty() ? lower_ascii(name) : name);
 }
 
 log::ObjectPut Claim::take() const {
@@ -132,13 +118,13 @@ log::ObjectPut raise_epoch(std::uint64_t to) {
 }
 
 Error claimed_by(const Claim& claim) {
-    return {Errc::already_exists, "the name " + claim.name + " is taken in shard " + std::to_string(claim.shard.value)};
+    return {Errc::already_exists, concat("the name ", claim.name, " is taken in shard ", claim.shard.value)};
 }
 
 Error not_empty(const std::vector<Claim>& held) {
-    return {Errc::conflict, "shard " + std::to_string(held.front().shard.value) + " still has " + held.front().name +
-                                (held.size() > 1 ? " and " + std::to_string(held.size() - 1) + " more" : "") +
-                                ", and only an empty shard can be removed: drop what it has first"};
+    return {Errc::conflict, concat("shard ", held.front().shard.value, " still has ", held.front().name,
+                                   held.size() > 1 ? concat(" and ", held.size() - 1, " more") : "",
+                                   ", and only an empty shard can be removed: drop what it has first")};
 }
 
 Status check_unclaimed(const ObjectMap& objects, const Claim& wanted) {
@@ -160,11 +146,11 @@ Status check_companions(const std::string& name, Companions wanted, const FindCo
         const std::string what = is_late ? "late rows" : "dead letters";
         const std::string stem = name.substr(0, name.size() - std::min(name.size(), suffix.size()));
         if (sql::companion_suffix(name) == suffix && takes_it(find(stem)))
-            return Error{Errc::invalid_argument,
-                         "the name " + name + " is reserved for the " + what + " of " + stem + ": choose another"};
-        if (const std::string longer = name + std::string(suffix); takes_it(wanted) && find(longer).exists)
-            return Error{Errc::invalid_argument, name + " needs the name " + longer + " for its " + what +
-                                                     ", and that is taken: drop it first, or choose another name"};
+            return make_error(Errc::invalid_argument, "the name ", name, " is reserved for the ", what, " of ", stem,
+                              ": choose another");
+        if (const std::string longer = concat(name, suffix); takes_it(wanted) && find(longer).exists)
+            return make_error(Errc::invalid_argument, name, " needs the name ", longer, " for its ", what,
+                              ", and that is taken: drop it first, or choose another name");
     }
     return {};
 }
@@ -172,10 +158,9 @@ Status check_companions(const std::string& name, Companions wanted, const FindCo
 // Before format 4 no name has a companion's suffix, so nothing is refused that version 0.2 accepts.
 Status Applier::check_beside(const std::string& name, Companions wanted) const {
     return check_companions(name, wanted, [this](const std::string& other) {
-        const auto named = names_.find(other);
-        if (named == names_.end()) return claimed_companions(objects_.all(), other);
-        const CatalogRecord& record = catalog_.at(named->second.back());
-        return defined_companions(record.kind, record.statement);
+        const CatalogRecord* named = catalog_named(other);
+        if (named == nullptr) return claimed_companions(objects_.all(), other);
+        return defined_companions(named->kind, named->statement);
     });
 }
 
@@ -186,7 +171,7 @@ Status Applier::check_new_definition(const log::CatalogPut& put) const {
 
 Status Applier::check_new_name(const std::string& kind, const std::string& name, std::uint64_t claim_epoch) const {
     if (claim_epoch != 0 && claim_epoch < epoch_in(objects_.all()))
-        return Error{Errc::cancelled, "the claim to the name " + name + " has lapsed; send the statement again"};
+        return make_error(Errc::cancelled, "the claim to the name ", name, " has lapsed; send the statement again");
     if (kind.empty()) TRY(check_no_plain_view(objects_.all(), name));
     return check_unclaimed(objects_.all(), {kind, name});
 }
@@ -201,10 +186,7 @@ Status Applier::put_object(const log::ObjectPut& put, std::int64_t append_ms) {
     if (kind != nullptr && kind->is_claimed && body_in(objects_.all(), put.kind, put.name) == nullptr)
         TRY(check_new_name(put.kind, put.name, put.claim_epoch));
     if (put.kind == plain_view_kind_name && body_in(objects_.all(), put.kind, put.name) == nullptr) {
-        if (const auto named = names_.find(put.name); named != names_.end()) {
-            const auto& present = catalog_.at(named->second.back());
-            return name_taken(present.kind, present.name, put.name);
-        }
+        if (const CatalogRecord* named = catalog_named(put.name)) return name_taken(named->kind, named->name, put.name);
         TRY(check_new_name({}, put.name, 0));
     }
     return change_objects(objects_.put(put, append_ms));
@@ -226,7 +208,7 @@ Status Applier::put_claim(const log::ObjectPut& put, std::int64_t append_ms) {
     if (wanted.kind.empty()) TRY(check_no_plain_view(objects_.all(), wanted.name));
     const ObjectBody* record = body_in(objects_.all(), shard_kind_name, put.body[0]);
     if (record == nullptr || (*record)[1] != shard_ready)
-        return Error{Errc::conflict, "shard " + put.body[0] + " takes no new names now: see `weir shard ls`"};
+        return make_error(Errc::conflict, "shard ", put.body[0], " takes no new names now: see `weir shard ls`");
     wanted.epoch = std::max(wanted.epoch, present.epoch);
     return change_objects(objects_.put(wanted.take(), append_ms));
 }

@@ -23,16 +23,22 @@ bool is_replacement(const log::CatalogPut& put) {
     return view != nullptr && view->or_replace;
 }
 
-Result<sql::CreateStream> stream_statement(const log::DefineStream& define) {
-    auto parsed = sql::parse(define.statement);
-    if (!parsed) return parsed.error();
-    auto* create = std::get_if<sql::CreateStream>(&parsed.value());
-    if (create == nullptr) return Error{Errc::corrupt, "the definition of " + define.name + " is not CREATE STREAM"};
+// Of a stream or a view, in _objects.
+constexpr const char* put_object_row =
+    "INSERT OR REPLACE INTO _objects(id, kind, name, stream, version, statement, created_at, state, progress) "
+    "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)";
+
+}  // namespace
+
+Result<sql::CreateStream> stored_stream(const std::string& name, const std::string& statement) {
+    sql::Statement parsed = TRY(sql::parse(statement));
+    auto* create = std::get_if<sql::CreateStream>(&parsed);
+    if (create == nullptr) return make_error(Errc::corrupt, "the definition of ", name, " is not CREATE STREAM");
     return std::move(*create);
 }
 
-std::shared_ptr<const record::Stream> stream_of(const log::DefineStream& define, const sql::CreateStream& create,
-                                                std::int64_t created_at_ms) {
+std::shared_ptr<record::Stream> stream_of(const log::DefineStream& define, const sql::CreateStream& create,
+                                          std::int64_t created_at_ms) {
     auto def = std::make_shared<record::Stream>(sql::stream_of(create, define.statement));
     def->id = define.id;
     def->name = define.name;
@@ -41,11 +47,9 @@ std::shared_ptr<const record::Stream> stream_of(const log::DefineStream& define,
     return def;
 }
 
-}  // namespace
-
 Error name_taken(log::ObjectKind kind, const std::string& by, std::string_view wanted) {
-    return {Errc::already_exists, (kind == log::ObjectKind::stream ? "a stream or table named " : "a view named ") +
-                                      by + " already exists" + (by == wanted ? "" : " (names are case-insensitive)")};
+    return {Errc::already_exists, concat(kind == log::ObjectKind::stream ? "a stream or table named " : "a view named ",
+                                         by, " already exists", by == wanted ? "" : " (names are case-insensitive)")};
 }
 
 record::StreamPtr Definitions::root_stream(std::string_view name) const {
@@ -57,33 +61,38 @@ record::StreamPtr Definitions::root_stream(std::string_view name) const {
     return nullptr;
 }
 
-void rebucket(std::vector<std::shared_ptr<const dedup::Run>>& runs, std::int64_t from_ms, std::int64_t to_ms) {
+void rebucket(std::vector<dedup::RunPtr>& runs, std::int64_t from_ms, std::int64_t to_ms) {
     if (from_ms == to_ms) return;
     for (auto& run : runs)
         run = dedup::in_bucket(run, dedup::rebucketed(run->state().bucket, from_ms, to_ms));
 }
 
-Status Applier::change_objects(Result<ObjectStore::RowChange> change) {
-    ObjectStore::RowChange rows = TRY(std::move(change));
+Status Applier::change_objects(Result<RowWrite> change) {
+    write_later(TRY(std::move(change)));
     definitions_changed_ = true;
-    if (writes_rows()) row_changes_.emplace_back([this, write = std::move(rows)] { return write(*database_); });
     return {};
 }
 
+const CatalogRecord* Applier::catalog_named(const std::string& name) const {
+    const auto named = names_.find(name);
+    return named == names_.end() ? nullptr : &catalog_.at(named->second.back());
+}
+
+void Applier::mark_defined(ObjectId id) {
+    const auto entry = catalog_.find(id);
+    if (entry != catalog_.end() && !std::exchange(entry->second.was_defined, true)) catalog_changed_.push_back(id);
+}
+
 Status Applier::put_catalog(const log::CatalogPut& put) {
-    const auto named = names_.find(put.name);
-    if (named != names_.end()) {
-        const auto& present = catalog_.at(named->second.back());
-        if (present.kind != put.kind || !is_replacement(put)) return name_taken(present.kind, present.name, put.name);
-    } else {
-        TRY(check_new_definition(put));
-    }
+    const CatalogRecord* named = catalog_named(put.name);
+    if (named == nullptr) TRY(check_new_definition(put));
+    if (named != nullptr && (named->kind != put.kind || !is_replacement(put)))
+        return name_taken(named->kind, named->name, put.name);
     const bool stream = put.kind == log::ObjectKind::stream;
     std::size_t& count = catalog_counts_[stream ? 0 : 1];
-    if (named == names_.end() && count >= (stream ? limits::streams_max : limits::views_max)) {
-        return Error{Errc::too_large, std::string("there are ") + std::to_string(count) +
-                                          (stream ? " streams" : " views") +
-                                          ", which is the limit for one server: drop some first"};
+    if (named == nullptr && count >= (stream ? limits::streams_max : limits::views_max)) {
+        return make_error(Errc::too_large, "there are ", count, stream ? " streams" : " views",
+                          ", which is the limit for one server: drop some first");
     }
     if (stream) TRY(check_definition_bytes(put.statement.size(), 0));
     TRY(check_share(put));
@@ -108,18 +117,17 @@ Status Applier::check_share(const log::CatalogPut& put) const {
         bytes += record.statement.size();
     }
     if (count < count_max && bytes <= bytes_max) return {};
-    return Error{Errc::too_large, "API key " + put.owner + " has created " + std::to_string(count) +
-                                      " streams, and a key's share is " + std::to_string(count_max) + " with " +
-                                      std::to_string(bytes_max / limits::mib) + " MiB of SQL: ask an admin to create " +
-                                      put.name + ", or to drop others"};
+    return make_error(Errc::too_large, "API key ", put.owner, " has created ", count, " streams, and a key's share is ",
+                      count_max, " with ", bytes_max / limits::mib, " MiB of SQL: ask an admin to create ", put.name,
+                      ", or to drop others");
 }
 
 // Each costs several times its text in memory: columns, their paths, expressions.
 Status Applier::check_definition_bytes(std::size_t more, std::size_t less) const {
     if (more <= less || definition_bytes_ + more - less <= limits::definitions_bytes_max) return {};
-    return Error{Errc::too_large, "the definitions of all streams are limited to " +
-                                      std::to_string(limits::definitions_bytes_max / limits::mib) +
-                                      " MiB of SQL together: drop some first, or declare fewer columns"};
+    return make_error(Errc::too_large, "the definitions of all streams are limited to ",
+                      limits::definitions_bytes_max / limits::mib,
+                      " MiB of SQL together: drop some first, or declare fewer columns");
 }
 
 void Applier::drop_catalog(ObjectId id) {
@@ -141,14 +149,14 @@ void Applier::drop_catalog(ObjectId id) {
 Status Applier::check_awaited(ObjectId id, const std::string& name) const {
     const auto entry = catalog_.find(id);
     if (id.is_null() || (entry != catalog_.end() && !entry->second.was_defined)) return {};
-    return Error{Errc::conflict, name + " was dropped concurrently"};
+    return make_error(Errc::conflict, name, " was dropped concurrently");
 }
 
 Status Applier::define_stream(const log::DefineStream& define, std::int64_t append_ms) {
     if (const auto it = streams_.find(define.id); it != streams_.end()) return alter_stream(*it->second, define);
     TRY(check_awaited(define.id, define.name));
-    const auto create = TRY(stream_statement(define));
-    const auto def = stream_of(define, create, append_ms);
+    const auto create = TRY(stored_stream(define.name, define.statement));
+    const record::StreamPtr def = stream_of(define, create, append_ms);
     std::unique_ptr<View> flow = TRY(flows_->prepare(def, create));
 
     auto stream = std::make_unique<Stream>();
@@ -173,25 +181,11 @@ Status Applier::define_stream(const log::DefineStream& define, std::int64_t appe
     touch(present);
     // The answers are nobody's to read, and admission has its own beginning of them.
     if (define.id.is_null()) return {};
-    if (auto it = catalog_.find(define.id); it != catalog_.end() && !it->second.was_defined) {
-        it->second.was_defined = true;
-        catalog_changed_.push_back(define.id);
-    }
-    if (writes_rows()) {
-        row_changes_.push_back([this, def]() -> Status {
-            auto insert =
-                TRY(database_->prepare("INSERT OR REPLACE INTO _objects(id, kind, name, stream, version, statement, "
-                                       "created_at, state, progress) "
-                                       "VALUES (?1, 'stream', ?2, NULL, ?3, ?4, ?5, 'live', 1)"));
-            insert->bind(1, store::Value::of(static_cast<std::int64_t>(def->id.packed())));
-            insert->bind(2, store::Value::of(std::string_view(def->name)));
-            insert->bind(3, store::Value::of(static_cast<std::int64_t>(def->version)));
-            insert->bind(4, store::Value::of(std::string_view(def->statement)));
-            insert->bind(5, store::Value::of(def->created_at_ms));
-            TRY(insert->step());
-            return {};
-        });
-    }
+    mark_defined(define.id);
+    write_later([def](store::Database& database) {
+        return database.run(put_object_row, def->id.packed(), "stream", def->name, store::Value::null(), def->version,
+                            def->statement, def->created_at_ms, "live", 1);
+    });
     record_change(def->id, def->name, define.author);
     tell_stream(def);
     if (flow) {
@@ -211,25 +205,24 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
     // CREATE proposed twice, as after a crash; or this very ALTER.
     if (define.version == 1 || (define.version == old.version && define.statement == old.statement)) return {};
     if (define.version != old.version + 1) {
-        return Error{Errc::conflict, "the definition of " + old.name +
-                                         " was changed concurrently: check it, then repeat the statement if needed"};
+        return make_error(Errc::conflict, "the definition of ", old.name,
+                          " was changed concurrently: check it, then repeat the statement if needed");
     }
-    auto create = TRY(stream_statement(define));
+    auto create = TRY(stored_stream(define.name, define.statement));
     create.schema.registered = TRY(schemas_of_stream(find_in(objects_.snapshot()), old.id));
-    TRY(sql::check_change(TRY(stream_statement({old.id, old.version, old.name, old.statement})), create,
-                          format() >= Format::v4));
+    TRY(sql::check_change(TRY(stored_stream(old.name, old.statement)), create, format() >= Format::v4));
     const record::Schema& schema = create.schema;
     const bool times_change =
         schema.delay_ms != old.schema.delay_ms || schema.idle_after_ms != old.schema.idle_after_ms;
     for (const auto* view : stream.views) {
         // How far its build is differs between replicas.
         if (times_change && view->build)
-            return Error{Errc::building, "view " + view->name +
-                                             " is being built, and its windows follow DELAY and IDLE "
-                                             "AFTER: ALTER them when it is live (SHOW VIEWS)"};
+            return make_error(Errc::building, "view ", view->name,
+                              " is being built, and its windows follow DELAY and IDLE "
+                              "AFTER: ALTER them when it is live (SHOW VIEWS)");
     }
     TRY(check_definition_bytes(define.statement.size(), old.statement.size()));
-    const auto def = stream_of(define, create, old.created_at_ms);
+    const record::StreamPtr def = stream_of(define, create, old.created_at_ms);
     TRY(flush_logs());  // segment boundaries depend on the definition in force at append time
     TRY(flows_->alter(stream, def, create));
     TRY(add_partitions(stream, *def));
@@ -259,18 +252,10 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
     }
     stream.told_due_ms = INT64_MIN;  // ticks may be due at other times
     touch(stream);
-    if (writes_rows()) {
-        row_changes_.push_back([this, def]() -> Status {
-            auto update =
-                TRY(database_->prepare("UPDATE _objects SET version = ?2, statement = ?3, name = ?4 WHERE id = ?1"));
-            update->bind(1, store::Value::of(static_cast<std::int64_t>(def->id.packed())));
-            update->bind(2, store::Value::of(static_cast<std::int64_t>(def->version)));
-            update->bind(3, store::Value::of(std::string_view(def->statement)));
-            update->bind(4, store::Value::of(std::string_view(def->name)));
-            TRY(update->step());
-            return {};
-        });
-    }
+    write_later([def](store::Database& database) {
+        return database.run("UPDATE _objects SET version = ?2, statement = ?3, name = ?4 WHERE id = ?1",
+                            def->id.packed(), def->version, def->statement, def->name);
+    });
     record_change(def->id, def->name, define.author);
     tell_stream(def);
     if (recovered_ && outputs_.stream_altered) outputs_.stream_altered(facts_of(stream, false));
@@ -292,14 +277,14 @@ Status Applier::rename_stream(const log::RenameStream& rename, std::int64_t appe
         const Stream& stream = *streams_.at(define.id);
         const record::Stream& old = *stream.def;
         if (stream.flow != nullptr)
-            return Error{Errc::conflict, old.name + " is a table or a derived stream, and those cannot be renamed"};
+            return make_error(Errc::conflict, old.name, " is a table or a derived stream, and those cannot be renamed");
         std::string readers;
         for (const View* view : stream.views)
             readers += (readers.empty() ? "" : ", ") + view->name;
         if (!readers.empty())
-            return Error{Errc::conflict, old.name + " is read by " + readers +
-                                             ": drop what reads it, and create that again afterwards"};
-        sql::CreateStream create = TRY(stream_statement({old.id, old.version, old.name, old.statement}));
+            return make_error(Errc::conflict, old.name, " is read by ", readers,
+                              ": drop what reads it, and create that again afterwards");
+        sql::CreateStream create = TRY(stored_stream(old.name, old.statement));
         create.name = define.name;
         define.version = old.version + 1;
         define.statement = sql::definition(std::move(create));
@@ -317,10 +302,8 @@ Status Applier::rename_stream(const log::RenameStream& rename, std::int64_t appe
         const std::string& name = catalog_.at(define.id).name;
         names_.erase(name);
         present_.streams.erase(name);
-        if (!writes_rows()) continue;
-        row_changes_.emplace_back([this, id = std::to_string(define.id.packed())] {  // names are UNIQUE
-            return database_->exec("UPDATE _objects SET name = '(" + id + ")' WHERE id = " + id);
-        });
+        const std::uint64_t id = define.id.packed();
+        exec_later(concat("UPDATE _objects SET name = '(", id, ")' WHERE id = ", id));  // names are UNIQUE
     }
     for (const log::DefineStream& define : defines) {
         CatalogRecord& record = catalog_.at(define.id);
@@ -352,26 +335,20 @@ void Applier::change_within(Stream& stream, std::int64_t from_ms, std::int64_t t
     stream.recent = std::move(recent);
 }
 
-Applier::View* Applier::view_named(const std::string& name) const {
-    const auto* named = present_.views.find(name);
-    return named == nullptr ? nullptr : views_.at(named->value->id).get();
-}
-
 // OR REPLACE makes the rows again from the log. Where the log no longer holds what rows were made of, they would go.
 Status Applier::check_replaceable(const View& view, const Stream& stream, const sql::CreateView& create) const {
     for (std::size_t p = 0; p < stream.partitions.size(); p++) {
         const auto& log = *stream.partitions[p];
         if (log.start_offset() > 0 && !create.from_retained) {
-            return Error{Errc::conflict, "OR REPLACE recomputes the rows of view " + view.name +
-                                             " from the events, and RETAIN has removed some of them (partition " +
-                                             std::to_string(p) + " of " + stream.def->name + " begins at offset " +
-                                             std::to_string(log.start_offset()) +
-                                             "): rows would be lost. Add FROM RETAINED if you no longer need them"};
+            return make_error(Errc::conflict, "OR REPLACE recomputes the rows of view ", view.name,
+                              " from the events, and RETAIN has removed some of them (partition ", p, " of ",
+                              stream.def->name, " begins at offset ", log.start_offset(),
+                              "): rows would be lost. Add FROM RETAINED if you no longer need them");
         }
         if (create.from_now && log.end_offset() > 0) {
-            return Error{Errc::conflict, "OR REPLACE with FROM NOW: the rows of the events in " + stream.def->name +
-                                             " would be lost. DROP MATERIALIZED VIEW " + view.name +
-                                             " and create it again if you no longer need them"};
+            return make_error(Errc::conflict, "OR REPLACE with FROM NOW: the rows of the events in ", stream.def->name,
+                              " would be lost. DROP MATERIALIZED VIEW ", view.name,
+                              " and create it again if you no longer need them");
         }
     }
     return {};
@@ -381,19 +358,15 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     if (views_.contains(define.id)) return {};
     TRY(check_awaited(define.id, define.name));
     const auto it = streams_.find(define.stream);
-    if (it == streams_.end()) return Error{Errc::not_found, "the stream of view " + define.name + " is gone"};
+    if (it == streams_.end()) return make_error(Errc::not_found, "the stream of view ", define.name, " is gone");
     const sql::CreateView create = TRY(sql::stored_view(define.statement));
     FlowPlan plan = TRY(plan_flow(*it->second->def, create, flows_->find_by_name()));
 
-    const auto mark_defined = [&] {
-        const auto entry = catalog_.find(define.id);
-        if (entry == catalog_.end() || std::exchange(entry->second.was_defined, true)) return;
-        catalog_changed_.push_back(define.id);
-    };
-    View* replaced = create.or_replace ? view_named(define.name) : nullptr;
+    const auto* named = present_.views.find(define.name);
+    View* replaced = create.or_replace && named != nullptr ? views_.at(named->value->id).get() : nullptr;
     if (replaced != nullptr && replaced->replacement != nullptr && replaced->statement == sql::definition(create)) {
         // Back to the definition that is still running. Its catalog entry goes as that of a dropped view does.
-        mark_defined();
+        mark_defined(define.id);
         record_change(define.stream, define.name, define.author);
         return drop_view(replaced->replacement->id);
     }
@@ -423,51 +396,28 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
         TRY(drop_view(replaced->id));
     }
     View& present = *TRY(flows_->add(std::move(view), building));
-    mark_defined();
-    if (writes_rows()) {
-        // Pages by key (WHERE window_start = x AND user > y ORDER BY user LIMIT 100) must not read every row. The first
-        // term of GROUP BY leads: mostly the window.
-        std::vector<std::size_t> by_key;
-        for (std::size_t key = 0; key < create.keys.size(); key++) {
-            const auto shown = std::ranges::find(create.items, static_cast<int>(key), &sql::ViewItem::key);
-            if (shown == create.items.end()) continue;
-            by_key.push_back(static_cast<std::size_t>(shown - create.items.begin()));
-        }
-        // By value: the view may be dropped again before the next row commit.
-        const bool counts_rows = !present.plan.row_per_group;
-        row_changes_.push_back([this, define, statement = present.statement, append_ms,
-                                ddl = rows_table_ddl(define.id, present.plan.columns, by_key), building, counts_rows,
-                                stands_by, window = create.window.kind]() -> Status {
-            TRY(database_->exec(
-                ddl + " CREATE TABLE IF NOT EXISTS " + store::quote_name(late_table(define.id)) +
-                "(partition INTEGER NOT NULL, \"offset\" INTEGER NOT NULL, window_start TIMESTAMP NOT NULL, "
-                "event_time TIMESTAMP NOT NULL, raw TEXT, PRIMARY KEY (partition, \"offset\", window_start)) "
-                "WITHOUT ROWID"));
-            if (counts_rows) TRY(database_->exec(row_count_triggers(define.id)));
-            if (window != sql::WindowKind::tumble) {
-                TRY(database_->exec("INSERT OR REPLACE INTO _view_windows VALUES (" +
-                                    std::to_string(define.id.packed()) +
-                                    (window == sql::WindowKind::hop       ? ", 'hop')"
-                                     : window == sql::WindowKind::session ? ", 'session')"
-                                                                          : ", NULL)")));
-            }
-            const std::string name = stands_by ? replacement_name(define.name) : define.name;
-            auto insert =
-                TRY(database_->prepare("INSERT OR REPLACE INTO _objects(id, kind, name, stream, version, statement, "
-                                       "created_at, state, progress) "
-                                       "VALUES (?1, ?8, ?2, ?3, 1, ?4, ?5, ?6, ?7)"));
-            insert->bind(1, store::Value::of(static_cast<std::int64_t>(define.id.packed())));
-            insert->bind(2, store::Value::of(std::string_view(name)));
-            insert->bind(3, store::Value::of(static_cast<std::int64_t>(define.stream.packed())));
-            insert->bind(4, store::Value::of(std::string_view(statement)));
-            insert->bind(5, store::Value::of(append_ms));
-            insert->bind(6, store::Value::of(std::string_view(building ? "building" : "live")));
-            insert->bind(7, store::Value::of(building ? 0.0 : 1.0));
-            insert->bind(8, store::Value::of(std::string_view(stands_by ? "replacement" : "view")));
-            TRY(insert->step());
-            return {};
-        });
+    mark_defined(define.id);
+    // Pages by key (WHERE window_start = x AND user > y ORDER BY user LIMIT 100) must not read every row. The first
+    // term of GROUP BY leads: mostly the window.
+    std::vector<std::size_t> by_key;
+    for (std::size_t key = 0; key < create.keys.size(); key++) {
+        const auto shown = std::ranges::find(create.items, static_cast<int>(key), &sql::ViewItem::key);
+        if (shown != create.items.end()) by_key.push_back(static_cast<std::size_t>(shown - create.items.begin()));
     }
+    exec_later(concat(rows_table_ddl(define.id, present.plan.columns, by_key), " ", late_table_ddl(define.id, true)));
+    if (!present.plan.row_per_group) exec_later(row_count_triggers(define.id));
+    if (const sql::WindowKind window = create.window.kind; window != sql::WindowKind::tumble) {
+        exec_later(concat("INSERT OR REPLACE INTO _view_windows VALUES (", define.id.packed(),
+                          window == sql::WindowKind::hop       ? ", 'hop')"
+                          : window == sql::WindowKind::session ? ", 'session')"
+                                                               : ", NULL)"));
+    }
+    // By value: the view may be dropped again before the next row commit.
+    write_later([define, statement = present.statement, append_ms, building, stands_by](store::Database& database) {
+        return database.run(put_object_row, define.id.packed(), stands_by ? "replacement" : "view",
+                            stands_by ? replacement_name(define.name) : define.name, define.stream.packed(), 1,
+                            statement, append_ms, building ? "building" : "live", building ? 0.0 : 1.0);
+    });
     record_change(define.stream, define.name, define.author);
     tell_view(present);
     return flows_->seed(present);
@@ -480,7 +430,7 @@ Status Applier::finish_replacement(View& view) {
     const bool has_failed = view.stopped();
     const ObjectId gone = has_failed ? view.id : old.id;
     if (has_failed) {
-        old.replacement_failure = "the new definition of " + old.name + " " + view.state + ". The old view stays";
+        old.replacement_failure = concat("the new definition of ", old.name, " ", view.state, ". The old view stays");
         record_change(old.stream, old.name, {"", "-- " + old.replacement_failure});
     } else {
         old.replacement = view.replaces = nullptr;
@@ -488,12 +438,8 @@ Status Applier::finish_replacement(View& view) {
     TRY(drop_view(gone));
     drop_catalog(gone);
     if (has_failed) return {};
-    if (writes_rows()) {
-        row_changes_.push_back([this, id = view.id, name = view.name] {
-            return database_->exec("UPDATE _objects SET kind = 'view', name = " + store::quote_text(name) +
-                                   " WHERE id = " + std::to_string(id.packed()));
-        });
-    }
+    exec_later(concat("UPDATE _objects SET kind = 'view', name = ", store::quote_text(view.name),
+                      " WHERE id = ", view.id.packed()));
     tell_view(view);
     return {};
 }
@@ -501,19 +447,17 @@ Status Applier::finish_replacement(View& view) {
 Status Applier::check_unread(const View& view, bool is_replaced) {
     if (view.readers.empty()) return {};
     const std::string& reader = view.readers[0]->name;
-    return Error{Errc::conflict, view.name + " is read by " + reader + (view.readers.size() > 1 ? " and others" : "") +
-                                     (is_replaced ? ", so it cannot be replaced: drop its readers first"
-                                                  : ": drop its readers first, or add CASCADE")};
+    return make_error(Errc::conflict, view.name, " is read by ", reader, view.readers.size() > 1 ? " and others" : "",
+                      is_replaced ? ", so it cannot be replaced: drop its readers first"
+                                  : ": drop its readers first, or add CASCADE");
 }
 
 Status Applier::drop_view(ObjectId id) {
     const auto it = views_.find(id);
     if (it == views_.end()) return {};
     View& view = *it->second;
-    while (!view.readers.empty()) {  // as deep as a chain is long
-        const View& reader = *view.readers.back();
-        TRY(reader.output != nullptr ? drop_stream(reader.id, true) : drop_view(reader.id));
-    }
+    while (!view.readers.empty())  // as deep as a chain is long
+        TRY(drop_stream(view.readers.back()->id, true));
     if (view.replacement != nullptr) TRY(drop_view(view.replacement->id));
     if (view.replaces != nullptr) {
         view.replaces->replacement = nullptr;
@@ -523,18 +467,13 @@ Status Applier::drop_view(ObjectId id) {
     std::erase_if(late_, [&](const auto& row) { return row.view == &view; });
     removed_.push_back({object_key('v', id), std::nullopt});
     removed_.push_back({object_key('o', id), std::nullopt, true});  // its state
-    if (writes_rows()) {
-        row_changes_.push_back([this, id]() -> Status {
-            const auto text = std::to_string(id.packed());
-            return database_->exec(
-                "DROP TABLE IF EXISTS " + store::quote_name(view_table(id)) + "; DROP TABLE IF EXISTS " +
-                store::quote_name(late_table(id)) + "; DELETE FROM _objects WHERE id = " + text +
-                "; DELETE FROM _views WHERE view = " + text + "; DELETE FROM _watermarks WHERE view = " + text +
-                "; DELETE FROM _windows WHERE view = " + text + "; DELETE FROM _view_windows WHERE view = " + text +
-                "; DELETE FROM _erased_rows WHERE view = " + text + "; DELETE FROM _removed_rows WHERE view = " + text +
-                "; DELETE FROM _flows WHERE id = " + text + "; DELETE FROM _sources WHERE flow = " + text);
-        });
-    }
+    std::string removal = concat("DROP TABLE IF EXISTS ", store::quote_name(view_table(id)), "; DROP TABLE IF EXISTS ",
+                                 store::quote_name(late_table(id)));
+    for (const char* rows : {"_objects WHERE id", "_views WHERE view", "_watermarks WHERE view", "_windows WHERE view",
+                             "_view_windows WHERE view", "_erased_rows WHERE view", "_removed_rows WHERE view",
+                             "_flows WHERE id", "_sources WHERE flow"})
+        append_all(removal, "; DELETE FROM ", rows, " = ", id.packed());
+    exec_later(std::move(removal));
     tell_gone(id, view.name);
     views_.erase(id);
     count_builds();
@@ -559,11 +498,8 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
                      sql::depends_text(stream.def->name, std::move(names), stream.def->is_table(), are_all_views)};
     }
     for (const auto* readers : {&stream.views, &stream.joined_by}) {
-        while (!readers->empty()) {
-            const View& view = *readers->back();
-            TRY(view.output != nullptr ? drop_stream(view.id, true)
-                                       : drop_view(view.id));  // as deep as a chain is long
-        }
+        while (!readers->empty())  // as deep as a chain is long
+            TRY(drop_stream(readers->back()->id, true));
     }
     TRY(drop_view(id));  // its own flow
     TRY(flush_logs());
@@ -572,22 +508,13 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
     fields_->forget(id);
     if (const ObjectName binding = StreamBinding::name_of(id); stream.def->schema.registered)
         TRY(change_objects(objects_.drop({binding.first, binding.second})));
-    if (writes_rows()) {
-        row_changes_.push_back([this, id]() -> Status {
-            const auto text = std::to_string(id.packed());
-            return database_->exec(
-                "DELETE FROM _objects WHERE id = " + text + "; DELETE FROM _ends WHERE stream = " + text +
-                "; DELETE FROM _rewrites WHERE stream = " + text + "; DELETE FROM _journals WHERE stream = " + text +
-                "; DELETE FROM _known_ids WHERE stream = " + text + "; DELETE FROM _counters WHERE stream = " + text +
-                "; DELETE FROM _bad_times WHERE stream = " + text +
-                "; DELETE FROM _last_events WHERE stream = " + text + "; DELETE FROM _resent WHERE stream = " + text +
-                "; DELETE FROM _changes WHERE stream = " + text + "; DELETE FROM _fields WHERE stream = " + text);
-        });
-    }
+    std::string removal = concat("DELETE FROM _objects WHERE id = ", id.packed());
+    for (const char* table : {"_ends", "_rewrites", "_journals", "_known_ids", "_counters", "_bad_times",
+                              "_last_events", "_resent", "_changes", "_fields"})
+        append_all(removal, "; DELETE FROM ", table, " WHERE stream = ", id.packed());
+    exec_later(std::move(removal));
     std::erase(touched_, &stream);
-    for (const auto& [bucket, ids] : stream.recent)
-        recent_ids_ -= ids.size();
-    recent_ids_ -= stream.expired.entries.size();
+    recent_ids_ -= stream.recent_count() + stream.expired.entries.size();
     unlink_later({stream.dir}, true);
     tell_gone(id, stream.def->name);
     definition_bytes_ -= it->second->def->statement.size();
@@ -597,19 +524,13 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
 }
 
 void Applier::record_change(ObjectId stream, const std::string& object, const log::Author& author) {
-    if (author.text.empty() || !writes_rows()) return;
-    row_changes_.push_back([this, stream, object, author, time_ms = last_append_ms_]() -> Status {
-        const std::string id = std::to_string(stream.packed());
-        const std::string last = "(SELECT coalesce(max(number), 0) FROM _changes WHERE stream = " + id + ")";
-        auto insert = TRY(database_->prepare("INSERT INTO _changes VALUES (" + id + ", " + last +
-                                             " + 1, ?1, nullif(?2, ''), ?3, ?4)"));
-        insert->bind(1, store::Value::of(time_ms));
-        insert->bind(2, store::Value::of(std::string_view(author.key)));
-        insert->bind(3, store::Value::of(std::string_view(object)));
-        insert->bind(4, store::Value::of(std::string_view(author.text)));
-        TRY(insert->step());
-        return database_->exec("DELETE FROM _changes WHERE stream = " + id + " AND number <= " + last + " - " +
-                               std::to_string(changes_kept));
+    if (author.text.empty()) return;
+    write_later([id = stream.packed(), object, author, time_ms = last_append_ms_](store::Database& database) -> Status {
+        const std::string last = concat("(SELECT coalesce(max(number), 0) FROM _changes WHERE stream = ", id, ")");
+        TRY(database.run(concat("INSERT INTO _changes VALUES (", id, ", ", last, " + 1, ?1, nullif(?2, ''), ?3, ?4)"),
+                         time_ms, author.key, object, author.text));
+        return database.exec(
+            concat("DELETE FROM _changes WHERE stream = ", id, " AND number <= ", last, " - ", changes_kept));
     });
 }
 

@@ -84,30 +84,20 @@ Status FieldSampler::write(store::Database& database) {
                                  "weight = weight + ?4, last_seen = ?6"));
         fade_ = TRY(database.prepare("UPDATE _fields SET weight = weight / 2 WHERE stream = ?1"));
         // Debian's SQLite is built with ORDER BY and LIMIT for DELETE.
-        trim_ =
-            TRY(database.prepare("DELETE FROM _fields WHERE stream = ?1 AND field <> '$' ORDER BY last_seen DESC, "
-                                 "weight DESC LIMIT -1 OFFSET " +
-                                 std::to_string(sampled_fields_max)));
+        trim_ = TRY(
+            database.prepare(concat("DELETE FROM _fields WHERE stream = ?1 AND field <> '$' ORDER BY last_seen DESC, "
+                                    "weight DESC LIMIT -1 OFFSET ",
+                                    sampled_fields_max)));
     }
     for (const auto& [stream, fields] : std::exchange(unwritten_, {})) {
-        const store::Value id = store::Value::of(static_cast<std::int64_t>(stream.packed()));
-        for (const auto& [key, seen] : fields) {
-            add_->bind(1, id);
-            add_->bind(2, store::Value::of(std::string_view(key.first)));
-            add_->bind(3, store::Value::of(key.second));
-            add_->bind(4, store::Value::of(seen.events));
-            add_->bind(5, store::Value::of(seen.first_ms));
-            add_->bind(6, store::Value::of(seen.last_ms));
-            TRY(add_->step());
-        }
-        trim_->bind(1, id);
-        TRY(trim_->step());
+        for (const auto& [key, seen] : fields)
+            TRY(add_->run(stream.packed(), key.first, key.second, seen.events, seen.first_ms, seen.last_ms));
+        TRY(trim_->run(stream.packed()));
         std::int64_t& unfaded = buckets_[stream].unfaded;
         unfaded += fields.at({"$", ""}).events;
         if (unfaded < sample_fade_events) continue;
         unfaded = 0;
-        fade_->bind(1, id);
-        TRY(fade_->step());
+        TRY(fade_->run(stream.packed()));
     }
     return {};
 }

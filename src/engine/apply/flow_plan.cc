@@ -1,7 +1,6 @@
 #include "apply/flow_plan.h"
 
 #include "apply/flows/join_plan.h"
-#include "apply/flows/over_plan.h"
 #include "base/limits.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
@@ -16,10 +15,6 @@ namespace weir::apply {
 namespace {
 
 using sql::Join;
-
-Error refusal_at(std::int64_t position, std::string why) {
-    return {Errc::invalid_argument, std::move(why), 0, position};
-}
 
 Status check_source(const record::Stream& source, std::int64_t position) {
     if (!source.is_table()) return {};
@@ -48,10 +43,8 @@ Status check_joined_view(const Join& join, const record::Stream& table, int sema
     }
     const auto hidden = std::ranges::find(table.primary_key, -1);
     if (hidden == table.primary_key.end()) return {};
-    return refusal_at(join.position,
-                      "ON must give the whole key of " + table.name + ": it must select " +
-                          table.view->key_names[static_cast<std::size_t>(hidden - table.primary_key.begin())] +
-                          " for that");
+    return refusal_at(join.position, "ON must give the whole key of ", table.name, ": it must select ",
+                      table.view->key_names[static_cast<std::size_t>(hidden - table.primary_key.begin())], " for that");
 }
 
 Result<FlowPlan> plan_row_view(const sql::CreateView& statement, const sql::FindStream& find) {
@@ -77,7 +70,7 @@ Result<FlowPlan> plan_row_view(const sql::CreateView& statement, const sql::Find
 
 std::string both(const std::string& first, const std::string& second) {
     if (first.empty() || second.empty()) return first + second;
-    return "(" + first + "\n) AND (" + second + "\n)";
+    return concat("(", first, "\n) AND (", second, "\n)");
 }
 
 // Plans the expressions of one statement, and notes which columns they read.
@@ -173,9 +166,9 @@ class FlowPlanner {
         if (join.is_asof && !is_by_time && expressions_.semantics() < 4)
             return refusal_at(join.position, "ASOF on a key that is no TIMESTAMP needs SEMANTICS 4");
         if (join.is_asof && last_key.type == record::ColumnType::json) {
-            return refusal_at(join.position, "ASOF needs a PRIMARY KEY that ends in a column with an order, and " +
-                                                 last_key.name + " is " + last_key.declared_type() +
-                                                 ": CAST it in the definition of " + table.name);
+            return refusal_at(join.position, "ASOF needs a PRIMARY KEY that ends in a column with an order, and ",
+                              last_key.name, " is ", last_key.declared_type(), ": CAST it in the definition of ",
+                              table.name);
         }
         std::vector<sql::Placed> conditions = sql::conjuncts(TRY(row_.bind(join.on, source + 1)));
         for (const int key : table.primary_key) {
@@ -187,14 +180,13 @@ class FlowPlanner {
                 return given && given->op[0] == (is_bound ? '<' : '=');
             });
             if (gives == conditions.end() || !given) {
-                return refusal_at(sql::origin_of(join.on.places, 0), std::string("ON must give the whole ") +
-                                                                         (table.view ? "key of " : "PRIMARY KEY of ") +
-                                                                         table.name + ": add " +
-                                                                         row_.schema().columns[column].name +
-                                                                         (!is_bound    ? " = a value"
-                                                                          : is_by_time ? " <= a time"
-                                                                                       : " <= a value") +
-                                                                         " from the event, joined by AND");
+                return refusal_at(sql::origin_of(join.on.places, 0), "ON must give the whole ",
+                                  table.view ? "key of " : "PRIMARY KEY of ", table.name, ": add ",
+                                  row_.schema().columns[column].name,
+                                  !is_bound    ? " = a value"
+                                  : is_by_time ? " <= a time"
+                                               : " <= a value",
+                                  " from the event, joined by AND");
             }
             // A table finds a key by its bytes.
             TRY(refuse_collation(given->right,
@@ -393,10 +385,8 @@ Status unite_columns(sql::CreateStream& statement, sql::FlowQuery& select, const
     record::Schema& schema = statement.schema;
     select.items = TRY(without_stars(select.items, row));
     if (select.items.size() != schema.columns.size()) {
-        return refusal_at(select.items[0].position, "the first SELECT has " + std::to_string(schema.columns.size()) +
-                                                        " columns, and this one has " +
-                                                        std::to_string(select.items.size()) +
-                                                        ": add NULL for those that one lacks");
+        return refusal_at(select.items[0].position, "the first SELECT has ", schema.columns.size(),
+                          " columns, and this one has ", select.items.size(), ": add NULL for those that one lacks");
     }
     select.semantics = statement.query->semantics;
     for (std::size_t c = 0; c < select.items.size(); ++c) {
@@ -410,9 +400,8 @@ Status unite_columns(sql::CreateStream& statement, sql::FlowQuery& select, const
         is_null[c] = false;
         const std::string before = schema.columns[c].declared_type();
         if (unite_types(schema.columns[c], own)) continue;
-        return refusal_at(select.items[c].position, "column " + own.name + " is " + own.declared_type() +
-                                                        " here, and " + before +
-                                                        " in an earlier SELECT: CAST one of them");
+        return refusal_at(select.items[c].position, "column ", own.name, " is ", own.declared_type(), " here, and ",
+                          before, " in an earlier SELECT: CAST one of them");
     }
     return {};
 }
@@ -468,6 +457,40 @@ Status keep_stated_columns(sql::CreateStream& statement, const record::Schema& s
     };
     if (std::ranges::equal(columns, stated.columns, is_same)) return {};
     return refusal_at(-1, "the SELECT gives " + statement.name + " its columns: leave the list of columns out");
+}
+
+Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement, const sql::CreateStream* present,
+                                     const sql::FindStream& find) {
+    const sql::CreateStream sent = statement;
+    sql::FlowQuery& query = *statement.query;
+    const bool replaces = present != nullptr && present->query;
+    query.semantics = semantics;
+    // The expressions that stay keep their meaning, also those of an earlier SEMANTICS.
+    query.printed = replaces && semantics >= 4 ? TRY(plan_flow(*present, find)).printed : std::vector<sql::Printed>();
+    const record::Stream source = TRY(settle_selects(statement, find));
+    if (replaces && semantics >= 4 && (statement.is_table || !query.is_whole_event()))
+        keep_column_types(statement, *present);
+    statement.check_places.clear();
+    statement.default_places.clear();
+
+    const bool states_columns = !sent.schema.columns.empty();
+    if (states_columns) TRY(keep_stated_columns(statement, sent.schema));
+    const sql::CreateStream* model = states_columns ? &sent : present;
+    const record::Schema& times = model != nullptr ? model->schema : source.schema;
+    statement.schema.delay_ms = times.delay_ms;
+    statement.schema.idle_after_ms = times.idle_after_ms;
+    statement.schema.max_future_ms = times.max_future_ms;
+    if (model != nullptr && times.event_time < 0) statement.schema.event_time = -1;
+    statement.retain_ms = std::exchange(query.retain_ms, {}).value_or(model ? model->retain_ms : source.retain_ms);
+    statement.retain_bytes = std::exchange(query.retain_bytes, {}).value_or(model ? model->retain_bytes : -1);
+    if (replaces) query.from_now = present->query->from_now;
+    TRY(plan_flow(statement, find));
+    if (semantics >= 4) {  // by the text that apply will read
+        query.printed =
+            TRY(plan_flow(std::get<sql::CreateStream>(TRY(sql::parse(sql::canonical(statement)))), find)).printed;
+    }
+    TRY(sql::check_length(sql::canonical(statement), "with its columns written out"));
+    return statement;
 }
 
 }  // namespace
@@ -536,47 +559,9 @@ Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& 
         planner.use(key.sql);
     for (const auto* items : {&bound.items, &bound.inner_aggregates})
         for (const sql::ViewItem& item : *items)
-            planner.use(item.argument_sql + "\n" + item.second_sql + "\n" + item.filter_sql);
+            planner.use(concat(item.argument_sql, "\n", item.second_sql, "\n", item.filter_sql));
     return plan;
 }
-
-namespace {
-
-Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement, const sql::CreateStream* present,
-                                     const sql::FindStream& find) {
-    const sql::CreateStream sent = statement;
-    sql::FlowQuery& query = *statement.query;
-    const bool replaces = present != nullptr && present->query;
-    query.semantics = semantics;
-    // The expressions that stay keep their meaning, also those of an earlier SEMANTICS.
-    query.printed = replaces && semantics >= 4 ? TRY(plan_flow(*present, find)).printed : std::vector<sql::Printed>();
-    const record::Stream source = TRY(settle_selects(statement, find));
-    if (replaces && semantics >= 4 && (statement.is_table || !query.is_whole_event()))
-        keep_column_types(statement, *present);
-    statement.check_places.clear();
-    statement.default_places.clear();
-
-    const bool states_columns = !sent.schema.columns.empty();
-    if (states_columns) TRY(keep_stated_columns(statement, sent.schema));
-    const sql::CreateStream* model = states_columns ? &sent : present;
-    const record::Schema& times = model != nullptr ? model->schema : source.schema;
-    statement.schema.delay_ms = times.delay_ms;
-    statement.schema.idle_after_ms = times.idle_after_ms;
-    statement.schema.max_future_ms = times.max_future_ms;
-    if (model != nullptr && times.event_time < 0) statement.schema.event_time = -1;
-    statement.retain_ms = std::exchange(query.retain_ms, {}).value_or(model ? model->retain_ms : source.retain_ms);
-    statement.retain_bytes = std::exchange(query.retain_bytes, {}).value_or(model ? model->retain_bytes : -1);
-    if (replaces) query.from_now = present->query->from_now;
-    TRY(plan_flow(statement, find));
-    if (semantics >= 4) {  // by the text that apply will read
-        query.printed =
-            TRY(plan_flow(std::get<sql::CreateStream>(TRY(sql::parse(sql::canonical(statement)))), find)).printed;
-    }
-    TRY(sql::check_length(sql::canonical(statement), "with its columns written out"));
-    return statement;
-}
-
-}  // namespace
 
 Result<sql::CreateStream> settle_flow(const sql::CreateStream& statement, const sql::CreateStream* present,
                                       const sql::FindStream& find, Format in_force) {

@@ -7,6 +7,7 @@
 // Owner: the apply thread.
 #pragma once
 
+#include "apply/object_store.h"
 #include "base/result.h"
 #include "log/entry.h"
 #include "store/database.h"
@@ -15,7 +16,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -53,22 +53,20 @@ struct GroupRecord {
 
 class GroupStore {
   public:
-    using RowChange = std::function<Status(store::Database&)>;  // for the next row commit
-
     Status recover(stream::StateReader& state);  // errors: corrupt, io
     // Their errors are answers: too_large, conflict (the group has members, or has not expired), not_found.
-    Result<RowChange> put(const log::GroupGeneration& section, std::int64_t append_ms);
-    Result<RowChange> commit(log::GroupCommit section, std::int64_t append_ms);
+    Result<RowWrite> put(const log::GroupGeneration& section, std::int64_t append_ms);
+    Result<RowWrite> commit(log::GroupCommit section, std::int64_t append_ms);
     // The two halves of commit(), for a transaction.
     Status check_room_for(const log::GroupCommit& section) const;
-    RowChange put_offsets(log::GroupCommit section, std::int64_t append_ms);
-    Result<RowChange> drop(const log::GroupDrop& section, std::int64_t append_ms, const std::vector<log::Leap>& leaps);
-    RowChange forget_stream(ObjectId stream);       // empty: no group had offsets in it
+    RowWrite put_offsets(log::GroupCommit section, std::int64_t append_ms);
+    Result<RowWrite> drop(const log::GroupDrop& section, std::int64_t append_ms, const std::vector<log::Leap>& leaps);
+    RowWrite forget_stream(ObjectId stream);        // empty: no group had offsets in it
     Status collect(stream::StateChanges& changes);  // for a checkpoint: what changed since the last one
 
   private:
     Status check_room_for(const std::string& name) const;
-    bool erase_offset(GroupRecord& group, log::GroupPartition at);
+    void erase_offset(GroupRecord& group, log::GroupPartition at);
 
     std::map<std::string, GroupRecord> groups_;
     std::size_t members_bytes_ = 0, offsets_ = 0, offsets_bytes_ = 0;  // of all groups

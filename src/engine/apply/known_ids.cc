@@ -39,12 +39,11 @@ void Applier::expire_ids(Stream& stream) {
                 known.from = std::max(known.from, entry.place.offset() + 1);
                 known.to = std::max(known.to, known.from);
             }
-            stream.recent.erase(stream.recent.begin());
-            continue;
+        } else {
+            const std::int64_t last_ms = dedup::past_run({bucket, 0, 0}, within_ms).bucket;
+            expired.bucket = expired.entries.empty() ? last_ms : std::max(expired.bucket, last_ms);
+            expired.entries.insert(expired.entries.end(), ids.begin(), ids.end());
         }
-        const std::int64_t last_ms = dedup::past_run({bucket, 0, 0}, within_ms).bucket;
-        expired.bucket = expired.entries.empty() ? last_ms : std::max(expired.bucket, last_ms);
-        expired.entries.insert(expired.entries.end(), ids.begin(), ids.end());
         stream.recent.erase(stream.recent.begin());
     }
 }
@@ -107,20 +106,14 @@ void Applier::unlink_past_run(Stream& stream, std::uint64_t number) {
 }
 
 std::string Applier::known_ids_of(const Stream& stream) {
-    dedup::KnownIds known{stream.past_runs, stream.known};
-    for (const auto& run : stream.runs)
-        known.runs.push_back(run->state());
-    return known.encode();
+    return dedup::KnownIds{stream.all_runs(), stream.known}.encode();
 }
 
 // With the next row commit.
 void Applier::tell_known_ids(const Stream& stream) {
     if (stream.def->schema.dedup_key.empty() || stream.def->id.is_null()) return;
-    row_changes_.push_back([this, id = stream.def->id.packed(), state = known_ids_of(stream)]() -> Status {
-        put_known_ids_->bind(1, store::Value::of(static_cast<std::int64_t>(id)));
-        put_known_ids_->bind(2, store::Value::of_blob(state));
-        TRY(put_known_ids_->step());
-        return {};
+    row_changes_.push_back([this, id = stream.def->id.packed(), state = known_ids_of(stream)](store::Database&) {
+        return put_known_ids_->run(id, store::Value::of_blob(state));
     });
     unsettled_ = true;
 }

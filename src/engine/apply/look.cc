@@ -6,13 +6,10 @@
 #include "store/reader.h"
 #include "stream/state_store.h"
 
-#include <algorithm>
-#include <cerrno>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <optional>
-#include <span>
 #include <system_error>
 #include <unistd.h>
 #include <utility>
@@ -24,28 +21,20 @@ namespace {
 constexpr std::size_t shared_bytes_max = 256 * limits::mib;  // view.db-shm has 2 MiB a GiB of SQLite's log
 constexpr std::size_t copied_at_once = 1 * limits::mib;
 
-// A file that processes share while they have a database open. It holds no data, and each first opening makes it anew.
-class SharedFile {
-  public:
-    static Result<SharedFile> note(os::Disk& disk, std::string path) {
-        SharedFile file(disk, std::move(path));
-        if (TRY(disk.exists(file.path_))) file.bytes_ = TRY(os::read_file(disk, file.path_, shared_bytes_max));
-        return file;
-    }
-    Status put_back() const {
-        if (!bytes_) return TRY(disk_->exists(path_)) ? disk_->remove(path_) : Status();
-        const auto file = TRY(disk_->open(path_, os::OpenMode::write));
-        const std::string_view pieces[] = {*bytes_};
-        TRY(file->write_at(0, pieces));
-        return file->truncate(bytes_->size());
-    }
+// Of a file that processes share while they have a database open. It holds no data, and each first opening makes it
+// anew. nullopt: it is not there.
+Result<std::optional<std::string>> shared_bytes(os::Disk& disk, const std::string& path) {
+    if (!TRY(disk.exists(path))) return std::optional<std::string>();
+    return std::optional(TRY(os::read_file(disk, path, shared_bytes_max)));
+}
 
-  private:
-    SharedFile(os::Disk& disk, std::string path) : disk_(&disk), path_(std::move(path)) {}
-    os::Disk* disk_;
-    std::string path_;
-    std::optional<std::string> bytes_;  // nullopt: it was not there
-};
+Status put_back(os::Disk& disk, const std::string& path, const std::optional<std::string>& bytes) {
+    if (!bytes) return TRY(disk.exists(path)) ? disk.remove(path) : Status();
+    const auto file = TRY(disk.open(path, os::OpenMode::write));
+    const std::string_view pieces[] = {*bytes};
+    TRY(file->write_at(0, pieces));
+    return file->truncate(bytes->size());
+}
 
 Result<std::uint64_t> bytes_in(os::Disk& disk, const std::string& path) {
     if (!TRY(disk.exists(path))) return std::uint64_t{0};
@@ -95,18 +84,19 @@ Status look_at_parts(os::Disk& disk, std::uint64_t map_bytes, Parts& parts) {
     parts.engine = store::Database::engine_version();
     // A file without a byte is one that a start was about to make; LMDB would go on with that.
     if (TRY(bytes_in(disk, parts.dir + "/state/data.mdb")) > 0) {
-        const SharedFile lock = TRY(SharedFile::note(disk, parts.dir + "/state/lock.mdb"));
+        const std::string lock = parts.dir + "/state/lock.mdb";
+        const auto shared = TRY(shared_bytes(disk, lock));
         Status looked = look_at_state(parts.dir + "/state", map_bytes, parts);
-        TRY(lock.put_back());
+        TRY(put_back(disk, lock, shared));
         TRY(std::move(looked));
     }
     const std::string database = parts.dir + "/view.db";
     // A rollback journal stands beside it only while it is made; who opens it for writing rolls that back.
     if (TRY(bytes_in(disk, database)) > 0 && !TRY(disk.exists(database + "-journal"))) {
-        const SharedFile shared = TRY(SharedFile::note(disk, database + "-shm"));
+        const auto shared = TRY(shared_bytes(disk, database + "-shm"));
         const bool has_log = TRY(disk.exists(database + "-wal"));
         Status looked = look_at_rows(database, parts);
-        TRY(shared.put_back());
+        TRY(put_back(disk, database + "-shm", shared));
         if (!has_log && TRY(disk.exists(database + "-wal"))) TRY(disk.remove(database + "-wal"));
         TRY(std::move(looked));
     }
@@ -118,7 +108,7 @@ Result<os::TempFolder> make_temp_folder() {
     Result<os::TempFolder> folder = os::TempFolder::make(parent, "look");
     if (folder) return folder;
     const int number = folder.error().os_errno;
-    return Error{Errc::io, parent + ": " + std::strerror(number) + elsewhere_advice, number};
+    return Error{Errc::io, concat(parent, ": ", std::strerror(number), elsewhere_advice), number};
 }
 
 Result<SideCopy> SideCopy::make(os::Disk& disk, std::string root) {
@@ -138,8 +128,8 @@ Result<std::string> SideCopy::file(const std::string& name) {
         if (!written) {
             const Error& why = written.error();
             return Error{why.code,
-                         "copy " + root_ + "/" + name + " to " + os::parent_of(folder_.path()) + ": " +
-                             std::strerror(why.os_errno) + elsewhere_advice,
+                         concat("copy ", root_, "/", name, " to ", os::parent_of(folder_.path()), ": ",
+                                std::strerror(why.os_errno), elsewhere_advice),
                          why.os_errno};
         }
         at += got;
@@ -148,21 +138,19 @@ Result<std::string> SideCopy::file(const std::string& name) {
 }
 
 Result<std::string> SideCopy::database(const std::string& name) {
-    if (TRY(disk_->exists(root_ + "/" + name + "-wal"))) TRY(file(name + "-wal"));
+    if (TRY(disk_->exists(concat(root_, "/", name, "-wal")))) TRY(file(name + "-wal"));
     return file(name);
 }
 
 // LMDB opens its file for writing, and writes to it with a commit that has changes, or where it is empty.
 Result<std::string> SideCopy::state(const std::string& name) {
     const std::string data = name + "/data.mdb", from = root_ + "/" + data;
-    if (TRY(bytes_in(*disk_, from)) == 0 || ::access(from.c_str(), W_OK) != 0) {
-        return os::parent_of(TRY(file(data)));
-    }
+    if (TRY(bytes_in(*disk_, from)) == 0 || ::access(from.c_str(), W_OK) != 0) return os::parent_of(TRY(file(data)));
     std::string dir = folder_.path() + "/" + name;
     TRY(disk_->make_dirs(dir));
     std::error_code failed;
     std::filesystem::create_symlink(std::filesystem::absolute(from, failed), dir + "/data.mdb", failed);
-    if (failed) return Error{Errc::io, "link to " + from + ": " + failed.message(), failed.value()};
+    if (failed) return Error{Errc::io, concat("link to ", from, ": ", failed.message()), failed.value()};
     return dir;
 }
 

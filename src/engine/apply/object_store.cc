@@ -1,5 +1,6 @@
 #include "apply/object_store.h"
 
+#include "apply/checkpoint.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/wire.h"
@@ -16,8 +17,8 @@ constexpr char object_prefix = 'k', format2_prefix = 'q';
 Result<const CatalogKind*> known_kind(std::string_view name, std::size_t members) {
     const CatalogKind* kind = find_catalog_kind(name);
     if (kind != nullptr && members <= kind->members.size()) return kind;
-    return Error{Errc::corrupt, "a catalog object of the kind " + std::string(name.substr(0, 40)) +
-                                    " was written by a newer version: upgrade Weirhouse on this node"};
+    return make_error(Errc::corrupt, "a catalog object of the kind ", name.substr(0, 40),
+                      " was written by a newer version: upgrade Weirhouse on this node");
 }
 
 std::size_t object_bytes(std::string_view name, const ObjectBody& body) {
@@ -43,26 +44,20 @@ std::string encode_object(const CatalogKind& kind, const CatalogObject& object, 
 Status write_object_row(store::Database& database, const ObjectName& name, const CatalogObject* object,
                         bool in_format2) {
     // All four number their parameters alike: kind, name, created_at, updated_at, members.
-    const char* remove = in_format2 ? "DELETE FROM _queries WHERE name = ?2"
-                                    : "DELETE FROM _catalog_objects WHERE kind = ?1 AND name = ?2";
-    const char* put =
+    if (object == nullptr) {
+        return database.run(in_format2 ? "DELETE FROM _queries WHERE name = ?2"
+                                       : "DELETE FROM _catalog_objects WHERE kind = ?1 AND name = ?2",
+                            name.first, name.second);
+    }
+    const auto put = TRY(database.prepare(
         in_format2
             ? "INSERT OR REPLACE INTO _queries VALUES (?2, ?5, ?6, ?3, ?4)"
-            : "INSERT OR REPLACE INTO _catalog_objects VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12)";
-    const auto statement = TRY(database.prepare(object == nullptr ? remove : put));
-    statement->bind(1, store::Value::of(std::string_view(name.first)));
-    statement->bind(2, store::Value::of(std::string_view(name.second)));
-    if (object != nullptr) {
-        statement->bind(3, store::Value::of(object->created_at_ms));
-        statement->bind(4, store::Value::of(object->updated_at_ms));
-        for (std::size_t i = 0; i < object->body.size(); i++) {
-            if (object->body[i].empty() && !in_format2) continue;  // NULL, like members that are added later
-            if (in_format2 && i >= log::saved_query_members) break;
-            statement->bind(5 + static_cast<int>(i), store::Value::of(std::string_view(object->body[i])));
-        }
+            : "INSERT OR REPLACE INTO _catalog_objects VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12)"));
+    for (std::size_t i = 0; i < (in_format2 ? log::saved_query_members : object->body.size()); i++) {
+        if (object->body[i].empty() && !in_format2) continue;  // NULL, like members that are added later
+        put->bind(5 + static_cast<int>(i), store::Value::of(object->body[i]));
     }
-    TRY(statement->step());
-    return {};
+    return put->run(name.first, name.second, object->created_at_ms, object->updated_at_ms);
 }
 
 }  // namespace
@@ -89,18 +84,12 @@ Result<NamedObject> decode_object(std::string_view key, std::string_view value) 
 
 Result<ObjectMap> read_objects(stream::StateReader& state) {
     ObjectMap objects;
-    Status status;
-    for (const char prefix : {object_prefix, format2_prefix}) {
-        TRY(state.scan(std::string(1, prefix), [&](std::string_view key, std::string_view value) {
-            auto item = decode_object(key, value);
-            if (item)
-                objects.put(std::move(item).value());
-            else
-                status = std::move(item).error();
-            return status.has_value();
-        }));
-        TRY(status);
-    }
+    const auto add = [&objects](std::string_view key, std::string_view value) -> Status {
+        objects.put(TRY(decode_object(key, value)));
+        return {};
+    };
+    for (const char prefix : {object_prefix, format2_prefix})
+        TRY(scan_state(state, std::string(1, prefix), add));
     return objects;
 }
 
@@ -115,7 +104,7 @@ Status ObjectStore::recover(stream::StateReader& state, Format in_force) {
     return {};
 }
 
-Result<ObjectStore::RowChange> ObjectStore::put(const log::ObjectPut& section, std::int64_t append_ms) {
+Result<RowWrite> ObjectStore::put(const log::ObjectPut& section, std::int64_t append_ms) {
     const CatalogKind* kind = TRY(known_kind(section.kind, section.body.size()));
     CatalogObject object{section.body, append_ms, append_ms};
     object.body.resize(kind->members.size());
@@ -123,29 +112,28 @@ Result<ObjectStore::RowChange> ObjectStore::put(const log::ObjectPut& section, s
     const auto at = objects_.find(name);
     Total& total = totals_[section.kind];
     std::size_t others = total.count, bytes = total.bytes + object_bytes(section.name, object.body);
-    if (kind->may_follow != nullptr) {
-        if (!kind->may_follow(at == objects_.end() ? nullptr : &at->second->body, object.body))
-            return Error{Errc::conflict, "the " + kind->noun + " was changed at the same time; send it again"};
-    }
+    if (kind->may_follow != nullptr &&
+        !kind->may_follow(at == objects_.end() ? nullptr : &at->second->body, object.body))
+        return make_error(Errc::conflict, "the ", kind->noun, " was changed at the same time; send it again");
     if (at != objects_.end()) {
         object.created_at_ms = at->second->created_at_ms;
         others--;
         bytes -= object_bytes(section.name, at->second->body);
     }
     if (others >= kind->count_max) {
-        return Error{Errc::too_large, "there are " + std::to_string(others) + " " + kind->nouns +
-                                          ", which is the limit: drop some first"};
+        return make_error(Errc::too_large, "there are ", others, " ", kind->nouns,
+                          ", which is the limit: drop some first");
     }
     if (bytes > kind->bytes_max) {
-        return Error{Errc::too_large, "all " + kind->nouns + " together are limited to " +
-                                          std::to_string(kind->bytes_max / limits::mib) + " MiB: drop some first"};
+        return make_error(Errc::too_large, "all ", kind->nouns, " together are limited to ",
+                          kind->bytes_max / limits::mib, " MiB: drop some first");
     }
     total = {others + 1, bytes};
     objects_.put({name, std::make_shared<const CatalogObject>(std::move(object))});
     return changed(name);
 }
 
-Result<ObjectStore::RowChange> ObjectStore::drop(const log::ObjectDrop& section) {
+Result<RowWrite> ObjectStore::drop(const log::ObjectDrop& section) {
     const CatalogKind* kind = TRY(known_kind(section.kind, 0));
     const ObjectName name{section.kind, section.name};
     const auto at = objects_.find(name);
@@ -160,7 +148,7 @@ bool ObjectStore::is_in_format2(const ObjectName& name) const {
     return format_ == Format::v2 && name.first == log::saved_query_kind_name;
 }
 
-ObjectStore::RowChange ObjectStore::changed(const ObjectName& name) {
+RowWrite ObjectStore::changed(const ObjectName& name) {
     snapshot_.reset();
     changed_.insert(name);
     const auto at = objects_.find(name);
@@ -168,7 +156,7 @@ ObjectStore::RowChange ObjectStore::changed(const ObjectName& name) {
                store::Database& database) { return write_object_row(database, name, object.get(), in_format2); };
 }
 
-ObjectStore::RowChange ObjectStore::raise_format(Format to) {
+RowWrite ObjectStore::raise_format(Format to) {
     CHECK(to > format_);
     if (format_ != Format::v2) {  // only that format keeps saved queries in a place of their own
         format_ = to;

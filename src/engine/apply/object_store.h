@@ -31,15 +31,15 @@ Result<ObjectMap> read_objects(stream::StateReader& state);
 // One item of the state store, whose key begins with "k" or "q". Errors: corrupt.
 Result<NamedObject> decode_object(std::string_view key, std::string_view value);
 
+using RowWrite = std::function<Status(store::Database&)>;  // for the next row commit
+
 class ObjectStore {
   public:
-    using RowChange = std::function<Status(store::Database&)>;  // for the next row commit
-
     Status recover(stream::StateReader& state, Format in_force);
     // Errors: too_large, not_found, which are answers; corrupt (a newer version wrote the entry).
-    Result<RowChange> put(const log::ObjectPut& section, std::int64_t append_ms);
-    Result<RowChange> drop(const log::ObjectDrop& section);
-    RowChange raise_format(Format to);
+    Result<RowWrite> put(const log::ObjectPut& section, std::int64_t append_ms);
+    Result<RowWrite> drop(const log::ObjectDrop& section);
+    RowWrite raise_format(Format to);
     // For a checkpoint: what changed since the last one.
     Status collect(stream::StateChanges& changes);
     const ObjectMap& all() const { return objects_; }
@@ -47,7 +47,7 @@ class ObjectStore {
 
   private:
     bool is_in_format2(const ObjectName& name) const;
-    RowChange changed(const ObjectName& name);
+    RowWrite changed(const ObjectName& name);
 
     struct Total {
         std::size_t count = 0, bytes = 0;

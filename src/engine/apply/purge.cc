@@ -1,6 +1,7 @@
 #include "apply/purge.h"
 
 #include "apply/detail/state.h"
+#include "apply/kinds/kinds.h"
 #include "apply/tables.h"
 #include "base/number_text.h"
 #include "obs/log.h"
@@ -17,6 +18,21 @@ constexpr std::int64_t room_retry_us = 10'000'000;
 constexpr std::int64_t old_files_grace_us = 1'000'000;  // for consumers and sinks that have just listed them
 
 }  // namespace
+
+// The record of a DELETE, which is its last entry. add() names it by that entry's index.
+CatalogKinds deletion_kinds() {
+    return {{.name = deletion_kind_name,
+             .noun = "deletion",
+             .nouns = "deletions",
+             .since = Format::v4,
+             .members = {{.name = "key", .bytes_max = limits::kib},
+                         {.name = "relation", .bytes_max = limits::kib},
+                         {.name = "statement", .bytes_max = 4 * limits::kib},
+                         {.name = "deleted", .bytes_max = 20},
+                         {.name = "stream", .bytes_max = 20}},  // the id under which sys.changes lists it
+             .count_max = 100,
+             .bytes_max = 16 * limits::mib}};
+}
 
 void Applier::Purge::recover() {
     const auto records = objects_of(self_.objects_.all(), *find_catalog_kind(deletion_kind_name));
@@ -148,7 +164,7 @@ Result<bool> Applier::Purge::take_step(std::int64_t now_us) {
             break;
         case Step::copies:
             if (std::ranges::find_first_of(copies_, copies_under_way()) != copies_.end()) return false;
-            TRY(os::replace_file(self_.disk_, marker_path(), std::to_string(round_.value) + '\n'));
+            TRY(os::replace_file(self_.disk_, marker_path(), concat(round_.value, '\n')));
             self_.counters_.erased_index = round_.value;
             go_to(Step::none);
             return true;

@@ -16,11 +16,12 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
 namespace weir::apply {
+
+constexpr std::size_t differences_told_max = 3;
 
 struct RecomputedView {
     std::string why_not;  // not empty: it was not compared, and the rest is 0
@@ -33,9 +34,11 @@ struct RecomputedView {
     // What else is not as the events make it: at most one line each for late rows, windows and counters. Where
     // retention has removed events they are not compared.
     std::vector<std::string> beside;
-};
 
-constexpr std::size_t differences_told_max = 3;
+    void note(const std::string& difference) {
+        if (differences++ < differences_told_max) told.push_back(difference);
+    }
+};
 
 using StreamRecords = std::map<ObjectId, StreamRecord>;
 using ViewRecords = std::map<ObjectId, ViewRecord>;

@@ -8,7 +8,6 @@
 #include "apply/registry.h"
 #include "apply/resent.h"
 #include "apply/tables.h"
-#include "base/check.h"
 #include "base/wire.h"
 #include "dedup/run.h"
 #include "obs/log.h"
@@ -17,41 +16,23 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <functional>
 #include <set>
 #include <utility>
 
 namespace weir::apply {
 namespace {
 
-Result<ObjectId> id_of_key(std::string_view key) {
-    if (key.size() != 9) return Error{Errc::corrupt, "the state store has a key of the wrong length"};
-    beu64 packed;
-    std::memcpy(&packed, key.data() + 1, sizeof packed);
-    return ObjectId::from_packed(packed);
-}
-
 // Every record of one kind, by id.
 template <class Record>
 Result<std::vector<std::pair<ObjectId, Record>>> read_records(stream::StateStore& state, char kind) {
     std::vector<std::pair<ObjectId, Record>> records;
-    Status status;
-    TRY(state.scan(std::string(1, kind), [&](std::string_view key, std::string_view value) {
-        auto id = id_of_key(key);
-        auto record = Record::decode(value);
-        if (!id || !record) {
-            status = id ? record.error() : id.error();
-            return false;
-        }
-        records.emplace_back(id.value(), std::move(record).value());
-        return true;
+    TRY(scan_state(state, std::string(1, kind), [&](std::string_view key, std::string_view value) -> Status {
+        const ObjectId id = TRY(id_of_key(key));
+        records.emplace_back(id, TRY(Record::decode(value)));
+        return {};
     }));
-    TRY(std::move(status));
     return records;
-}
-
-Error at(Error error, const std::string& where) {
-    error.detail = where + ": " + error.detail;
-    return error;
 }
 
 // SQLite reads a page that the end of its file cuts in two as if zeros stood behind the cut, and answers with them. A
@@ -96,13 +77,22 @@ Status Applier::recover() {
     TRY(recover_streams());
     TRY(recover_views(engine));
     TRY(recover_catalog());
-    TRY(recover_producers());
+    producers_.track_changes();
+    TRY(scan_state(state_, log::producers_key, std::bind_front(&log::Producers::restore, &producers_)));
     TRY(consumer_groups_.recover(state_));
     TRY(staging_.recover(state_));
     TRY(open_database());
     TRY(flows_->find_seeds());
     // Before any file is removed: what looks unlisted may be listed in the part that is missing.
-    TRY(may_start(parts(engine)));
+    TRY(may_start(
+        {.dir = options_.dir,
+         .wal_dir = options_.wal_dir,
+         .log_end = options_.last_at_start,
+         .log_checkpoint = options_.wal_checkpoint,
+         .checkpoint = checkpointed_,
+         .rows = rows_index_,
+         .engine = engine,
+         .has_views = std::ranges::any_of(views_, [](const auto& view) { return !view.second->stopped(); })}));
     if (const std::string now = store::Database::engine_version(); engine != now) {
         obs::log(obs::Level::warning, "sqlite_version_changed",
                  {{"checkpoint", engine},
@@ -113,46 +103,26 @@ Status Applier::recover() {
     return remove_unlisted_files();
 }
 
-Parts Applier::parts(std::string engine) const {
-    Parts parts;
-    parts.dir = options_.dir;
-    parts.wal_dir = options_.wal_dir;
-    parts.log_end = options_.last_at_start;
-    parts.log_checkpoint = options_.wal_checkpoint;
-    parts.checkpoint = checkpointed_;
-    parts.rows = rows_index_;
-    parts.engine = std::move(engine);
-    parts.has_views = std::any_of(views_.begin(), views_.end(), [](const auto& v) { return !v.second->stopped(); });
-    return parts;
-}
-
 Status Applier::recover_streams() {
     auto records = TRY(read_records<StreamRecord>(state_, 's'));
     // Most of many streams have few of their folders: each that is looked for in vain takes its time at every start.
     const auto folders = TRY(disk_.list(options_.dir + "/streams"));
     const log::Leaps leaps = log::followed(leaps_, last_append_ms_);
     for (auto& [id, record] : records) {
-        auto parsed = sql::parse(record.statement);
-        if (!parsed) return at(parsed.error(), "the definition of stream " + record.name + " in the checkpoint");
-        const auto* create = std::get_if<sql::CreateStream>(&parsed.value());
+        const sql::Statement parsed = TRY(
+            prefixed(sql::parse(record.statement), "the definition of stream ", record.name, " in the checkpoint: "));
+        const auto* create = std::get_if<sql::CreateStream>(&parsed);
         if (create == nullptr || static_cast<std::size_t>(create->schema.partitions) != record.partitions.size()) {
-            return Error{Errc::corrupt,
-                         "the checkpoint's record of stream " + record.name + " contradicts its definition"};
+            return make_error(Errc::corrupt, "the checkpoint's record of stream ", record.name,
+                              " contradicts its definition");
         }
-        auto def = std::make_shared<record::Stream>(sql::stream_of(*create, record.statement));
-        def->id = id;
-        def->name = record.name;
-        def->version = record.version;
+        const auto def = stream_of({id, record.version, record.name, record.statement}, *create, record.created_at_ms);
         def->schema.registered = TRY(schemas_of_stream(find_in(objects_.snapshot()), id));
-        def->created_at_ms = record.created_at_ms;
 
         auto stream = std::make_unique<Stream>();
         stream->def = def;
         stream->dir = stream_dir(options_.dir, id);
-        stream->counters = record.counters;
-        stream->next_run = record.next_run;
-        stream->expired_bucket = record.expired_bucket;
-        stream->past_runs = record.past_runs;
+        static_cast<StreamProgress&>(*stream) = static_cast<const StreamProgress&>(record);
         stream->changed = false;
         std::vector<std::string> inside;
         if (std::ranges::binary_search(folders, id.file_text())) inside = TRY(disk_.list(stream->dir));
@@ -164,35 +134,26 @@ Status Applier::recover_streams() {
             const std::string dir = partition_dir(options_.dir, def->id, p);
             if (state.segments.empty() && !is_there(dir))
                 return log::PartitionLog::begin(disk_, dir, state, partition_options(*def));
-            if (options_.can_get_copy)
-                return log::PartitionLog::open_to_heal(disk_, dir, state, partition_options(*def));
-            return log::PartitionLog::open(disk_, dir, state, partition_options(*def));
+            return log::PartitionLog::open(disk_, dir, state, partition_options(*def), options_.can_get_copy);
         };
         for (std::size_t p = 0; p < record.partitions.size(); p++) {
-            auto log = open_log(static_cast<PartitionNo>(p), record.partitions[p]);
-            if (!log) return at(log.error(), "partition " + std::to_string(p) + " of stream " + record.name);
-            stream->partitions.push_back(std::move(log).value());
+            stream->partitions.push_back(TRY(prefixed(open_log(static_cast<PartitionNo>(p), record.partitions[p]),
+                                                      "partition ", p, " of stream ", record.name, ": ")));
             stream->known.push_back({record.ids_from[p], record.partitions[p].end_offset});
         }
-        auto dead = open_log(dead_letter_partition, record.dead);
-        if (!dead) return at(dead.error(), "dead letters of stream " + record.name);
-        stream->dead = std::move(dead).value();
+        stream->dead =
+            TRY(prefixed(open_log(dead_letter_partition, record.dead), "dead letters of stream ", record.name, ": "));
         const std::string journal_dir = stream->dir + "/journal";
         if (record.journal.files.empty() && !is_there(journal_dir)) {
             stream->journal = log::Journal::begin(disk_, journal_dir, record.journal, journal_options(*def));
         } else {
-            auto journal = log::Journal::open(disk_, journal_dir, record.journal, journal_options(*def));
-            if (!journal) return at(journal.error(), "journal of stream " + record.name);
-            stream->journal = std::move(journal).value();
+            stream->journal =
+                TRY(prefixed(log::Journal::open(disk_, journal_dir, record.journal, journal_options(*def)),
+                             "journal of stream ", record.name, ": "));
         }
         stream->had_runs = is_there(stream->dir + "/dedup");
 
-        stream->arrivals = {record.first_arrival_ms, record.last_arrival_ms};
-        stream->arrivals.leaps = leaps;
-        stream->last_tick_ms = record.last_tick_ms;
-        stream->past_max_future_ms = record.past_max_future_ms;
-        stream->buckets_behind = record.buckets_behind;
-        stream->cut_by_max_ms = record.cut_by_max_ms;
+        stream->arrivals = {record.first_arrival_ms, record.last_arrival_ms, leaps};
         for (auto& ids : record.waiting_ids) {
             recent_ids_ += ids.entries.size();
             for (const auto& entry : ids.entries) {
@@ -216,9 +177,8 @@ Status Applier::recover_streams() {
         dedup::run_memory_level(dedup::run_memory(options_.dedup_memory).kept_bytes, std::move(wants));
     for (const auto& [id, record] : records) {
         auto& stream = *streams_.at(id);
-        auto runs = dedup::open_runs(disk_, stream.dir + "/dedup", record.runs, {}, kept_bytes);
-        if (!runs) return at(runs.error(), "dedup index of stream " + record.name);
-        stream.runs = std::move(runs).value();
+        stream.runs = TRY(prefixed(dedup::open_runs(disk_, stream.dir + "/dedup", record.runs, kept_bytes),
+                                   "dedup index of stream ", record.name, ": "));
         for (const auto& run : stream.runs)
             repair_wanted_ = repair_wanted_ || run->is_damaged();
         TRY(forget_missing_past_runs(stream));
@@ -229,8 +189,7 @@ Status Applier::recover_streams() {
 Status Applier::recover_views(const std::string& engine) {
     auto records = TRY(read_records<ViewRecord>(state_, 'v'));
     for (auto& [id, record] : records) {
-        if (const Status opened = flows_->recover(id, record); !opened)
-            return at(opened.error(), flow_kind_name(record.kind) + (" " + record.name));
+        TRY(prefixed(flows_->recover(id, record), flow_kind_name(record.kind), " ", record.name, ": "));
         View& view = *views_.at(id);
         const std::string now = view.engines;
         view.engines = record.engines.empty() ? engine : record.engines;
@@ -244,8 +203,8 @@ Status Applier::recover_views(const std::string& engine) {
             return other.first != view.id && compare_names(other.second->name, view.name) == 0;
         });
         if (old == views_.end())
-            return Error{Errc::corrupt,
-                         "the checkpoint has a replacement for view " + view.name + ", but not the view"};
+            return make_error(Errc::corrupt, "the checkpoint has a replacement for view ", view.name,
+                              ", but not the view");
         view.replaces = old->second.get();
         view.replaces->replacement = &view;
     }
@@ -282,13 +241,8 @@ Status Applier::remove_unlisted_files() {
                           name.find_first_not_of("0123456789_") == std::string::npos;
         if (ours && !known.contains(name)) TRY(disk_.remove_tree(options_.dir + "/streams/" + name));
     }
-    for (const auto& [id, stream] : streams_) {
-        if (!stream->had_runs) continue;
-        std::vector<dedup::RunState> listed = stream->past_runs;
-        for (const auto& run : stream->runs)
-            listed.push_back(run->state());
-        TRY(dedup::remove_unlisted_runs(disk_, stream->dir + "/dedup", listed));
-    }
+    for (const auto& [id, stream] : streams_)
+        if (stream->had_runs) TRY(dedup::remove_unlisted_runs(disk_, stream->dir + "/dedup", stream->all_runs()));
     return {};
 }
 
@@ -303,17 +257,13 @@ Status Applier::open_database() {
         };
     }
     database_ = TRY(store::Database::open(path, database));
-    TRY(database_->exec(tables_ddl));
-    TRY(database_->exec(group_tables_ddl));
-    TRY(database_->exec(transaction_tables_ddl));
-    TRY(database_->exec(resent_ddl));
-    TRY(database_->exec(activity_ddl));
-    TRY(database_->exec(fields_ddl));
+    for (const char* ddl : {tables_ddl, group_tables_ddl, transaction_tables_ddl, resent_ddl, activity_ddl, fields_ddl})
+        TRY(database_->exec(ddl));
     auto read = TRY(database_->prepare("PRAGMA user_version"));
     const bool is_told = TRY(read->step()) && read->column(0).integer == tables_version;
     read.reset();
     // It would write each time, also on a full disk.
-    if (!is_told) TRY(database_->exec("PRAGMA user_version = " + std::to_string(tables_version)));
+    if (!is_told) TRY(database_->exec(concat("PRAGMA user_version = ", tables_version)));
     read = TRY(database_->prepare("SELECT idx FROM _applied"));
     if (TRY(read->step())) rows_index_ = LogIndex(static_cast<std::uint64_t>(read->column(0).integer));
     read.reset();

@@ -55,7 +55,7 @@ std::string references_text(const std::vector<SchemaReference>& references) {
         std::string cells;
         record::append_json_string(reference.name, cells);
         record::append_json_string(reference.subject, cells += ',');
-        append_list_row(list, cells + "," + std::to_string(reference.version) + "," + std::to_string(reference.id));
+        append_list_row(list, concat(cells, ",", reference.version, ",", reference.id));
     }
     return list;
 }
@@ -66,38 +66,29 @@ CatalogKind::Member registry_member(const char* name, std::size_t bytes_max = 25
 
 }  // namespace
 
-CatalogKind schema_kind() {
-    return {.name = schema_kind_name,
-            .plural = "",
-            .noun = "schema",
-            .nouns = "schemas",
-            .members = {registry_member("revision"), registry_member("type"),
-                        registry_member("schema", schemas::text_bytes_max), registry_member("references"),
-                        registry_member("imports"), registry_member("digest")},
-            .count_max = registry_versions_max,
-            .bytes_max = 16 * limits::mib};
-}
-
-CatalogKind subject_kind() {
-    return {.name = subject_kind_name,
-            .plural = "",
-            .noun = "subject",
-            .nouns = "subjects",
-            .members = {registry_member("revision"), registry_member("versions"), registry_member("compatibility"),
-                        registry_member("mode")},
-            .count_max = registry_versions_max,
-            .bytes_max = 16 * limits::mib};
-}
-
-// Bounded by the ids and the partitions that there are.
-CatalogKind stream_schemas_kind() {
-    return {.name = stream_schemas_kind_name,
-            .plural = "",
-            .noun = "stream with schemas",
-            .nouns = "streams with schemas",
-            .members = {registry_member("subject"), registry_member("latest"), registry_member("ids")},
-            .count_max = limits::streams_max,
-            .bytes_max = SIZE_MAX};
+CatalogKinds registry_kinds() {
+    return {{.name = schema_kind_name,
+             .noun = "schema",
+             .nouns = "schemas",
+             .members = {registry_member("revision"), registry_member("type"),
+                         registry_member("schema", schemas::text_bytes_max), registry_member("references"),
+                         registry_member("imports"), registry_member("digest")},
+             .count_max = registry_versions_max,
+             .bytes_max = 16 * limits::mib},
+            {.name = subject_kind_name,
+             .noun = "subject",
+             .nouns = "subjects",
+             .members = {registry_member("revision"), registry_member("versions"), registry_member("compatibility"),
+                         registry_member("mode")},
+             .count_max = registry_versions_max,
+             .bytes_max = 16 * limits::mib},
+            // Bounded by the ids and the partitions that there are.
+            {.name = stream_schemas_kind_name,
+             .noun = "stream with schemas",
+             .nouns = "streams with schemas",
+             .members = {registry_member("subject"), registry_member("latest"), registry_member("ids")},
+             .count_max = limits::streams_max,
+             .bytes_max = SIZE_MAX}};
 }
 
 FindObject find_in(std::shared_ptr<const ObjectMap> objects) {
@@ -143,8 +134,7 @@ Subject Subject::of(const CatalogObject* object) {
 ObjectBody Subject::body() const {
     std::string list;
     for (const SubjectVersion& one : versions) {
-        std::string cells = std::to_string(one.version) + "," + std::to_string(one.id) + "," +
-                            std::to_string(one.created_at_ms) + (one.is_deleted ? ",1" : ",0");
+        std::string cells = concat(one.version, ",", one.id, ",", one.created_at_ms, one.is_deleted ? ",1" : ",0");
         if (!one.owner.empty()) record::append_json_string(one.owner, cells += ',');
         append_list_row(list, cells);
     }
@@ -166,7 +156,7 @@ const SubjectVersion* Subject::latest() const {
 
 Result<StoredSchema> StoredSchema::load(const FindObject& find, std::int32_t id) {
     const auto object = TRY(find({schema_kind_name, std::to_string(id)}));
-    if (object == nullptr) return Error{Errc::not_found, "there is no schema with id " + std::to_string(id)};
+    if (object == nullptr) return make_error(Errc::not_found, "there is no schema with id ", id);
     const ObjectBody& members = object->body;
     return StoredSchema{schemas::parse_type(members[1]).value_or(schemas::Type::avro),
                         std::shared_ptr<const std::string>(object, &members[2]), read_references(members[3]),
@@ -207,9 +197,9 @@ ObjectBody StreamBinding::body() const {
     std::string list;
     for (const Version& version : versions) {
         const int flags = 2 * static_cast<int>(version.mapping) + (version.is_retired ? 1 : 0);
-        std::string cells = std::to_string(version.id) + "," + std::to_string(flags);
+        std::string cells = concat(version.id, ",", flags);
         for (const std::int64_t offset : version.from)
-            cells += "," + std::to_string(offset);
+            cells += concat(",", offset);
         append_list_row(list, cells);
     }
     return {subject, std::to_string(latest), list};
@@ -260,7 +250,7 @@ Result<std::shared_ptr<const record::RegisteredSchemas>> schemas_of_stream(const
 }
 
 std::string subject_of(std::string_view stream, const record::Schema& schema) {
-    return schema.subject.empty() ? std::string(stream) + "-value" : schema.subject;
+    return schema.subject.empty() ? concat(stream, "-value") : schema.subject;
 }
 
 std::string_view stream_of_subject(std::string_view subject) {

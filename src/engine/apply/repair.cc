@@ -2,6 +2,7 @@
 
 #include "apply/applier.h"
 #include "apply/detail/state.h"
+#include "apply/flows/stored_events.h"
 #include "apply/tables.h"
 #include "base/limits.h"
 #include "dedup/index.h"
@@ -34,26 +35,21 @@ Result<std::map<std::int64_t, std::vector<Offsets>>> events_by_bucket(os::Disk& 
         return bucket_of(file.last_append_ms) < job.first_bucket || bucket_of(file.first_append_ms) > job.lost.bucket;
     });
     std::map<std::int64_t, std::vector<Offsets>> events;
-    if (journal.files.empty()) return events;
-    const std::string dir = stream_dir(job.shard_dir, job.stream->id) + "/journal";
-    const auto reader = TRY(log::JournalReader::open(disk, dir, journal, LogIndex(0)));
-    for (;;) {
-        // Without TRY: g++ 12 takes the moved optional for uninitialised.
-        auto next = reader->next();
-        if (!next) return std::move(next).error();
-        const auto& record = next.value();
-        if (!record) return events;
-        const std::int64_t bucket = bucket_of(record->append_time_ms);
-        if (record->kind != log::JournalKind::data || bucket < job.first_bucket || bucket > job.lost.bucket) continue;
+    const auto note = [&](const log::JournalRecord& record) -> Status {
+        const std::int64_t bucket = bucket_of(record.append_time_ms);
+        if (record.kind != log::JournalKind::data || bucket < job.first_bucket || bucket > job.lost.bucket) return {};
         std::vector<Offsets>& partitions = events[bucket];
         partitions.resize(job.partitions.size());
-        for (const log::JournalBatch& batch : record->batches) {
+        for (const log::JournalBatch& batch : record.batches) {
             if (batch.partition < 0 || static_cast<std::size_t>(batch.partition) >= partitions.size()) continue;
             Offsets& offsets = partitions[static_cast<std::size_t>(batch.partition)];
             if (offsets.to == 0) offsets.from = batch.base_offset;
             offsets.to = batch.base_offset + batch.count;
         }
-    }
+        return {};
+    };
+    TRY(JournalWalk(disk, stream_dir(job.shard_dir, job.stream->id), journal).for_each(no_more_records, note));
+    return events;
 }
 
 // Any number of ids to one run, by way of smaller ones.
@@ -71,13 +67,11 @@ class RunMaker {
         return ids_.size() < ids_at_once_ ? Status() : write_part();
     }
     // Null: there was no id. Its filter comes with the next checkpoint, which knows what memory there is.
-    Result<std::shared_ptr<const dedup::Run>> finish() {
+    Result<dedup::RunPtr> finish() {
         if (!ids_.empty()) TRY(write_part());
-        if (parts_.empty()) return std::shared_ptr<const dedup::Run>();
+        if (parts_.empty()) return dedup::RunPtr();
         if (parts_.size() == 1) return parts_[0];
-        dedup::RunState all{bucket_, next_run_++, 0};
-        for (const auto& part : parts_)
-            all.count += part->state().count;
+        const dedup::RunState all = dedup::merged_past_run(dedup::states_of(parts_), next_run_++);
         TRY(dedup::merge_runs(disk_, dedup::run_path(dir_, all.number), parts_));
         for (const auto& part : parts_)
             TRY(disk_.remove(part->path()));
@@ -99,7 +93,7 @@ class RunMaker {
     const std::int64_t bucket_;
     std::uint64_t& next_run_;
     std::vector<dedup::RunEntry> ids_;
-    std::vector<std::shared_ptr<const dedup::Run>> parts_;
+    std::vector<dedup::RunPtr> parts_;
 };
 
 Status read_ids(os::Disk& disk, const RepairJob& job, PartitionNo partition, const Offsets& events, RunMaker& out,
@@ -139,10 +133,9 @@ Status read_ids(os::Disk& disk, const RepairJob& job, PartitionNo partition, con
     return {};
 }
 
-Result<std::vector<std::shared_ptr<const dedup::Run>>> make_again(os::Disk& disk, const RepairJob& job,
-                                                                  std::uint64_t& next_run,
-                                                                  const std::function<bool()>& may_go_on) {
-    std::vector<std::shared_ptr<const dedup::Run>> runs;
+Result<std::vector<dedup::RunPtr>> make_again(os::Disk& disk, const RepairJob& job, std::uint64_t& next_run,
+                                              const std::function<bool()>& may_go_on) {
+    std::vector<dedup::RunPtr> runs;
     TRY(disk.make_dirs(stream_dir(job.shard_dir, job.stream->id) + "/dedup"));
     for (const auto& [bucket, partitions] : TRY(events_by_bucket(disk, job))) {
         RunMaker run(disk, job, bucket, next_run);
@@ -189,29 +182,23 @@ Status Applier::begin_repair() {
             if (!run->is_damaged() || stream->unmendable.contains(lost.number)) continue;
             const record::Stream& def = *stream->def;
             const std::int64_t within_ms = def.schema.dedup_within_ms;
-            RepairJob job;
             // A change of WITHIN may have counted ids to the next bucket, and a checkpoint what had expired to its
             // last.
             const std::int64_t oldest_bucket = lost.bucket - std::int64_t{stream->buckets_behind};
-            job.first_bucket = std::max(oldest_bucket, stream->expired_bucket + 1);
+            const std::int64_t first_bucket = std::max(oldest_bucket, stream->expired_bucket + 1);
             TRY(flush_logs());
-            if (dedup::bucket_of(stream->cut_by_max_ms, within_ms) >= job.first_bucket) {
+            if (dedup::bucket_of(stream->cut_by_max_ms, within_ms) >= first_bucket) {
                 give_up_run(*stream, lost, "MAX, a deletion or compaction has removed events whose ids it may hold");
                 continue;
             }
             // What has expired of it is of use to look-ups alone.
-            if (job.first_bucket > oldest_bucket)
-                forget_past_runs(*stream, job.first_bucket * dedup::bucket_width_ms(within_ms) - 1);
-            for (const auto& partition : stream->partitions)
-                job.partitions.push_back(log::read_bound(partition->state()));
+            if (first_bucket > oldest_bucket)
+                forget_past_runs(*stream, first_bucket * dedup::bucket_width_ms(within_ms) - 1);
             obs::log(obs::Level::warning, "dedup_run_damaged",
                      {{"stream", def.name}, {"file", run->path()}, {"what", "it is rebuilt from the events"}});
-            job.shard_dir = options_.dir;
-            job.stream = stream->def;
-            job.fingerprint_key = options_.fingerprint_key;
-            job.journal = stream->journal->state();
-            job.lost = lost;
-            job.next_run = stream->next_run;
+            RepairJob job{
+                options_.dir, stream->def,  options_.fingerprint_key, stream->read_bounds(), stream->journal->state(),
+                lost,         first_bucket, stream->next_run};
             stream->next_run += repair_numbers;
             repairing_ = true;
             next_repair_us_ = 0;

@@ -19,7 +19,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <string>
 #include <vector>
 
@@ -45,7 +44,7 @@ struct RepairDone {
     std::int64_t within_ms = 0;   // by which the new ones are bucketed
     std::uint64_t first_run = 0;  // runs with lower numbers were there when it began
     Status status;
-    std::vector<std::shared_ptr<const dedup::Run>> runs;  // one a bucket; none where `status` is an error
+    std::vector<dedup::RunPtr> runs;  // one a bucket; none where `status` is an error
 };
 
 // `may_go_on` is asked now and then. Errors: corrupt (the log), not_found (retention took a file meanwhile), disk_full,

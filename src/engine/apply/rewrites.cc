@@ -172,7 +172,8 @@ Result<Applier::Stream*> Applier::Rewrites::stream_to_change(ObjectId id) const 
     const auto found = self_.streams_.find(id);
     if (found == self_.streams_.end()) return Error{Errc::not_found, "the stream was dropped"};
     if (const View* view = Flows::build_that_needs(*found->second))
-        return Error{Errc::building, view->name + " is being built, and needs these events; try again when it is live"};
+        return make_error(Errc::building, view->name,
+                          " is being built, and needs these events; try again when it is live");
     TRY(self_.flush_logs());
     return found->second.get();
 }
@@ -183,7 +184,7 @@ Status Applier::Rewrites::remove(const log::Remove& remove, std::int64_t append_
     std::int64_t end = 0;
     for (const log::OffsetRange& range : remove.offsets) {
         if (partition == nullptr || range.from < end || range.to <= range.from || range.to > partition->end_offset())
-            return Error{Errc::invalid_argument, "these are not ascending offsets of " + stream.def->name};
+            return make_error(Errc::invalid_argument, "these are not ascending offsets of ", stream.def->name);
         end = range.to;
     }
     if (partition == nullptr || end <= partition->start_offset()) return {};
@@ -207,9 +208,9 @@ Status Applier::Rewrites::remove_hidden(ObjectId stream, std::int64_t append_ms)
 Status Applier::Rewrites::compact(const log::Compact& compact, std::int64_t append_ms) {
     Stream& stream = *TRY(stream_to_change(compact.stream));
     if (!stream.def->schema.needs_keys())
-        return Error{Errc::conflict, stream.def->name +
-                                         " keeps every version of a key. To compact it, first ALTER "
-                                         "STREAM ... SET ('cleanup.policy' = 'compact')"};
+        return make_error(Errc::conflict, stream.def->name,
+                          " keeps every version of a key. To compact it, first ALTER "
+                          "STREAM ... SET ('cleanup.policy' = 'compact')");
     const Compaction compaction = compaction_of(stream, append_ms);
     const log::JournalState& journal = stream.journal->state();
     if (compact.partition == log::Compact::all_partitions ||

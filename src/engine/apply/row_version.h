@@ -2,6 +2,8 @@
 // it between the search and the entry that erases it.
 #pragma once
 
+#include "base/concat.h"
+
 #include <cstddef>
 #include <string>
 
@@ -11,11 +13,8 @@ namespace weir::apply {
 inline std::string row_version_sql(std::size_t columns) {
     constexpr std::size_t characters_max = 16'384;
     std::string sql = "hex(_k)";
-    for (std::size_t c = 0; c < columns; ++c) {
-        const std::string name = "c" + std::to_string(c);
-        sql.append(" || (quote(length(").append(name).append(")) || quote(substr(").append(name);
-        sql.append(", 1, ").append(std::to_string(characters_max / columns)).append(")))");
-    }
+    for (std::size_t c = 0; c < columns; ++c)
+        append_all(sql, " || (quote(length(c", c, ")) || quote(substr(c", c, ", 1, ", characters_max / columns, ")))");
     return sql;
 }
 

@@ -5,7 +5,6 @@
 #include "apply/field_sampler.h"
 #include "apply/flows/build.h"
 #include "apply/tables.h"
-#include "base/check.h"
 #include "base/crc32c.h"
 #include "obs/log.h"
 #include "os/thread.h"
@@ -20,11 +19,8 @@ using store::Value;
 
 constexpr unsigned rows_a_turn = 32;  // some 100 us
 
-Value number(std::int64_t v) {
-    return Value::of(v);
-}
-Value number(std::uint64_t v) {
-    return Value::of(static_cast<std::int64_t>(v));
+Value null_unless(bool has_value, std::integral auto integer) {
+    return has_value ? Value::of(static_cast<std::int64_t>(integer)) : Value::null();
 }
 
 bool is_fixed_by_key(const stream::AggregationPlan& plan, std::size_t slot) {
@@ -39,13 +35,10 @@ Status Applier::commit_rows(bool durable) {
     // SQLite may hold this index from before a restart, and not durably: a checkpoint must sync it all the same.
     const bool writes = writes_rows() || ((rewrites_->take_news() || durable) && applied_ == rows_index_);
     if (writes && (unsettled_ || durable || !row_changes_.empty())) {
-        auto written = write_rows();
-        if (!written) {
-            if (in_transaction_) database_->rollback();
-            in_transaction_ = false;
-            return written;
-        }
+        const Status written = write_rows();
+        if (!written && in_transaction_) database_->rollback();
         in_transaction_ = false;
+        TRY(written);
         TRY(database_->commit(durable));
         if (!durable) TRY(add_checksums());
         counters_.row_commits.fetch_add(1, std::memory_order_relaxed);
@@ -67,9 +60,7 @@ Status Applier::commit_rows(bool durable) {
     unsettled_ = false;
     unwritten_bytes_ = 0;
     if (definitions_changed_ && recovered_) publish_definitions();
-    auto answers = std::move(answers_);
-    answers_.clear();
-    for (auto& [index, list] : answers) {
+    for (auto& [index, list] : std::exchange(answers_, {})) {
         for (auto& [done, status] : list)
             done(index, std::move(status));
     }
@@ -90,12 +81,20 @@ Status Applier::add_checksums() {
     return {};
 }
 
+void Applier::write_later(RowWrite change) {
+    if (change && writes_rows()) row_changes_.push_back(std::move(change));
+}
+
+void Applier::exec_later(std::string sql) {
+    write_later([text = std::move(sql)](store::Database& database) { return database.exec(text); });
+}
+
 // Opens the transaction, definitions first: what follows may need their tables.
 Status Applier::begin_rows() {
     if (!in_transaction_) TRY(database_->begin());
     in_transaction_ = true;
     for (const auto& change : row_changes_)
-        TRY(change());
+        TRY(change(*database_));
     row_changes_.clear();
     return {};
 }
@@ -113,10 +112,7 @@ Status Applier::write_rows() {
     for (auto& [id, view] : views_) {
         if (view->touched) TRY(write_view_rows(*view));
     }
-    put_applied_->bind(1, number(applied_.value));
-    put_applied_->bind(2, number(last_append_ms_ == INT64_MIN ? std::int64_t{0} : last_append_ms_));
-    TRY(put_applied_->step());
-    return {};
+    return put_applied_->run(applied_.value, last_append_ms_ == INT64_MIN ? 0 : last_append_ms_);
 }
 
 // Late rows into the open transaction. They are seen with the row commit that closes it, like everything else.
@@ -128,13 +124,8 @@ Status Applier::spill_late() {
             view.put_late = TRY(database_->prepare("INSERT OR REPLACE INTO " + store::quote_name(late_table(view.id)) +
                                                    " VALUES (?1, ?2, ?3, ?4, ?5)"));
         }
-        view.put_late->bind(1, number(std::int64_t{row.partition}));
-        view.put_late->bind(2, number(row.offset));
-        view.put_late->bind(3, number(row.window_start_ms));
-        view.put_late->bind(4, number(row.event_time_ms));
-        view.put_late->bind(5,
-                            record::is_utf8(row.raw) ? Value::of(std::string_view(row.raw)) : Value::of_blob(row.raw));
-        TRY(view.put_late->step());
+        TRY(view.put_late->run(row.partition, row.offset, row.window_start_ms, row.event_time_ms,
+                               record::is_utf8(row.raw) ? Value::of(row.raw) : Value::of_blob(row.raw)));
     }
     late_.clear();
     late_bytes_ = 0;
@@ -146,61 +137,21 @@ Status Applier::write_stream_rows(Stream& stream) {
     for (const auto p : stream.touched_partitions) {
         auto& log = stream.partition(p);
         const log::ReadBound bound = log::read_bound(log.state());
-        put_ends_->bind(1, number(id));
-        put_ends_->bind(2, number(std::int64_t{p}));
-        put_ends_->bind(3, number(log.start_offset()));
-        put_ends_->bind(4, number(log.end_offset()));
-        put_ends_->bind(5, number(log.state().segments.empty() ? std::int64_t{0} : bound.last_segment));
-        put_ends_->bind(6, number(bound.last_bytes));
-        put_ends_->bind(7, number(log.bytes()));
-        TRY(put_ends_->step());
+        TRY(put_ends_->run(id, p, log.start_offset(), log.end_offset(),
+                           log.state().segments.empty() ? 0 : bound.last_segment, bound.last_bytes, log.bytes()));
         const log::RewriteState& rewrites = log.rewrites();
         if (rewrites.sealed_below == 0) continue;
-        int column = 0;
-        for (const Value& value :
-             {number(id), number(std::int64_t{p}), number(rewrites.sealed_below), number(log.state().removed()),
-              number(std::uint64_t{rewrites.waiting.size()}), number(rewrites.compacted_below),
-              number(rewrites.expired.offset), number(rewrites.expired.index.value)})
-            put_rewrites_->bind(++column, value);
-        TRY(put_rewrites_->step());
+        TRY(put_rewrites_->run(id, p, rewrites.sealed_below, log.state().removed(), rewrites.waiting.size(),
+                               rewrites.compacted_below, rewrites.expired.offset, rewrites.expired.index.value));
     }
     stream.touched_partitions.clear();
-    const std::string journal = stream.journal->state().encode();
-    put_journal_->bind(1, number(id));
-    put_journal_->bind(2, Value::of_blob(journal));
-    TRY(put_journal_->step());
-    put_counters_->bind(1, number(id));
-    put_counters_->bind(2, number(stream.counters.stored));
-    put_counters_->bind(3, number(stream.counters.duplicate));
-    put_counters_->bind(4, number(stream.counters.dead_lettered));
-    put_counters_->bind(5, number(stream.counters.refused));
-    TRY(put_counters_->step());
-    if (stream.arrivals.first_ms != INT64_MIN) {
-        put_last_event_->bind(1, number(id));
-        put_last_event_->bind(2, number(std::ranges::max(stream.arrivals.last_ms)));
-        TRY(put_last_event_->step());
-    }
-    if (stream.counters.bad_times > 0) {
-        put_bad_times_->bind(1, number(id));
-        put_bad_times_->bind(2, number(stream.counters.bad_times));
-        TRY(put_bad_times_->step());
-    }
+    TRY(put_journal_->run(id, Value::of_blob(stream.journal->state().encode())));
+    const StreamCounters& counters = stream.counters;
+    TRY(put_counters_->run(id, counters.stored, counters.duplicate, counters.dead_lettered, counters.refused));
+    if (stream.arrivals.first_ms != INT64_MIN) TRY(put_last_event_->run(id, std::ranges::max(stream.arrivals.last_ms)));
+    if (counters.bad_times > 0) TRY(put_bad_times_->run(id, counters.bad_times));
     stream.touched = false;
     return {};
-}
-
-Status Applier::write_windows(View& view) {
-    return view.op->take_changed_windows([&](std::int64_t start_ms, std::uint64_t groups) -> Status {
-        store::Statement& statement = groups > 0 ? *put_window_ : *delete_window_;
-        statement.bind(1, number(view.id.packed()));
-        statement.bind(2, number(start_ms));
-        if (groups > 0) {
-            statement.bind(3, number(view.plan.aggregation.windows.end_ms(start_ms)));
-            statement.bind(4, number(groups));
-        }
-        TRY(statement.step());
-        return {};
-    });
 }
 
 // By KEEP, once nothing of them is due any more. After a restart it may say again what the table has done.
@@ -211,11 +162,8 @@ Status Applier::remove_old_rows(View& view) {
     const bool watched = changes_.wants(view.id);
     const std::string old_rows = " FROM " + store::quote_name(view_table(view.id)) + " WHERE _k < ?1";
     const std::string key = stream::row_key_from(before_ms);
-    const auto note_last = TRY(database_->prepare("INSERT OR REPLACE INTO _removed_rows SELECT ?2, _k" + old_rows +
-                                                  " ORDER BY _k DESC LIMIT 1"));
-    note_last->bind(1, Value::of_blob(key));
-    note_last->bind(2, number(view.id.packed()));
-    TRY(note_last->step());
+    TRY(database_->run("INSERT OR REPLACE INTO _removed_rows SELECT ?2, _k" + old_rows + " ORDER BY _k DESC LIMIT 1",
+                       Value::of_blob(key), view.id.packed()));
     const auto remove = TRY(database_->prepare("DELETE" + old_rows + (watched ? " RETURNING _k" : "")));
     remove->bind(1, Value::of_blob(key));
     while (TRY(remove->step()))
@@ -224,24 +172,21 @@ Status Applier::remove_old_rows(View& view) {
 }
 
 Status Applier::prepare_row_statements(View& view) {
-    if (!view.put_row) {
-        std::string names = "_k", values = "?1", updates;
-        for (std::size_t i = 0; i < view.plan.columns.size(); i++) {
-            const std::string column = "c" + std::to_string(i);
-            names += ", " + column;
-            values += ", ?" + std::to_string(i + 2);
-            // What a row is grouped by is in _k. Were it set again, SQLite would also write the index by key again.
-            if (is_fixed_by_key(view.plan.aggregation, view.plan.columns[i].slot)) continue;
-            updates += (updates.empty() ? "" : ", ") + column + " = excluded." + column;
-        }
-        const std::string on_conflict = updates.empty() ? "NOTHING" : "UPDATE SET " + updates;
-        view.put_row = TRY(database_->prepare("INSERT INTO " + store::quote_name(view_table(view.id)) + "(" + names +
-                                              ") VALUES (" + values + ") ON CONFLICT DO " + on_conflict));
+    if (view.delete_row) return {};
+    std::string names = "_k", values = "?1", updates;
+    for (std::size_t i = 0; i < view.plan.columns.size(); i++) {
+        const std::string column = concat("c", i);
+        names += ", " + column;
+        values += concat(", ?", i + 2);
+        // What a row is grouped by is in _k. Were it set again, SQLite would also write the index by key again.
+        if (is_fixed_by_key(view.plan.aggregation, view.plan.columns[i].slot)) continue;
+        updates += concat(updates.empty() ? "" : ", ", column, " = excluded.", column);
     }
-    if (!view.delete_row) {
-        view.delete_row =
-            TRY(database_->prepare("DELETE FROM " + store::quote_name(view_table(view.id)) + " WHERE _k = ?1"));
-    }
+    const std::string on_conflict = updates.empty() ? "NOTHING" : "UPDATE SET " + updates;
+    view.put_row = TRY(database_->prepare(concat("INSERT INTO ", store::quote_name(view_table(view.id)), "(", names,
+                                                 ") VALUES (", values, ") ON CONFLICT DO ", on_conflict)));
+    view.delete_row =
+        TRY(database_->prepare("DELETE FROM " + store::quote_name(view_table(view.id)) + " WHERE _k = ?1"));
     return {};
 }
 
@@ -279,24 +224,19 @@ Status Applier::write_dirty_rows(View& view) {
 // Of all flows but views without a join.
 Status Applier::write_flow_counts(View& view) {
     const FlowCounts& counts = view.history.counts;
-    put_unmatched_->bind(1, number(view.id.packed()));
-    put_unmatched_->bind(2, number(counts.unmatched));
-    TRY(put_unmatched_->step());
-    if (view.output == nullptr && !view.rows) return {};
-    put_view_->bind(1, number(view.id.packed()));
-    put_view_->bind(2,
-                    view.rows ? Value::null() : number(view.table ? view.table->rows() : view.output->counters.stored));
-    put_view_->bind(3, number(counts.seen));
-    put_view_->bind(4, number(counts.filtered));
+    TRY(put_unmatched_->run(view.id.packed(), counts.unmatched));
+    if (view.rows)
+        return put_view_->run(view.id.packed(), Value::null(), counts.seen, counts.filtered,
+                              counts.seen - counts.filtered, 0, view.rows->state().items());
+    if (view.output == nullptr) return {};
     const std::uint64_t late = view.waiting ? view.waiting->counts().late : 0;
-    put_view_->bind(5, number(counts.seen - counts.filtered - late));
-    put_view_->bind(6, number(late));
-    put_view_->bind(7, number(view.rows ? view.rows->state().items() : view.waiting ? view.waiting->waiting() : 0));
-    TRY(put_view_->step());
-    return {};
+    return put_view_->run(view.id.packed(), view.table ? view.table->rows() : view.output->counters.stored, counts.seen,
+                          counts.filtered, counts.seen - counts.filtered - late, late,
+                          view.waiting ? view.waiting->waiting() : 0);
 }
 
 Status Applier::write_view_rows(View& view) {
+    const std::uint64_t id = view.id.packed();
     view.touched = false;
     if ((view.op && view.op->has_dirty_rows()) || (view.table && view.table->has_dirty_rows()))
         TRY(write_dirty_rows(view));
@@ -307,37 +247,26 @@ Status Applier::write_view_rows(View& view) {
         const auto& partitions = marks.partitions();
         for (std::size_t p = 0; p < partitions.size(); p++) {
             const auto partition = static_cast<PartitionNo>(p);
-            put_watermark_->bind(1, number(view.id.packed()));
-            put_watermark_->bind(2, number(i * right_partitions_from + p));
             const std::int64_t watermark_ms = marks.watermark_ms(partition);
-            put_watermark_->bind(3, watermark_ms == INT64_MIN ? Value::null() : number(watermark_ms));
-            put_watermark_->bind(4, partitions[p].any ? number(partitions[p].max_event_time_ms) : Value::null());
-            put_watermark_->bind(5, number(idle_from_ms(input.arrivals, partition, input.def->schema.idle_after_ms)));
-            TRY(put_watermark_->step());
+            TRY(put_watermark_->run(id, i * right_partitions_from + p,
+                                    null_unless(watermark_ms != INT64_MIN, watermark_ms),
+                                    null_unless(partitions[p].any, partitions[p].max_event_time_ms),
+                                    idle_from_ms(input.arrivals, partition, input.def->schema.idle_after_ms)));
         }
     }
     if (view.op) {
         TRY(remove_old_rows(view));
         const auto counts = view.op->counts();
-        put_view_->bind(1, number(view.id.packed()));
-        put_view_->bind(2, view.plan.row_per_group ? number(view.op->groups_created()) : Value::null());
-        put_view_->bind(3, number(counts.seen));
-        put_view_->bind(4, number(counts.filtered));
-        put_view_->bind(5, number(counts.windowed));
-        put_view_->bind(6, number(counts.late));
-        put_view_->bind(7, number(view.op->open_groups()));
-        TRY(put_view_->step());
-        TRY(write_windows(view));
+        TRY(put_view_->run(id, null_unless(view.plan.row_per_group, view.op->groups_created()), counts.seen,
+                           counts.filtered, counts.windowed, counts.late, view.op->open_groups()));
+        TRY(view.op->take_changed_windows([&](std::int64_t start_ms, std::uint64_t groups) {
+            if (groups == 0) return delete_window_->run(id, start_ms);
+            return put_window_->run(id, start_ms, view.plan.aggregation.windows.end_ms(start_ms), groups);
+        }));
     }
-    if (view.state_changed) {
-        view.state_changed = false;
-        auto update = TRY(database_->prepare("UPDATE _objects SET state = ?2, progress = ?3 WHERE id = ?1"));
-        update->bind(1, number(view.id.packed()));
-        update->bind(2, Value::of(std::string_view(view.state)));
-        update->bind(3, Value::of(view.build ? view.build->progress() : 1.0));
-        TRY(update->step());
-    }
-    return {};
+    if (!std::exchange(view.state_changed, false)) return {};
+    return database_->run("UPDATE _objects SET state = ?2, progress = ?3 WHERE id = ?1", id, view.state,
+                          view.build ? view.build->progress() : 1.0);
 }
 
 Result<std::string> Applier::digest() {
@@ -349,8 +278,8 @@ Result<std::string> Applier::digest() {
         while (TRY(rows->step())) {
             for (int c = 0; c < rows->columns(); c++) {
                 const auto value = rows->column(c);
-                all += std::to_string(static_cast<int>(value.type)) + ":" + std::to_string(value.integer) + ":" +
-                       std::to_string(value.real) + ":" + std::string(value.text) + "|";
+                all += concat(static_cast<int>(value.type), ":", value.integer, ":", std::to_string(value.real), ":",
+                              value.text, "|");
             }
             all += "\n";
         }
@@ -370,11 +299,11 @@ Result<std::string> Applier::digest() {
     TRY(add_table("SELECT * FROM _catalog_objects ORDER BY kind, name"));
     for (const char* table : {"_groups", "_group_members", "_group_owners", "_group_offsets", "_transactions",
                               "_transaction_offsets", "_staged"})
-        TRY(add_table(std::string("SELECT * FROM ") + table + " ORDER BY 1, 2, 3"));
+        TRY(add_table(concat("SELECT * FROM ", table, " ORDER BY 1, 2, 3")));
     TRY(add_table("SELECT * FROM _resent ORDER BY stream, id"));
     TRY(add_table("SELECT * FROM _changes ORDER BY stream, number"));
     for (const char* table : {"_audit", "_usage", "_activity_writers"})
-        TRY(add_table(std::string("SELECT * FROM ") + table + " ORDER BY 1, 2"));
+        TRY(add_table(concat("SELECT * FROM ", table, " ORDER BY 1, 2")));
     TRY(add_table("SELECT * FROM _view_windows ORDER BY view"));
     const std::string live = " WHERE view IN (SELECT id FROM _objects WHERE state <> 'building') ";
     TRY(add_table("SELECT * FROM _views" + live + "ORDER BY view"));
@@ -389,7 +318,7 @@ Result<std::string> Applier::digest() {
             std::uint32_t crc = 0;
             while (const auto batch = TRY(batches->next()))
                 crc = crc32c(crc, *batch);
-            all += "segments of " + view->name + ": " + std::to_string(crc) + "\n";
+            all += concat("segments of ", view->name, ": ", crc, "\n");
         }
         if (view->stateful())
             TRY(add_table("SELECT * FROM " + store::quote_name(late_table(id)) + " ORDER BY 1, 2, 3"));

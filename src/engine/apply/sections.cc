@@ -64,13 +64,10 @@ class Applier::Sections {
         for (const record::Fingerprint& key : answers.fingerprints) {
             const DeadLetterId letter = letter_of(key);
             const Stream* stream = find_stream(letter.stream);
-            if (stream == nullptr || !self_.writes_rows()) continue;
+            if (stream == nullptr) continue;
             if (letter.id < stream->dead->start_offset() || letter.id >= stream->dead->end_offset()) continue;
-            self_.row_changes_.emplace_back([&applier = self_, letter, time_ms = append_ms_]() -> Status {
-                return applier.database_->exec("INSERT OR IGNORE INTO _resent VALUES (" +
-                                               std::to_string(letter.stream.packed()) + ", " +
-                                               std::to_string(letter.id) + ", " + std::to_string(time_ms) + ")");
-            });
+            self_.exec_later(concat("INSERT OR IGNORE INTO _resent VALUES (", letter.stream.packed(), ", ", letter.id,
+                                    ", ", append_ms_, ")"));
         }
     }
 
@@ -92,7 +89,7 @@ class Applier::Sections {
 
     Status operator()(const log::CatalogDrop& drop) {
         self_.drop_catalog(drop.id);
-        write_later(self_.consumer_groups_.forget_stream(drop.id));
+        self_.write_later(self_.consumer_groups_.forget_stream(drop.id));
         return answer({});
     }
 
@@ -111,7 +108,7 @@ class Applier::Sections {
     Status operator()(const log::DropView& drop) {
         const View* view = find_view(drop.id);
         if (view != nullptr && view->output != nullptr)
-            return answer(Error{Errc::conflict, view->name + " is not a view"});
+            return answer(make_error(Errc::conflict, view->name, " is not a view"));
         if (view != nullptr && !view->readers.empty()) return answer(check_unread(*view, false));
         if (view != nullptr) self_.record_change(view->stream, view->name, drop.author);
         return answer(self_.drop_view(drop.id));
@@ -143,7 +140,7 @@ class Applier::Sections {
         // A build writes its own stream's journal, at earlier indexes.
         if (Stream* stream = find_stream(tick.stream); stream != nullptr && !(stream->flow && stream->flow->build)) {
             add_record(stream, log::JournalKind::tick);
-            TRY(self_.apply_tick(*stream, append_ms_));
+            self_.apply_tick(*stream, append_ms_);
         }
         return answer({});
     }
@@ -204,15 +201,15 @@ class Applier::Sections {
 
     Status operator()(const log::Transaction& transaction) {
         using State = log::Transaction::State;
-        return change_groups(transaction.term, [&]() -> Result<GroupStore::RowChange> {
+        return change_groups(transaction.term, [&]() -> Result<RowWrite> {
             GroupStore& groups = self_.consumer_groups_;
             // A commit cannot be refused, so the limits of groups are checked while the transaction is open.
             for (const log::GroupCommit& commit : transaction.commits) {
                 if (transaction.state == State::open) TRY(groups.check_room_for(commit));
                 if (transaction.state == State::committed && !commit.offsets.empty())
-                    write_later(groups.put_offsets(without_dropped(commit), append_ms_));
+                    self_.write_later(groups.put_offsets(without_dropped(commit), append_ms_));
             }
-            return GroupStore::RowChange([transaction, at_ms = append_ms_](store::Database& database) {
+            return RowWrite([transaction, at_ms = append_ms_](store::Database& database) {
                 return write_transaction(database, transaction, at_ms);
             });
         });
@@ -229,7 +226,7 @@ class Applier::Sections {
     }
 
     Status operator()(const log::ActivityRows& rows) {
-        write_later(
+        self_.write_later(
             [rows, at_ms = append_ms_](store::Database& database) { return write_activity(database, rows, at_ms); });
         return answer({});
     }
@@ -284,31 +281,20 @@ class Applier::Sections {
     Status answer_or_stop(Status status) {
         return !status && status.error().code == Errc::corrupt ? std::move(status) : answer(std::move(status));
     }
-    Status change_objects(Result<ObjectStore::RowChange> change) {
-        return answer_or_stop(self_.change_objects(std::move(change)));
-    }
+    Status change_objects(Result<RowWrite> change) { return answer_or_stop(self_.change_objects(std::move(change))); }
 
-    Status change_groups(Term decided_in, const std::function<Result<GroupStore::RowChange>()>& make) {
+    Status change_groups(Term decided_in, const std::function<Result<RowWrite>()>& make) {
         if (decided_in != Term() && decided_in != self_.applied_term_)
             return answer(Error{Errc::cancelled, "another node coordinates the group now"});
-        Result<GroupStore::RowChange> change = make();
+        Result<RowWrite> change = make();
         if (!change) return answer(change.error());
-        write_later(std::move(change).value());
+        self_.write_later(std::move(change).value());
         return answer({});
     }
 
-    void write_later(ObjectStore::RowChange change) {
-        if (!change || !self_.writes_rows()) return;
-        self_.row_changes_.emplace_back(
-            [&database = *self_.database_, write = std::move(change)] { return write(database); });
-    }
-
     log::JournalRecord& add_record(Stream* stream, log::JournalKind kind) {
-        log::JournalRecord& record = journal_.emplace_back(stream->def->id, log::JournalRecord()).second;
-        record.index = self_.applied_;
-        record.append_time_ms = append_ms_;
-        record.kind = kind;
-        return record;
+        return journal_.emplace_back(stream->def->id, log::JournalRecord{self_.applied_, append_ms_, 0, kind, {}})
+            .second;
     }
 
     Stream* find_stream(ObjectId id) const {

@@ -3,15 +3,12 @@
 #include "apply/checkpoint.h"
 #include "apply/tables.h"
 #include "base/limits.h"
-#include "base/wire.h"
 #include "log/blank.h"
 #include "log/segment_file.h"
 #include "record/batch.h"
 #include "stream/state_store.h"
 
 #include <algorithm>
-#include <cstring>
-#include <utility>
 
 namespace weir::apply {
 namespace {
@@ -25,8 +22,7 @@ void add_stored_files(ObjectId id, const StreamRecord& stream, std::vector<Store
         return files.emplace_back(StoredFile{kind, path.substr(1), id, stream.name, bytes});
     };
     for (PartitionNo number = dead_letter_partition; number < std::ssize(stream.partitions); ++number) {
-        const log::PartitionState& state =
-            number == dead_letter_partition ? stream.dead : stream.partitions[static_cast<std::size_t>(number)];
+        const log::PartitionState& state = stream.partition(number);
         for (std::size_t i = 0; i < state.segments.size(); ++i) {
             const log::SegmentState& segment = state.segments[i];
             const std::string dir = partition_dir("", id, number);
@@ -87,19 +83,12 @@ Result<std::vector<StoredFile>> list_stored_files(const std::string& state_dir) 
 
 Result<std::vector<StoredFile>> list_stored_files(stream::StateStore& state) {
     std::vector<StoredFile> files;
-    Status decoded;
-    TRY(state.scan("", [&](std::string_view key, std::string_view value) {
-        beu64 packed;
-        if (key.size() != 1 + sizeof packed || key[0] != 's') return true;
-        std::memcpy(&packed, key.data() + 1, sizeof packed);
-        const Result<StreamRecord> stream = StreamRecord::decode(value);
-        if (stream)
-            add_stored_files(ObjectId::from_packed(packed), stream.value(), files);
-        else
-            decoded = stream.error();
-        return stream.has_value();
+    TRY(scan_state(state, "", [&](std::string_view key, std::string_view value) -> Status {
+        if (!key.starts_with('s')) return {};
+        if (const Result<ObjectId> id = id_of_key(key))
+            add_stored_files(id.value(), TRY(StreamRecord::decode(value)), files);
+        return {};
     }));
-    TRY(std::move(decoded));
     return files;
 }
 
@@ -117,7 +106,8 @@ Status check_copied_file(os::Disk& disk, const std::string& dir, const StoredFil
     Status checked = check_stored_file(disk, dir, file);
     if (checked || checked.error().code != Errc::not_found) return checked;
     // Missing ids are rebuilt from the events.
-    return file.kind == StoredFile::Kind::run ? Status() : Error{Errc::corrupt, dir + '/' + file.path + " is missing"};
+    return file.kind == StoredFile::Kind::run ? Status()
+                                              : make_error(Errc::corrupt, dir, '/', file.path, " is missing");
 }
 
 UnreadableOffsets find_unreadable(os::Disk& disk, const std::string& shard_dir, const StoredFile& segment) {
@@ -157,7 +147,7 @@ Result<std::int64_t> blank_segment(os::Disk& disk, const std::string& shard_dir,
     TRY(out->sync());
     if (segment.is_sealed) TRY(disk.rename(scratch_path, path));
     TRY(disk.sync_dir(damaged.dir));
-    (void)disk.remove(path + std::string(log::compressed_suffix));
+    (void)disk.remove(concat(path, log::compressed_suffix));
     return lost;
 }
 

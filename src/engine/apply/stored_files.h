@@ -47,9 +47,7 @@ Status check_stored_file(os::Disk& disk, const std::string& shard_dir, const Sto
 Status check_copied_file(os::Disk& disk, const std::string& dir, const StoredFile& file);
 
 // Of a damaged segment: the offsets from `from` up to, not including, `to` cover all that cannot be read.
-struct UnreadableOffsets {
-    std::int64_t from = 0, to = 0;
-};
+using UnreadableOffsets = log::OffsetRange;
 UnreadableOffsets find_unreadable(os::Disk& disk, const std::string& shard_dir, const StoredFile& segment);
 // See log/blank.h. `files`: at least the journal of its stream. `scratch_path`: on the same file system.
 Result<std::int64_t> blank_segment(os::Disk& disk, const std::string& shard_dir, const StoredFile& segment,

@@ -41,10 +41,10 @@ std::string column_for(const record::Schema& present, const schemas::Field& fiel
     std::string name = field.name;
     if (const int same = present.column(name); same >= 0) {
         if (!reads_field(present.columns[static_cast<std::size_t>(same)])) return "";
-        name += "_v" + std::to_string(version);
+        name += concat("_v", version);
     }
-    return sql::quoted_if_needed(name) + " " + type + " FROM " +
-           sql::quote_string("$" + schemas::member_step(field.name));
+    return concat(sql::quoted_if_needed(name), " ", type, " FROM ",
+                  sql::quote_string("$" + schemas::member_step(field.name)));
 }
 
 // Gives `topic` a column for each new field, and appends the clauses that did it to `clauses`.
@@ -80,7 +80,7 @@ Status Applier::put_in_registry(const log::ObjectPut& put, std::int64_t append_m
     const ObjectName name{put.kind, put.name};
     const auto present = TRY(find_in(objects_.snapshot())(name));
     if (put.body.empty() || put.body[0] != (present ? present->body[0] : ""))
-        return Error{Errc::conflict, "the " + put.kind + " was changed concurrently; send the request again"};
+        return make_error(Errc::conflict, "the ", put.kind, " was changed concurrently; send the request again");
     log::ObjectPut next = put;
     next.body[0] = std::to_string(applied_.value);
     const bool is_empty =
@@ -154,15 +154,15 @@ Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
     if (!clauses.empty()) {
         log::DefineStream wider = define;
         wider.statement = sql::definition(std::move(next));
-        wider.author.text = cut_utf8(
-            "ALTER STREAM " + sql::quoted_if_needed(def->name) + clauses + " -- fields of subject " + binding.subject,
-            log::Author::text_bytes_max);
+        wider.author.text = cut_utf8(concat("ALTER STREAM ", sql::quoted_if_needed(def->name), clauses,
+                                            " -- fields of subject ", binding.subject),
+                                     log::Author::text_bytes_max);
         // A new column can make a name in a join ambiguous. The stream must get its versions all the same.
         Status widened = alter_stream(stream, wider);
         if (widened || stream.def != def) return widened;
-        define.author.text =
-            cut_utf8("-- the new fields of subject " + binding.subject + " got no columns: " + widened.error().detail,
-                     log::Author::text_bytes_max);
+        define.author.text = cut_utf8(
+            concat("-- the new fields of subject ", binding.subject, " got no columns: ", widened.error().detail),
+            log::Author::text_bytes_max);
     }
     return alter_stream(stream, define);
 }

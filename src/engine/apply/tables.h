@@ -82,14 +82,16 @@ inline std::string keys_table(ObjectId id) {
 }
 // What DELETE takes for the key of a late row.
 inline std::string late_key_sql(bool is_of_view) {
-    return std::string("partition || ' ' || \"offset\" || ' ' || ") + (is_of_view ? "window_start" : "input");
+    return concat("partition || ' ' || \"offset\" || ' ' || ", is_of_view ? "window_start" : "input");
 }
 
-// The late events of a join of two streams. `input`: 0 for the left stream, 1 for the right one.
-inline std::string join_late_ddl(ObjectId id) {
-    return "CREATE TABLE IF NOT EXISTS \"" + late_table(id) +
-           "\"(partition INTEGER NOT NULL, \"offset\" INTEGER NOT NULL, input INTEGER NOT NULL, "
-           "event_time TIMESTAMP NOT NULL, raw TEXT, PRIMARY KEY (partition, \"offset\", input)) WITHOUT ROWID";
+// A join of two streams has `input` where a view has `window_start`: 0 for the left stream, 1 for the right one.
+inline std::string late_table_ddl(ObjectId id, bool is_of_view) {
+    return concat("CREATE TABLE IF NOT EXISTS \"", late_table(id),
+                  "\"(partition INTEGER NOT NULL, \"offset\" INTEGER NOT NULL, ",
+                  is_of_view ? "window_start TIMESTAMP" : "input INTEGER",
+                  " NOT NULL, event_time TIMESTAMP NOT NULL, raw TEXT, PRIMARY KEY (partition, \"offset\", ",
+                  is_of_view ? "window_start" : "input", ")) WITHOUT ROWID");
 }
 
 // What _objects calls a view that CREATE OR REPLACE is building, while the old view has the name.
@@ -103,7 +105,7 @@ constexpr std::string_view changes_suffix = " (changes)";
 // is the key, and _is_state is 1 where there is state but no row.
 constexpr std::string_view keys_suffix = " (keys)";
 
-// The catalog objects that record the last DELETE statements (kinds/deletion.cc).
+// The catalog objects that record the last DELETE statements (purge.cc).
 constexpr const char* deletion_kind_name = "deletion";
 
 // The shard's answers (log::answers_stream), made by the first entry that brings one. WITHIN and RETAIN as there.
@@ -113,11 +115,11 @@ constexpr const char* answers_statement =
 // Where not every group has a row at once (HAVING, EMIT FINAL, EVERY), the view's table counts its rows itself.
 inline std::string row_count_triggers(ObjectId id) {
     const std::string count = "UPDATE _views SET row_count = row_count ";
-    const std::string where = " WHERE view = " + std::to_string(id.packed()) + "; END; ";
-    return "INSERT OR IGNORE INTO _views VALUES (" + std::to_string(id.packed()) + ", 0, 0, 0, 0, 0, 0); " +
-           "CREATE TRIGGER IF NOT EXISTS \"" + view_table(id) + "_put\" AFTER INSERT ON \"" + view_table(id) +
-           "\" BEGIN " + count + "+ 1" + where + "CREATE TRIGGER IF NOT EXISTS \"" + view_table(id) +
-           "_gone\" AFTER DELETE ON \"" + view_table(id) + "\" BEGIN " + count + "- 1" + where;
+    const std::string where = concat(" WHERE view = ", id.packed(), "; END; ");
+    return concat("INSERT OR IGNORE INTO _views VALUES (", id.packed(), ", 0, 0, 0, 0, 0, 0); ",
+                  "CREATE TRIGGER IF NOT EXISTS \"", view_table(id), "_put\" AFTER INSERT ON \"", view_table(id),
+                  "\" BEGIN ", count, "+ 1", where, "CREATE TRIGGER IF NOT EXISTS \"", view_table(id),
+                  "_gone\" AFTER DELETE ON \"", view_table(id), "\" BEGIN ", count, "- 1", where);
 }
 
 // Folders of a stream below the shard's: streams/<id>/p<partition>, streams/<id>/dead, streams/<id>/journal, .../dedup.
@@ -125,7 +127,7 @@ inline std::string stream_dir(const std::string& shard_dir, ObjectId id) {
     return shard_dir + "/streams/" + id.file_text();
 }
 inline std::string partition_dir(const std::string& shard_dir, ObjectId id, PartitionNo p) {
-    return stream_dir(shard_dir, id) + (p == dead_letter_partition ? "/dead" : "/p" + std::to_string(p));
+    return stream_dir(shard_dir, id) + (p == dead_letter_partition ? "/dead" : concat("/p", p));
 }
 
 // Column files (query/scan/column_file.h).
@@ -133,7 +135,7 @@ inline std::string columns_dir(const std::string& shard_dir) {
     return shard_dir + "/columns";
 }
 inline std::string columns_dir(const std::string& shard_dir, ObjectId stream, PartitionNo partition) {
-    return columns_dir(shard_dir) + "/" + stream.file_text() + "/p" + std::to_string(partition);
+    return concat(columns_dir(shard_dir), "/", stream.file_text(), "/p", partition);
 }
 
 // A dead letter is a record of partition -1: value = the bytes as sent, timestamp = when received, headers:

@@ -1,7 +1,7 @@
 #include "apply/tables_check.h"
 
 #include "apply/detail/ticks.h"
-#include "apply/flows/join_deriver.h"
+#include "apply/flows/deriver.h"
 #include "apply/object_store.h"
 #include "apply/recompute.h"
 #include "apply/tables.h"
@@ -11,9 +11,8 @@
 
 #include <algorithm>
 #include <array>
+#include <concepts>
 #include <cstdio>
-#include <memory>
-#include <optional>
 #include <utility>
 #include <variant>
 
@@ -28,23 +27,17 @@ using Fields = std::vector<std::string>;
 constexpr const char* any_value = "*";
 constexpr std::size_t field_shown_bytes_max = 60;
 
-std::string field(std::int64_t value) {
-    return std::to_string(value);
-}
-std::string field(std::uint64_t value) {
+std::string field(std::integral auto value) {
     return std::to_string(static_cast<std::int64_t>(value));
 }
 std::string field(std::string_view text) {
-    return "'" + std::string(text);
+    return concat("'", text);
 }
 std::string field(ObjectId id) {
     return field(id.packed());
 }
-std::string time_field(std::int64_t ms) {
-    return ms == INT64_MIN ? "NULL" : field(ms);
-}
 std::string blob_field(std::string_view bytes) {
-    return "x'" + std::string(bytes);
+    return concat("x'", bytes);
 }
 
 std::string field(const store::Value& value) {
@@ -66,8 +59,12 @@ std::string field(const store::Value& value) {
     return "";
 }
 
+Fields fields_of(const auto&... values) {
+    return {field(values)...};
+}
+
 std::string told_field(const std::string& field) {
-    if (field.starts_with("x'")) return std::to_string(field.size() - 2) + " bytes";
+    if (field.starts_with("x'")) return concat(field.size() - 2, " bytes");
     if (field.starts_with("'")) return field.substr(0, field_shown_bytes_max) + "'";
     return field;
 }
@@ -76,7 +73,7 @@ struct WantedTable {
     const char* name;
     Fields columns;        // those that identify a row first
     std::size_t keys = 1;  // of them
-    std::map<Fields, Fields> rows;
+    std::map<Fields, Fields> rows = {};
 };
 
 class Comparison {
@@ -100,69 +97,50 @@ class Comparison {
   private:
     WantedTable applied() const {
         const std::int64_t append_ms = records_.applied.append_time_ms;
-        return {"_applied",
-                {"one", "idx", "append_time"},
-                1,
-                {{{"1"},
-                  {field(records_.applied.index.value), field(append_ms == INT64_MIN ? std::int64_t{0} : append_ms)}}}};
+        WantedTable table{"_applied", {"one", "idx", "append_time"}};
+        table.rows[fields_of(1)] = fields_of(records_.applied.index.value, append_ms == INT64_MIN ? 0 : append_ms);
+        return table;
     }
     WantedTable objects() const {
         WantedTable table{"_objects",
-                          {"id", "kind", "name", "stream", "version", "statement", "created_at", "state", "progress"},
-                          1,
-                          {}};
+                          {"id", "kind", "name", "stream", "version", "statement", "created_at", "state", "progress"}};
         for (const auto& [id, stream] : records_.streams) {
             if (id.is_null()) continue;  // the answers are nobody's to read
-            table.rows[{field(id)}] = {field("stream"),
-                                       field(stream.name),
-                                       "NULL",
-                                       field(std::int64_t{stream.version}),
-                                       field(stream.statement),
-                                       field(stream.created_at_ms),
-                                       field("live"),
-                                       "1"};
-            if (const auto flow = records_.views.find(id); flow != records_.views.end()) {
-                table.rows[{field(id)}][6] = field(flow->second.state);
-                if (is_building(flow->second)) table.rows[{field(id)}][7] = any_value;
-            }
+            const auto flow = records_.views.find(id);
+            const bool is_flow = flow != records_.views.end();
+            Fields& row = table.rows[fields_of(id)];
+            row = fields_of("stream", stream.name, store::Value::null(), stream.version, stream.statement,
+                            stream.created_at_ms, is_flow ? flow->second.state : "live", 1);
+            if (is_flow && is_building(flow->second)) row.back() = any_value;
         }
         for (const auto& [id, view] : records_.views) {
             if (view.kind != FlowKind::view) continue;
-            table.rows[{field(id)}] = {field(view.is_replacement ? "replacement" : "view"),
-                                       field(view.is_replacement ? replacement_name(view.name) : view.name),
-                                       field(view.stream),
-                                       "1",
-                                       field(view.statement),
-                                       field(view.created_at_ms),
-                                       field(view.state),
-                                       is_building(view) ? any_value : "1"};
+            Fields& row = table.rows[fields_of(id)];
+            row = fields_of(view.is_replacement ? "replacement" : "view",
+                            view.is_replacement ? replacement_name(view.name) : view.name, view.stream, 1,
+                            view.statement, view.created_at_ms, view.state, 1);
+            if (is_building(view)) row.back() = any_value;
         }
         return table;
     }
     WantedTable ends() const {
-        WantedTable table{"_ends",
-                          {"stream", "partition", "start_offset", "end_offset", "last_segment", "last_bytes", "bytes"},
-                          2,
-                          {}};
+        WantedTable table{
+            "_ends", {"stream", "partition", "start_offset", "end_offset", "last_segment", "last_bytes", "bytes"}, 2};
         for (const auto& [id, stream] : records_.streams) {
-            const auto add = [&table, &id = id](std::int64_t number, const log::PartitionState& state) {
+            for (PartitionNo p = dead_letter_partition; p < std::ssize(stream.partitions); ++p) {
+                const log::PartitionState& state = stream.partition(p);
                 const log::ReadBound bound = log::read_bound(state);
-                // A rewrite changes the bytes without an entry.
-                const std::string bytes =
-                    state.rewrites.waiting.empty() ? field(log::log_bytes_of(state.segments)) : std::string(any_value);
-                table.rows[{field(id), field(number)}] = {
-                    field(state.start_offset), field(state.end_offset),
-                    field(state.segments.empty() ? std::int64_t{0} : bound.last_segment), field(bound.last_bytes),
-                    bytes};
-            };
-            add(dead_letter_partition, stream.dead);
-            for (std::size_t p = 0; p < stream.partitions.size(); ++p)
-                add(static_cast<std::int64_t>(p), stream.partitions[p]);
+                Fields& row = table.rows[fields_of(id, p)];
+                row = fields_of(state.start_offset, state.end_offset, state.segments.empty() ? 0 : bound.last_segment,
+                                bound.last_bytes, log::log_bytes_of(state.segments));
+                if (!state.rewrites.waiting.empty())
+                    row.back() = any_value;  // a rewrite changes the bytes without an entry
+            }
         }
         return table;
     }
     WantedTable journals() const {
-        WantedTable table{"_journals", {"stream", "state"}, 1, {}};
+        WantedTable table{"_journals", {"stream", "state"}};
         for (const auto& [id, stream] : records_.streams)
             table.rows[{field(id)}] = {stream.journal.sealed_through.value > 0
                                            ? std::string(any_value)  // thinned without an entry
@@ -170,27 +148,27 @@ class Comparison {
         return table;
     }
     WantedTable counters() const {
-        WantedTable table{"_counters", {"stream", "stored", "duplicate", "dead_lettered", "refused"}, 1, {}};
+        WantedTable table{"_counters", {"stream", "stored", "duplicate", "dead_lettered", "refused"}};
         for (const auto& [id, stream] : records_.streams) {
             const StreamCounters& counters = stream.counters;
-            table.rows[{field(id)}] = {field(counters.stored), field(counters.duplicate), field(counters.dead_lettered),
-                                       field(counters.refused)};
+            table.rows[{field(id)}] =
+                fields_of(counters.stored, counters.duplicate, counters.dead_lettered, counters.refused);
         }
         return table;
     }
     WantedTable bad_times() const {
-        WantedTable table{"_bad_times", {"stream", "events"}, 1, {}};
+        WantedTable table{"_bad_times", {"stream", "events"}};
         for (const auto& [id, stream] : records_.streams)
             if (stream.counters.bad_times > 0) table.rows[{field(id)}] = {field(stream.counters.bad_times)};
         return table;
     }
     Result<WantedTable> catalog_objects() const {
         const bool in_format2 = records_.applied.format == Format::v2;
-        WantedTable table{"_queries", {"name", "created_at", "updated_at", "sql", "description"}, 1, {}};
+        WantedTable table{"_queries", {"name", "created_at", "updated_at", "sql", "description"}};
         if (!in_format2) {
-            table = {"_catalog_objects", {"kind", "name", "created_at", "updated_at"}, 2, {}};
+            table = {"_catalog_objects", {"kind", "name", "created_at", "updated_at"}, 2};
             for (std::size_t i = 0; i < CatalogKind::members_max; i++)
-                table.columns.push_back("m" + std::to_string(i));
+                table.columns.push_back(concat("m", i));
         }
         const ObjectMap stored = TRY(read_objects(state_));
         for (const auto& [name, object] : stored) {
@@ -198,8 +176,7 @@ class Comparison {
             for (const std::string& member : object->body)
                 values.push_back(member.empty() && !in_format2 ? "NULL" : field(member));
             values.resize(table.columns.size() - table.keys, "NULL");
-            table.rows[in_format2 ? Fields{field(name.second)} : Fields{field(name.first), field(name.second)}] =
-                values;
+            table.rows[in_format2 ? fields_of(name.second) : fields_of(name.first, name.second)] = values;
         }
         return table;
     }
@@ -217,72 +194,51 @@ class Comparison {
         return table;
     }
 
-    struct WatermarkedInput {
-        const StreamRecord& stream;
-        std::int64_t idle_after_ms = -1;
-        std::int64_t first_partition = 0;  // in _watermarks
-    };
+    // `first_partition`: its number in _watermarks.
     void add_watermarks(WantedTable& table, ObjectId id, const stream::InputWatermarks& marks,
-                        const WatermarkedInput& input) const {
+                        const StreamRecord& input, std::int64_t idle_after_ms, std::int64_t first_partition) const {
         const ViewRecord& view = records_.views.at(id);
         for (std::size_t p = 0; p < marks.partitions().size(); ++p) {
             const auto number = static_cast<PartitionNo>(p);
             const stream::PartitionWatermark& partition = marks.partitions()[p];
-            Fields& row = table.rows[{field(id), field(input.first_partition + number)}];
-            row = {time_field(marks.watermark_ms(number)), partition.any ? field(partition.max_event_time_ms) : "NULL",
-                   idle_field(view, input.stream, input.idle_after_ms, number)};
+            const std::int64_t watermark_ms = marks.watermark_ms(number);
+            Fields& row = table.rows[fields_of(id, first_partition + number)];
+            row = {watermark_ms == INT64_MIN ? "NULL" : field(watermark_ms),
+                   partition.any ? field(partition.max_event_time_ms) : "NULL",
+                   idle_field(view, input, idle_after_ms, number)};
             if (is_building(view)) row.assign(row.size(), any_value);
         }
     }
 
     Status compare_views() {
-        WantedTable views{
-            "_views", {"view", "row_count", "seen", "filtered", "windowed", "late", "open_groups"}, 1, {}};
-        WantedTable watermarks{"_watermarks", {"view", "partition", "watermark", "max_event_time", "idle"}, 2, {}};
+        WantedTable views{"_views", {"view", "row_count", "seen", "filtered", "windowed", "late", "open_groups"}};
+        WantedTable watermarks{"_watermarks", {"view", "partition", "watermark", "max_event_time", "idle"}, 2};
         for (const auto& [id, view] : records_.views) {
             const auto stream = records_.streams.find(view.stream);
             if (stream == records_.streams.end()) continue;  // the view's own check says so
+            const FlowPlan plan = TRY(recorded_plan(id, view, records_.streams, records_.views)).flow;
+            Fields& row = views.rows[fields_of(id)];
             if (view.kind != FlowKind::view) {
                 const FlowCounts& counts = view.history.counts;
-                std::uint64_t late = 0, waiting = 0;
-                const FlowPlan flow = TRY(recorded_plan(id, view, records_.streams, records_.views)).flow;
-                if (const auto op = TRY(open_event_operator(flow, {}, state_, object_key('o', id)))) {
-                    for (std::size_t i = 0; i < flow.inputs.size(); ++i) {
-                        const record::Stream& input = *flow.inputs[i];
-                        add_watermarks(watermarks, id, op->watermarks(i),
-                                       {records_.streams.at(input.id), input.schema.idle_after_ms,
-                                        static_cast<std::int64_t>(i) * right_partitions_from});
-                    }
-                    late = op->counts().late;
-                    waiting = op->waiting();
+                const auto op = TRY(open_event_operator(plan, {}, state_, object_key('o', id)));
+                for (std::size_t i = 0; op && i < plan.inputs.size(); ++i) {
+                    const record::Stream& input = *plan.inputs[i];
+                    add_watermarks(watermarks, id, op->watermarks(i), records_.streams.at(input.id),
+                                   input.schema.idle_after_ms, static_cast<std::int64_t>(i) * right_partitions_from);
                 }
-                views.rows[{field(id)}] = {any_value,
-                                           field(counts.seen),
-                                           field(counts.filtered),
-                                           field(counts.seen - counts.filtered - late),
-                                           field(late),
-                                           field(waiting)};
-                if (is_building(view)) views.rows[{field(id)}].assign(6, any_value);
-                continue;
+                const std::uint64_t late = op ? op->counts().late : 0;
+                row = fields_of(counts.seen, counts.filtered, counts.seen - counts.filtered - late, late,
+                                op ? op->waiting() : 0);
+            } else if (!plan.rows) {
+                const auto op = TRY(
+                    stream::open_aggregation(plan.joins.schema, plan.view.aggregation, state_, object_key('o', id)));
+                const stream::ViewCounts counts = op->counts();
+                row = fields_of(counts.seen, counts.filtered, counts.windowed, counts.late, op->open_groups());
+                add_watermarks(watermarks, id, *op, stream->second, plan.joins.schema.idle_after_ms, 0);
             }
-            const FlowPlan plan = TRY(recorded_plan(id, view, records_.streams, records_.views)).flow;
-            if (plan.rows) {  // the view's own check makes its rows again
-                views.rows[{field(id)}].assign(6, any_value);
-                continue;
-            }
-            const auto op =
-                TRY(stream::open_aggregation(plan.joins.schema, plan.view.aggregation, state_, object_key('o', id)));
-            const bool is_moving = is_building(view);
-            const auto told = [is_moving](std::string value) { return is_moving ? any_value : std::move(value); };
-            const stream::ViewCounts counts = op->counts();
-            // Whether its table has so many rows is asked of the table.
-            views.rows[{field(id)}] = {any_value,
-                                       told(field(counts.seen)),
-                                       told(field(counts.filtered)),
-                                       told(field(counts.windowed)),
-                                       told(field(counts.late)),
-                                       told(field(op->open_groups()))};
-            add_watermarks(watermarks, id, *op, {stream->second, plan.joins.schema.idle_after_ms, 0});
+            row.insert(row.begin(), any_value);  // whether its table has so many rows is asked of the table
+            // The view's own check makes the rows of a row view again.
+            if (plan.rows || is_building(view)) row.assign(6, any_value);
         }
         TRY(compare(std::move(views)));
         return compare(std::move(watermarks));
@@ -312,7 +268,7 @@ class Comparison {
                 note("_known_ids, " + stream.name + ": they do not match the checkpoint's runs");
         }
         for (const auto& [id, state] : told)
-            note("_known_ids, stream " + std::to_string(id) + ": the checkpoint has no such stream");
+            note(concat("_known_ids, stream ", id, ": the checkpoint has no such stream"));
         return {};
     }
 
@@ -342,7 +298,7 @@ class Comparison {
         std::string columns;
         for (const std::string& column : table.columns)
             columns += (columns.empty() ? "" : ", ") + store::quote_name(column);
-        const auto read = TRY(view_db_.prepare("SELECT " + columns + " FROM " + table.name));
+        const auto read = TRY(view_db_.prepare(concat("SELECT ", columns, " FROM ", table.name)));
         while (TRY(read->step())) {
             Fields key, values;
             for (std::size_t i = 0; i < table.columns.size(); ++i)
@@ -355,8 +311,8 @@ class Comparison {
             std::string what;
             for (std::size_t i = 0; i < values.size(); ++i) {
                 if (wanted.mapped()[i] == any_value || wanted.mapped()[i] == values[i]) continue;
-                what += (what.empty() ? "" : ", ") + table.columns[table.keys + i] + " is " + told_field(values[i]) +
-                        ", the checkpoint says " + told_field(wanted.mapped()[i]);
+                what += concat(what.empty() ? "" : ", ", table.columns[table.keys + i], " is ", told_field(values[i]),
+                               ", the checkpoint says ", told_field(wanted.mapped()[i]));
             }
             if (!what.empty()) note(table, key, what);
         }
@@ -371,7 +327,7 @@ class Comparison {
         for (std::size_t i = 0; i < key.size(); ++i) {
             const std::string& column = table.columns[i];
             const std::string name = column == "one" || column == "partition" ? "" : name_of(key[i]);
-            where += name.empty() ? (i > 0 ? ", " : " of ") + column + " " + told_field(key[i]) : " of " + name;
+            where += name.empty() ? concat(i > 0 ? ", " : " of ", column, " ", told_field(key[i])) : " of " + name;
         }
         return where + ": ";
     }
@@ -384,10 +340,7 @@ class Comparison {
     }
 
     void note(const WantedTable& table, const Fields& key, const std::string& what) {
-        if (found_.count < table_differences_told_max)
-            note(row_of(table, key) + what);
-        else
-            ++found_.count;
+        note(found_.count < table_differences_told_max ? row_of(table, key) + what : "");
     }
     void note(std::string what) {
         if (found_.count++ < table_differences_told_max) found_.told.push_back(std::move(what));

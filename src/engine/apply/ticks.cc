@@ -43,15 +43,6 @@ std::int64_t silent_at_ms(const Arrivals& arrivals, std::int64_t last_ms, std::i
     return at_ms;
 }
 
-}  // namespace
-
-std::int64_t idle_from_ms(const Arrivals& arrivals, PartitionNo partition, std::int64_t idle_after_ms) {
-    const std::int64_t last_ms = arrivals.last_ms.at(static_cast<std::size_t>(partition));
-    return idle_after_ms < 0 || last_ms == INT64_MIN ? 0 : silent_at_ms(arrivals, last_ms, idle_after_ms);
-}
-
-namespace {
-
 void raise_watermarks(stream::InputWatermarks& view, std::int64_t delay_ms, const Arrivals& arrivals,
                       std::int64_t idle_after_ms, std::int64_t append_ms) {
     const auto& partitions = view.partitions();
@@ -78,20 +69,6 @@ void raise_watermarks(stream::InputWatermarks& view, std::int64_t delay_ms, cons
     }
 }
 
-}  // namespace
-
-void tick_view(stream::Operator& view, const stream::AggregationPlan& plan, const Arrivals& arrivals,
-               std::int64_t idle_after_ms, std::int64_t append_ms) {
-    (void)view.on_append_time(append_ms);
-    raise_watermarks(view, plan.delay_ms, arrivals, idle_after_ms, append_ms);
-    const std::int64_t least_ms = view.least_watermark_ms();
-    if (plan.keep_ms < 0 || least_ms == INT64_MIN) return;
-    // The first window that did not end more than KEEP before.
-    view.remove_before(plan.windows.first_start_ms(minus(minus(least_ms, plan.keep_ms), 1)));
-}
-
-namespace {
-
 std::int64_t highest_event_ms(const std::vector<stream::PartitionWatermark>& partitions) {
     std::int64_t highest_ms = INT64_MIN;
     for (const auto& partition : partitions) {
@@ -105,32 +82,6 @@ void flush_to(stream::InputWatermarks& view, std::int64_t highest_ms, std::int64
     for (PartitionNo p = 0; p < static_cast<PartitionNo>(view.partitions().size()); p++)
         view.raise_watermark(p, minus(highest_ms, delay_ms));
 }
-
-}  // namespace
-
-void flush_view(stream::Operator& view, const stream::AggregationPlan& plan, std::int64_t stream_highest_ms) {
-    flush_to(view, std::max(stream_highest_ms, highest_event_ms(view.partitions())), plan.delay_ms);
-}
-
-void tick_input(stream::Stateful& op, std::size_t input, const record::Schema& schema, const Arrivals& arrivals,
-                std::int64_t append_ms) {
-    stream::InputWatermarks& side = op.watermarks(input);
-    stream::InputWatermarks::Anchor* anchor = schema.idle_after_ms < 0 ? nullptr : side.anchor();
-    if (anchor == nullptr) return raise_watermarks(side, schema.delay_ms, arrivals, schema.idle_after_ms, append_ms);
-    if (anchor->append_ms == INT64_MIN) *anchor = {highest_event_ms(op.watermarks(0).partitions()), append_ms};
-    const std::int64_t quiet_ms = minus(silence_ms(arrivals, anchor->append_ms, append_ms), schema.idle_after_ms);
-    if (quiet_ms >= 0) flush_to(side, std::min(plus(anchor->event_time_ms, quiet_ms), append_ms), schema.delay_ms);
-}
-
-void flush_inputs(stream::Stateful& op, const std::vector<const record::Schema*>& schemas) {
-    std::int64_t highest_ms = INT64_MIN;
-    for (std::size_t input = 0; input < schemas.size(); input++)
-        highest_ms = std::max(highest_ms, highest_event_ms(op.watermarks(input).partitions()));
-    for (std::size_t input = 0; input < schemas.size(); input++)
-        flush_to(op.watermarks(input), highest_ms, schemas[input]->delay_ms);
-}
-
-namespace {
 
 // The least watermark from which on a tick removes rows; INT64_MAX: there are none to remove.
 std::int64_t removes_at_ms(const stream::Operator& view, const stream::AggregationPlan& plan) {
@@ -178,6 +129,43 @@ std::int64_t watermarks_due_ms(const stream::Operator& view, const stream::Aggre
 }
 
 }  // namespace
+
+std::int64_t idle_from_ms(const Arrivals& arrivals, PartitionNo partition, std::int64_t idle_after_ms) {
+    const std::int64_t last_ms = arrivals.last_ms.at(static_cast<std::size_t>(partition));
+    return idle_after_ms < 0 || last_ms == INT64_MIN ? 0 : silent_at_ms(arrivals, last_ms, idle_after_ms);
+}
+
+void tick_view(stream::Operator& view, const stream::AggregationPlan& plan, const Arrivals& arrivals,
+               std::int64_t idle_after_ms, std::int64_t append_ms) {
+    (void)view.on_append_time(append_ms);
+    raise_watermarks(view, plan.delay_ms, arrivals, idle_after_ms, append_ms);
+    const std::int64_t least_ms = view.least_watermark_ms();
+    if (plan.keep_ms < 0 || least_ms == INT64_MIN) return;
+    // The first window that did not end more than KEEP before.
+    view.remove_before(plan.windows.first_start_ms(minus(minus(least_ms, plan.keep_ms), 1)));
+}
+
+void flush_view(stream::Operator& view, const stream::AggregationPlan& plan, std::int64_t stream_highest_ms) {
+    flush_to(view, std::max(stream_highest_ms, highest_event_ms(view.partitions())), plan.delay_ms);
+}
+
+void tick_input(stream::Stateful& op, std::size_t input, const record::Schema& schema, const Arrivals& arrivals,
+                std::int64_t append_ms) {
+    stream::InputWatermarks& side = op.watermarks(input);
+    stream::InputWatermarks::Anchor* anchor = schema.idle_after_ms < 0 ? nullptr : side.anchor();
+    if (anchor == nullptr) return raise_watermarks(side, schema.delay_ms, arrivals, schema.idle_after_ms, append_ms);
+    if (anchor->append_ms == INT64_MIN) *anchor = {highest_event_ms(op.watermarks(0).partitions()), append_ms};
+    const std::int64_t quiet_ms = minus(silence_ms(arrivals, anchor->append_ms, append_ms), schema.idle_after_ms);
+    if (quiet_ms >= 0) flush_to(side, std::min(plus(anchor->event_time_ms, quiet_ms), append_ms), schema.delay_ms);
+}
+
+void flush_inputs(stream::Stateful& op, const std::vector<record::StreamPtr>& inputs) {
+    std::int64_t highest_ms = INT64_MIN;
+    for (std::size_t input = 0; input < inputs.size(); input++)
+        highest_ms = std::max(highest_ms, highest_event_ms(op.watermarks(input).partitions()));
+    for (std::size_t input = 0; input < inputs.size(); input++)
+        flush_to(op.watermarks(input), highest_ms, inputs[input]->schema.delay_ms);
+}
 
 std::int64_t tick_due_ms(const stream::Operator& view, const stream::AggregationPlan& plan, const Arrivals& arrivals,
                          std::int64_t idle_after_ms) {

@@ -1,13 +1,13 @@
-// What Kafka's clients do to a stream beside sending records: their producers, DeleteRecords, CreatePartitions, and the
-// end of transactions.
+// What Kafka's clients do to a stream beside sending records: DeleteRecords, CreatePartitions, and the end of
+// transactions.
 #include "apply/applier.h"
 #include "apply/detail/state.h"
 #include "apply/flows/flows.h"
 #include "apply/tables.h"
 
 #include <algorithm>
+#include <functional>
 #include <string>
-#include <utility>
 
 namespace weir::apply {
 namespace {
@@ -17,16 +17,6 @@ constexpr std::uint64_t lane_bytes_min = 16 * limits::mib;
 constexpr std::int64_t lane_kept_ms = 10'000;
 
 }  // namespace
-
-Status Applier::recover_producers() {
-    Status restored;
-    TRY(state_.scan(log::producers_key, [&](std::string_view key, std::string_view value) {
-        restored = producers_.restore(key, value);
-        return restored.has_value();
-    }));
-    producers_.track_changes();
-    return restored;
-}
 
 // The offset -1 is the end. Errors: not_found, invalid_argument (not an offset of the partition), building (ask again
 // later).
@@ -40,11 +30,11 @@ Status Applier::trim(const log::Trim& trim, std::int64_t append_ms) {
     log::PartitionLog& partition = stream.partition(trim.partition);
     const std::int64_t offset = trim.offset == -1 ? partition.end_offset() : trim.offset;
     if (offset < 0 || offset > partition.end_offset())
-        return Error{Errc::invalid_argument, "the partition ends at offset " + std::to_string(partition.end_offset())};
+        return make_error(Errc::invalid_argument, "the partition ends at offset ", partition.end_offset());
     if (offset <= partition.start_offset()) return {};
     // How far a build is differs between replicas, so each would lose other events.
     if (const View* view = Flows::build_that_needs(stream))
-        return Error{Errc::building, view->name + " is being built, and needs these events"};
+        return make_error(Errc::building, view->name, " is being built, and needs these events");
     TRY(flush_logs());
     // As with MAX, their ids are still needed, and can no longer be rebuilt from them.
     stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, append_ms);
@@ -84,8 +74,8 @@ Status Applier::add_partitions(Stream& stream, const record::Stream& next) {
         return Error{Errc::conflict, "the partitions of a derived stream or a table cannot be changed"};
     if (!stream.views.empty()) {
         // Without their names, which the caller's key may not be allowed to see.
-        return Error{Errc::conflict, "flows depend on the partitions of " + next.name +
-                                         " (see sys.lineage): drop them, add the partitions, and create them again"};
+        return make_error(Errc::conflict, "flows depend on the partitions of ", next.name,
+                          " (see sys.lineage): drop them, add the partitions, and create them again");
     }
     for (auto p = static_cast<PartitionNo>(stream.partitions.size()); p < next.schema.partitions; p++) {
         // In a replay, its folder may hold what came after the checkpoint.

@@ -66,10 +66,10 @@ Error placed(Error error, const sql::Places& places) {
 // A window's bounds are known where its rows are, and expressions are read before that.
 void explain_window_bound(Error& error) {
     for (const std::string_view bound : {"window_start", "window_end"}) {
-        if (!sql::same_word(error.detail, "no such column: " + std::string(bound))) continue;
-        error.detail =
-            std::string(bound) +
-            " cannot be part of an expression over events: use it in the columns or HAVING of a view with a window";
+        if (!sql::same_word(error.detail, concat("no such column: ", bound))) continue;
+        error.detail = concat(
+            bound,
+            " cannot be part of an expression over events: use it in the columns or HAVING of a view with a window");
     }
 }
 
@@ -148,14 +148,12 @@ class RowPlanner {
         if (plan_.semantics < store::Semantics::fourth) write_early_terms(pieces, row);
         SlotTerms terms;
         for (std::size_t slot = 0; slot < types_.size(); ++slot)
-            terms.emplace("weir_slot_" + std::to_string(slot), term(slot));
+            terms.emplace(concat("weir_slot_", slot), term(slot));
         const Placed bound = TRY(expressions_.bind(sql::slot_text(pieces, plan_.keys.size()), row, role)).text;
         Placed expression = TRY(with_terms(bound, terms));
         auto checked = stream::check_row_expression(schema_, plan_, expression.sql);
         if (checked) return std::move(expression.sql);
-        Error error = placed(std::move(checked).error(), expression.places);
-        error.detail = what + ": " + error.detail;
-        return error;
+        return prefixed<std::string>(placed(std::move(checked).error(), expression.places), what, ": ");
     }
 
   private:
@@ -166,7 +164,7 @@ class RowPlanner {
             const std::size_t slot = piece.slot(plan_.keys.size());
             const SlotType& type = types_.at(slot);
             if (plan_.semantics >= store::Semantics::third && is_told_only(type)) {
-                row.columns.emplace_back("weir_slot_" + std::to_string(slot), type.told);
+                row.columns.emplace_back(concat("weir_slot_", slot), type.told);
                 continue;
             }
             row.columns.emplace_back(term(slot), type.stored);
@@ -199,9 +197,12 @@ Result<stream::Windows> windows_of(const sql::ViewWindow& window) {
 
 }  // namespace
 
-Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& statement) {
-    sql::FlowExpressions expressions(statement.semantics, statement.printed);
-    return plan_view(stream, statement, expressions);
+std::string rows_columns_ddl(const std::vector<ViewColumn>& columns) {
+    std::string sql = "(_k BLOB PRIMARY KEY NOT NULL";
+    // "JSON" would give the column numeric affinity and turn '1' into 1.
+    for (std::size_t i = 0; i < columns.size(); i++)
+        sql += concat(", c", i, " ", columns[i].type == "JSON" ? "TEXT" : columns[i].type);
+    return sql + ") WITHOUT ROWID";
 }
 
 Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& statement, sql::FlowExpressions& flow) {
@@ -239,30 +240,23 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
             input = {-1, sql::quoted_name(column.name), column.type};
         }
         expressions.push_back(TRY(flow.bind({item.filter_sql, item.filter_places}, shape, sql::Role::condition)).text);
-        input.sql = "CASE WHEN (" + expressions.back().sql + "\n) THEN (" + input.sql + "\n) END";
+        input.sql = concat("CASE WHEN (", expressions.back().sql, "\n) THEN (", input.sql, "\n) END");
         return {};
     };
     const auto told_type = [&](const std::string& text) { return flow.type_of(text, shape); };
 
     std::vector<SlotType> slot_types;
     for (const auto& key : statement.keys) {
-        stream::GroupTerm tumble_key;
-        std::string type = "TIMESTAMP";
-        switch (key.kind) {
-            case sql::ViewKey::Kind::window_start:
-                tumble_key.kind = stream::GroupTerm::Kind::window_start;
-                break;
-            case sql::ViewKey::Kind::window_end:
-                tumble_key.kind = stream::GroupTerm::Kind::window_end;
-                break;
-            case sql::ViewKey::Kind::expression:
-                tumble_key.kind = stream::GroupTerm::Kind::input;
-                type.clear();
-                tumble_key.input = TRY(input_of(key.sql, key.places, type));
-                break;
+        using Kind = stream::GroupTerm::Kind;
+        if (key.kind != sql::ViewKey::Kind::expression) {
+            const bool is_start = key.kind == sql::ViewKey::Kind::window_start;
+            aggregation.keys.push_back({is_start ? Kind::window_start : Kind::window_end, {}});
+            slot_types.push_back({"TIMESTAMP", ""});
+            continue;
         }
-        aggregation.keys.push_back(std::move(tumble_key));
-        slot_types.push_back({std::move(type), key.kind == sql::ViewKey::Kind::expression ? told_type(key.sql) : ""});
+        std::string type;
+        aggregation.keys.push_back({Kind::input, TRY(input_of(key.sql, key.places, type))});
+        slot_types.push_back({std::move(type), told_type(key.sql)});
     }
     auto add_aggregate = [&](const sql::ViewItem& item) -> Status {
         stream::AggregateTerm aggregate;

@@ -20,6 +20,9 @@ struct ViewColumn {
     std::size_t slot = 0;  // in the operator's row: keys, aggregates, then computed columns
 };
 
+// What follows the name of a table for such rows. Its affinities are part of what a value becomes.
+std::string rows_columns_ddl(const std::vector<ViewColumn>& columns);
+
 struct ViewPlan {
     stream::AggregationPlan aggregation;
     std::vector<ViewColumn> columns;
@@ -28,7 +31,6 @@ struct ViewPlan {
 
 // `statement` is settled. Errors: invalid_argument (no such column, an expression that does not compile), forbidden
 // (not deterministic); with the place in the text that `statement` was parsed from.
-Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& statement);
 Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& statement, sql::FlowExpressions& flow);
 
 }  // namespace weir::apply

@@ -2,7 +2,6 @@
 
 #include "base/ascii.h"
 #include "base/limits.h"
-#include "pgsql/detail/lexer.h"
 #include "pgsql/detail/translator.h"
 #include "syntax/parser.h"
 
@@ -12,60 +11,41 @@ namespace {
 constexpr std::size_t depth_max = 200;                       // of expressions and queries together
 constexpr std::size_t printed_bytes_max = 32 * limits::mib;  // all parts together, each as often as it is copied
 
-Translation refusal(Problem problem) {
-    Translation out;
-    out.error = std::move(problem);
-    return out;
-}
-
 Translation refusal(const Error& error) {
     const auto says = [&error](std::string_view words) { return error.detail.find(words) != std::string::npos; };
-    return refusal(Problem{says("too deeply")      ? "54001"
-                           : says("not supported") ? "0A000"
-                                                   : "42601",
-                           error.detail, error.position});
+    const char* state = says("not supported") ? "0A000" : "42601";
+    return {Problem{says("too deeply") ? "54001" : state, error.detail, error.position}};
 }
 
 }  // namespace
 
 namespace detail {
 
-Translator::Translator(const syntax::Tree& tree, const Session& session, std::span<const Parameter> parameters)
-    : tree_(tree), session_(session), parameters_(parameters.begin(), parameters.end()) {}
-
 Translation Translator::run(const syntax::Query& root) {
     Selected whole = query(root, nullptr);
     settle(whole);
-    const auto is_reference = [](const Field& item) {
-        return item.value.type == Type::regclass || item.value.type == Type::regtype ||
-               item.value.type == Type::regproc;
-    };
     Translation out;
     for (Field& item : whole.items) {
-        if (is_reference(item)) item.value = as_text(item.value);
+        const Type type = item.value.type;
+        if (type == Type::regclass || type == Type::regtype || type == Type::regproc) item.value = as_text(item.value);
         out.columns.push_back({item.name, item.value.type});
     }
     out.sql = whole.sql();
     is_within_limits(0, out.sql.size());
-    if (error_) return refusal(*error_);
-    if (lack_) return refusal(*lack_);
+    if (error_ || lack_) return {error_ ? error_ : lack_};
     for (const Parameter& one : parameters_)
         out.parameters.push_back(one.type == Type::unknown ? Type::text : one.type);
     out.settings = std::move(settings_);
     return out;
 }
 
-Value Translator::fail(std::size_t token, std::string_view state, std::string message) {
-    if (!error_)
-        error_ =
-            Problem{std::string(state), std::move(message), static_cast<std::int64_t>(tree_.tokens[token].position)};
+Value Translator::fail(std::size_t token, const char* state, std::string message) {
+    if (!error_) error_ = {state, std::move(message), static_cast<std::int64_t>(tree_.tokens[token].position)};
     return {};
 }
 
-Value Translator::lack(std::size_t token, std::string_view state, std::string message) {
-    if (!lack_)
-        lack_ =
-            Problem{std::string(state), std::move(message), static_cast<std::int64_t>(tree_.tokens[token].position)};
+Value Translator::lack(std::size_t token, const char* state, std::string message) {
+    if (!lack_) lack_ = {state, std::move(message), static_cast<std::int64_t>(tree_.tokens[token].position)};
     return {};
 }
 
@@ -74,8 +54,8 @@ bool Translator::is_within_limits(std::size_t token, std::size_t bytes) {
     if (depth_ > depth_max) fail(token, "54001", "the query is nested too deeply");
     if (bytes > limits::sql_bytes_max || printed_bytes_ > printed_bytes_max)
         fail(token, "54000",
-             "the query is too long: with its parameters, and as our own SQL, it may have " +
-                 std::to_string(limits::sql_bytes_max) + " bytes");
+             concat("the query is too long: with its parameters, and as our own SQL, it may have ",
+                    limits::sql_bytes_max, " bytes"));
     return !error_;
 }
 
@@ -87,10 +67,8 @@ const std::string* Translator::setting(std::string_view name) const {
 
 const Relation* Translator::find_relation(std::string_view name) {
     if (!relations_) relations_ = session_.relations ? session_.relations() : std::span<const Relation>();
-    for (const Relation& relation : *relations_)
-        if (same_text(relation.name, name)) return &relation;
-    for (const Relation& relation : described_)
-        if (same_text(relation.name, name)) return &relation;
+    if (const Relation* known = syntax::find_named(*relations_, name, &Relation::name)) return known;
+    if (const Relation* known = syntax::find_named(described_, name, &Relation::name)) return known;
     std::optional<Relation> described = session_.describe && !error_ ? session_.describe(name) : std::nullopt;
     return described ? &described_.emplace_back(std::move(*described)) : nullptr;
 }
@@ -106,8 +84,8 @@ void add_column(std::vector<Relation>& relations, std::string_view table, std::s
 
 Translation translate(std::string_view text, const Session& session, std::span<const Parameter> parameters) {
     if (text.size() > limits::sql_bytes_max)
-        return refusal(Problem{"54000", "a statement may have " + std::to_string(limits::sql_bytes_max) +
-                                            " bytes, this one has " + std::to_string(text.size())});
+        return {Problem{"54000",
+                        concat("a statement may have ", limits::sql_bytes_max, " bytes, this one has ", text.size())}};
     std::deque<std::string> texts;
     const Result<std::vector<syntax::Token>> tokens = detail::read_tokens(text, texts);
     if (!tokens) return refusal(tokens.error());

@@ -50,7 +50,6 @@ struct Session {
 
 struct Parameter {
     Type type = Type::unknown;              // the client's. If it is unknown, it takes the type of what it meets
-    bool is_bound = false;                  // false at Parse: the SQL then serves for nothing
     std::optional<std::string> value = {};  // in PostgreSQL's text format; none: NULL
 };
 
@@ -72,7 +71,7 @@ struct Translation {
 };
 
 // `text` is one SELECT, VALUES, WITH or TABLE, also in parentheses, with or without ';'. `parameters` may be fewer
-// than the text uses, unless they are bound.
+// than the text uses, unless the SQL is to be run.
 Translation translate(std::string_view text, const Session& session, std::span<const Parameter> parameters = {});
 
 // The SQLSTATE for the message with which our engine refuses translated SQL as invalid. Its position means nothing.

@@ -1,11 +1,9 @@
 #include "query/answers.h"
 
 #include "apply/tables.h"
-#include "base/limits.h"
 #include "log/entry.h"
-#include "log/partition.h"
-#include "record/batch.h"
-#include "store/reader.h"
+#include "query/partition_reads.h"
+#include "query/view_db.h"
 
 #include <utility>
 #include <vector>
@@ -14,17 +12,9 @@ namespace weir::query {
 namespace {
 
 Result<log::ReadBound> bound_of_answers(const std::string& shard_dir, ObjectId stream) {
-    log::ReadBound bound;
-    auto reader = TRY(store::Reader::open(shard_dir + "/view.db", [] { return std::int64_t{0}; }));
-    TRY(reader->begin_snapshot());
-    TRY(reader->query_internal(
-        "SELECT start_offset, end_offset, last_segment, last_bytes FROM main._ends WHERE partition = 0 AND stream = ?1",
-        [&](const std::vector<store::Value>& row) {
-            bound = {row[0].integer, row[1].integer, row[2].integer, static_cast<std::uint64_t>(row[3].integer)};
-        },
-        {store::Value::of(static_cast<std::int64_t>(stream.packed()))}));
-    reader->end_snapshot();
-    return bound;
+    const auto reader = TRY(open_view_db(shard_dir));
+    auto bounds = TRY(in_snapshot(*reader, [&] { return read_bounds(*reader, stream, "partition = 0"); }));
+    return bounds[0];
 }
 
 }  // namespace
@@ -38,7 +28,7 @@ Result<std::string> read_answer(os::Disk& disk, const std::string& shard_dir, Sh
         return Error{Errc::conflict,
                      "the request with this Idempotency-Key was processed, and its response was deleted because it "
                      "quoted deleted data; do not send it again"};
-    return Error{Errc::not_found, "the answer at offset " + std::to_string(offset) + " is not there any more"};
+    return make_error(Errc::not_found, "the answer at offset ", offset, " is not there any more");
 }
 
 Result<std::vector<std::int64_t>> find_answers(os::Disk& disk, const std::string& shard_dir, ShardId shard,
@@ -47,14 +37,9 @@ Result<std::vector<std::int64_t>> find_answers(os::Disk& disk, const std::string
     const log::ReadBound bound = TRY(bound_of_answers(shard_dir, stream));
     std::vector<std::int64_t> offsets;
     if (bound.start_offset == bound.end_offset) return offsets;
-    const auto batches =
-        TRY(log::PartitionReader::open(disk, apply::partition_dir(shard_dir, stream, 0), bound, {}, true));
-    while (const auto bytes = TRY(batches->next())) {
-        const auto batch = TRY(record::read_batch(*bytes));
-        auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
-        for (record::Record record; TRY(records.next(record));)
-            if (is_wanted(record.value)) offsets.push_back(record.offset);
-    }
+    auto log = TRY(PartitionRecords::open(disk, apply::partition_dir(shard_dir, stream, 0), bound, {}));
+    for (std::int64_t at = 0; const record::Record* record = TRY(log.first_in(at, INT64_MAX)); at = record->offset + 1)
+        if (is_wanted(record->value)) offsets.push_back(record->offset);
     return offsets;
 }
 

@@ -36,8 +36,7 @@ Result<AppendTimes> AppendTimes::open(os::Disk& disk, const std::string& journal
         }
         first = state.files[low].first_index;
     }
-    auto reader = TRY(log::JournalReader::open(disk, journal_dir, state, first));
-    return AppendTimes(std::move(reader), partition);
+    return AppendTimes(TRY(log::JournalReader::open(disk, journal_dir, state, first)), partition);
 }
 
 Result<std::optional<std::int64_t>> AppendTimes::at(std::int64_t offset) {
@@ -46,10 +45,8 @@ Result<std::optional<std::int64_t>> AppendTimes::at(std::int64_t offset) {
             // Without TRY: g++ 12 takes the moved optional for uninitialised.
             auto next = reader_->next();
             if (!next) return std::move(next).error();
-            if (!next.value()) {
-                at_end_ = true;
-                break;
-            }
+            at_end_ = !next.value();
+            if (at_end_) break;
             record_ = std::move(*next.value());
             next_batch_ = 0;
             continue;

@@ -1,17 +1,17 @@
 #include "query/catalog_reader.h"
 
+#include "apply/registry.h"
 #include "apply/row_version.h"
 #include "apply/tables.h"
 #include "base/ascii.h"
 #include "query/compactor.h"
-#include "query/dead_letter_table.h"
 #include "query/explain.h"
 #include "query/log_snapshot.h"
 #include "query/pushed_table.h"
 #include "query/row_source.h"
-#include "query/schema_tables.h"
 #include "query/stored_tables.h"
-#include "record/time.h"
+#include "query/stream_table.h"
+#include "query/view_db.h"
 #include "sql/joined_row.h"
 #include "sql/row_plan.h"
 #include "sql/tokens.h"
@@ -26,18 +26,10 @@ namespace weir::query {
 namespace {
 
 using store::Value;
-using Row = std::vector<Value>;
 
 constexpr std::size_t kept_definitions_max = 1'000;
 using sql::dead_letters_suffix;
 using sql::late_suffix;
-
-Value id_value(ObjectId id) {
-    return Value::of(static_cast<std::int64_t>(id.packed()));
-}
-ObjectId id_of(const Value& value) {
-    return ObjectId::from_packed(static_cast<std::uint64_t>(value.integer));
-}
 
 // The first and the last stream of a derived stream with this definition; nothing: it has no late events.
 std::optional<std::pair<std::string, std::string>> joined_streams(const std::string& statement) {
@@ -62,13 +54,6 @@ bool is_stable_scalar(std::string_view name) {
            function->flows != types::Flows::chance;
 }
 
-// Stops a statement once it is compiled.
-class NoResult final : public store::RowSink {
-  public:
-    bool columns(const std::vector<store::ResultColumn>&) override { return false; }
-    bool row(const Row&) override { return false; }
-};
-
 }  // namespace
 
 Status CatalogReader::begin(const QueryRequest& request) {
@@ -84,13 +69,11 @@ Status CatalogReader::begin(const QueryRequest& request) {
     stream_rows_.clear();
     if (streams_.size() > kept_definitions_max) streams_.clear();
     if (view_shapes_.size() > kept_definitions_max) view_shapes_.clear();
-    applied_ = LogIndex(0);
-    return reader_.query_internal("SELECT idx FROM main._applied", [&](const Row& row) {
-        applied_ = LogIndex(static_cast<std::uint64_t>(row[0].integer));
-    });
+    applied_ = TRY(read_applied(reader_));
+    return {};
 }
 
-const sql::TableShape* CatalogReader::find(std::string_view name) {
+const CatalogReader::Table* CatalogReader::table_named(std::string_view name) {
     auto known = tables_.find(name);
     if (known == tables_.end()) {
         auto looked = look_up(name);
@@ -100,38 +83,37 @@ const sql::TableShape* CatalogReader::find(std::string_view name) {
         }
         known = tables_.emplace(std::string(name), std::move(looked).value()).first;
     }
-    return known->second ? &known->second->shape : nullptr;
+    return known->second ? &*known->second : nullptr;
+}
+
+const sql::TableShape* CatalogReader::find(std::string_view name) {
+    const Table* table = table_named(name);
+    return table == nullptr ? nullptr : &table->shape;
+}
+
+record::StreamPtr CatalogReader::stream_named(std::string_view name) {
+    const Table* table = table_named(name);
+    return table == nullptr ? nullptr : table->stream;
 }
 
 bool CatalogReader::is_view(std::string_view name) {
-    return find(name) != nullptr && tables_.find(name)->second->kind == Kind::view &&
-           !tables_.find(name)->second->shows_keys;
+    const Table* table = table_named(name);
+    return table != nullptr && table->kind == Kind::view && !table->shows_keys;
 }
 
 Result<std::optional<CatalogReader::Table>> CatalogReader::look_up(std::string_view name) {
     // These come first: a system table that was brought has the rows of all shards.
-    for (const TableRows& server : server_tables_) {
-        if (!sql::same_word(server.name, name)) continue;
-        Table table;
-        table.kind = Kind::server;
-        table.shape = {server.name, server.columns};
-        return std::optional<Table>(std::move(table));
-    }
-    if (const StoredTable* system = find_stored_table(name)) {
-        Table table;
-        table.kind = Kind::system;
-        table.shape = {system->name, system->columns};
-        return std::optional<Table>(std::move(table));
-    }
+    for (const TableRows& server : server_tables_)
+        if (sql::same_word(server.name, name)) return std::optional(Table{Kind::server, {server.name, server.columns}});
+    if (const StoredTable* system = find_stored_table(name))
+        return std::optional(Table{Kind::system, {system->name, system->columns}});
     // Streams and views; then the tables that come with them.
     if (auto object = TRY(visible_object(name))) return std::optional<Table>(TRY(table_of(std::move(*object))));
     if (const std::string_view stream = stem(name, dead_letters_suffix); !stream.empty()) {
         auto object = TRY(visible_object(stream));
         if (!object || object->is_view) return std::optional<Table>();
-        Table table;
-        table.kind = Kind::dead_letters;
-        table.stream = TRY(stream_of(*object));
-        table.shape.name = object->name + std::string(dead_letters_suffix);
+        Table table{.kind = Kind::dead_letters, .stream = TRY(stream_of(*object))};
+        table.shape.name = concat(object->name, dead_letters_suffix);
         for (const store::SourceColumn& column : dead_letter_columns())
             if (!column.hidden) table.shape.columns.emplace_back(column.name, column.sql_type);
         table.object = std::move(*object);
@@ -143,26 +125,19 @@ Result<std::optional<CatalogReader::Table>> CatalogReader::look_up(std::string_v
         Table table = TRY(table_of(std::move(*object)));
         if (table.kind == Kind::stream) return std::optional<Table>();
         table.kind = Kind::stream;
-        table.shape = sql::stream_shape(table.object.name + std::string(apply::changes_suffix), table.stream->schema);
+        table.shape = sql::stream_shape(concat(table.object.name, apply::changes_suffix), table.stream->schema);
         return std::optional<Table>(std::move(table));
     }
     if (const std::string_view of = stem(name, apply::keys_suffix); !of.empty()) return look_up_with_keys(of);
     if (const std::string_view view = stem(name, late_suffix); !view.empty()) {
         auto object = TRY(visible_object(view));
         if (!object) return std::optional<Table>();
-        Table table;
-        table.kind = Kind::late;
-        table.shape = {object->name + std::string(late_suffix),
-                       {{"partition", "INTEGER"},
-                        {"offset", "INTEGER"},
-                        {"window_start", "TIMESTAMP"},
-                        {"event_time", "TIMESTAMP"},
-                        {"raw", "TEXT"}}};
-        if (!object->is_view) {
-            if (!joined_streams(object->statement)) return std::optional<Table>();
-            table.shape.columns[2] = {"stream", "TEXT"};
-        }
-        table.object = std::move(*object);
+        const bool is_view = object->is_view;
+        if (!is_view && !joined_streams(object->statement)) return std::optional<Table>();
+        const TableColumns columns = typed_columns(concat("partition INTEGER, offset INTEGER, ",
+                                                          is_view ? "window_start TIMESTAMP" : "stream TEXT",
+                                                          ", event_time TIMESTAMP, raw TEXT"));
+        Table table{Kind::late, {concat(object->name, late_suffix), columns}, nullptr, std::move(*object)};
         return std::optional<Table>(std::move(table));
     }
     return std::optional<Table>();
@@ -194,45 +169,32 @@ Result<std::optional<CatalogReader::Object>> CatalogReader::visible_object(std::
 // The scope must have every stream and table that it comes from, and its own name unless it is a view.
 Result<bool> CatalogReader::is_in_scope(ObjectId id) {
     std::set<ObjectId> met{id};
-    bool has_all = true;
-    for (std::vector<ObjectId> waiting{id}; has_all && !waiting.empty();) {
-        const ObjectId next = waiting.back();
+    for (std::vector<ObjectId> waiting{id}; !waiting.empty();) {
+        const Value next = id_value(waiting.back());
         waiting.pop_back();
-        TRY(
-            reader_.query_internal("SELECT kind = 'stream', name, coalesce(source, stream) FROM main._objects LEFT "
-                                   "JOIN main._sources ON flow = id "
-                                   "WHERE id = ?1",
-                                   [&](const Row& row) {
-                                       has_all = has_all && (row[0].integer == 0 || scope_.has(row[1].text));
-                                       if (row[2].type != store::ValueType::null && met.insert(id_of(row[2])).second)
-                                           waiting.push_back(id_of(row[2]));
-                                   },
-                                   {id_value(next)}));
+        constexpr const char* sources =
+            "SELECT kind = 'stream', name, coalesce(source, stream) FROM main._objects LEFT JOIN main._sources ON flow "
+            "= id WHERE id = ?1";
+        for (const OwnedRow& row : TRY(select_rows(reader_, sources, {next}))) {
+            if (row[0].integer != 0 && !scope_.has(row[1].text)) return false;
+            const ObjectId source = id_of(row[2].integer);
+            if (row[2].type != store::ValueType::null && met.insert(source).second) waiting.push_back(source);
+        }
     }
-    return has_all;
+    return true;
 }
 
 Result<std::optional<CatalogReader::Object>> CatalogReader::object_where(const std::string& condition,
                                                                          Value parameter) {
-    std::optional<Object> object;
-    TRY(reader_.query_internal(
-        "SELECT id, kind, name, stream, version, statement, created_at, state, progress FROM main._objects WHERE " +
-            condition + " LIMIT 1",
-        [&](const Row& row) {
-            object.emplace();
-            object->id = id_of(row[0]);
-            object->is_view = row[1].text == "view";
-            object->name = row[2].text;
-            object->stream = id_of(row[3]);
-            object->version = static_cast<std::uint32_t>(row[4].integer);
-            object->statement = row[5].text;
-            object->created_at_ms = row[6].integer;
-            object->state = row[7].text;
-            object->progress =
-                row[8].type == store::ValueType::integer ? static_cast<double>(row[8].integer) : row[8].real;
-        },
-        {parameter}));
-    return object;
+    constexpr const char* select =
+        "SELECT id, name, kind, stream, version, statement, created_at, state, CAST(progress AS REAL) FROM "
+        "main._objects WHERE ";
+    const OwnedRows rows = TRY(select_rows(reader_, concat(select, condition, " LIMIT 1"), {parameter}));
+    if (rows.empty()) return std::optional<Object>();
+    const OwnedRow& row = rows[0];
+    return std::optional(Object{id_of(row[0].integer), row[1].text, row[2].text == "view", id_of(row[3].integer),
+                                static_cast<std::uint32_t>(row[4].integer), row[5].text, row[6].integer, row[7].text,
+                                row[8].real});
 }
 
 Result<record::StreamPtr> CatalogReader::stream_of(const Object& object) {
@@ -241,23 +203,21 @@ Result<record::StreamPtr> CatalogReader::stream_of(const Object& object) {
     auto parsed = sql::parse(object.statement);
     auto* create = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
     if (create == nullptr)
-        return Error{Errc::corrupt, "the definition of stream " + object.name + " is not readable by this version"};
+        return make_error(Errc::corrupt, "the definition of stream ", object.name, " is not readable by this version");
     auto stream = std::make_shared<record::Stream>(sql::stream_of(*create, object.statement));
     stream->id = object.id;
     stream->name = object.name;
     stream->version = object.version;
     // Getting a schema raises the version.
-    if (object.version > 1) stream->schema.registered = TRY(read_stream_schemas(reader_, object.id));
+    if (object.version > 1)
+        stream->schema.registered = TRY(apply::schemas_of_stream(find_by_reader(reader_), object.id));
     stream->created_at_ms = object.created_at_ms;
-    record::StreamPtr shared = std::move(stream);
-    streams_[object.id] = shared;
-    return shared;
+    return record::StreamPtr(streams_[object.id] = std::move(stream));
 }
 
 Result<CatalogReader::Table> CatalogReader::table_of(Object object) {
     Table table;
     if (!object.is_view) {
-        table.kind = Kind::stream;
         table.stream = TRY(stream_of(object));
         table.shape = sql::stream_shape(object.name, table.stream->schema);
         if (table.stream->is_table()) {  // its rows, not its changes
@@ -270,7 +230,8 @@ Result<CatalogReader::Table> CatalogReader::table_of(Object object) {
         table.kind = Kind::view;
         const auto source = TRY(object_where("id = ?1", id_value(object.stream)));
         const auto unreadable = [&object] {
-            return Error{Errc::corrupt, "the definition of view " + object.name + " is not readable by this version"};
+            return make_error(Errc::corrupt, "the definition of view ", object.name,
+                              " is not readable by this version");
         };
         if (!source || source->is_view) return unreadable();
         table.stream = TRY(stream_of(*source));
@@ -294,7 +255,7 @@ Result<sql::FindStream> CatalogReader::sources_of(const sql::CreateView& view) {
         names.push_back(join.name);
     std::map<std::string, record::StreamPtr> sources;
     for (const std::string& name : names) {
-        const auto object = TRY(object_where("name = ?1 COLLATE NOCASE", Value::of(std::string_view(name))));
+        const auto object = TRY(object_where("name = ?1 COLLATE NOCASE", Value::of(name)));
         if (!object) continue;
         sources[lower_ascii(name)] = !object->is_view
                                          ? TRY(stream_of(*object))
@@ -320,10 +281,9 @@ Status CatalogReader::decide_caching(const std::vector<std::string>& names) {
     if (cached_bytes_max_ == UINT64_MAX) return {};
     std::string ids;
     for (const std::string& name : names) {
-        if (find(name) == nullptr) continue;
-        const Table& table = *tables_.find(name)->second;
-        if (table.kind != Kind::stream && table.kind != Kind::dead_letters) continue;
-        ids += (ids.empty() ? "" : ",") + std::to_string(id_value(table.object.id).integer);
+        const Table* table = table_named(name);
+        if (table != nullptr && (table->kind == Kind::stream || table->kind == Kind::dead_letters))
+            append_all(ids, ids.empty() ? "" : ",", id_value(table->object.id).integer);
     }
     if (ids.empty()) return {};
     return reader_.query_internal(
@@ -333,29 +293,29 @@ Status CatalogReader::decide_caching(const std::vector<std::string>& names) {
 
 Status CatalogReader::add_tables(const std::vector<std::string>& names) {
     TRY(decide_caching(names));
-    for (const std::string& name : names) {
-        if (find(name) == nullptr) continue;
-        TRY(add(*tables_.find(name)->second));
-    }
+    for (const std::string& name : names)
+        if (const Table* table = table_named(name)) TRY(add(*table));
     return status_;
 }
 
 Status CatalogReader::add(const Table& table) {
     // What has stopped keeps what it had.
     if (const Object& flow = table.object; flow.state == "building") {
-        return Error{Errc::building, (flow.is_view               ? "view "
-                                      : table.kind == Kind::view ? "table "
-                                                                 : "stream ") +
-                                         flow.name + " is being built (" +
-                                         std::to_string(static_cast<int>(flow.progress * 100)) + " %)"};
+        const char* const kind = table.kind == Kind::view ? "table " : "stream ";
+        return make_error(Errc::building, flow.is_view ? "view " : kind, flow.name, " is being built (",
+                          static_cast<int>(flow.progress * 100), " %)");
     }
     if (table.shows_keys && table.kind != Kind::late) return add_with_keys(table);
     switch (table.kind) {
         case Kind::stream:
             stream_rows_[table.shape.name] = make_stream_table(TRY(parts_of(table)));
             return add_source(table.shape.name, table.shape.name, stream_rows_[table.shape.name]);
-        case Kind::dead_letters:
-            return add_dead_letters(table);
+        case Kind::dead_letters: {
+            const log::ReadBound bound =
+                TRY(read_bounds(reader_, table.object.id, "partition = -1"))[dead_letter_partition];
+            const std::string dir = apply::partition_dir(shard_dir_, table.object.id, dead_letter_partition);
+            return add_source(table.shape.name, table.shape.name, make_dead_letter_table(disk_, dir, bound, aside_));
+        }
         case Kind::view:
         case Kind::late:
             return add_view(table);
@@ -372,7 +332,7 @@ Status CatalogReader::add(const Table& table) {
 Status CatalogReader::add_system_table(const std::string& name) {
     const StoredTable* system = find_stored_table(name);
     if (system->access == StoredTable::Access::admin && !is_admin_)
-        return Error{Errc::forbidden, name + " needs an admin's key that is not limited to some streams"};
+        return make_error(Errc::forbidden, name, " needs an admin's key that is not limited to some streams");
     if (name == "sys.columns") return add_rows(name, system->columns, TRY(column_rows()));
     if (system->read != nullptr)
         return add_rows(name, system->columns, TRY(system->read({reader_, disk_, shard_dir_, scope_, now_ms_})));
@@ -384,28 +344,22 @@ Status CatalogReader::add_system_table(const std::string& name) {
     const bool has_stored_bytes = name == "sys.streams";
     if (!scope_.is_limited() && !has_stored_bytes) return reader_.add_view(name, select);
     // A limited key gets a copy of its rows. With a view, the reader would let it count the rows of the tables below.
-    std::vector<std::vector<OwnedValue>> rows;
+    OwnedRows rows;
     if (name == "sys.plain_views") rows = TRY(plain_views_in_scope(select));
     if (system->access != StoredTable::Access::by_object) return add_rows(name, system->columns, std::move(rows));
     std::set<std::string, std::less<>> visible;
-    std::vector<std::pair<ObjectId, std::string>> flows;
-    TRY(reader_.query_internal(
+    constexpr const char* objects =
         "SELECT o.name, s.name, (SELECT o.id FROM main._flows f WHERE f.id IN (o.id, s.id)) FROM main._objects o "
-        "JOIN main._objects s ON s.id = coalesce(o.stream, o.id)",
-        [&](const Row& row) {
-            if (!scope_.has(row[1].text)) return;
-            if (row[2].type == store::ValueType::null)
-                visible.emplace(row[0].text);
-            else
-                flows.emplace_back(id_of(row[2]), row[0].text);
-        }));
-    for (const auto& [id, flow] : flows)
-        if (TRY(is_in_scope(id))) visible.insert(flow);
+        "JOIN main._objects s ON s.id = coalesce(o.stream, o.id)";
+    for (const OwnedRow& row : TRY(select_rows(reader_, objects))) {
+        const bool is_flow = row[2].type != store::ValueType::null;
+        if (scope_.has(row[1].text) && (!is_flow || TRY(is_in_scope(id_of(row[2].integer)))))
+            visible.insert(row[0].text);
+    }
     TRY(reader_.query_internal(select, [&](const Row& row) {
         if (!visible.contains(row[system->object_column].text)) return;
-        std::vector<OwnedValue> kept;
-        for (const Value& value : row)
-            kept.push_back({value.type, value.integer, value.real, std::string(value.text)});
+        OwnedRow kept(row.size());
+        std::ranges::transform(row, kept.begin(), own);
         if (name == "sys.changes") {
             const auto sees = [&visible](std::string_view other) { return visible.contains(other); };
             std::optional<std::string> shown = scope_.shown_change(row[0].text, row[3].text, row[4].text, sees);
@@ -417,25 +371,21 @@ Status CatalogReader::add_system_table(const std::string& name) {
     if (has_stored_bytes) {
         std::map<ObjectId, std::int64_t> differences = read_stored_differences(disk_, shard_dir_);
         const auto bytes = std::ranges::find(system->columns, "bytes", &TableColumns::value_type::first);
-        for (std::vector<OwnedValue>& row : rows) {
+        for (OwnedRow& row : rows) {
             const std::int64_t raw = row[static_cast<std::size_t>(bytes - system->columns.begin())].integer;
-            row.back().integer = std::max<std::int64_t>(raw + differences[id_of(borrow(row.back()))], 0);
+            row.back().integer = std::max<std::int64_t>(raw + differences[id_of(row.back().integer)], 0);
         }
     }
     return add_rows(name, system->columns, std::move(rows));
 }
 
 // Those that read only what the key sees.
-Result<std::vector<std::vector<OwnedValue>>> CatalogReader::plain_views_in_scope(const std::string& select) {
+Result<OwnedRows> CatalogReader::plain_views_in_scope(const std::string& select) {
     constexpr std::size_t reads_column = 3;
-    std::vector<std::vector<OwnedValue>> rows;
+    OwnedRows rows = TRY(select_rows(reader_, select));
     std::map<std::string, bool> is_seen;  // by the view's name in lower case
-    TRY(reader_.query_internal(select, [&](const Row& row) {
-        auto& kept = rows.emplace_back();
-        for (const Value& value : row)
-            kept.push_back({value.type, value.integer, value.real, std::string(value.text)});
+    for (const OwnedRow& row : rows)
         is_seen[lower_ascii(row[0].text)] = false;
-    }));
     const auto sees_all = [&](std::string_view reads) {
         for (std::size_t at = 0; at < reads.size();) {
             const std::string_view table = reads.substr(at, reads.find(' ', at) - at);
@@ -447,20 +397,20 @@ Result<std::vector<std::vector<OwnedValue>>> CatalogReader::plain_views_in_scope
         return true;
     };
     for (bool has_grown = true; std::exchange(has_grown, false);) {  // once for each step of the longest chain
-        for (const std::vector<OwnedValue>& row : rows) {
+        for (const OwnedRow& row : rows) {
             bool& seen = is_seen[lower_ascii(row[0].text)];
             if (!seen && sees_all(row[reads_column].text)) seen = has_grown = true;
         }
     }
-    std::erase_if(rows, [&](const std::vector<OwnedValue>& row) { return !is_seen[lower_ascii(row[0].text)]; });
+    std::erase_if(rows, [&](const OwnedRow& row) { return !is_seen[lower_ascii(row[0].text)]; });
     return rows;
 }
 
 Result<StreamTableParts> CatalogReader::parts_of_stream(std::string_view name) {
-    const Table* table = find(name) == nullptr ? nullptr : &*tables_.find(name)->second;
+    const Table* table = table_named(name);
     TRY(Status(status_));
     if (table == nullptr || table->stream == nullptr || table->object.is_view)
-        return Error{Errc::not_found, "there is no stream " + std::string(name)};
+        return make_error(Errc::not_found, "there is no stream ", name);
     return parts_of(*table);
 }
 
@@ -471,27 +421,14 @@ Result<StreamTableParts> CatalogReader::parts_of(const Table& table) {
     parts.stream = table.stream;
     parts.aside = aside_;
     parts.counters = counters_;
-    const std::vector<Value> id{id_value(table.object.id)};
     std::map<PartitionNo, Gaps> gaps = TRY(read_gaps(reader_, table.object.id));
-    TRY(reader_.query_internal(
-        "SELECT partition, start_offset, end_offset, last_segment, last_bytes FROM main._ends WHERE stream = ?1 AND "
-        "partition >= 0 ORDER BY partition",
-        [&](const Row& row) {
-            const log::ReadBound bound{row[1].integer, row[2].integer, row[3].integer,
-                                       static_cast<std::uint64_t>(row[4].integer)};
-            const auto partition = static_cast<PartitionNo>(row[0].integer);
-            parts.partitions.push_back({partition, bound, gaps[partition].below, gaps[partition].count});
-        },
-        id));
-    std::string journal;
-    TRY(reader_.query_internal(
-        "SELECT state FROM main._journals WHERE stream = ?1", [&](const Row& row) { journal = row[0].text; }, id));
-    if (!journal.empty()) parts.journal = TRY(log::JournalState::decode(journal));
+    for (const auto& [partition, bound] : TRY(read_bounds(reader_, table.object.id, "partition >= 0")))
+        parts.partitions.push_back({partition, bound, gaps[partition].below, gaps[partition].count});
+    parts.journal = TRY(read_journal_state(reader_, table.object.id));
     parts.fingerprint_key = fingerprint_key_;
-    std::string known_ids;
-    TRY(reader_.query_internal(
-        "SELECT state FROM main._known_ids WHERE stream = ?1", [&](const Row& row) { known_ids = row[0].text; }, id));
-    if (!known_ids.empty()) parts.known_ids = TRY(dedup::KnownIds::decode(known_ids));
+    const OwnedValue known_ids =
+        TRY(select_value(reader_, "SELECT state FROM main._known_ids WHERE stream = ?1", {id_value(table.object.id)}));
+    if (!known_ids.text.empty()) parts.known_ids = TRY(dedup::KnownIds::decode(known_ids.text));
     return parts;
 }
 
@@ -511,8 +448,7 @@ Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::Rewritt
     auto pushed =
         sql::push_down(query.sql, {[this](std::string_view name) { return find(name); }, stream, is_stable_scalar});
     // The authoriser sees the user's statement, and not the parts that scans evaluate.
-    NoResult compiled;
-    if (!pushed || !reader_.run(query.sql, parameters, {}, compiled)) return std::optional<sql::Pushdown>();
+    if (!pushed || !compile_query(reader_, query.sql, parameters)) return std::optional<sql::Pushdown>();
     const auto has_groups = [](const sql::PushedScan& scan) {
         return scan.mode != sql::PushedScan::Mode::rows || scan.top;
     };
@@ -529,53 +465,37 @@ Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::Rewritt
     return pushed;
 }
 
-Status CatalogReader::add_dead_letters(const Table& table) {
-    log::ReadBound bound;
-    TRY(reader_.query_internal(
-        "SELECT start_offset, end_offset, last_segment, last_bytes FROM main._ends WHERE partition = -1 AND stream = "
-        "?1",
-        [&](const Row& row) {
-            bound = {row[0].integer, row[1].integer, row[2].integer, static_cast<std::uint64_t>(row[3].integer)};
-        },
-        {id_value(table.object.id)}));
-    const std::string dir = apply::partition_dir(shard_dir_, table.object.id, dead_letter_partition);
-    return add_source(table.shape.name, table.shape.name, make_dead_letter_table(disk_, dir, bound, aside_));
-}
-
 Status CatalogReader::add_view(const Table& table) {
     const Object& view = table.object;
     if (table.kind == Kind::late) {
         const auto joined = view.is_view ? std::nullopt : joined_streams(view.statement);
-        const std::string third = joined ? "iif(input = 0, " + store::quote_text(joined->first) + ", " +
-                                               store::quote_text(joined->second) + ") AS stream"
+        const std::string third = joined ? concat("iif(input = 0, ", store::quote_text(joined->first), ", ",
+                                                  store::quote_text(joined->second), ") AS stream")
                                          : "window_start";
         const std::string key =
             table.shows_keys ? ", " + apply::late_key_sql(view.is_view) + " AS _row_key, 0 AS _is_state" : "";
-        return reader_.add_view(table.shape.name, "SELECT partition, \"offset\", " + third + ", event_time, raw" + key +
-                                                      " FROM main." + store::quote_name(apply::late_table(view.id)));
+        return reader_.add_view(table.shape.name,
+                                concat("SELECT partition, \"offset\", ", third, ", event_time, raw", key, " FROM main.",
+                                       store::quote_name(apply::late_table(view.id))));
     }
     std::string select = "SELECT ";
-    for (std::size_t i = 0; i < table.shape.columns.size(); ++i) {
-        if (i > 0) select += ", ";
-        select += "c" + std::to_string(i) + " AS " + store::quote_name(table.shape.columns[i].first);
-    }
+    for (std::size_t i = 0; i < table.shape.columns.size(); ++i)
+        append_all(select, i > 0 ? ", c" : "c", i, " AS ", store::quote_name(table.shape.columns[i].first));
     return reader_.add_view(table.shape.name, select + " FROM main." + store::quote_name(apply::view_table(view.id)));
 }
 
 Status CatalogReader::add_with_keys(const Table& table) {
     const std::string rows = apply::view_table(table.object.id), keys = apply::keys_table(table.object.id);
-    bool is_listed = false;
-    TRY(reader_.query_internal("SELECT 1 FROM main.sqlite_master WHERE name = ?1",
-                               [&](const Row&) { is_listed = true; }, {Value::of(std::string_view(keys))}));
-    if (!is_listed) return Error{Errc::conflict, "another DELETE ended while this one ran"};
+    if (TRY(select_rows(reader_, "SELECT 1 FROM main.sqlite_master WHERE name = ?1", {Value::of(keys)})).empty())
+        return Error{Errc::conflict, "another DELETE ended while this one ran"};
     std::string select = "SELECT ";
     for (std::size_t i = 0; i + 2 < table.shape.columns.size(); ++i)
-        select += "c" + std::to_string(i) + " AS " + store::quote_name(table.shape.columns[i].first) + ", ";
+        select += concat("c", i, " AS ", store::quote_name(table.shape.columns[i].first), ", ");
     const std::string state = select + "_k AS _row_key, 1 AS _is_state FROM main." + keys;
     if (table.kind != Kind::view) return reader_.add_view(table.shape.name, state);
     const std::string key = table.object.is_view ? "_k" : apply::row_version_sql(table.shape.columns.size() - 2);
-    return reader_.add_view(table.shape.name, state + " WHERE _k NOT IN (SELECT _k FROM main." + rows + ") UNION ALL " +
-                                                  select + key + ", 0 FROM main." + rows);
+    return reader_.add_view(table.shape.name, concat(state, " WHERE _k NOT IN (SELECT _k FROM main.", rows,
+                                                     ") UNION ALL ", select, key, ", 0 FROM main.", rows));
 }
 
 Status CatalogReader::add_source(const std::string& name, const std::string& shown,
@@ -584,8 +504,7 @@ Status CatalogReader::add_source(const std::string& name, const std::string& sho
     return reader_.add_source(name, std::move(source));
 }
 
-Status CatalogReader::add_rows(const std::string& name, const TableColumns& columns,
-                               std::vector<std::vector<OwnedValue>> rows) {
+Status CatalogReader::add_rows(const std::string& name, const TableColumns& columns, OwnedRows rows) {
     std::vector<store::SourceColumn> source;
     for (const auto& [column, type] : columns)
         source.push_back({column, type, false});

@@ -22,7 +22,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -46,9 +45,7 @@ class CatalogReader {
     const Status& status() const { return status_; }
     bool is_view(std::string_view name);  // or a table; not late rows
     // The definition of the stream that has this name, or of the one that the view of this name reads; null: none.
-    record::StreamPtr stream_named(std::string_view name) {
-        return find(name) == nullptr ? nullptr : tables_.find(name)->second->stream;
-    }
+    record::StreamPtr stream_named(std::string_view name);
 
     // From here to begin(): scans read nothing and write into `notes` what they would read, "access: ...".
     void explain_into(std::vector<std::string>* notes) { notes_ = notes; }
@@ -108,12 +105,13 @@ class CatalogReader {
     };
     struct Table {
         Kind kind = Kind::stream;
-        Object object;
-        record::StreamPtr stream;  // of a stream or dead letters, or what a view reads
-        sql::TableShape shape;
+        sql::TableShape shape = {};
+        record::StreamPtr stream = {};  // of a stream or dead letters, or what a view reads
+        Object object = {};
         bool shows_keys = false;  // apply::keys_suffix
     };
 
+    const Table* table_named(std::string_view name);  // as find()
     Result<std::optional<Table>> look_up(std::string_view name);
     Result<std::optional<Table>> look_up_with_keys(std::string_view name);
     Result<std::optional<Object>> visible_object(std::string_view name);
@@ -122,25 +120,23 @@ class CatalogReader {
     Result<Table> table_of(Object object);
     Result<sql::TableShape> shape_of_view(const sql::CreateView& view, const record::Stream& stream);
     Result<sql::FindStream> sources_of(const sql::CreateView& view);
-    Status explain_rows(ObjectId id, const sql::CreateView& view, std::vector<std::string>& lines);  // explain_rows.cc
     Result<bool> is_in_scope(ObjectId id);
-    // explain_flow.cc
+    // explain_view.cc
+    Status explain_rows(ObjectId id, const sql::CreateView& view, std::vector<std::string>& lines);
     Result<std::vector<std::string>> explain_flow(const Table& table);
     Status explain_joins(ObjectId id, const std::vector<sql::Join>& joins, std::vector<std::string>& lines);
     Status add(const Table& table);
     Status decide_caching(const std::vector<std::string>& names);
     Result<StreamTableParts> parts_of(const Table& table);
-    Status add_dead_letters(const Table& table);
     Status add_view(const Table& table);
     Status add_with_keys(const Table& table);
     Status add_system_table(const std::string& name);
-    Result<std::vector<std::vector<OwnedValue>>> plain_views_in_scope(const std::string& select);
+    Result<OwnedRows> plain_views_in_scope(const std::string& select);
     Result<OwnedRows> column_rows();  // of sys.columns, in column_list.cc
     Status add_view_source(const Table& view, const std::string& sorted_by);
-    Result<std::vector<std::string>> index_of_view(const std::string& table);  // its columns; empty: there is none
     // `shown`: what EXPLAIN calls it.
     Status add_source(const std::string& name, const std::string& shown, std::shared_ptr<store::TableSource> source);
-    Status add_rows(const std::string& name, const TableColumns& columns, std::vector<std::vector<OwnedValue>> rows);
+    Status add_rows(const std::string& name, const TableColumns& columns, OwnedRows rows);
 
     store::Reader& reader_;
     os::Disk& disk_;

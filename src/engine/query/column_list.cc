@@ -3,6 +3,7 @@
 #include "base/crc32c.h"
 #include "query/catalog_reader.h"
 #include "query/stored_tables.h"
+#include "query/view_db.h"
 #include "sql/tokens.h"
 
 namespace weir::query {
@@ -35,11 +36,10 @@ void add_column_row(OwnedRows& rows, const std::string& table, const std::string
 }  // namespace
 
 Result<OwnedRows> CatalogReader::column_rows() {
-    std::vector<std::string> names;
-    TRY(reader_.query_internal("SELECT name FROM main._objects WHERE kind <> 'replacement' ORDER BY name",
-                               [&names](const std::vector<store::Value>& row) { names.emplace_back(row[0].text); }));
     OwnedRows rows;
-    for (const std::string& name : names) {
+    for (const OwnedRow& listed :
+         TRY(select_rows(reader_, "SELECT name FROM main._objects WHERE kind <> 'replacement' ORDER BY name"))) {
+        const std::string& name = listed[0].text;
         std::optional<Object> object = TRY(visible_object(name));
         if (!object) continue;
         const Table table = TRY(table_of(std::move(*object)));
@@ -50,8 +50,7 @@ Result<OwnedRows> CatalogReader::column_rows() {
     }
     // A plain view has the columns that it had when it was created, each as a name, a type and a comma.
     constexpr std::size_t types_column = 5;
-    for (const std::vector<OwnedValue>& view :
-         TRY(plain_views_in_scope(find_stored_table("sys.plain_views")->select))) {
+    for (const OwnedRow& view : TRY(plain_views_in_scope(find_stored_table("sys.plain_views")->select))) {
         const std::vector<sql::Token> tokens = TRY(sql::tokenize(view[types_column].text));
         for (std::size_t i = 0; i + 2 < tokens.size(); i += 3)
             add_column_row(rows, view[0].text, "view", sql::token_value(tokens[i]), std::string(tokens[i + 1].text),

@@ -11,6 +11,7 @@
 #include "os/thread.h"
 #include "query/catalog_reader.h"
 #include "query/scan/column_file.h"
+#include "query/view_db.h"
 
 #include <algorithm>
 #include <chrono>
@@ -148,38 +149,25 @@ class ShardCompactor final : public Compactor {
                shard_.format >= Format::v3;
     }
 
-    template <class Read>
-    Status in_snapshot(const Read& read) {
-        if (!reader_)
-            reader_ = TRY(store::Reader::open(options_.shard_dir + "/view.db", [] { return std::int64_t{0}; }));
-        TRY(reader_->begin_snapshot());
-        Status done = read();
-        reader_->end_snapshot();
-        return done;
-    }
-
     // Those that are large enough to have work. The column files of all others go.
     Status list_streams(bool tidies) {
+        if (!reader_) reader_ = TRY(open_view_db(options_.shard_dir));
+        constexpr const char* large =
+            "SELECT o.id, o.name, o.version || ' ' || sum(e.start_offset) || ' ' || sum(e.end_offset) || ' ' || "
+            "sum(e.bytes) FROM main._objects o JOIN main._ends e ON e.stream = o.id WHERE o.kind = 'stream' AND "
+            "o.state <> 'building' "
+            "GROUP BY o.id HAVING max(e.end_offset - e.start_offset) >= ?1 OR max(e.bytes - e.last_bytes) >= ?2";
+        const Row least{store::Value::of(options_.tail_events_min),
+                        store::Value::of(static_cast<std::int64_t>(options_.segment_bytes_min))};
         std::map<ObjectId, Stream> listed;
-        const auto add = [&](const std::vector<store::Value>& row) {
-            const ObjectId id = ObjectId::from_packed(static_cast<std::uint64_t>(row[0].integer));
+        for (const OwnedRow& row : TRY(in_snapshot(*reader_, [&] { return select_rows(*reader_, large, least); }))) {
+            const ObjectId id = id_of(row[0].integer);
             auto known = streams_.extract(id);
             Stream& stream = listed[id] = known ? std::move(known.mapped()) : Stream();
             stream.name = row[1].text;
             stream.is_due = stream.is_due || stream.state != row[2].text;
             stream.state = row[2].text;
-        };
-        TRY(in_snapshot([&] {
-            return reader_->query_internal(
-                "SELECT o.id, o.name, o.version || ' ' || sum(e.start_offset) || ' ' || sum(e.end_offset) || ' ' || "
-                "sum(e.bytes) FROM "
-                "main._objects o JOIN main._ends e ON e.stream = o.id WHERE o.kind = 'stream' AND o.state <> "
-                "'building' "
-                "GROUP BY o.id HAVING max(e.end_offset - e.start_offset) >= ?1 OR max(e.bytes - e.last_bytes) >= ?2",
-                add,
-                {store::Value::of(options_.tail_events_min),
-                 store::Value::of(static_cast<std::int64_t>(options_.segment_bytes_min))});
-        }));
+        }
         listed_at_ = shard_.visible;
         const bool some_went = !std::exchange(streams_, std::move(listed)).empty();
         if (!tidies && !some_went) return {};
@@ -195,26 +183,18 @@ class ShardCompactor final : public Compactor {
 
     Status visit(ObjectId id, Stream& stream) {
         StreamTableParts parts;
-        std::map<PartitionNo, log::ReadBound> bounds;  // the dead letters too
-        LogIndex applied;
-        TRY(in_snapshot([&]() -> Status {
-            CatalogReader catalog(*reader_, disk_, options_.shard_dir, {});
+        CatalogReader catalog(*reader_, disk_, options_.shard_dir, {});
+        auto bounds = TRY(in_snapshot(*reader_, [&]() -> Result<std::map<PartitionNo, log::ReadBound>> {
             TRY(catalog.begin());
-            applied = catalog.applied();
             parts = TRY(catalog.parts_of_stream(stream.name));
-            return reader_->query_internal(
-                "SELECT partition, start_offset, last_segment FROM main._ends WHERE stream = ?1",
-                [&](const std::vector<store::Value>& row) {
-                    bounds[static_cast<PartitionNo>(row[0].integer)] = {row[1].integer, 0, row[2].integer};
-                },
-                {store::Value::of(static_cast<std::int64_t>(id.packed()))});
+            return read_bounds(*reader_, id, "TRUE");  // the dead letters too
         }));
         if (parts.stream->id != id) return Error{Errc::not_found, "the stream was dropped"};
         if (can_seal(stream)) stream.durable = stream.sealed;
         if (stream.sealed == stream.durable) {
             for (const auto& [partition, bound] : bounds)
                 stream.sealed[partition] = bound.last_segment;
-            stream.sealed_at = applied;
+            stream.sealed_at = catalog.applied();
         }
         Visit present{stream, columns_dir(options_.shard_dir) + "/compressing"};
         const std::string columns = columns_dir(options_.shard_dir) + "/" + id.file_text();
@@ -234,7 +214,7 @@ class ShardCompactor final : public Compactor {
     Status update_partitions(Stream& stream, const StreamTableParts& parts, Visit& all) {
         std::vector<Visit> lanes;
         while (lanes.empty() || lanes.size() < std::min(options_.threads, parts.partitions.size()))
-            lanes.push_back({stream, columns_dir(options_.shard_dir) + "/writing" + std::to_string(lanes.size())});
+            lanes.push_back({stream, concat(columns_dir(options_.shard_dir), "/writing", lanes.size())});
         const auto run = [&](std::size_t lane) {
             for (std::size_t p = lane; p < parts.partitions.size() && lanes[lane].status; p += lanes.size())
                 lanes[lane].status = update_column_files(lanes[lane], parts, parts.partitions[p]);
@@ -372,7 +352,7 @@ class ShardCompactor final : public Compactor {
         for (std::size_t i = 0; i < names.size() && names[i].base_offset < below; ++i) {
             if ((i + 1 < names.size() ? names[i + 1].base_offset : names[i].end_offset) <= start) continue;
             const std::string path = log::segment_path(dir, names[i]);
-            const std::string compressed = path + std::string(log::compressed_suffix);
+            const std::string compressed = concat(path, log::compressed_suffix);
             if (!present.stream.differences.contains(compressed) && TRY(disk_.exists(path))) {
                 if (TRY(TRY(disk_.open(path, os::OpenMode::read))->size()) < options_.segment_bytes_min) continue;
                 if (std::exchange(has_compressed, true)) {
@@ -384,7 +364,7 @@ class ShardCompactor final : public Compactor {
                 (void)disk_.remove(present.scratch);
                 TRY(log::compress_segment(disk_, path, present.scratch, [&]() -> Status {
                     // The scratch file must not keep what a rewrite has removed.
-                    return TRY(disk_.exists(path)) ? go_on() : Error{Errc::not_found, path + " is gone"};
+                    return TRY(disk_.exists(path)) ? go_on() : make_error(Errc::not_found, path, " is gone");
                 }));
                 ++counters_.compressed_segments;
             }

@@ -2,17 +2,17 @@
 
 #include "apply/tables.h"
 #include "base/check.h"
-#include "base/limits.h"
+#include "base/number_text.h"
 #include "log/partition.h"
 #include "query/append_times.h"
 #include "query/log_snapshot.h"
 #include "query/partition_reads.h"
+#include "query/view_db.h"
 #include "record/batch.h"
 #include "store/reader.h"
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <deque>
 #include <map>
 #include <set>
@@ -30,9 +30,10 @@ constexpr std::uint32_t records_max = 65'536;      // journal records of one pag
 class PageReader {
   public:
     PageReader(os::Disk& disk, const EventQuery& query, const LogSnapshot& snapshot)
-        : disk_(disk), query_(query), snapshot_(snapshot) {}
+        : disk_(disk), query_(query), snapshot_(snapshot), journal_dir_(journal_dir(query.shard_dir, query.stream)) {}
 
-    Result<EventPage> read(Cursor start) {
+    Result<EventPage> read() {
+        const Cursor start = TRY(start_of_query());
         const std::uint32_t limit = std::min(query_.limit, events_max);
         std::uint64_t bytes = 0;
         TRY(walk(start, [&](const PlannedBatch& batch) -> Result<std::uint64_t> {
@@ -57,7 +58,8 @@ class PageReader {
         return std::move(page_);
     }
 
-    Result<EventPlan> plan(Cursor start) {
+    Result<EventPlan> plan() {
+        const Cursor start = TRY(start_of_query());
         EventPlan plan;
         const std::uint64_t limit = std::clamp<std::uint32_t>(query_.limit, 1, plan_events_max);
         TRY(walk(start, [&](const PlannedBatch& batch) -> Result<std::uint64_t> {
@@ -118,7 +120,7 @@ class PageReader {
         std::uint64_t kept = 0;
         for (std::size_t newest = 1; kept < count; newest *= 2) {
             const LogIndex from = newest < files.size() ? files[files.size() - newest].first_index : LogIndex(0);
-            auto journal = TRY(log::JournalReader::open(disk_, journal_dir(), snapshot_.journal, from));
+            auto journal = TRY(log::JournalReader::open(disk_, journal_dir_, snapshot_.journal, from));
             tail.clear();
             kept = 0;
             while (auto record = TRY(journal->next())) {
@@ -191,6 +193,14 @@ class PageReader {
     }
 
   private:
+    Result<Cursor> start_of_query() {
+        Cursor start{query_.stream.shard, LogIndex(0), 0, query_.cursor.log};
+        if (query_.last >= 0) return before_last(static_cast<std::uint64_t>(query_.last), start);
+        if (query_.from == EventQuery::From::cursor) start = query_.cursor;
+        if (query_.from == EventQuery::From::end) start.index = LogIndex(snapshot_.applied.value + 1);
+        return start;
+    }
+
     Result<PartitionRecords> open(PartitionNo partition, std::int64_t from) const {
         return PartitionRecords::open(disk_, apply::partition_dir(query_.shard_dir, query_.stream, partition),
                                       snapshot_.bounds.at(partition), {.from_offset = from});
@@ -277,8 +287,6 @@ class PageReader {
         return {};
     }
 
-    std::string journal_dir() const { return apply::stream_dir(query_.shard_dir, query_.stream) + "/journal"; }
-
     // Batch by batch from `start` on. `take` answers how many of a batch's events it took; fewer than all end the
     // walk. Sets where the page ends, and what retention took.
     template <class Take>
@@ -288,7 +296,7 @@ class PageReader {
         page_.next = start;
         if (continues) note_lost_journal(start);
         if (query_.from == EventQuery::From::append_time) start.index = first_file_of_time(query_.append_time_ms);
-        auto journal = TRY(log::JournalReader::open(disk_, journal_dir(), snapshot_.journal, start.index,
+        auto journal = TRY(log::JournalReader::open(disk_, journal_dir_, snapshot_.journal, start.index,
                                                     continues ? query_.at : log::JournalPlace{}));
         std::uint32_t records = 0;
         while (true) {
@@ -327,8 +335,7 @@ class PageReader {
                                  batch.base_offset + skipped,
                                  batch.base_offset + batch.count,
                                  ordinal + skipped,
-                                 page_.at,
-                                 0};
+                                 page_.at};
             ordinal += batch.count;
             if (batch.base_offset == 0 && untold_.erase(batch.partition) > 0)
                 page_.skipped.uncounted = !untold_.empty();
@@ -387,6 +394,7 @@ class PageReader {
     os::Disk& disk_;
     const EventQuery& query_;
     const LogSnapshot& snapshot_;
+    const std::string journal_dir_;
     EventPage page_;
     std::set<PartitionNo> untold_;  // retention cut them, and the journal may have lost what it knew of it
     std::map<PartitionNo, PartitionRecords> open_;
@@ -394,62 +402,21 @@ class PageReader {
     std::map<PartitionNo, std::deque<std::int64_t>> last_offsets_;
 };
 
-class ShardEventReader final : public EventReader {
-  public:
-    ShardEventReader(os::Disk& disk, std::unique_ptr<store::Reader> reader) : disk_(disk), reader_(std::move(reader)) {}
-
-    Result<EventPage> read(const EventQuery& query) override {
-        const LogSnapshot snapshot = TRY(snapshot_of(query));
-        PageReader pages(disk_, query, snapshot);
-        EventPage page = TRY(pages.read(TRY(start_of(query, snapshot, pages))));
-        if (query.last >= 0 && page.at_end) TRY(PageReader(disk_, query, snapshot).order_by_arrival(page));
-        return page;
+Result<LogSnapshot> snapshot_of(store::Reader& reader, const EventQuery& query) {
+    if (query.from == EventQuery::From::cursor && query.cursor.shard != query.stream.shard) {
+        return make_error(Errc::invalid_argument, "the cursor belongs to shard ", query.cursor.shard.value,
+                          ", but the stream to shard ", query.stream.shard.value);
     }
-    Result<EventPlan> plan(const EventQuery& query) override {
-        const LogSnapshot snapshot = TRY(snapshot_of(query));
-        PageReader pages(disk_, query, snapshot);
-        return pages.plan(TRY(start_of(query, snapshot, pages)));
-    }
-    Result<EventPage> read_planned(const EventQuery& query, const EventPlan& plan,
-                                   const std::vector<std::uint64_t>& chosen) override {
-        const LogSnapshot snapshot = TRY(snapshot_of(query));
-        return PageReader(disk_, query, snapshot).read_planned(plan, chosen);
-    }
-
-  private:
-    Result<LogSnapshot> snapshot_of(const EventQuery& query) {
-        if (query.from == EventQuery::From::cursor && query.cursor.shard != query.stream.shard) {
-            return Error{Errc::invalid_argument,
-                         "the cursor belongs to shard " + std::to_string(query.cursor.shard.value) +
-                             ", but the stream to shard " + std::to_string(query.stream.shard.value)};
-        }
-        TRY(reader_->begin_snapshot());
-        auto snapshot = read_log_snapshot(*reader_, query.stream);
-        reader_->end_snapshot();
-        return snapshot;
-    }
-
-    static Result<Cursor> start_of(const EventQuery& query, const LogSnapshot& snapshot, PageReader& pages) {
-        Cursor start;
-        start.shard = query.stream.shard;
-        start.log = query.cursor.log;
-        if (query.last >= 0) return pages.before_last(static_cast<std::uint64_t>(query.last), start);
-        if (query.from == EventQuery::From::cursor) start = query.cursor;
-        if (query.from == EventQuery::From::end) start.index = LogIndex(snapshot.applied.value + 1);
-        return start;
-    }
-
-    os::Disk& disk_;
-    std::unique_ptr<store::Reader> reader_;
-};
+    return in_snapshot(reader, [&] { return read_log_snapshot(reader, query.stream); });
+}
 
 // A run of digits up to `mark` (or the end), as a number.
 template <class T>
 bool take_number(std::string_view& text, char mark, T& out) {
     const std::size_t end = mark == '\0' ? text.size() : text.find(mark);
-    if (end == std::string_view::npos || end == 0) return false;
-    const auto [stop, problem] = std::from_chars(text.data(), text.data() + end, out);
-    if (problem != std::errc{} || stop != text.data() + end) return false;
+    const std::optional<T> number = end == std::string_view::npos ? std::nullopt : number_from<T>(text.substr(0, end));
+    if (!number) return false;
+    out = *number;
     text.remove_prefix(mark == '\0' ? end : end + 1);
     return true;
 }
@@ -457,12 +424,11 @@ bool take_number(std::string_view& text, char mark, T& out) {
 }  // namespace
 
 std::string Cursor::index_text() const {
-    return std::to_string(shard.value) + (log == 0 ? "" : "." + std::to_string(log)) + ":" +
-           std::to_string(index.value);
+    return concat(shard.value, log == 0 ? "" : concat(".", log), ":", index.value);
 }
 
 std::string Cursor::text() const {
-    return index_text() + ":" + std::to_string(ordinal);
+    return concat(index_text(), ":", ordinal);
 }
 
 Result<Cursor> Cursor::parse(std::string_view text) {
@@ -477,9 +443,25 @@ Result<Cursor> Cursor::parse(std::string_view text) {
 }
 
 Result<std::unique_ptr<EventReader>> EventReader::open(os::Disk& disk, const std::string& shard_dir) {
-    // Statements of our own have no deadline: nobody asks this clock.
-    auto reader = TRY(store::Reader::open(shard_dir + "/view.db", [] { return std::int64_t{0}; }));
-    return std::unique_ptr<EventReader>(std::make_unique<ShardEventReader>(disk, std::move(reader)));
+    return std::make_unique<EventReader>(disk, TRY(open_view_db(shard_dir)));
+}
+
+Result<EventPage> EventReader::read(const EventQuery& query) {
+    const LogSnapshot snapshot = TRY(snapshot_of(*reader_, query));
+    EventPage page = TRY(PageReader(disk_, query, snapshot).read());
+    if (query.last >= 0 && page.at_end) TRY(PageReader(disk_, query, snapshot).order_by_arrival(page));
+    return page;
+}
+
+Result<EventPlan> EventReader::plan(const EventQuery& query) {
+    const LogSnapshot snapshot = TRY(snapshot_of(*reader_, query));
+    return PageReader(disk_, query, snapshot).plan();
+}
+
+Result<EventPage> EventReader::read_planned(const EventQuery& query, const EventPlan& plan,
+                                            const std::vector<std::uint64_t>& chosen) {
+    const LogSnapshot snapshot = TRY(snapshot_of(*reader_, query));
+    return PageReader(disk_, query, snapshot).read_planned(plan, chosen);
 }
 
 Result<EventPage> read_events(os::Disk& disk, const EventQuery& query) {
@@ -487,24 +469,20 @@ Result<EventPage> read_events(os::Disk& disk, const EventQuery& query) {
 }
 
 Result<PlacedEvent> read_event(os::Disk& disk, const EventPlace& place, std::uint64_t bytes_max) {
-    auto reader = TRY(store::Reader::open(place.shard_dir + "/view.db", [] { return std::int64_t{0}; }));
-    TRY(reader->begin_snapshot());
-    const auto read = read_log_snapshot(*reader, place.stream);
-    reader->end_snapshot();
-    if (!read) return read.error();
-    const LogSnapshot& snapshot = read.value();
-    const std::string name = std::to_string(place.partition) + ":" + std::to_string(place.offset);
+    const auto reader = TRY(open_view_db(place.shard_dir));
+    const LogSnapshot snapshot = TRY(in_snapshot(*reader, [&] { return read_log_snapshot(*reader, place.stream); }));
+    const std::string name = concat(place.partition, ":", place.offset);
     const auto bound = snapshot.bounds.find(place.partition);
     if (bound == snapshot.bounds.end() || place.offset >= bound->second.end_offset)
-        return Error{Errc::not_found, "there is no event " + name + " yet"};
+        return make_error(Errc::not_found, "there is no event ", name, " yet");
     if (place.offset < bound->second.start_offset)
-        return Error{Errc::not_found, "event " + name + " was removed by RETAIN"};
+        return make_error(Errc::not_found, "event ", name, " was removed by RETAIN");
     const std::string partition = apply::partition_dir(place.shard_dir, place.stream, place.partition);
     auto records = TRY(PartitionRecords::open(disk, partition, bound->second, {.from_offset = place.offset}));
     const record::Record* const record = TRY(records.first_in(place.offset, place.offset + 1));
-    if (record == nullptr) return Error{Errc::not_found, "event " + name + " was deleted, or removed by compaction"};
+    if (record == nullptr) return make_error(Errc::not_found, "event ", name, " was deleted, or removed by compaction");
     const std::string_view value = record->value;
-    const std::string journal = apply::stream_dir(place.shard_dir, place.stream) + "/journal";
+    const std::string journal = journal_dir(place.shard_dir, place.stream);
     auto times = TRY(AppendTimes::open(disk, journal, snapshot.journal, place.partition, place.offset));
     return PlacedEvent{TRY(times.at(place.offset)), value.size(), std::string(value.substr(0, bytes_max))};
 }

@@ -6,12 +6,14 @@
 #include "base/result.h"
 #include "log/journal.h"
 #include "os/disk.h"
+#include "store/reader.h"
 
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::query {
@@ -90,15 +92,19 @@ class EventReader {
   public:
     // Errors: not_found (no such shard), io, corrupt.
     static Result<std::unique_ptr<EventReader>> open(os::Disk& disk, const std::string& shard_dir);
-    virtual ~EventReader() = default;
+    EventReader(os::Disk& disk, std::unique_ptr<store::Reader> reader) : disk_(disk), reader_(std::move(reader)) {}
     // Errors: not_found (no such stream; or a file was unlinked while it was read: once more helps), invalid_argument,
     // corrupt, io.
-    virtual Result<EventPage> read(const EventQuery& query) = 0;
+    Result<EventPage> read(const EventQuery& query);
     // At most `query.limit` events (of them at least one batch); no limit of 10,000 here, and bytes do not count.
-    virtual Result<EventPlan> plan(const EventQuery& query) = 0;
+    Result<EventPlan> plan(const EventQuery& query);
     // The events `chosen` (indexes into the plan's events, ascending) as far as they fit into a page.
-    virtual Result<EventPage> read_planned(const EventQuery& query, const EventPlan& plan,
-                                           const std::vector<std::uint64_t>& chosen) = 0;
+    Result<EventPage> read_planned(const EventQuery& query, const EventPlan& plan,
+                                   const std::vector<std::uint64_t>& chosen);
+
+  private:
+    os::Disk& disk_;
+    std::unique_ptr<store::Reader> reader_;
 };
 
 // One page, by a reader made for it.

@@ -1,8 +1,11 @@
 #include "query/explain.h"
 
+#include "query/row_source.h"
+#include "query/view_db.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <utility>
 
@@ -10,13 +13,6 @@ namespace weir::query {
 namespace {
 
 constexpr std::string_view scan_mark = " VIRTUAL TABLE INDEX ";
-
-class NoRows final : public store::Scan {
-  public:
-    Result<bool> next() override { return false; }
-    store::Value column(int) override { return store::Value::null(); }
-    std::int64_t row_id() override { return 0; }
-};
 
 class ExplainedSource final : public store::TableSource {
   public:
@@ -30,7 +26,7 @@ class ExplainedSource final : public store::TableSource {
         const std::string words = source_->describe(used, constraints);
         const std::string note = "scan " + name_ + (words.empty() ? "" : ": " + words);
         if (notes_.size() < notes_max && std::ranges::find(notes_, note) == notes_.end()) notes_.push_back(note);
-        return std::unique_ptr<store::Scan>(std::make_unique<NoRows>());
+        return make_row_source({}, {})->open_scan({}, {});
     }
     std::int64_t estimated_rows() const override { return source_->estimated_rows(); }
 
@@ -41,40 +37,26 @@ class ExplainedSource final : public store::TableSource {
     std::vector<std::string>& notes_;
 };
 
-// Takes no more than the first row.
-class Nobody final : public store::RowSink {
-  public:
-    bool columns(const std::vector<store::ResultColumn>&) override { return true; }
-    bool row(const std::vector<store::Value>&) override { return false; }
-};
-
-// Rows (id, parent, -, detail) of EXPLAIN QUERY PLAN, as lines indented by level.
-class PlanLines final : public store::RowSink {
-  public:
-    bool columns(const std::vector<store::ResultColumn>&) override { return true; }
-    bool row(const std::vector<store::Value>& values) override {
-        if (values.size() < 4) return true;
-        const auto parent = levels_.find(values[1].integer);
-        const std::size_t level = parent == levels_.end() ? 0 : parent->second + 1;
-        levels_[values[0].integer] = level;
-        std::string detail(values[3].text);
-        // What follows is our scans' private number and text; the notes say it in words.
-        const std::size_t end = std::min(detail.find(scan_mark), detail.size());
-        const auto has_number = [&, plan = detail.substr(end)](int number) {
-            return plan.starts_with(std::string(scan_mark) + std::to_string(number) + ":");
-        };
-        const bool by_key = has_number(store::found_by_key), by_values = has_number(store::found_by_values);
-        detail.resize(end);
-        if (by_key) detail += " BY THE DEDUP INDEX";
-        if (by_values) detail += " BY AN INDEX MADE FOR THE QUERY";
-        lines.push_back(std::string(2 * level, ' ') + detail);
-        return true;
+// Keeps the columns, and gives each row to a function. Without one, the statement is compiled and not run.
+struct CallingSink final : store::RowSink {
+    using OnRow = std::function<bool(const Row&)>;
+    explicit CallingSink(OnRow given = {}) : on_row(std::move(given)) {}
+    bool columns(const std::vector<store::ResultColumn>& given) override {
+        all = given;
+        return on_row != nullptr;
     }
-    std::vector<std::string> lines;
-
-  private:
-    std::map<std::int64_t, std::size_t> levels_;
+    bool row(const Row& values) override { return on_row(values); }
+    OnRow on_row;
+    std::vector<store::ResultColumn> all;
 };
+
+// What follows the mark is our scans' private number and text; the notes say it in words.
+std::string shown_step(std::string_view detail) {
+    const std::size_t end = std::min(detail.find(scan_mark), detail.size());
+    const auto has_number = [&](int number) { return detail.substr(end).starts_with(concat(scan_mark, number, ":")); };
+    return concat(detail.substr(0, end), has_number(store::found_by_key) ? " BY THE DEDUP INDEX" : "",
+                  has_number(store::found_by_values) ? " BY AN INDEX MADE FOR THE QUERY" : "");
+}
 
 }  // namespace
 
@@ -109,17 +91,32 @@ std::shared_ptr<store::TableSource> make_explained_source(std::string name, std:
 Result<std::vector<std::string>> explain_query(store::Reader& reader, const std::string& sql,
                                                const std::vector<store::Value>& parameters,
                                                const store::ReadLimits& limits, const std::vector<std::string>& notes) {
-    Nobody nobody;
-    const auto ran = reader.run(sql, parameters, limits, nobody);
+    CallingSink first_row([](const Row&) { return false; });
+    const auto ran = reader.run(sql, parameters, limits, first_row);
     // A view's rows are read for it: where that takes long, what was noted is still true.
     if (!ran && ran.error().code != Errc::deadline) return ran.error();
-    PlanLines plan;
-    store::ReadLimits without_deadline;
-    without_deadline.rows_max = limits.rows_max;
-    TRY(reader.run("EXPLAIN QUERY PLAN " + sql, parameters, without_deadline, plan));
     std::vector<std::string> lines = notes;
-    lines.insert(lines.end(), plan.lines.begin(), plan.lines.end());
+    std::map<std::int64_t, std::size_t> levels;
+    CallingSink plan([&](const Row& step) {  // id, parent, -, detail
+        if (step.size() < 4) return true;
+        const auto parent = levels.find(step[1].integer);
+        const std::size_t level = levels[step[0].integer] = parent == levels.end() ? 0 : parent->second + 1;
+        lines.push_back(std::string(2 * level, ' ') + shown_step(step[3].text));
+        return true;
+    });
+    TRY(reader.run("EXPLAIN QUERY PLAN " + sql, parameters, {.rows_max = limits.rows_max}, plan));
     return lines;
+}
+
+Result<std::vector<store::ResultColumn>> compile_query(store::Reader& reader, const std::string& sql,
+                                                       const std::vector<store::Value>& parameters) {
+    CallingSink head;
+    TRY(reader.run(sql, parameters, {}, head));
+    return std::move(head.all);
+}
+
+std::string counted(std::int64_t n, std::string_view what) {
+    return concat(n, " ", what, n == 1 ? "" : "s");
 }
 
 }  // namespace weir::query

@@ -36,4 +36,11 @@ Result<std::vector<std::string>> explain_query(store::Reader& reader, const std:
                                                const std::vector<store::Value>& parameters,
                                                const store::ReadLimits& limits, const std::vector<std::string>& notes);
 
+// The columns of a query that is compiled, and not run. Errors: as Reader::run.
+Result<std::vector<store::ResultColumn>> compile_query(store::Reader& reader, const std::string& sql,
+                                                       const std::vector<store::Value>& parameters);
+
+// "1 run", "2 runs".
+std::string counted(std::int64_t n, std::string_view what);
+
 }  // namespace weir::query

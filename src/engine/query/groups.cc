@@ -4,6 +4,7 @@
 #include "query/append_times.h"
 #include "query/log_snapshot.h"
 #include "query/partition_reads.h"
+#include "query/view_db.h"
 
 #include <algorithm>
 #include <map>
@@ -14,8 +15,8 @@
 namespace weir::query {
 namespace {
 
-std::vector<store::Value> group_parameter(std::optional<std::string_view> name) {
-    return name ? std::vector{store::Value::of(*name)} : std::vector<store::Value>();
+Row group_parameter(std::optional<std::string_view> name) {
+    return name ? Row{store::Value::of(*name)} : Row();
 }
 
 std::string where_group(std::optional<std::string_view> name) {
@@ -32,15 +33,15 @@ Result<std::vector<log::GroupGeneration>> read_groups(store::Reader& reader, std
     TRY(reader.query_internal(
         "SELECT name, generation, protocol_type, protocol, leader FROM main._groups" + where_group(name) +
             " ORDER BY name",
-        [&](const std::vector<store::Value>& row) {
+        [&](const Row& row) {
             groups.push_back({text(row[0]), Term(), number(row[1]), text(row[2]), text(row[3]), text(row[4])});
         },
         group_parameter(name)));
     TRY(reader.query_internal(
-        std::string("SELECT name, member, instance_id, client_id, host, session_timeout, rebalance_timeout, ") +
-            (with_bytes ? "metadata, assignment" : "NULL, NULL") + " FROM main._group_members" + where_group(name) +
-            " ORDER BY name, member",
-        [&](const std::vector<store::Value>& row) {
+        concat("SELECT name, member, instance_id, client_id, host, session_timeout, rebalance_timeout, ",
+               with_bytes ? "metadata, assignment" : "NULL, NULL", " FROM main._group_members", where_group(name),
+               " ORDER BY name, member"),
+        [&](const Row& row) {
             const auto group = std::ranges::lower_bound(groups, text(row[0]), {}, &log::GroupGeneration::group);
             if (group == groups.end()) return;
             group->members.push_back({text(row[1]), text(row[2]), text(row[3]), text(row[4]), number(row[5]),
@@ -53,15 +54,14 @@ Result<std::vector<log::GroupGeneration>> read_groups(store::Reader& reader, std
 Result<std::vector<GroupPosition>> read_commits(store::Reader& reader, std::optional<std::string_view> name) {
     std::vector<GroupPosition> positions;
     TRY(reader.query_internal(
-        "SELECT name, stream, partition, max(committed), max(member), max(committed_at) FROM ("
-        "SELECT name, stream, partition, committed, NULL AS member, committed_at FROM main._group_offsets" +
-            where_group(name) + " UNION ALL SELECT name, stream, partition, NULL, member, 0 FROM main._group_owners" +
-            where_group(name) + ") GROUP BY 1, 2, 3",
-        [&](const std::vector<store::Value>& row) {
+        concat("SELECT name, stream, partition, max(committed), max(member), max(committed_at) FROM ("
+               "SELECT name, stream, partition, committed, NULL AS member, committed_at FROM main._group_offsets",
+               where_group(name), " UNION ALL SELECT name, stream, partition, NULL, member, 0 FROM main._group_owners",
+               where_group(name), ") GROUP BY 1, 2, 3"),
+        [&](const Row& row) {
             GroupPosition& position = positions.emplace_back();
             position.group = row[0].text;
-            position.at = {ObjectId::from_packed(static_cast<std::uint64_t>(row[1].integer)),
-                           static_cast<PartitionNo>(row[2].integer)};
+            position.at = {id_of(row[1].integer), static_cast<PartitionNo>(row[2].integer)};
             position.member = row[4].text;
             position.committed_at_ms = row[5].integer;
             // Clients commit -1 for none.
@@ -74,33 +74,31 @@ Result<std::vector<GroupPosition>> read_commits(store::Reader& reader, std::opti
 Status add_streams(store::Reader& reader, const sql::StreamScope& scope, std::vector<GroupPosition>& positions) {
     std::set<std::int64_t> hidden;  // derived streams that come from something outside of the scope
     if (scope.is_limited()) {
-        TRY(reader.query_internal(
+        constexpr const char* ancestors =
             "WITH RECURSIVE up(flow, source) AS (SELECT flow, source FROM main._sources UNION SELECT up.flow, s.source "
             "FROM up JOIN main._sources s ON s.flow = up.source) "
-            "SELECT up.flow, o.name FROM up JOIN main._objects o ON o.id = up.source",
-            [&](const std::vector<store::Value>& row) {
-                if (!scope.has(row[1].text)) hidden.insert(row[0].integer);
-            }));
+            "SELECT up.flow, o.name FROM up JOIN main._objects o ON o.id = up.source";
+        TRY(reader.query_internal(ancestors, [&](const Row& row) {
+            if (!scope.has(row[1].text)) hidden.insert(row[0].integer);
+        }));
     }
     std::map<ObjectId, std::map<PartitionNo, std::vector<GroupPosition*>>> by_stream;
     for (GroupPosition& position : positions)
         by_stream[position.at.stream][position.at.partition].push_back(&position);
-    for (auto& stream : by_stream) {
-        const auto id = static_cast<std::int64_t>(stream.first.packed());
-        if (hidden.contains(id)) continue;
-        const auto add = [&](const std::vector<store::Value>& row) {
-            if (!scope.has(row[0].text)) return;
+    constexpr const char* ends =
+        "SELECT o.name, e.partition, e.start_offset, e.end_offset FROM main._objects o JOIN main._ends e ON e.stream = "
+        "o.id WHERE o.id = ?1";
+    for (auto& [stream, by_partition] : by_stream) {
+        if (hidden.contains(id_value(stream).integer)) continue;
+        for (const OwnedRow& row : TRY(select_rows(reader, ends, {id_value(stream)}))) {
+            if (!scope.has(row[0].text)) continue;
             const std::int64_t start = row[2].integer, end = row[3].integer;
-            for (GroupPosition* position : stream.second[static_cast<PartitionNo>(row[1].integer)]) {
+            for (GroupPosition* position : by_partition[static_cast<PartitionNo>(row[1].integer)]) {
                 position->stream = row[0].text;
                 position->end_offset = end;
                 if (position->committed) position->lag = end - std::clamp(*position->committed, start, end);
             }
-        };
-        TRY(
-            reader.query_internal("SELECT o.name, e.partition, e.start_offset, e.end_offset FROM main._objects o JOIN "
-                                  "main._ends e ON e.stream = o.id WHERE o.id = ?1",
-                                  add, {store::Value::of(id)}));
+        }
     }
     std::erase_if(positions, [](const GroupPosition& position) { return position.stream.empty(); });
     sort_positions(positions);
@@ -127,7 +125,7 @@ Result<std::int64_t> offset_after_restores(store::Reader& reader, os::Disk& disk
     if (!stored) return stored.error().code == Errc::not_found ? Result<std::int64_t>(offset) : stored.error();
     const auto bound = stored.value().bounds.find(at.partition);
     if (bound == stored.value().bounds.end()) return offset;
-    const std::string dir = apply::stream_dir(shard_dir, at.stream) + "/journal";
+    const std::string dir = journal_dir(shard_dir, at.stream);
     const log::JournalState& journal = stored.value().journal;
     if (offset <= bound->second.end_offset) {  // mostly, the last record that was read is older than the commit
         AppendTimes times = TRY(AppendTimes::open(disk, dir, journal, at.partition, offset - 1));
@@ -160,7 +158,6 @@ Status add_lag_times(store::Reader& reader, os::Disk& disk, const std::string& s
         if (clock.has_time && !clock.has_time()) break;
         auto [at, offset] = next;
         const LogSnapshot stored = TRY(read_log_snapshot(reader, at.stream));
-        const log::JournalState& journal = stored.journal;
         // A consumer commits the offset after its last record, so it never passes a gap at the end.
         if (offset < stored.gaps_of(at.partition).below) {
             const StoredPartition partition{apply::partition_dir(shard_dir, at.stream, at.partition),
@@ -173,8 +170,8 @@ Status add_lag_times(store::Reader& reader, os::Disk& disk, const std::string& s
                 if (position->lag == 0) position->lag_ms = 0;
             }
         }
-        const std::string dir = apply::stream_dir(shard_dir, at.stream) + "/journal";
-        Result<AppendTimes> times = AppendTimes::open(disk, dir, journal, at.partition, offset);
+        Result<AppendTimes> times =
+            AppendTimes::open(disk, journal_dir(shard_dir, at.stream), stored.journal, at.partition, offset);
         const Result<std::optional<std::int64_t>> arrived = times ? times.value().at(offset) : times.error();
         if (!arrived && arrived.error().code != Errc::not_found) return arrived.error();
         if (!arrived || !arrived.value()) continue;
@@ -182,14 +179,6 @@ Status add_lag_times(store::Reader& reader, os::Disk& disk, const std::string& s
             position->lag_ms = std::max<std::int64_t>(clock.now_ms - *arrived.value(), 0);
     }
     return {};
-}
-
-Result<std::vector<std::vector<OwnedValue>>> group_offset_rows(store::Reader& reader, os::Disk& disk,
-                                                               const std::string& shard_dir,
-                                                               const sql::StreamScope& scope, std::int64_t now_ms) {
-    std::vector<GroupPosition> positions = TRY(read_positions(reader, std::nullopt, scope));
-    TRY(add_lag_times(reader, disk, shard_dir, {now_ms}, positions));
-    return group_offset_table(std::move(positions)).rows;
 }
 
 TableRows group_offset_table(std::vector<GroupPosition> positions) {

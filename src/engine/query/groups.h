@@ -63,9 +63,6 @@ Status add_lag_times(store::Reader& reader, os::Disk& disk, const std::string& s
                      std::vector<GroupPosition>& positions);
 
 // The rows of sys.group_offsets.
-Result<std::vector<std::vector<OwnedValue>>> group_offset_rows(store::Reader& reader, os::Disk& disk,
-                                                               const std::string& shard_dir,
-                                                               const sql::StreamScope& scope, std::int64_t now_ms);
 TableRows group_offset_table(std::vector<GroupPosition> positions);
 
 }  // namespace weir::query

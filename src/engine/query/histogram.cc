@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "query/log_snapshot.h"
 #include "query/partition_reads.h"
+#include "query/view_db.h"
 
 #include <algorithm>
 #include <map>
@@ -27,7 +28,7 @@ class Counting {
           query_(query),
           snapshot_(snapshot),
           files_(snapshot.journal.files),
-          dir_(apply::stream_dir(query.shard_dir, query.stream) + "/journal") {}
+          dir_(journal_dir(query.shard_dir, query.stream)) {}
 
     Result<Histogram> count() {
         TRY(set_range());
@@ -47,10 +48,7 @@ class Counting {
         std::uint64_t bytes = 0;
         for (auto file = first; file != end; ++file)
             bytes += file->bytes;
-        if (bytes <= query_.read_bytes_max)
-            TRY(count_records(first, end));
-        else
-            TRY(count_places(first, end));
+        TRY(bytes <= query_.read_bytes_max ? count_records(first, end) : count_places(first, end));
         TRY(count_untimed());
         return std::move(out_);
     }
@@ -69,6 +67,17 @@ class Counting {
             if (!record) return std::move(record).error();
             if (!record.value() || !take(*record.value())) return {};
         }
+    }
+
+    // Where each partition begins from `file` on, as far as so many records tell.
+    Result<std::map<PartitionNo, std::int64_t>> first_offsets(File file, std::uint32_t records_left) {
+        std::map<PartitionNo, std::int64_t> met;
+        TRY(read_from(file, [&](const log::JournalRecord& record) {
+            for (const log::JournalBatch& batch : record.batches)
+                if (snapshot_.bounds.contains(batch.partition)) met.try_emplace(batch.partition, batch.base_offset);
+            return met.size() < snapshot_.bounds.size() && --records_left > 0;
+        }));
+        return met;
     }
 
     bool has_offsets(const log::JournalRecord& record) const {
@@ -164,15 +173,8 @@ class Counting {
         };
         for (std::size_t i = 0; i < std::min(files, wanted + step - 1); i += step) {
             const File file = first + static_cast<std::ptrdiff_t>(i);
-            std::map<PartitionNo, std::int64_t> met;
-            std::uint32_t records = 0;
-            TRY(read_from(file, [&](const log::JournalRecord& record) {
-                for (const log::JournalBatch& batch : record.batches)
-                    if (snapshot_.bounds.contains(batch.partition)) met.try_emplace(batch.partition, batch.base_offset);
-                return met.size() < snapshot_.bounds.size() && ++records < records_a_place;
-            }));
             note_gap(file->first_append_ms);
-            for (const auto& [partition, offset] : met)
+            for (const auto& [partition, offset] : TRY(first_offsets(file, records_a_place)))
                 places[partition].push_back({file->first_append_ms, offset});
         }
         const bool to_the_end = end == files_.end() || (wanted + step - 1) >= files;
@@ -209,14 +211,7 @@ class Counting {
     Status count_untimed() {
         const bool reaches_back = !query_.from_ms || files_.empty() || *query_.from_ms < files_.front().first_append_ms;
         if (!reaches_back) return {};
-        std::map<PartitionNo, std::int64_t> begins;
-        std::uint32_t records = 0;
-        TRY(read_from(files_.begin(), [&](const log::JournalRecord& record) {
-            for (const log::JournalBatch& batch : record.batches)
-                if (snapshot_.bounds.contains(batch.partition)) begins.try_emplace(batch.partition, batch.base_offset);
-            return begins.size() < snapshot_.bounds.size() && ++records < front_records_max;
-        }));
-        for (const auto& [partition, begin] : begins)
+        for (const auto& [partition, begin] : TRY(first_offsets(files_.begin(), front_records_max)))
             out_.untimed += events_between(snapshot_.bounds.at(partition).start_offset, begin);
         if (out_.untimed > 0) out_.exact = false;
         return {};
@@ -235,13 +230,9 @@ class Counting {
 
 Result<Histogram> read_histogram(os::Disk& disk, const HistogramQuery& query) {
     CHECK(query.buckets > 0);
-    // Statements of our own have no deadline: nobody asks this clock.
-    auto reader = TRY(store::Reader::open(query.shard_dir + "/view.db", [] { return std::int64_t{0}; }));
-    TRY(reader->begin_snapshot());
-    auto snapshot = read_log_snapshot(*reader, query.stream);
-    reader->end_snapshot();
-    if (!snapshot) return std::move(snapshot).error();
-    return Counting(disk, query, snapshot.value()).count();
+    const auto reader = TRY(open_view_db(query.shard_dir));
+    const LogSnapshot snapshot = TRY(in_snapshot(*reader, [&] { return read_log_snapshot(*reader, query.stream); }));
+    return Counting(disk, query, snapshot).count();
 }
 
 }  // namespace weir::query

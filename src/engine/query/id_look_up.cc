@@ -2,13 +2,14 @@
 
 #include "apply/tables.h"
 #include "base/limits.h"
+#include "query/explain.h"
+#include "query/partition_reads.h"
 #include "record/batch.h"
 #include "record/identity.h"
 #include "record/json.h"
 
 #include <algorithm>
 #include <bit>
-#include <memory>
 
 namespace weir::query {
 namespace {
@@ -24,10 +25,6 @@ constexpr std::size_t fences_bytes_max = 128 * limits::mib;  // ... and their fe
 constexpr std::int64_t unknown_events_max = 1'000'000;       // whose ids are kept in memory, for later look-ups
 // Events that are this close are read at once: to go to another place of the log costs as much as so many more.
 constexpr std::int64_t close_offsets = 1'000;
-
-std::string counted(std::size_t n, const char* what) {
-    return std::to_string(n) + " " + what + (n == 1 ? "" : "s");
-}
 
 // `out` ascends, and takes [from, to) of the piece at its end.
 void add_piece(std::vector<Piece>& out, const Piece& whole, std::int64_t from, std::int64_t to) {
@@ -103,11 +100,9 @@ dedup::KnownIds::Offsets IdLookUp::known_in(PartitionNo partition) const {
 Result<bool> IdLookUp::cut(std::vector<Piece>& pieces, const std::vector<Fingerprint>& ids) {
     if (finder_.pages_for(ids.size()) > pages_max) return false;
     auto found = finder_.find(ids);
-    if (!found) {
-        if (dedup::is_damage(found.error())) return false;  // or a run that has gone meanwhile: the log has them all
-        return std::move(found).error();
-    }
-    std::vector<Place> places = std::move(found).value();
+    // If a run is damaged or has gone, the log still has all events.
+    if (!found && dedup::is_damage(found.error())) return false;
+    std::vector<Place> places = TRY(std::move(found));
     if (++look_ups_ == 2) TRY(read_unknown());
     if (!unknown_.empty()) {
         for (const Fingerprint& id : ids)
@@ -146,10 +141,11 @@ std::string IdLookUp::describe(std::size_t ids, const std::vector<Piece>& pieces
     std::string out;
     for (const int column : key_)
         out += (out.empty() ? "" : ", ") + parts_.stream->schema.columns[static_cast<std::size_t>(column)].name;
-    out += " by the dedup index (" + counted(ids, "id") + ", " + counted(parts_.known_ids.runs.size(), "run") + ")";
+    append_all(out, " by the dedup index (", counted(static_cast<std::int64_t>(ids), "id"), ", ",
+               counted(std::ssize(parts_.known_ids.runs), "run"), ")");
     const std::int64_t unknown = unknown_events(pieces);
     if (unknown == 0) return out;
-    return out + ", and at most " + std::to_string(unknown) + " events that it does not know yet";
+    return concat(out, ", and at most ", unknown, " events that it does not know yet");
 }
 
 // From here on the ids of all events are known: from runs, or from memory.
@@ -177,25 +173,17 @@ Status IdLookUp::read_ids(const Piece& piece) {
     for (const int column : key_)
         wanted[static_cast<std::size_t>(column)] = true;
     const PartitionNo partition = piece.partition.partition;
-    const log::ReadRange range{piece.from, piece.to};
-    const auto reader = TRY(
-        log::PartitionReader::open(*parts_.disk, apply::partition_dir(parts_.shard_dir, parts_.stream->id, partition),
-                                   piece.partition.bound, range, true));
+    const std::string dir = apply::partition_dir(parts_.shard_dir, parts_.stream->id, partition);
+    auto log = TRY(PartitionRecords::open(*parts_.disk, dir, piece.partition.bound, {piece.from, piece.to}));
     record::JsonDecoder decoder;
     record::ColumnBatch columns;
     std::string typed;
-    while (const auto bytes = TRY(reader->next())) {
-        const record::BatchView batch = TRY(record::read_batch(*bytes));
-        auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
-        record::Record record;
-        while (TRY(records.next(record))) {
-            if (record.offset < piece.from || record.offset >= piece.to) continue;
-            columns.reset(schema);
-            decoder.decode_wanted(schema, record::stored_event(record, partition), wanted, columns);
-            if (!record::typed_key(schema, columns, 0, typed)) continue;
-            unknown_.emplace_back(record::look_up_fingerprint(parts_.fingerprint_key, schema, typed),
-                                  Place::of(partition, record.offset));
-        }
+    for (std::int64_t at = piece.from; const auto* record = TRY(log.first_in(at, piece.to)); at = record->offset + 1) {
+        columns.reset(schema);
+        decoder.decode_wanted(schema, record::stored_event(*record, partition), wanted, columns);
+        if (!record::typed_key(schema, columns, 0, typed)) continue;
+        unknown_.emplace_back(record::look_up_fingerprint(parts_.fingerprint_key, schema, typed),
+                              Place::of(partition, record->offset));
     }
     return {};
 }

@@ -36,7 +36,7 @@ class MemberSource final : public store::TableSource {
         auto compiled = store::Expression::compile(texts_, {expression});
         if (!compiled || members_.size() == joined_members_max) return {};
         members_.push_back(std::move(compiled).value());
-        columns_.push_back({"_member " + std::to_string(members_.size()), "NUMERIC", true});
+        columns_.push_back({concat("_member ", members_.size()), "NUMERIC", true});
         return columns_.back().name;
     }
     bool has_members() const { return !members_.empty(); }
@@ -129,11 +129,10 @@ bool can_be_evaluated_twice(const syntax::Expr& expr) {
 std::string without_qualifier(const syntax::Tree& tree, const syntax::Expr& expr, const std::string& alias) {
     std::string text;
     for (std::size_t i = expr.span.first; i < expr.span.last; ++i) {
-        if (tree.tokens[i + 1].is(".") && syntax::same_word(token_value(tree.tokens[i]), alias)) {
+        if (tree.tokens[i + 1].is(".") && syntax::same_word(token_value(tree.tokens[i]), alias))
             ++i;
-        } else {
-            text.append(tree.tokens[i].text).append(" ");
-        }
+        else
+            append_all(text, tree.tokens[i].text, ' ');
     }
     return text;
 }
@@ -148,8 +147,8 @@ std::string member_condition(const syntax::Tree& tree, const syntax::Table& tabl
             if (!contains(side, [](const syntax::Expr& part) { return part.is(syntax::Op::member_value); })) continue;
             const std::string column = source.add_member(without_qualifier(tree, side, alias));
             if (column.empty()) continue;
-            return " " + syntax::quoted_name(alias) + "." + syntax::quoted_name(column) + " = (" +
-                   std::string(tree.text(condition->args[1 - s]->span)) + ") AND ";
+            return concat(" ", syntax::quoted_name(alias), ".", syntax::quoted_name(column), " = (",
+                          tree.text(condition->args[1 - s]->span), ") AND ");
         }
     }
     return {};

@@ -2,10 +2,10 @@
 // which names to doubt. Each node has its own sample, so nothing but a warning may depend on it.
 #include "base/text.h"
 #include "query/catalog_reader.h"
+#include "query/view_db.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
-#include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,12 +22,10 @@ Result<std::vector<std::string>> CatalogReader::unknown_members(const std::vecto
         if (std::exchange(sampled, stream) != stream) {
             const std::string within = stream->schema.columns[static_cast<std::size_t>(payload)].path_text + ".";
             names.clear();
-            const auto note = [&](const std::vector<store::Value>& row) {
+            constexpr const char* fields = "SELECT DISTINCT field FROM main._fields WHERE stream = ?1";
+            for (const OwnedRow& row : TRY(select_rows(reader_, fields, {id_value(stream->id)})))
                 if (row[0].text.starts_with(within))
                     std::erase(names.emplace_back(row[0].text.substr(within.size())), '"');
-            };
-            TRY(reader_.query_internal("SELECT DISTINCT field FROM main._fields WHERE stream = ?1", note,
-                                       {store::Value::of(static_cast<std::int64_t>(stream->id.packed()))}));
         }
         if (std::ranges::count(names, member.name) > 0) continue;
         std::vector<std::string> candidates = names;
@@ -37,9 +35,10 @@ Result<std::vector<std::string>> CatalogReader::unknown_members(const std::vecto
             candidates, [&member](const std::string& name) { return sql::same_word(name, member.name); });
         const std::string proposed =
             in_other_case != candidates.end() ? *in_other_case : nearest(member.name, candidates);
-        warnings.push_back(member.name + " is no column of " + member.stream +
-                           ", so it reads a member of payload, but no sampled event has that member" +
-                           (proposed.empty() ? "; sys.fields lists the members" : "; did you mean " + proposed + "?"));
+        warnings.push_back(
+            concat(member.name, " is no column of ", member.stream,
+                   ", so it reads a member of payload, but no sampled event has that member",
+                   proposed.empty() ? "; sys.fields lists the members" : "; did you mean " + proposed + "?"));
     }
     return warnings;
 }

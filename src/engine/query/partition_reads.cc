@@ -2,20 +2,17 @@
 
 #include "apply/tables.h"
 #include "base/limits.h"
+#include "query/view_db.h"
 #include "record/batch.h"
-
-#include <algorithm>
-#include <functional>
 
 namespace weir::query {
 namespace {
 
-// Calls `take` with the records from `time_ms` on, by offset, until it returns false.
-Status for_records_since(os::Disk& disk, const StoredPartition& partition, std::int64_t time_ms,
-                         const std::function<bool(const FoundRecord&)>& take) {
-    log::ReadRange range;
-    range.from_offset = partition.bound.start_offset;
-    range.min_time_ms = time_ms;
+// Among the records from `time_ms` on, the first; with `wants_latest`, the first of those with the highest timestamp.
+Result<FoundRecord> find_record(os::Disk& disk, const StoredPartition& partition, std::int64_t time_ms,
+                                bool wants_latest) {
+    FoundRecord found;
+    const log::ReadRange range{.from_offset = partition.bound.start_offset, .min_time_ms = time_ms};
     const auto batches = TRY(log::PartitionReader::open(disk, partition.dir, partition.bound, range, true));
     while (const auto bytes = TRY(batches->next())) {
         const record::BatchView batch = TRY(record::read_batch(*bytes));
@@ -23,10 +20,12 @@ Status for_records_since(os::Disk& disk, const StoredPartition& partition, std::
         auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
         for (record::Record one; TRY(records.next(one));) {
             if (one.offset < range.from_offset || one.timestamp_ms < time_ms) continue;
-            if (!take({one.offset, one.timestamp_ms, batch.header.leader_epoch})) return {};
+            if (found.offset < 0 || one.timestamp_ms > found.timestamp_ms)
+                found = {one.offset, one.timestamp_ms, batch.header.leader_epoch};
+            if (!wants_latest) return found;
         }
     }
-    return {};
+    return found;
 }
 
 }  // namespace
@@ -37,12 +36,12 @@ Result<std::vector<StoredPartition>> read_partitions(store::Reader& reader, cons
     TRY(reader.query_internal(
         "SELECT partition, start_offset, end_offset, last_segment, last_bytes, bytes FROM main._ends WHERE stream = ?1 "
         "AND partition >= 0 ORDER BY partition",
-        [&](const std::vector<store::Value>& row) {
+        [&](const Row& row) {
             all.push_back({apply::partition_dir(shard_dir, stream, static_cast<PartitionNo>(row[0].integer)),
                            {row[1].integer, row[2].integer, row[3].integer, static_cast<std::uint64_t>(row[4].integer)},
                            row[5].integer});
         },
-        {store::Value::of(static_cast<std::int64_t>(stream.packed()))}));
+        {id_value(stream)}));
     return all;
 }
 
@@ -69,34 +68,20 @@ Result<const record::Record*> PartitionRecords::first_in(std::int64_t from, std:
 }
 
 Result<FoundRecord> first_record_since(os::Disk& disk, const StoredPartition& partition, std::int64_t time_ms) {
-    FoundRecord first;
-    TRY(for_records_since(disk, partition, time_ms, [&first](const FoundRecord& one) {
-        first = one;
-        return false;
-    }));
-    return first;
+    return find_record(disk, partition, time_ms, false);
 }
 
 // Time mostly rises, so the index skips nearly everything that is older than the last record.
 Result<FoundRecord> latest_record(os::Disk& disk, const StoredPartition& partition) {
-    FoundRecord latest;
-    const auto take = [&latest](const FoundRecord& one) {
-        if (latest.offset < 0 || one.timestamp_ms > latest.timestamp_ms) latest = one;
-        return true;
-    };
     const FoundRecord last = TRY(batch_at(disk, partition, partition.bound.end_offset - 1));
     // Otherwise its latest record may be deleted. An empty batch has the time -1.
     const bool is_whole = last.offset >= partition.bound.start_offset && last.timestamp_ms != -1;
-    TRY(for_records_since(disk, partition, is_whole ? last.timestamp_ms : INT64_MIN, take));
-    return latest;
+    return find_record(disk, partition, is_whole ? last.timestamp_ms : INT64_MIN, true);
 }
 
 Result<FoundRecord> batch_at(os::Disk& disk, const StoredPartition& partition, std::int64_t offset) {
     if (offset < partition.bound.start_offset || offset >= partition.bound.end_offset) return FoundRecord{};
-    log::ReadRange range;
-    range.from_offset = offset;
-    range.to_offset = offset + 1;
-    range.block_bytes = 64 * limits::kib;
+    const log::ReadRange range{.from_offset = offset, .to_offset = offset + 1, .block_bytes = 64 * limits::kib};
     const auto batches = TRY(log::PartitionReader::open(disk, partition.dir, partition.bound, range, true));
     const auto bytes = TRY(batches->next());
     if (!bytes) return FoundRecord{};

@@ -5,8 +5,8 @@
 #include "obs/log.h"
 #include "os/clock.h"
 #include "os/process.h"
-#include "query/server_tables.h"
 #include "query/spill_budget.h"
+#include "query/tables.h"
 #include "query/wire.h"
 
 #include <algorithm>
@@ -32,7 +32,6 @@ struct Worker {
     std::unique_ptr<SpillGrant> spill;  // may be null. Before the child, which is gone when its space returns
     os::Child child;
     FrameBuffer frames{answer_bytes_max};
-    Worker(std::unique_ptr<SpillGrant> s, os::Child c) : spill(std::move(s)), child(std::move(c)) {}
 };
 
 constexpr std::int64_t line_every_us = 60'000'000;
@@ -87,15 +86,14 @@ class WorkerPool final : public Pool {
     std::span<const ServerTable> server_tables() const override { return options_.server_tables; }
 
     void stop() override {
-        std::vector<std::unique_ptr<Worker>> unused;  // reaped outside of the lock
-        const std::lock_guard lock(mutex_);
-        stopping_ = true;
-        for (const auto& worker : workers_)
-            worker->child.kill();
-        // Those that nobody uses go now; the others when their calls end.
-        while (!idle_.empty())
-            unused.push_back(take_idle());
-        changed_.notify_all();
+        {
+            const std::lock_guard lock(mutex_);
+            stopping_ = true;
+            for (const auto& worker : workers_)
+                worker->child.kill();
+            changed_.notify_all();
+        }
+        rest();  // those that nobody uses go now; the others when their calls end
     }
 
     void hold(bool on) override {
@@ -113,7 +111,7 @@ class WorkerPool final : public Pool {
         std::vector<std::unique_ptr<Worker>> unused;  // reaped outside of the lock
         const std::lock_guard lock(mutex_);
         while (!idle_.empty())
-            unused.push_back(take_idle());
+            unused.push_back(take(idle_.back()));
     }
 
     std::uint32_t running() const override {
@@ -148,14 +146,13 @@ class WorkerPool final : public Pool {
     }
     static Error stopped() { return {Errc::shutting_down, "this node is stopping"}; }
 
-    // The idle worker used last, out of the pool. Under the lock.
-    std::unique_ptr<Worker> take_idle() {
-        const auto found =
-            std::ranges::find_if(workers_, [&](const auto& owned) { return owned.get() == idle_.back(); });
+    // Out of the pool. Under the lock.
+    std::unique_ptr<Worker> take(const Worker* wanted) {
+        const auto found = std::ranges::find(workers_, wanted, [](const auto& owned) { return owned.get(); });
         CHECK(found != workers_.end());
         std::unique_ptr<Worker> worker = std::move(*found);
         workers_.erase(found);
-        idle_.pop_back();
+        std::erase(idle_, wanted);
         return worker;
     }
 
@@ -204,7 +201,7 @@ class WorkerPool final : public Pool {
                     idle_.pop_back();
                     return worker;
                 }
-                dead.push_back(take_idle());
+                dead.push_back(take(idle_.back()));
             }
             ++spawning_;
         }
@@ -239,7 +236,7 @@ class WorkerPool final : public Pool {
         if (!child)
             return Error{Errc::io, "cannot start a process for the query: " + child.error().detail,
                          child.error().os_errno};
-        auto worker = std::make_unique<Worker>(std::move(spill), std::move(child).value());
+        auto worker = std::make_unique<Worker>(Worker{std::move(spill), std::move(child).value()});
         const std::string hello = hello_frame({options_.worker_memory_bytes, options_.fingerprint_key.seed});
         if (!send_all(*worker, hello, now_us() + std::int64_t{reap_ms} * 1000))
             return Error{Errc::io, "the query's process did not start"};
@@ -262,15 +259,10 @@ class WorkerPool final : public Pool {
         std::unique_ptr<Worker> dead;  // killed and reaped outside of the lock
         {
             const std::lock_guard lock(mutex_);
-            if (reusable && !stopping_) {
+            if (reusable && !stopping_)
                 idle_.push_back(worker);
-            } else {
-                const auto found =
-                    std::ranges::find_if(workers_, [&](const auto& owned) { return owned.get() == worker; });
-                CHECK(found != workers_.end());
-                dead = std::move(*found);
-                workers_.erase(found);
-            }
+            else
+                dead = take(worker);
         }
         dead.reset();
         const std::lock_guard lock(mutex_);
@@ -310,113 +302,84 @@ class WorkerPool final : public Pool {
         request.timeout_ms = std::max<std::int64_t>((deadline_us - now_us()) / 1000, 1);
         const std::int64_t kill_us = deadline_us + options_.grace_ms * 1000;
         if (!pushes_down) (void)send_all(*worker, scan_frame({}), kill_us);  // if it is gone, converse() says why
-        Exchange exchange = converse(*worker, request, kill_us, sink);
+        Result<Exchange> conversed = converse(*worker, request, kill_us, sink);
+        if (!conversed) worker->child.kill();
+        Exchange exchange = conversed ? std::move(conversed).value() : Exchange{std::move(conversed).error()};
         worker->frames.clear();
         release(worker, exchange.reusable && (!worker->spill || worker->spill->clear(worker->child)));
         return exchange;
     }
 
-    Exchange converse(Worker& worker, const QueryRequest& request, std::int64_t kill_us, ResultSink& sink) {
-        Exchange exchange;
-        if (!send_all(worker, query_frame(request), kill_us)) {
-            exchange.result = why_gone(worker, kill_us);
-            return exchange;
-        }
+    // After an error the worker is of no more use: it still computes, or cannot be trusted.
+    Result<Exchange> converse(Worker& worker, const QueryRequest& request, std::int64_t kill_us, ResultSink& sink) {
+        if (!send_all(worker, query_frame(request), kill_us)) return Exchange{why_gone(worker, kill_us)};
         std::vector<QueryColumn> columns;
         std::vector<store::Value> values;
         PartsReader parts;
         std::int64_t rows = 0;
+        bool only_scanned = false;
         while (true) {
-            auto next = worker.frames.next();
-            if (!next) return failed(worker, std::move(next).error());
-            if (!next.value()) {
+            const std::optional<Frame> frame = TRY(worker.frames.next());
+            if (!frame) {
                 const Wait came = receive(worker, kill_us, sink);
-                if (came == Wait::unwanted) return failed(worker, cancelled());
-                if (came != Wait::ready) {
-                    exchange.result = why_gone(worker, kill_us);
-                    return exchange;
-                }
+                if (came == Wait::unwanted) return cancelled();
+                if (came != Wait::ready) return Exchange{why_gone(worker, kill_us), false, only_scanned};
                 continue;
             }
-            const Frame frame = *next.value();
-            if (parts.is_amid_row() && frame.type != FrameType::part) return failed(worker, unexpected());
-            switch (frame.type) {
-                case FrameType::columns: {
-                    auto read = read_columns(frame.body);
-                    if (!read || !columns.empty()) return failed(worker, read ? unexpected() : std::move(read).error());
-                    columns = std::move(read).value();
-                    exchange.only_scanned = false;
-                    if (!sink.columns(columns)) return failed(worker, cancelled());
+            if (parts.is_amid_row() && frame->type != FrameType::part) return unexpected();
+            switch (frame->type) {
+                case FrameType::columns:
+                    if (!std::exchange(columns, TRY(read_columns(frame->body))).empty()) return unexpected();
+                    only_scanned = false;
+                    if (!sink.columns(columns)) return cancelled();
                     break;
-                }
-                case FrameType::rows: {
-                    if (columns.empty()) return failed(worker, unexpected());
-                    RowsReader reader(frame.body, columns.size());
-                    while (true) {
-                        auto more = reader.next(values);
-                        if (!more) return failed(worker, std::move(more).error());
-                        if (!more.value()) break;
-                        if (++rows > request.rows_max) return failed(worker, unexpected());
-                        if (!sink.row(values)) return failed(worker, cancelled());
+                case FrameType::rows:
+                    if (columns.empty()) return unexpected();
+                    for (RowsReader reader(frame->body, columns.size()); TRY(reader.next(values));) {
+                        if (++rows > request.rows_max) return unexpected();
+                        if (!sink.row(values)) return cancelled();
                     }
                     break;
-                }
-                case FrameType::part: {
-                    if (!parts.is_amid_row() && ++rows > request.rows_max) return failed(worker, unexpected());
-                    auto part = parts.next(frame.body, columns.size());
-                    if (!part) return failed(worker, std::move(part).error());
-                    if (!sink.part(part.value())) return failed(worker, cancelled());
+                case FrameType::part:
+                    if (!parts.is_amid_row() && ++rows > request.rows_max) return unexpected();
+                    if (!sink.part(TRY(parts.next(frame->body, columns.size())))) return cancelled();
                     break;
-                }
                 case FrameType::scan:
-                    if (frame.body.size() != sizeof(std::uint64_t)) return failed(worker, unexpected());
-                    exchange.only_scanned = columns.empty();
-                    if (options_.on_scan) options_.on_scan(ObjectId::from_packed(WireReader(frame.body).u64()));
+                    if (frame->body.size() != sizeof(std::uint64_t)) return unexpected();
+                    only_scanned = columns.empty();
+                    if (options_.on_scan) options_.on_scan(ObjectId::from_packed(WireReader(frame->body).u64()));
                     break;
                 case FrameType::spill:
-                    if (!grow_spill_file(worker, kill_us, sink)) return failed(worker, unexpected());
+                    if (!worker.spill) return unexpected();
+                    grow_spill_file(worker, kill_us, sink);
                     break;
                 case FrameType::done: {
-                    auto done = read_done(frame.body);
-                    if (!done || columns.empty()) return failed(worker, done ? unexpected() : std::move(done).error());
-                    if (done.value().met_damaged_column_file && options_.on_damaged_column_file)
+                    const Done done = TRY(read_done(frame->body));
+                    if (columns.empty()) return unexpected();
+                    if (done.met_damaged_column_file && options_.on_damaged_column_file)
                         options_.on_damaged_column_file();
-                    exchange.reusable = true;
-                    exchange.result =
-                        QuerySummary{done.value().applied, done.value().truncated, rows, done.value().warnings};
-                    return exchange;
+                    return Exchange{QuerySummary{done.applied, done.truncated, rows, done.warnings}, true};
                 }
-                case FrameType::error:
-                    exchange.result = decode_error(frame.body);
-                    exchange.reusable = !ends_worker(exchange.result.error().code);
-                    return exchange;
+                case FrameType::error: {
+                    const Error error = decode_error(frame->body);
+                    return Exchange{error, !ends_worker(error.code), only_scanned};
+                }
                 case FrameType::hello:
                 case FrameType::query:
-                    return failed(worker, unexpected());
+                    return unexpected();
             }
         }
     }
 
-    // False: the worker has none.
-    bool grow_spill_file(Worker& worker, std::int64_t kill_us, ResultSink& sink) {
-        if (!worker.spill) return false;
+    void grow_spill_file(Worker& worker, std::int64_t kill_us, ResultSink& sink) {
         const Result<std::uint64_t> size = worker.spill->grow(worker.child);
         if (size) sink.spilled(size.value());
         // If it is gone, the next read says why.
         (void)send_all(worker, size ? spill_frame(size.value()) : error_frame(size.error()), kill_us);
-        return true;
     }
 
     static Error unexpected() { return {Errc::corrupt, "the query's process sent an unexpected message"}; }
     static Error cancelled() { return {Errc::cancelled, "the caller stopped reading the result"}; }
-
-    // The worker is of no more use: it still computes, or cannot be trusted.
-    static Exchange failed(Worker& worker, Error error) {
-        worker.child.kill();
-        Exchange exchange;
-        exchange.result = std::move(error);
-        return exchange;
-    }
 
     Wait receive(Worker& worker, std::int64_t until_us, ResultSink& sink) {
         constexpr std::size_t step = 256 * limits::kib;
@@ -448,8 +411,8 @@ class WorkerPool final : public Pool {
             return {Errc::deadline, "the query exceeded its CPU time limit and was killed"};
         if (status.signalled && status.code == SIGSYS)
             return {Errc::forbidden, "the query's process made a forbidden system call and was killed"};
-        return {Errc::io, std::string("the query's process ended by ") +
-                              (status.signalled ? "signal " : "itself with code ") + std::to_string(status.code)};
+        return {Errc::io, concat("the query's process ended by ", status.signalled ? "signal " : "itself with code ",
+                                 status.code)};
     }
 
     const PoolOptions options_;

@@ -1,7 +1,6 @@
 #include "query/pushed_table.h"
 
 #include "query/row_source.h"
-#include "query/scan/first_rows.h"
 #include "query/scan/groups.h"
 #include "query/scan/terms.h"
 #include "store/native_functions.h"
@@ -124,9 +123,13 @@ class TopSearch {
 class GroupRows final : public store::Scan {
   public:
     // `kept`: gets the groups if all of them fit at once, and serves them from then on. May be null.
-    GroupRows(std::shared_ptr<const TermEvaluator> evaluator, std::vector<Filter> filters, std::vector<double> shares,
-              std::shared_ptr<Groups>* kept)
-        : evaluator_(std::move(evaluator)), filters_(std::move(filters)), shares_(std::move(shares)), kept_(kept) {}
+    GroupRows(std::shared_ptr<const TermEvaluator> evaluator, std::vector<Filter> filters,
+              std::vector<std::size_t> terms, std::vector<double> shares, std::shared_ptr<Groups>* kept)
+        : evaluator_(std::move(evaluator)),
+          filters_(std::move(filters)),
+          terms_(std::move(terms)),
+          shares_(std::move(shares)),
+          kept_(kept) {}
 
     Result<bool> next() override {
         ++number_;
@@ -150,7 +153,7 @@ class GroupRows final : public store::Scan {
             ranges_.clear();
             return {};
         }
-        if (!blocks_) blocks_.emplace(evaluator_, filters_, terms_of(scan), FilteredBlocks::Options{});
+        if (!blocks_) blocks_.emplace(evaluator_, filters_, terms_, FilteredBlocks::Options{});
         groups_ = std::make_shared<Groups>(scan, shares_, record::FingerprintKey{evaluator_->seed()}, range);
         while (TRY(blocks_->next())) {
             TRY(groups_->add(*blocks_));
@@ -185,15 +188,9 @@ class GroupRows final : public store::Scan {
         return {};
     }
 
-    static std::vector<std::size_t> terms_of(const sql::PushedScan& scan) {
-        std::vector<std::size_t> terms;
-        for (const sql::PushedScan::Output& output : scan.outputs)
-            std::ranges::copy(output.terms(), std::back_inserter(terms));
-        return terms;
-    }
-
     std::shared_ptr<const TermEvaluator> evaluator_;
     std::vector<Filter> filters_;
+    std::vector<std::size_t> terms_;
     std::vector<double> shares_;
     std::shared_ptr<Groups>* kept_;
     std::vector<HashRange> ranges_ = {HashRange{}};  // still to be read
@@ -239,7 +236,7 @@ class PushedTable final : public store::TableSource {
         std::vector<Filter> filters = TRY(filters_of(constraints));
         if (scan_.mode != PushedMode::rows)
             return std::unique_ptr<store::Scan>(std::make_unique<GroupRows>(
-                evaluator_, std::move(filters), TRY(shares()), scan_.is_joined ? &kept_ : nullptr));
+                evaluator_, std::move(filters), terms_of(used), TRY(shares()), scan_.is_joined ? &kept_ : nullptr));
         if (auto top = TRY(top_filter(filters))) filters.push_back(std::move(*top));
         return std::unique_ptr<store::Scan>(
             std::make_unique<PassedRows>(evaluator_, std::move(filters), terms_of(used), !scan_.top));
@@ -259,12 +256,11 @@ class PushedTable final : public store::TableSource {
             events += stretch.file ? stretch.rows() : 0;
         }
         if (files > 0)
-            words += "; " + std::to_string(events) + " of the events are in " + std::to_string(files) +
-                     (files == 1 ? " column file" : " column files");
+            append_all(words, "; ", events, " of the events are in ", files, " column file", files == 1 ? "" : "s");
         if (!scan_.conditions.empty()) words += "; filters them as it reads";
         if (scan_.top)
-            words += std::string("; finds the first rows of ") +
-                     (scan_.top->partition.empty() ? "the order" : "each group") + " before it reads the rest of them";
+            words += concat("; finds the first rows of ", scan_.top->partition.empty() ? "the order" : "each group",
+                            " before it reads the rest of them");
         return words + (scan_.mode == PushedMode::rows ? "" : "; groups them as it reads");
     }
 
@@ -330,9 +326,7 @@ class PushedTable final : public store::TableSource {
             all.push_back(0);
             if (output.share.empty()) continue;
             const OwnedValue share = TRY(evaluator_->constant(output.share));
-            all.back() = share.type == store::ValueType::real      ? share.real
-                         : share.type == store::ValueType::integer ? static_cast<double>(share.integer)
-                                                                   : -1;
+            all.back() = borrow(share).is_number() ? borrow(share).as_double() : -1;
             if (all.back() < 0 || all.back() > 1)
                 return Error{Errc::unsupported, "a percentile is a number from 0 to 1"};
         }

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 namespace weir::query {
 namespace {
@@ -52,7 +51,7 @@ Status QueryLog::Running::end(Status outcome) {
     const std::int64_t now_us = clock_.monotonic_us();
     std::unique_lock lock(log_.mutex_);
     if (!outcome && outcome.error().code == Errc::cancelled && is_cancelled())
-        outcome = Error{Errc::cancelled, "the query was cancelled by " + active_->cancelled_by};
+        outcome = make_error(Errc::cancelled, "the query was cancelled by ", active_->cancelled_by);
     Record record = std::move(active_->record);
     record.ended_us = now_us;
     record.rows = active_->rows.load();
@@ -82,7 +81,7 @@ TableRows QueryLog::table(const Asker& asker, Clock& clock) const {
                     {}};
     const auto add = [&](const Record& record, std::int64_t until_us, std::int64_t rows) {
         if (!may_see(asker, record.asker)) return;
-        const auto number = [](std::int64_t value) { return OwnedValue{store::ValueType::integer, value, 0, {}}; };
+        const auto number = number_or_null;
         const std::int64_t elapsed_ms = std::max<std::int64_t>(until_us - record.started_us, 0) / 1000;
         table.rows.push_back({number(record.id), text_or_null(record.state), text_or_null(record.asker.key),
                               text_or_null(record.asker.client), number(record.started_at_ms), number(elapsed_ms),
@@ -116,8 +115,8 @@ Status QueryLog::cancel(std::int64_t id, const Asker& asker) {
         active.is_cancelled.store(true);
         return {};
     }
-    return Error{Errc::not_found, "query " + std::to_string(id) +
-                                      " is not running on this node; SHOW QUERIES lists those that you can cancel"};
+    return make_error(Errc::not_found, "query ", id,
+                      " is not running on this node; SHOW QUERIES lists those that you can cancel");
 }
 
 }  // namespace weir::query

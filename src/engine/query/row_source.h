@@ -15,7 +15,6 @@ store::Value borrow(const OwnedValue& value);
 OwnedValue own(const store::Value& value);
 
 // Each row has one value a column. Scans share ownership of the rows.
-std::shared_ptr<store::TableSource> make_row_source(std::vector<store::SourceColumn> columns,
-                                                    std::vector<std::vector<OwnedValue>> rows);
+std::shared_ptr<store::TableSource> make_row_source(std::vector<store::SourceColumn> columns, OwnedRows rows);
 
 }  // namespace weir::query

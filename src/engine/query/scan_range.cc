@@ -4,64 +4,24 @@
 #include <cmath>
 
 namespace weir::query {
-namespace {
-
-using store::Comparison;
-
-void narrow_integer(IntegerRange& range, Comparison op, std::int64_t v) {
-    const auto nothing = [&] { range = {1, 0}; };
-    switch (op) {
-        case Comparison::eq:
-            range.least = std::max(range.least, v);
-            range.greatest = std::min(range.greatest, v);
-            return;
-        case Comparison::ge:
-            range.least = std::max(range.least, v);
-            return;
-        case Comparison::le:
-            range.greatest = std::min(range.greatest, v);
-            return;
-        case Comparison::gt:
-            if (v == INT64_MAX) return nothing();
-            range.least = std::max(range.least, v + 1);
-            return;
-        case Comparison::lt:
-            if (v == INT64_MIN) return nothing();
-            range.greatest = std::min(range.greatest, v - 1);
-            return;
-        case Comparison::one_of:
-            return;
-    }
-}
-
-}  // namespace
 
 void IntegerRange::narrow(store::Comparison op, const store::Value& value) {
-    if (value.type == store::ValueType::integer) return narrow_integer(*this, op, value.integer);
-    if (value.type != store::ValueType::real) return;
+    using store::Comparison;
     // Beyond 2^53 a double stands for several integers; nobody prunes by such a thing.
     constexpr double exact = 9'007'199'254'740'992.0;
-    if (!(std::abs(value.real) < exact)) return;
-    const auto below = static_cast<std::int64_t>(std::floor(value.real));
-    const bool whole = std::floor(value.real) == value.real;
-    switch (op) {
-        case Comparison::eq:
-            if (whole)
-                narrow_integer(*this, Comparison::eq, below);
-            else
-                *this = {1, 0};
-            return;
-        case Comparison::gt:
-            return narrow_integer(*this, Comparison::ge, below + 1);
-        case Comparison::ge:
-            return narrow_integer(*this, Comparison::ge, whole ? below : below + 1);
-        case Comparison::lt:
-            return narrow_integer(*this, Comparison::le, whole ? below - 1 : below);
-        case Comparison::le:
-            return narrow_integer(*this, Comparison::le, below);
-        case Comparison::one_of:
-            return;
+    const bool is_real = value.type == store::ValueType::real;
+    if (is_real ? !(std::abs(value.real) < exact) : value.type != store::ValueType::integer) return;
+    const std::int64_t below = is_real ? static_cast<std::int64_t>(std::floor(value.real)) : value.integer;
+    const std::int64_t above = is_real ? static_cast<std::int64_t>(std::ceil(value.real)) : value.integer;
+    if ((op == Comparison::eq && below != above) || (op == Comparison::gt && below == INT64_MAX) ||
+        (op == Comparison::lt && above == INT64_MIN)) {
+        *this = {1, 0};
+        return;
     }
+    if (op == Comparison::eq || op == Comparison::ge) least = std::max(least, above);
+    if (op == Comparison::eq || op == Comparison::le) greatest = std::min(greatest, below);
+    if (op == Comparison::gt) least = std::max(least, below + 1);
+    if (op == Comparison::lt) greatest = std::min(greatest, above - 1);
 }
 
 }  // namespace weir::query

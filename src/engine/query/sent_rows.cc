@@ -124,7 +124,8 @@ Status append_rows(std::string_view bytes, TableRows& table) {
     const Result<QuerySummary> read = replay_rows(bytes, sink);
     if (read) return {};
     if (read.error().code != Errc::cancelled) return read.error();
-    return Error{Errc::conflict, table.name + " has other columns in another shard: upgrade all nodes to one version"};
+    return make_error(Errc::conflict, table.name,
+                      " has other columns in another shard: upgrade all nodes to one version");
 }
 
 }  // namespace weir::query

@@ -1,7 +1,9 @@
 #include "query/short_reads.h"
 
+#include "base/number_text.h"
 #include "query/catalog_reader.h"
 #include "query/row_source.h"
+#include "query/view_db.h"
 #include "query/wire.h"
 #include "record/time.h"
 #include "sql/rewrite.h"
@@ -9,8 +11,6 @@
 #include "store/reader.h"
 
 #include <algorithm>
-#include <charconv>
-#include <functional>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -48,8 +48,13 @@ class ViewPages final : public ShortReads {
     Result<QuerySummary> read(const QueryRequest& request, ResultSink& sink) override {
         const auto page = parse_page_statement(request.sql);
         if (!page || (!page->literals.empty() && !request.parameters.empty())) return no_page();
-        if (!catalog_) TRY(open());
-        auto summary = read_in_snapshot(*page, request, sink);
+        if (!catalog_) {
+            reader_ = TRY(store::Reader::open(shard_dir_ + "/view.db", [this] { return clock_.monotonic_us(); }));
+            // A page names no system table and looks no event up: neither the node's name nor the key is used.
+            catalog_ = std::make_unique<CatalogReader>(*reader_, disk_, shard_dir_, record::FingerprintKey{});
+        }
+        auto summary = in_snapshot(*reader_, [&] { return read_page(*page, request, sink); });
+        reader_->clear_names();
         if (!summary && ends_worker(summary.error().code)) {  // the next one opens the file anew, as a new worker would
             catalog_.reset();
             reader_.reset();
@@ -60,35 +65,17 @@ class ViewPages final : public ShortReads {
   private:
     static Error no_page() { return {Errc::unsupported, "no page of a view"}; }
 
-    Status open() {
-        reader_ = TRY(store::Reader::open(shard_dir_ + "/view.db", [this] { return clock_.monotonic_us(); }));
-        // A page names no system table and looks no event up: neither the node's name nor the key is used.
-        catalog_ = std::make_unique<CatalogReader>(*reader_, disk_, shard_dir_, record::FingerprintKey{});
-        return {};
-    }
-
-    Result<QuerySummary> read_in_snapshot(const PageStatement& page, const QueryRequest& request, ResultSink& sink) {
-        TRY(reader_->begin_snapshot());
-        auto summary = read_page(page, request, sink);
-        reader_->end_snapshot();
-        reader_->clear_names();
-        return summary;
-    }
-
     Result<QuerySummary> read_page(const PageStatement& page, const QueryRequest& request, ResultSink& sink) {
         TRY(catalog_->begin());
         if (!catalog_->is_view(page.table)) return no_page();
         if (!can_be_parameters(page, *catalog_->find(page.table))) return no_page();
-        const sql::RewrittenQuery& query = TRY(rewritten(page)).get();
+        const sql::RewrittenQuery& query = *TRY(rewritten(page));
         TRY(catalog_->add_tables(query.tables));
         std::vector<store::Value> parameters;
         for (const OwnedValue& value : page.literals.empty() ? request.parameters : page.literals)
             parameters.push_back(borrow(value));
         BoundedSink rows(sink, query.column_types);
-        store::ReadLimits limits;
-        limits.rows_max = request.rows_max;
-        limits.steps_max = steps_max;
-        limits.will_come_again = true;
+        const store::ReadLimits limits{.rows_max = request.rows_max, .steps_max = steps_max, .will_come_again = true};
         const bool is_cut = TRY(reader_->run(query.sql, parameters, limits, rows));
         if (!rows.is_whole) return Error{Errc::too_large, "the page has too many bytes"};
         return QuerySummary{catalog_->applied(), is_cut, rows.rows};
@@ -113,14 +100,14 @@ class ViewPages final : public ShortReads {
     }
 
     // What becomes of a text depends on it and on the view's columns.
-    Result<std::reference_wrapper<const sql::RewrittenQuery>> rewritten(const PageStatement& page) {
+    Result<const sql::RewrittenQuery*> rewritten(const PageStatement& page) {
         const sql::TableShape& shape = *catalog_->find(page.table);
         const auto known = rewritten_.find(page.text);
-        if (known != rewritten_.end() && known->second.first == shape) return std::cref(known->second.second);
+        if (known != rewritten_.end() && known->second.first == shape) return &known->second.second;
         if (rewritten_.size() >= rewritten_max) rewritten_.clear();
         auto query = TRY(sql::rewrite_query(page.text, [this](std::string_view name) { return catalog_->find(name); }));
         auto& kept = rewritten_[page.text] = {shape, std::move(query)};
-        return std::cref(kept.second);
+        return &kept.second;
     }
 
     static constexpr std::size_t rewritten_max = 64;
@@ -158,11 +145,8 @@ class Words {
 // Strings and plain integers; other numbers stay in the text.
 std::optional<OwnedValue> literal_of(const sql::Token& token) {
     if (token.kind == sql::TokenKind::string) return OwnedValue{store::ValueType::text, 0, 0, sql::token_value(token)};
-    OwnedValue value{store::ValueType::integer, 0, 0, {}};
-    const char* end = token.text.data() + token.text.size();
-    const auto [read, failed] = std::from_chars(token.text.data(), end, value.integer);
-    if (token.kind != sql::TokenKind::number || read != end || failed != std::errc()) return std::nullopt;
-    return value;
+    const auto number = token.kind == sql::TokenKind::number ? number_from<std::int64_t>(token.text) : std::nullopt;
+    return number ? std::optional(number_or_null(number)) : std::nullopt;
 }
 
 void take_literals(std::string_view sql, const std::vector<sql::Token>& tokens, PageStatement& page) {
@@ -176,8 +160,7 @@ void take_literals(std::string_view sql, const std::vector<sql::Token>& tokens, 
         if (!literal) continue;
         const bool is_compared = tokens[i - 1].kind == sql::TokenKind::op;  // name op literal
         page.compared.push_back(is_compared ? sql::token_value(tokens[i - 2]) : std::string());
-        page.text += sql.substr(from, token.position - from);
-        page.text += '?';
+        append_all(page.text, sql.substr(from, token.position - from), '?');
         from = token.end();
         page.literals.push_back(std::move(*literal));
     }

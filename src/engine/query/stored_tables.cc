@@ -3,8 +3,9 @@
 #include "apply/catalog_kind.h"
 #include "apply/tables.h"
 #include "query/groups.h"
-#include "query/schema_tables.h"
+#include "query/row_source.h"
 #include "query/transactions.h"
+#include "query/view_db.h"
 #include "sql/tokens.h"
 #include "types/functions.h"
 
@@ -22,6 +23,32 @@ Result<OwnedRows> function_list_rows(const StoredTable::Source&) {
         rows.push_back({text(one.name), text(one.call), text(one.kind), text(one.returns),
                         number_or_null(one.in_flows ? 1 : 0), text(one.help)});
     return rows;
+}
+
+Result<OwnedRows> schema_rows(const StoredTable::Source& from) {
+    constexpr const char* subjects = "SELECT name FROM main._catalog_objects WHERE kind = ?1 ORDER BY name";
+    const apply::FindObject find = find_by_reader(from.reader);
+    const auto text = [](std::string_view value) { return own(store::Value::of(value)); };
+    const auto number = number_or_null;
+    OwnedRows rows;
+    for (const OwnedRow& listed :
+         TRY(select_rows(from.reader, subjects, {store::Value::of(apply::subject_kind_name)}))) {
+        const std::string& name = listed[0].text;
+        if (!from.scope.has(apply::stream_of_subject(name))) continue;
+        const apply::Subject subject = apply::Subject::of(TRY(find({apply::subject_kind_name, name})).get());
+        for (const apply::SubjectVersion& one : subject.versions) {
+            const apply::StoredSchema stored = TRY(apply::StoredSchema::load(find, one.id));
+            rows.push_back({text(name), number(one.version), number(one.id), text(schemas::name_of(stored.type)),
+                            number(one.is_deleted ? 1 : 0), number(one.created_at_ms), text(*stored.text)});
+        }
+    }
+    return rows;
+}
+
+Result<OwnedRows> group_offset_rows(const StoredTable::Source& from) {
+    std::vector<GroupPosition> positions = TRY(read_positions(from.reader, std::nullopt, from.scope));
+    TRY(add_lag_times(from.reader, from.disk, from.shard_dir, {from.now_ms}, positions));
+    return group_offset_table(std::move(positions)).rows;
 }
 
 // A stream's or view's name comes by join: rows of what was dropped a moment ago are not shown.
@@ -46,17 +73,15 @@ std::vector<StoredTable> make_stored_tables() {
                        "refused INTEGER"),
          "SELECT o.name AS stream, coalesce(c.stored + c.duplicate + c.dead_lettered + c.refused, 0) AS received, "
          "coalesce(c.stored, 0) AS stored, coalesce(c.duplicate, 0) AS duplicate, coalesce(c.dead_lettered, 0) AS "
-         "dead_lettered, "
-         "coalesce(c.refused, 0) AS refused FROM main._objects o LEFT JOIN main._counters c ON c.stream = o.id WHERE "
-         "o.kind = 'stream'"},
+         "dead_lettered, coalesce(c.refused, 0) AS refused "
+         "FROM main._objects o LEFT JOIN main._counters c ON c.stream = o.id WHERE o.kind = 'stream'"},
         {"sys.views", RowsFrom::every_shard, Access::by_object,
          typed_columns(
              "name TEXT, stream TEXT, state TEXT, progress REAL, rows INTEGER, seen INTEGER, filtered INTEGER, "
              "windowed INTEGER, late INTEGER, kind TEXT, windows TEXT, replacement_progress REAL, unmatched INTEGER"),
          "SELECT o.name AS name, s.name AS stream, o.state AS state, o.progress AS progress, coalesce(v.row_count, 0) "
-         "AS rows, "
-         "coalesce(v.seen, 0) AS seen, coalesce(v.filtered, 0) AS filtered, coalesce(v.windowed, 0) AS windowed, "
-         "coalesce(v.late, 0) AS late, coalesce(f.kind, o.kind) AS kind, "
+         "AS rows, coalesce(v.seen, 0) AS seen, coalesce(v.filtered, 0) AS filtered, "
+         "coalesce(v.windowed, 0) AS windowed, coalesce(v.late, 0) AS late, coalesce(f.kind, o.kind) AS kind, "
          "iif(w.view IS NULL AND o.kind = 'view', 'tumble', w.kind) AS windows, r.progress AS replacement_progress, "
          "coalesce(f.unmatched, 0) AS unmatched FROM main._objects o LEFT JOIN main._flows f ON f.id = o.id "
          "LEFT JOIN main._objects s ON s.id = coalesce(o.stream, f.stream) "
@@ -105,8 +130,7 @@ std::vector<StoredTable> make_stored_tables() {
         // A stream that producers send to has no source.
         {"sys.lineage", RowsFrom::every_shard, Access::by_object, typed_columns("source TEXT, target TEXT, kind TEXT"),
          "SELECT s.name AS source, o.name AS target, iif(f.kind = 'table', f.kind, o.kind) AS kind FROM main._objects "
-         "o "
-         "LEFT JOIN main._flows f ON f.id = o.id LEFT JOIN main._sources i ON i.flow = o.id "
+         "o LEFT JOIN main._flows f ON f.id = o.id LEFT JOIN main._sources i ON i.flow = o.id "
          "LEFT JOIN main._objects s ON s.id = coalesce(i.source, o.stream)",
          nullptr, 1},
         // These show the last completed generation: only the coordinator knows of a rebalance that is under way.
@@ -119,9 +143,7 @@ std::vector<StoredTable> make_stored_tables() {
          "SELECT name AS group_name, member AS member, nullif(instance_id, '') AS instance_id, client_id AS client_id, "
          "host AS host FROM main._group_members"},
         {"sys.group_offsets", RowsFrom::group_positions, Access::by_reader, group_offset_table({}).columns, "",
-         [](const Source& from) {
-             return group_offset_rows(from.reader, from.disk, from.shard_dir, from.scope, from.now_ms);
-         }},
+         group_offset_rows},
         {"sys.transactions", RowsFrom::every_shard, Access::by_reader,
          typed_columns("transactional_id TEXT, shard INTEGER, state TEXT, producer_id INTEGER, started_at TIMESTAMP, "
                        "age_ms INTEGER, records INTEGER, bytes INTEGER"),
@@ -140,7 +162,7 @@ std::vector<StoredTable> make_stored_tables() {
         {"sys.schemas", RowsFrom::first_shard, Access::by_reader,
          typed_columns("subject TEXT, version INTEGER, id INTEGER, type TEXT, deleted BOOLEAN, created_at TIMESTAMP, "
                        "schema TEXT"),
-         "", [](const Source& from) { return read_schema_rows(from.reader, from.scope); }},
+         "", schema_rows},
         {"sys.columns", RowsFrom::every_shard, Access::by_reader,
          typed_columns(
              "table TEXT, column TEXT, position INTEGER, type TEXT, not_null BOOLEAN, kind TEXT, oid INTEGER"),
@@ -151,10 +173,7 @@ std::vector<StoredTable> make_stored_tables() {
     };
     for (const apply::CatalogKind& kind : apply::catalog_kinds()) {
         if (kind.plural.empty()) continue;
-        StoredTable table{"sys." + kind.plural,
-                          RowsFrom::first_shard,
-                          Access::unlimited,
-                          {{"name", "TEXT"}},
+        StoredTable table{"sys." + kind.plural, RowsFrom::first_shard, Access::unlimited, typed_columns("name TEXT"),
                           apply::select_objects(kind)};
         for (const apply::CatalogKind::Member& member : kind.members)
             table.columns.emplace_back(member.name, member.is_json ? "JSON" : "TEXT");
@@ -175,6 +194,16 @@ const StoredTable* find_stored_table(std::string_view name) {
     for (const StoredTable& table : stored_tables())
         if (sql::same_word(table.name, name)) return &table;
     return nullptr;
+}
+
+apply::FindObject find_by_reader(store::Reader& reader) {
+    return [&reader](const apply::ObjectName& name) -> Result<std::shared_ptr<const apply::CatalogObject>> {
+        std::shared_ptr<const apply::CatalogObject> found;
+        TRY(reader.query_internal(apply::select_object_members,
+                                  [&found](const auto& row) { found = apply::object_of_members(row); },
+                                  {store::Value::of(name.first), store::Value::of(name.second)}));
+        return found;
+    };
 }
 
 }  // namespace weir::query

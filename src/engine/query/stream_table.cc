@@ -2,13 +2,15 @@
 
 #include "apply/tables.h"
 #include "base/check.h"
+#include "base/encodings.h"
 #include "base/limits.h"
 #include "query/append_times.h"
 #include "query/id_look_up.h"
-#include "query/record_values.h"
 #include "query/scan_range.h"
+#include "query/view_db.h"
 #include "record/batch.h"
 #include "record/json.h"
+#include "record/json_string.h"
 #include "record/time.h"
 #include "store/untyped.h"
 
@@ -150,13 +152,11 @@ class StreamScan final : public store::Scan {
     Result<bool> fill() {
         rows_ = row_ = 0;
         while (true) {
-            const bool any = TRY(reads_log_ ? fill_records() : Result<bool>(fill_numbers()));
-            if (any) {
-                if (uses_.append_time) TRY(read_append_times());
-                return true;
-            }
+            if (reads_log_ ? TRY(fill_records()) : fill_numbers()) break;
             if (!TRY(next_piece())) return false;
         }
+        if (uses_.append_time) TRY(read_append_times());
+        return true;
     }
 
     Result<bool> next_piece() {
@@ -180,8 +180,8 @@ class StreamScan final : public store::Scan {
         }
         if (uses_.append_time && !same_partition) {
             const std::int64_t from = from_ > next.partition.bound.start_offset ? from_ : 0;
-            append_cursor_ = TRY(AppendTimes::open(*parts_->disk, apply::stream_dir(parts_->shard_dir, id) + "/journal",
-                                                   parts_->journal, partition_, from));
+            append_cursor_ = TRY(AppendTimes::open(*parts_->disk, journal_dir(parts_->shard_dir, id), parts_->journal,
+                                                   partition_, from));
         }
         return true;
     }
@@ -295,8 +295,7 @@ class StreamTable final : public store::TableSource {
         : parts_(std::make_shared<const StreamTableParts>(std::move(parts))), look_up_(*parts_) {
         const record::Schema& schema = parts_->stream->schema;
         for (const record::Column& column : schema.columns)
-            columns_.push_back(
-                {column.name, column.is_untyped ? "" : std::string(record::type_name(column.type)), false});
+            columns_.push_back({column.name, column.is_untyped ? "" : std::string(record::type_name(column.type))});
         for (const auto& [name, type] : hidden_columns)
             columns_.push_back({name, type, true});
     }
@@ -327,35 +326,30 @@ class StreamTable final : public store::TableSource {
         std::string numbers;
         for (const Piece& piece : plan.pieces) {
             events += std::max<std::int64_t>(piece.to - piece.from, 0);
-            numbers += (numbers.empty() ? "" : ", ") + std::to_string(piece.partition.partition);
+            numbers += concat(numbers.empty() ? "" : ", ", piece.partition.partition);
         }
-        const std::string of = " of " + std::to_string(parts_->partitions.size());
+        const std::string of = concat(" of ", parts_->partitions.size());
         const bool all = plan.pieces.size() == parts_->partitions.size();
-        std::string out =
-            all ? "all " + std::to_string(parts_->partitions.size()) + " partitions" : "partitions " + numbers + of;
+        std::string out = all ? concat("all ", parts_->partitions.size(), " partitions") : "partitions " + numbers + of;
         const auto range = [](const IntegerRange& r, const auto& text) {
             if (r.least == INT64_MIN) return " up to " + text(r.greatest);
             if (r.greatest == INT64_MAX) return " from " + text(r.least);
-            return r.least == r.greatest ? " " + text(r.least) : " " + text(r.least) + " to " + text(r.greatest);
+            return r.least == r.greatest ? " " + text(r.least) : concat(" ", text(r.least), " to ", text(r.greatest));
         };
         const auto is_open = [](const IntegerRange& r) { return r.least == INT64_MIN && r.greatest == INT64_MAX; };
         if (!is_open(plan.offsets))
             out += ", offset" + range(plan.offsets, [](std::int64_t v) { return std::to_string(v); });
-        if (!is_open(plan.times))
-            out += ", batches with event times" +
-                   range(plan.times, [](std::int64_t v) { return record::format_rfc3339(v); });
+        if (!is_open(plan.times)) out += ", batches with event times" + range(plan.times, record::format_rfc3339);
         const auto ids = ids_of(plan, constraints);
         const std::string by_id = ids ? look_up_.describe(ids->size(), plan.pieces) : "";
-        out += ": " + (by_id.empty() ? "at most " + std::to_string(events) + " events" : by_id);
+        out += ": " + (by_id.empty() ? concat("at most ", events, " events") : by_id);
         const auto has_gaps = [](const Piece& piece) { return piece.from < piece.partition.gaps_below; };
         if (!uses.records() && std::ranges::none_of(plan.pieces, has_gaps))
             return out + ", counted by their offsets without reading the log";
         if (!uses.decode) return out + ", whose JSON is not decoded";
         out += "; decodes";
-        for (std::size_t c = 0, told = 0; c < uses.columns.size(); ++c) {
-            if (!uses.columns[c]) continue;
-            out += (told++ > 0 ? ", " : " ") + columns_[c].name;
-        }
+        for (std::size_t c = 0, told = 0; c < uses.columns.size(); ++c)
+            if (uses.columns[c]) append_all(out, told++ > 0 ? ", " : " ", columns_[c].name);
         return out + (parts_->aside && by_id.empty() ? "; past the page cache" : "");
     }
 
@@ -426,6 +420,36 @@ bool StreamTableParts::is_mostly_gaps() const {
 
 std::shared_ptr<store::TableSource> make_stream_table(StreamTableParts parts) {
     return std::make_shared<StreamTable>(std::move(parts));
+}
+
+bool is_text(std::string_view bytes) {
+    return bytes.find('\0') == std::string_view::npos && record::is_utf8(bytes);
+}
+
+store::Value text_or_blob(std::string_view bytes) {
+    return is_text(bytes) ? store::Value::of(bytes) : store::Value::of_blob(bytes);
+}
+
+std::string headers_json(std::string_view raw) {
+    const auto headers = record::read_headers(raw);
+    if (!headers) return "[]";
+    std::string out = "[";
+    for (const record::Header& header : headers.value()) {
+        out += out.size() > 1 ? ",[" : "[";
+        record::append_json_string(record::is_utf8(header.key) ? header.key : "\uFFFD", out);
+        out += ',';
+        if (header.value.data() == nullptr) {
+            out += "null";
+        } else if (is_text(header.value)) {
+            record::append_json_string(header.value, out);
+        } else {
+            out += '"';
+            append_base64(out, header.value);
+            out += R"(","base64")";
+        }
+        out += ']';
+    }
+    return out + "]";
 }
 
 }  // namespace weir::query

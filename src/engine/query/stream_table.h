@@ -1,4 +1,4 @@
-// A stream as a table: its partitions' segments scanned in place, nothing copied into SQLite.
+// A stream and its dead letters as tables: their segments scanned in place, nothing copied into SQLite.
 //
 // Columns: those of CREATE STREAM, then hidden _partition, _offset, _append_time, _key, _headers, _value. Pruned by
 // _partition, _offset and the EVENT TIME column; where the whole DEDUP KEY is bound, its events are found by the runs
@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace weir::query {
@@ -53,5 +54,20 @@ struct StreamTableParts {
 };
 
 std::shared_ptr<store::TableSource> make_stream_table(StreamTableParts parts);
+
+// {stream}_dead_letters: the records of partition -1 as a table (id, partition, offset, received_at, reason,
+// column_name, message, raw, content_type). `raw` is text where the bytes are UTF-8 without zero bytes, else a blob;
+// NULL above 15 MiB, which only a line that was too_large has. Pruned by id, offset and received_at.
+const std::vector<store::SourceColumn>& dead_letter_columns();
+// `disk` outlives the table; `dir` is the folder of partition -1. `aside`: leaves the page cache as it is.
+std::shared_ptr<store::TableSource> make_dead_letter_table(os::Disk& disk, std::string dir, log::ReadBound bound,
+                                                           bool aside = false);
+
+// The parts of a record as SQL values. A Kafka client may send any bytes.
+bool is_text(std::string_view bytes);               // UTF-8 as Unicode 15 table 3-7 has it, no zero byte
+store::Value text_or_blob(std::string_view bytes);  // TEXT if is_text(), else BLOB
+// [["name","value"],...]: a name may occur twice, so an object would lose some. A value that is not text is written as
+// ["name","AP4=","base64"].
+std::string headers_json(std::string_view raw);
 
 }  // namespace weir::query

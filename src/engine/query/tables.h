@@ -1,9 +1,11 @@
-// Tables whose rows only the server's process knows, as values.
+// Tables whose rows only the server's process knows (settings, metrics), as values. A worker cannot read them anywhere,
+// so the rows travel to it with each query that names the table.
 #pragma once
 
 #include "sql/stream_scope.h"
 #include "store/value.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -58,5 +60,16 @@ struct TableRows {
     TableColumns columns;
     std::vector<std::vector<OwnedValue>> rows;
 };
+
+// The tables that `sql` mentions, with their rows of now. Text that does not tokenize mentions none: the worker says
+// what is wrong with it. Thread-safe as far as the tables' own functions are.
+std::vector<TableRows> mentioned_tables(const std::vector<ServerTable>& tables, std::string_view sql,
+                                        const sql::StreamScope& scope = {}, bool is_admin = false);
+
+// Whether `sql` mentions this table, by the same rule.
+bool mentions_table(std::string_view sql, std::string_view table);
+
+// About what the rows take on their way.
+std::size_t size_of(const std::vector<TableRows>& tables);
 
 }  // namespace weir::query

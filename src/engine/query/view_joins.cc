@@ -4,6 +4,7 @@
 // with their index and its order.
 #include "apply/tables.h"
 #include "query/catalog_reader.h"
+#include "query/view_db.h"
 #include "store/database.h"
 
 #include <algorithm>
@@ -53,14 +54,13 @@ class ViewSource final : public store::TableSource {
                                                    const std::vector<store::Constraint>& constraints) override {
         std::string sql = "SELECT _k";
         for (std::size_t c = 0; c < used.size(); ++c)
-            sql += used[c] ? ", c" + std::to_string(c) : ", NULL";
+            sql += used[c] ? concat(", c", c) : ", NULL";
         sql += " FROM " + view_.table;
         std::vector<Value> values;
         for (const store::Constraint& constraint : constraints) {
-            sql += (values.empty() ? " WHERE c" : " AND c") + std::to_string(constraint.column);
-            sql += operators[static_cast<std::size_t>(constraint.op)];
             values.push_back(constraint.value);
-            sql += "?" + std::to_string(values.size());
+            append_all(sql, values.size() == 1 ? " WHERE c" : " AND c", constraint.column,
+                       operators[static_cast<std::size_t>(constraint.op)], '?', values.size());
         }
         return std::unique_ptr<store::Scan>(std::make_unique<ViewScan>(TRY(reader_.open_rows(sql, values)), key_));
     }
@@ -92,8 +92,7 @@ class JoinPlan final : public store::RowSink {
         if (!is_table && !detail.starts_with("MULTI-INDEX OR")) return true;
         if (!has_outer_.insert(parent).second) repeating_.insert(id);
         if (!is_table || !repeating_.contains(id)) return true;
-        if (detail.find(" VIRTUAL TABLE INDEX " + std::to_string(store::found_by_values) + ":") != detail.npos)
-            ++by_values;
+        if (detail.find(concat(" VIRTUAL TABLE INDEX ", store::found_by_values, ":")) != detail.npos) ++by_values;
         constexpr std::string_view schema = " main.";
         const std::size_t begin = detail.find(schema);
         if (begin == detail.npos) return true;
@@ -131,12 +130,14 @@ Status CatalogReader::keep_joined_views(const std::string& sql, const std::vecto
         const JoinPlan::LookUp& look_up = plan.look_ups[at++];
         const auto view = views.find(look_up.table);
         if (view == views.end()) continue;
-        const std::vector<std::string> key = TRY(index_of_view(look_up.table));
+        const std::string index = look_up.table + "_by_key";  // it may have none
+        const OwnedRows key =
+            TRY(select_rows(reader_, "SELECT name FROM pragma_index_info(?1) ORDER BY seqno", {Value::of(index)}));
         if (!key.empty() && look_up.bound >= key.size()) continue;
         kept.push_back(view->second);
         views.erase(view);
         reader_.withdraw(kept.back()->shape.name);
-        TRY(add_view_source(*kept.back(), key.empty() ? std::string() : key.front()));
+        TRY(add_view_source(*kept.back(), key.empty() ? std::string() : key[0][0].text));
         if (!explain()) break;
         at = 0;
     }
@@ -149,29 +150,18 @@ Status CatalogReader::keep_joined_views(const std::string& sql, const std::vecto
     return {};
 }
 
-Result<std::vector<std::string>> CatalogReader::index_of_view(const std::string& table) {
-    std::vector<std::string> columns;
-    const std::string index = table + "_by_key";
-    TRY(reader_.query_internal("SELECT name FROM pragma_index_info(?1) ORDER BY seqno",
-                               [&](const std::vector<Value>& row) { columns.emplace_back(row[0].text); },
-                               {Value::of(std::string_view(index))}));
-    return columns;
-}
-
 Status CatalogReader::add_view_source(const Table& view, const std::string& sorted_by) {
     const std::string table = apply::view_table(view.object.id);
     StoredView stored;
     stored.table = "main." + store::quote_name(table);
-    TRY(reader_.query_internal("SELECT name, type FROM pragma_table_info(?1) WHERE name <> '_k'",
-                               [&](const std::vector<Value>& row) {
-                                   const std::size_t c = stored.columns.size();
-                                   if (row[0].text == sorted_by) stored.sorted_by = static_cast<int>(c);
-                                   stored.columns.push_back({view.shape.columns[c].first, std::string(row[1].text)});
-                               },
-                               {Value::of(std::string_view(table))}));
-    TRY(reader_.query_internal("SELECT row_count FROM main._views WHERE view = ?1",
-                               [&](const std::vector<Value>& row) { stored.rows = row[0].integer; },
-                               {Value::of(static_cast<std::int64_t>(view.object.id.packed()))}));
+    constexpr const char* columns = "SELECT name, type FROM pragma_table_info(?1) WHERE name <> '_k'";
+    for (const OwnedRow& row : TRY(select_rows(reader_, columns, {Value::of(table)}))) {
+        const std::size_t c = stored.columns.size();
+        if (row[0].text == sorted_by) stored.sorted_by = static_cast<int>(c);
+        stored.columns.push_back({view.shape.columns[c].first, row[1].text});
+    }
+    const Value id = id_value(view.object.id);
+    stored.rows = TRY(select_value(reader_, "SELECT row_count FROM main._views WHERE view = ?1", {id})).integer;
     return add_source(view.shape.name, view.shape.name,
                       std::make_shared<ViewSource>(reader_, std::move(stored), fingerprint_key_));
 }

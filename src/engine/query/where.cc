@@ -2,6 +2,7 @@
 
 #include "apply/tables.h"
 #include "base/limits.h"
+#include "log/offset_range.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
 
@@ -26,7 +27,7 @@ Status check_shape(std::string_view where) {
         return Error{code, std::move(why), 0, static_cast<std::int64_t>(token.position)};
     };
     if (where.size() > where_bytes_max)
-        return Error{Errc::too_large, "where has more than " + std::to_string(where_bytes_max) + " bytes"};
+        return make_error(Errc::too_large, "where has more than ", where_bytes_max, " bytes");
     const auto tokens = TRY(sql::tokenize(where));
     if (tokens.front().kind == sql::TokenKind::end) return wrong(tokens.front(), "where is empty");
     // A ? may be the operator of JSON.
@@ -55,10 +56,9 @@ Status check_shape(std::string_view where) {
 // The line break ends a comment that the expression may end with.
 std::string statement_head(const WhereQuery& query, PartitionNo partition, std::int64_t from, std::int64_t to) {
     const std::string changes =
-        query.is_table ? sql::quoted_name(query.stream + std::string(apply::changes_suffix)) + " AS " : "";
-    return "SELECT " + std::to_string(partition) + ", _offset FROM " + changes + sql::quoted_if_needed(query.stream) +
-           " WHERE _partition = " + std::to_string(partition) + " AND _offset >= " + std::to_string(from) +
-           " AND _offset < " + std::to_string(to) + " AND (";
+        query.is_table ? sql::quoted_name(concat(query.stream, apply::changes_suffix)) + " AS " : "";
+    return concat("SELECT ", partition, ", _offset FROM ", changes, sql::quoted_if_needed(query.stream),
+                  " WHERE _partition = ", partition, " AND _offset >= ", from, " AND _offset < ", to, " AND (");
 }
 
 // Offsets, by partition.
@@ -83,10 +83,6 @@ QueryRequest request_of(const WhereQuery& query, std::string sql, std::int64_t r
     return request;
 }
 
-struct Range {
-    std::int64_t from = 0, to = 0;
-};
-
 }  // namespace
 
 Status check_where(Pool& pool, const WhereQuery& query) {
@@ -110,9 +106,10 @@ Result<EventPage> read_where(EventReader& reader, Pool& pool, const WhereQuery& 
     scan.limit = query.scan_max;
     const EventPlan plan = TRY(reader.plan(scan));
     // A plan counts offsets, gaps too, so what it holds of a partition is one range.
-    std::map<PartitionNo, Range> ranges;
+    std::map<PartitionNo, log::OffsetRange> ranges;
     for (const PlannedBatch& batch : plan.batches) {
-        auto [range, is_new] = ranges.try_emplace(batch.partition, Range{batch.from_offset, batch.to_offset});
+        auto [range, is_new] =
+            ranges.try_emplace(batch.partition, log::OffsetRange{batch.from_offset, batch.to_offset});
         range->second.from = std::min(range->second.from, batch.from_offset);
         range->second.to = std::max(range->second.to, batch.to_offset);
     }
@@ -120,9 +117,8 @@ Result<EventPage> read_where(EventReader& reader, Pool& pool, const WhereQuery& 
     for (auto range = ranges.begin(); range != ranges.end();) {
         std::string sql;
         for (std::size_t n = 0; n < partitions_max && range != ranges.end(); ++n, ++range) {
-            if (n > 0) sql += " UNION ALL ";
-            sql += statement_head(query, range->first, range->second.from, range->second.to);
-            sql += query.where + "\n)";
+            append_all(sql, n > 0 ? " UNION ALL " : "",
+                       statement_head(query, range->first, range->second.from, range->second.to), query.where, "\n)");
         }
         const auto ran = pool.run(request_of(query, std::move(sql), static_cast<std::int64_t>(plan.events)), sink);
         if (!ran)

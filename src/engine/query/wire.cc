@@ -2,8 +2,8 @@
 
 #include "base/check.h"
 #include "base/message.h"
+#include "query/row_source.h"
 
-#include <algorithm>
 #include <bit>
 #include <cstring>
 
@@ -11,7 +11,7 @@ namespace weir::query {
 namespace {
 
 Error broken(std::string_view what) {
-    return {Errc::corrupt, "the query's process sent a broken " + std::string(what)};
+    return {Errc::corrupt, concat("the query's process sent a broken ", what)};
 }
 
 std::string frame_of(FrameType type, const auto& write_body) {
@@ -24,14 +24,13 @@ std::string frame_of(FrameType type, const auto& write_body) {
 }
 
 void owned_field(MessageWriter& out, const OwnedValue& value) {
-    put_value(out, {value.type, value.integer, value.real, value.text});
+    put_value(out, borrow(value));
 }
 
 void owned_field(MessageReader& in, OwnedValue& owned) {
     bool is_known = true;
-    const store::Value value = get_value(in, is_known);
+    owned = own(get_value(in, is_known));
     in.require(is_known);
-    owned = {value.type, value.integer, value.real, std::string(value.text)};
 }
 
 void row_fields(MessageWriter& out, const std::vector<OwnedValue>& row, std::size_t columns) {
@@ -86,9 +85,7 @@ Result<std::optional<Frame>> FrameBuffer::next() {
     constexpr std::size_t head = sizeof(le32);
     const std::string_view waiting = std::string_view(bytes_).substr(taken_, filled_ - taken_);
     if (waiting.size() < head) return std::optional<Frame>();
-    le32 length;
-    std::memcpy(&length, waiting.data(), head);
-    const std::size_t size = std::uint32_t{length};
+    const std::size_t size = WireReader(waiting).u32();
     if (size == 0 || size > bytes_max_) return broken("frame length");
     if (waiting.size() < head + size) return std::optional<Frame>();
     taken_ += head + size;
@@ -128,12 +125,7 @@ void put_value(WireWriter& writer, const store::Value& value) {
 }
 
 store::Value get_value(WireReader& reader, bool& ok) {
-    const std::uint8_t type = reader.u8();
-    if (type > static_cast<std::uint8_t>(store::ValueType::blob)) {
-        ok = false;
-        return {};
-    }
-    switch (static_cast<store::ValueType>(type)) {
+    switch (static_cast<store::ValueType>(reader.u8())) {
         case store::ValueType::null:
             return {};
         case store::ValueType::integer:
@@ -145,6 +137,7 @@ store::Value get_value(WireReader& reader, bool& ok) {
         case store::ValueType::blob:
             return store::Value::of_blob(reader.bytes());
     }
+    ok = false;
     return {};
 }
 

@@ -2,7 +2,6 @@
 //
 // Nothing here tries to survive what a query does to its own process: an allocation that fails ends it, and the parent
 // spawns another.
-#include "base/check.h"
 #include "base/sanitizer.h"
 #include "os/clock.h"
 #include "os/confine.h"
@@ -18,6 +17,7 @@
 #include "query/explain.h"
 #include "query/pool.h"
 #include "query/row_source.h"
+#include "query/view_db.h"
 #include "query/wire.h"
 #include "record/json_syntax.h"
 #include "sql/rewrite.h"
@@ -106,10 +106,10 @@ class Channel {
             if (frame.value()) return frame.value();
             // An idle worker gives back what a large query took. Between two that follow each other it would cost as
             // much as a short one takes.
-            if (!comes_within(idle_ms)) os::return_freed_memory();
+            pollfd watched{fd_, POLLIN, 0};
+            if (::poll(&watched, 1, idle_ms) == 0) os::return_freed_memory();
             constexpr std::size_t step = 64 * limits::kib;
-            char* room = buffer_.room(step);
-            const ssize_t got = ::recv(fd_, room, step, 0);
+            const ssize_t got = ::recv(fd_, buffer_.room(step), step, 0);
             if (got < 0 && errno == EINTR) continue;
             if (got <= 0) return std::nullopt;
             buffer_.received(static_cast<std::size_t>(got));
@@ -119,12 +119,6 @@ class Channel {
     int fd() const { return fd_; }
 
   private:
-    // Whether the parent says something, or closes, before `ms` have passed.
-    bool comes_within(int ms) const {
-        pollfd watched{fd_, POLLIN, 0};
-        return ::poll(&watched, 1, ms) != 0;
-    }
-
     int fd_;
     FrameBuffer buffer_;
     std::string held_;
@@ -179,8 +173,7 @@ class ChannelSink final : public store::RowSink {
         std::size_t bytes = 0;
         for (const store::Value& value : values)
             bytes += value.text.size() + 16;
-        if (bytes > row_bytes_max)
-            return refuse("a row of the result has more than " + std::to_string(row_bytes_max) + " bytes");
+        if (bytes > row_bytes_max) return refuse(concat("a row of the result has more than ", row_bytes_max, " bytes"));
         tell_columns();
         ++all_rows_;
         if (rows_ > 0 && frame_.size() + bytes > frame_bytes_target) {
@@ -369,9 +362,8 @@ class QueryWorker {
         reader_->clear_names();
         if (!lacks_segment) return result;
         // Retention and DROP change the rows before they remove a file.
-        TRY(reader_->begin_snapshot());
-        const bool was_deleted = log_starts() == starts;
-        reader_->end_snapshot();
+        const bool was_deleted =
+            TRY(in_snapshot(*reader_, [this] { return Result<std::string>(log_starts()); })) == starts;
         const std::string& detail = result.error().detail;
         return was_deleted ? Error{Errc::corrupt, detail.substr(detail.find(": ") + 2)} : result.error();
     }
@@ -379,7 +371,7 @@ class QueryWorker {
     std::string log_starts() {
         std::string all;
         (void)reader_->query_internal("SELECT stream || ' ' || start_offset || ' ' FROM main._ends",
-                                      [&all](const std::vector<store::Value>& row) { all += row[0].text; });
+                                      [&all](const Row& row) { all += row[0].text; });
         return all;
     }
 
@@ -389,7 +381,7 @@ class QueryWorker {
         ChannelSink sink(channel_, types);
         sink.columns({{"plan", "TEXT"}});
         for (const std::string& line : lines)
-            (void)sink.row({store::Value::of(std::string_view(line))});
+            (void)sink.row({store::Value::of(line)});
         sink.finish();
         return Done{catalog_->applied(), false};
     }
@@ -398,37 +390,22 @@ class QueryWorker {
         const sql::TableShape* shape = catalog_->find(name);
         TRY(Status(catalog_->status()));
         if (shape == nullptr)
-            return Error{Errc::not_found, "there is no stream, view or table " + name + "; SHOW TABLES lists them"};
-        const std::vector<std::string> types;
-        ChannelSink sink(channel_, types);
-        sink.columns({{"name", "TEXT"}, {"type", "TEXT"}});
+            return make_error(Errc::not_found, "there is no stream, view or table ", name, "; SHOW TABLES lists them");
+        std::vector<QueryColumn> columns;
         for (const auto& [column, type] : std::span(shape->columns).first(shape->columns.size() - shape->hidden))
-            (void)sink.row({store::Value::of(std::string_view(column)),
-                            store::Value::of(std::string_view(sql::shown_type(type)))});
-        sink.finish();
-        return Done{catalog_->applied(), false};
+            columns.push_back({column, sql::shown_type(type)});
+        return answer_columns(columns, {});
     }
 
-    // The query is compiled, and not run.
-    Result<Done> describe(const sql::RewrittenQuery& query, const std::vector<store::Value>& parameters) {
-        struct Header final : store::RowSink {
-            bool columns(const std::vector<store::ResultColumn>& given) override {
-                all = given;
-                return false;
-            }
-            bool row(const std::vector<store::Value>&) override { return false; }
-            std::vector<store::ResultColumn> all;
-        } header;
-        if (const auto compiled = reader_->run(query.sql, parameters, {}, header); !compiled)
-            return in_text_of(query, compiled.error());
+    // DESCRIBE's answer.
+    Done answer_columns(const std::vector<QueryColumn>& columns, const std::vector<std::string>& warnings) {
         const std::vector<std::string> types;
         ChannelSink sink(channel_, types);
         sink.columns({{"name", "TEXT"}, {"type", "TEXT"}});
-        for (const QueryColumn& column : columns_of(header.all, query.column_types))
-            (void)sink.row(
-                {store::Value::of(std::string_view(column.name)), store::Value::of(std::string_view(column.type))});
+        for (const QueryColumn& column : columns)
+            (void)sink.row({store::Value::of(column.name), store::Value::of(column.type)});
         sink.finish();
-        return Done{catalog_->applied(), false, query.warnings};
+        return Done{catalog_->applied(), false, warnings};
     }
 
     static Error in_text_of(const sql::RewrittenQuery& query, Error error) {
@@ -452,7 +429,11 @@ class QueryWorker {
         std::vector<store::Value> parameters;
         for (const OwnedValue& value : request.parameters)
             parameters.push_back(borrow(value));
-        if (explain && explain->lists_columns) return describe(query, parameters);
+        if (explain && explain->lists_columns) {
+            const auto columns = compile_query(*reader_, query.sql, parameters);
+            if (!columns) return in_text_of(query, columns.error());
+            return answer_columns(columns_of(columns.value(), query.column_types), query.warnings);
+        }
         const std::optional<std::string> by_members = TRY(catalog_->look_up_members(query.sql));
         std::optional<sql::Pushdown> pushed;
         if (pushes_down_) pushed = TRY(catalog_->push_down(query, parameters));
@@ -468,9 +449,7 @@ class QueryWorker {
         if (pushed) first_parameters.resize(sql::parameter_count(first_sql));
         TRY(catalog_->keep_joined_views(first_sql, first_parameters));
         ChannelSink sink(channel_, query.column_types);
-        store::ReadLimits read_limits;
-        read_limits.deadline_us = deadline_us;
-        read_limits.rows_max = request.rows_max;
+        store::ReadLimits read_limits{.deadline_us = deadline_us, .rows_max = request.rows_max};
         if (explain) {
             read_limits.deadline_us = std::min(deadline_us, clock_.monotonic_us() + explain_us_max);
             auto lines = explain_query(*reader_, first_sql, first_parameters, read_limits, notes);

@@ -1,11 +1,11 @@
 // ALTER STREAM: its clauses, the definition that it makes, and which definition may follow which.
+#include "base/ascii.h"
 #include "base/limits.h"
 #include "record/stream.h"
 #include "record/time.h"
 #include "record/time_rule.h"
-#include "sql/detail/parse_stream.h"
+#include "sql/detail/parsers.h"
 #include "sql/flow_expressions.h"
-#include "sql/rewrite.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
@@ -22,15 +22,13 @@ class AlterParser {
     explicit AlterParser(Cursor& cursor) : cursor_(cursor) {}
 
     Result<AlterStream> parse() {
-        alter_.if_exists = cursor_.accept({"IF", "EXISTS"});
-        if (!alter_.if_exists && cursor_.accept({"IF"})) return cursor_.unexpected({"EXISTS"});
+        alter_.if_exists = TRY(cursor_.if_exists());
         alter_.name = TRY(cursor_.name("a stream after ALTER STREAM"));
         alter_.compacts = cursor_.accept({"COMPACT"});
         if (alter_.compacts) return std::move(alter_);
         alter_.is_swap = cursor_.accept({"SWAP", "WITH"});
         if (alter_.is_swap || cursor_.accept({"RENAME", "TO"})) {
-            bool if_not_exists = false;
-            TRY(parse_new_name(cursor_, alter_.is_swap ? "SWAP WITH" : "RENAME TO", alter_.new_name, if_not_exists));
+            alter_.new_name = TRY(parse_new_name(cursor_, alter_.is_swap ? "SWAP WITH" : "RENAME TO")).first;
             return std::move(alter_);
         }
         do {
@@ -46,7 +44,7 @@ class AlterParser {
         if (cursor_.sees({"RENAME", "TO"}) || where.is_word("SWAP"))
             return cursor_.error(where, "RENAME TO and SWAP WITH need a statement of their own");
         if (where.is_word("MODIFY")) return cursor_.unsupported(where, "MODIFY: write ALTER COLUMN name TYPE ...");
-        if (where.is_word("ALTER") || where.is_word("RENAME") || where.is_word("DROP")) {
+        if (where.is_one_of({"ALTER", "RENAME", "DROP"})) {
             alter_.changes.push_back(TRY(parse_column_change(cursor_)));
             return {};
         }
@@ -56,16 +54,14 @@ class AlterParser {
 
     Status add_column() {
         (void)cursor_.accept({"COLUMN"});
-        const bool if_not_exists = cursor_.accept({"IF", "NOT", "EXISTS"});
-        if (!if_not_exists && cursor_.accept({"IF"})) return cursor_.unexpected({"NOT EXISTS"});
-        const auto position = static_cast<std::int64_t>(cursor_.peek().position);
+        const bool if_not_exists = TRY(cursor_.if_not_exists());
+        const std::int64_t position = cursor_.position();
         AlterStream::NewColumn added = TRY(parse_column(cursor_));
         added.if_not_exists = if_not_exists;
         added.position = position;
-        for (const auto& other : alter_.columns) {
+        for (const auto& other : alter_.columns)
             if (same_word(other.column.name, added.column.name))
-                return Error{Errc::invalid_argument, "column " + added.column.name + " is added twice", 0, position};
-        }
+                return error_at(position, "column " + added.column.name + " is added twice");
         alter_.columns.push_back(std::move(added));
         return {};
     }
@@ -73,11 +69,8 @@ class AlterParser {
     Status setting() {
         const Token& where = cursor_.peek();
         if (cursor_.accept({"RETAIN"})) {
-            const auto position = static_cast<std::int64_t>(cursor_.peek().position);
-            const std::int64_t ms =
-                cursor_.accept({"FOREVER"}) ? record::retain_forever_ms : TRY(cursor_.duration("RETAIN"));
-            TRY(set(alter_.retain_ms, where, "RETAIN", ms, position));
-            if (alter_.retain_ms->value == 0) return at(*alter_.retain_ms, "RETAIN 0 would keep nothing");
+            TRY(set(alter_.retain_ms, where, "RETAIN", TRY(parse_retain(cursor_))));
+            if (alter_.retain_ms->value == 0) return cursor_.error(cursor_.previous(), "RETAIN 0 would keep nothing");
             return cursor_.sees({"MAX"}) && !cursor_.sees({"MAX", "FUTURE"}) ? max_size() : Status{};
         }
         if (where.is("(")) {
@@ -85,21 +78,17 @@ class AlterParser {
             alter_.configs = TRY(parse_configs(cursor_));
             return {};
         }
-        if (cursor_.accept({"PARTITIONS"})) {
-            const auto position = static_cast<std::int64_t>(cursor_.peek().position);
-            const std::int64_t count = TRY(cursor_.integer("PARTITIONS", 1, limits::partitions_max));
-            return set(alter_.partitions, where, "PARTITIONS", count, position);
-        }
-        if (cursor_.accept({"SCHEMA"})) {
-            if (alter_.subject) return cursor_.error(where, "SCHEMA is given twice");
+        if (cursor_.accept({"PARTITIONS"}))
+            return set(alter_.partitions, where, "PARTITIONS",
+                       TRY(cursor_.integer("PARTITIONS", 1, limits::partitions_max)));
+        if (TRY(cursor_.accept_once({"SCHEMA"}))) {
             alter_.subject = cursor_.peek().kind == TokenKind::string ? token_value(cursor_.peek()) : "";
             if (alter_.subject->empty() && !cursor_.sees({"NONE"}))
                 return cursor_.unexpected({"a subject in quotes", "NONE"});
-            cursor_.advance();
+            cursor_.next();
             return {};
         }
-        if (cursor_.accept({"MASK"})) {
-            if (alter_.masks) return cursor_.error(where, "MASK is given twice");
+        if (TRY(cursor_.accept_once({"MASK"}))) {
             alter_.masks = cursor_.accept({"NONE"}) ? std::vector<record::Mask>() : TRY(parse_masks(cursor_));
             return {};
         }
@@ -107,98 +96,76 @@ class AlterParser {
             alter_.zone_table = record::TimeRule::newest_table();
             if (cursor_.accept({"LATEST"})) return {};
             if (cursor_.peek().kind != TokenKind::string) return cursor_.unexpected({"LATEST"});
-            alter_.zone_table = token_value(cursor_.peek());
-            cursor_.advance();
+            alter_.zone_table = token_value(cursor_.next());
             return {};
         }
         if (cursor_.accept({"DELAY"})) return set_duration(alter_.delay_ms, where, "DELAY");
         if (cursor_.accept({"MAX", "FUTURE"})) return set_duration(alter_.max_future_ms, where, "MAX FUTURE");
         if (cursor_.sees({"MAX"})) return max_size();
-        if (cursor_.accept({"IDLE", "AFTER"})) {
-            const auto position = static_cast<std::int64_t>(cursor_.peek().position);
-            if (!cursor_.accept({"NEVER"})) return set_duration(alter_.idle_after_ms, where, "IDLE AFTER");
-            return set(alter_.idle_after_ms, where, "IDLE AFTER", -1, position);
-        }
+        if (cursor_.accept({"IDLE", "AFTER", "NEVER"})) return set(alter_.idle_after_ms, where, "IDLE AFTER", -1);
+        if (cursor_.accept({"IDLE", "AFTER"})) return set_duration(alter_.idle_after_ms, where, "IDLE AFTER");
         if (cursor_.accept({"DEDUP"})) {
             if (cursor_.sees({"KEY"}))
-                return cursor_.unsupported(cursor_.peek(),
-                                           "DEDUP KEY cannot be changed, because stored events were deduplicated by "
-                                           "the current key; create another stream and SWAP them. DEDUP WITHIN can be "
-                                           "changed");
+                return cursor_.unsupported(
+                    "DEDUP KEY cannot be changed, because stored events were deduplicated by the current key; create "
+                    "another stream and SWAP them. DEDUP WITHIN can be changed");
             TRY(cursor_.expect({"WITHIN"}));
             TRY(set_duration(alter_.dedup_within_ms, where, "DEDUP WITHIN"));
-            if (alter_.dedup_within_ms->value == 0)
-                return at(*alter_.dedup_within_ms, "WITHIN 0 would remember nothing");
-            return {};
+            if (alter_.dedup_within_ms->value > 0) return {};
+            return cursor_.error(cursor_.previous(), "WITHIN 0 would remember nothing");
         }
-        for (const std::string_view fixed : {"EVENT", "ON", "KEY"}) {
-            if (!where.is_word(fixed)) continue;
-            return cursor_.unsupported(where, std::string(fixed) +
-                                                  " cannot be changed, because it decides how events are stored; "
-                                                  "create another stream and SWAP them");
-        }
+        if (cursor_.sees_any({"EVENT", "ON", "KEY"}))
+            return cursor_.unsupported(
+                upper_ascii(where.text) +
+                " cannot be changed, because it decides how events are stored; create another stream and SWAP them");
         if (where.is_word("ADD")) return cursor_.error(where, "write ADD COLUMN without SET");
         return cursor_.unexpected(
             {"ADD", "ALTER", "RENAME", "DROP", "RETAIN", "MAX", "DELAY", "MAX FUTURE", "IDLE AFTER", "DEDUP", "MASK"});
     }
 
     Status max_size() {
-        const Token& where = cursor_.peek();
-        cursor_.advance();
-        const auto position = static_cast<std::int64_t>(cursor_.peek().position);
-        const std::int64_t bytes = cursor_.accept({"NONE"}) ? -1 : TRY(parse_size(cursor_));
-        return set(alter_.retain_bytes, where, "MAX", bytes, position);
+        const Token& where = cursor_.next();
+        return set(alter_.retain_bytes, where, "MAX", cursor_.accept({"NONE"}) ? -1 : TRY(parse_size(cursor_)));
     }
 
     Status set_duration(std::optional<AlterStream::Setting>& setting, const Token& where, std::string_view what) {
-        const auto position = static_cast<std::int64_t>(cursor_.peek().position);
-        const std::int64_t ms = TRY(cursor_.duration(what));
-        return set(setting, where, what, ms, position);
+        return set(setting, where, what, TRY(cursor_.duration(what)));
     }
 
+    // The cursor stands behind the value, which is one token.
     Status set(std::optional<AlterStream::Setting>& setting, const Token& where, std::string_view what,
-               std::int64_t value, std::int64_t position) {
-        if (setting) return cursor_.error(where, std::string(what) + " is given twice");
-        setting = AlterStream::Setting{value, position};
-        return {};
-    }
-
-    static Error at(const AlterStream::Setting& setting, std::string why) {
-        return {Errc::invalid_argument, std::move(why), 0, setting.position};
+               std::int64_t value) {
+        setting = AlterStream::Setting{value, static_cast<std::int64_t>(cursor_.previous().position)};
+        return cursor_.once(where, std::string(what));
     }
 
     Cursor& cursor_;
     AlterStream alter_;
 };
 
-Error at(std::int64_t position, std::string why) {
-    return {Errc::invalid_argument, std::move(why), 0, position};
+std::string name_of(const record::Schema& schema, int column) {
+    return column < 0 ? std::string("none") : schema.columns[static_cast<std::size_t>(column)].name;
 }
 
 Status add(CreateStream& stream, const AlterStream::NewColumn& added) {
     record::Column column = added.column;
     if (const int there = stream.schema.column(column.name); there >= 0) {
         if (added.if_not_exists) return {};
-        return at(added.position, "there is a column " + stream.schema.columns[static_cast<std::size_t>(there)].name +
-                                      " already; ADD COLUMN IF NOT EXISTS leaves it as it is");
+        return error_at(added.position, concat("there is a column ", name_of(stream.schema, there),
+                                               " already; ADD COLUMN IF NOT EXISTS leaves it as it is"));
     }
     if (column.is_untyped && !stream.schema.keeps_all())
-        return at(added.position, "ANY is the type of a computed column: declare this one as JSON");
-    if (column.not_null && column.default_sql.empty()) {
-        return at(added.position, "column " + column.name +
-                                      " is NOT NULL and has no DEFAULT, so stored events would have no value; add "
-                                      "DEFAULT ..., or leave NOT NULL out");
-    }
+        return error_at(added.position, "ANY is the type of a computed column: declare this one as JSON");
+    if (column.not_null && column.default_sql.empty())
+        return error_at(added.position, "column " + column.name +
+                                            " is NOT NULL and has no DEFAULT, so stored events would have no value; "
+                                            "add DEFAULT ..., or leave NOT NULL out");
     if (stream.schema.columns.size() == limits::columns_max)
-        return at(added.position, "a stream has at most " + std::to_string(limits::columns_max) + " columns");
+        return error_at(added.position, concat("a stream has at most ", limits::columns_max, " columns"));
     stream.schema.columns.push_back(std::move(column));
     stream.check_places.push_back(added.check_places);
     stream.default_places.push_back(added.default_places);
     return {};
-}
-
-std::string name_of(const record::Schema& schema, int column) {
-    return column < 0 ? std::string("none") : schema.columns[static_cast<std::size_t>(column)].name;
 }
 
 std::string keys_of(const record::Schema& schema) {
@@ -211,10 +178,10 @@ std::string keys_of(const record::Schema& schema) {
 // Why a stream cannot have this many partitions from now on; empty: it can.
 std::string partitions_fault(const record::Schema& schema, std::int32_t count) {
     if (count == schema.partitions) return {};
-    const std::string now = "PARTITIONS " + std::to_string(schema.partitions);
+    const std::string now = concat("PARTITIONS ", schema.partitions);
     if (schema.partition_by >= 0)
-        return now + " BY " + name_of(schema, schema.partition_by) +
-               " cannot be changed, because offsets and the order of events depend on it";
+        return concat(now, " BY ", name_of(schema, schema.partition_by),
+                      " cannot be changed, because offsets and the order of events depend on it");
     if (!schema.dedup_key.empty()) return now + " cannot be changed, because DEDUP KEY decides each event's partition";
     return count < schema.partitions ? now + " cannot be reduced, because offsets depend on it" : "";
 }
@@ -240,7 +207,7 @@ Status settle_time_rule(record::Column& column, const record::TimeRule* before, 
         TRY(require_format(in_force, Format::v3, "the table " + column.time_rule->table() + " of time zones"));
     if (rule->is_date_serial()) TRY(require_format(in_force, Format::v3, "FORMAT '" + rule->format() + "'"));
     const std::string fault = before == nullptr && in_force >= Format::v3 ? rule->format_fault() : std::string();
-    if (!fault.empty()) return Error{Errc::invalid_argument, "column " + column.name + ": " + fault};
+    if (!fault.empty()) return make_error(Errc::invalid_argument, "column ", column.name, ": ", fault);
     return {};
 }
 
@@ -256,7 +223,7 @@ Status settle_check(record::Column& column, Format in_force) {
     if (column.check_sql.empty()) return {};
     if (column.check_semantics >= 3)
         return require_format(in_force, static_cast<Format>(column.check_semantics),
-                              "SEMANTICS " + std::to_string(column.check_semantics));
+                              concat("SEMANTICS ", column.check_semantics));
     column.check_semantics = newest_semantics(in_force);
     return {};
 }
@@ -295,16 +262,16 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
     if (!statement.schema.masks.empty()) TRY(require_format(in_force, Format::v4, "MASK"));
     std::vector<std::size_t> restated;
     for (std::size_t c = 0; c < statement.schema.columns.size(); ++c) {
-        const bool was_there = present != nullptr && c < present->columns.size();
-        TRY(settle_time_rule(statement.schema.columns[c], was_there ? present->columns[c].time_rule.get() : nullptr,
-                             in_force));
-        TRY(check_source(statement.schema.columns[c], in_force));
-        if (record::Column& column = statement.schema.columns[c];
-            restates_check(column, was_there ? &present->columns[c] : nullptr)) {
+        record::Column& column = statement.schema.columns[c];
+        const record::Column* before =
+            present != nullptr && c < present->columns.size() ? &present->columns[c] : nullptr;
+        TRY(settle_time_rule(column, before != nullptr ? before->time_rule.get() : nullptr, in_force));
+        TRY(check_source(column, in_force));
+        if (restates_check(column, before)) {
             restated.push_back(c);
             column.check_sql.clear();
         }
-        TRY(settle_check(statement.schema.columns[c], in_force));
+        TRY(settle_check(column, in_force));
     }
     TRY(in_force >= Format::v4 ? rewrite_checks(statement, 0, true) : bind_checks(statement, 0));
     for (const std::size_t c : restated) {  // it keeps its rules
@@ -350,9 +317,8 @@ Status settle_stream(AlterStream& statement, Format in_force) {
 Status check_new_name(std::string_view name, Format in_force) {
     TRY(check_name(name));
     if (!companion_suffix(name).empty())
-        TRY(require_format(in_force, Format::v4, "a name that ends in " + std::string(companion_suffix(name))));
-    if (name[0] < '0' || name[0] > '9') return {};
-    return require_format(in_force, Format::v3, "a name that begins with a digit");
+        TRY(require_format(in_force, Format::v4, concat("a name that ends in ", companion_suffix(name))));
+    return is_digit(name[0]) ? require_format(in_force, Format::v3, "a name that begins with a digit") : Status{};
 }
 
 Result<AlterStream> parse_alter_stream(Cursor& cursor) {
@@ -363,11 +329,10 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& statement) 
     record::Schema& schema = stream.schema;
     stream.if_not_exists = stream.or_replace = false;
     const bool changes_columns = !statement.changes.empty();
-    if ((changes_columns || !statement.columns.empty()) && (stream.is_table || stream.query)) {
-        return at(changes_columns ? statement.changes[0].to.position : statement.columns[0].position,
-                  stream.is_table ? stream.name + " is a table, whose columns cannot be changed: create another"
-                                  : stream.name + " has the columns of its SELECT: use CREATE OR REPLACE STREAM");
-    }
+    if ((changes_columns || !statement.columns.empty()) && (stream.is_table || stream.query))
+        return error_at(changes_columns ? statement.changes[0].to.position : statement.columns[0].position,
+                        stream.is_table ? stream.name + " is a table, whose columns cannot be changed: create another"
+                                        : stream.name + " has the columns of its SELECT: use CREATE OR REPLACE STREAM");
     const std::size_t columns_before = schema.columns.size();
     stream.check_places.assign(columns_before, {});
     stream.written_check_places.clear();
@@ -388,14 +353,15 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& statement) 
         const std::shared_ptr<const record::TimeRule> rule = column.time_rule;
         if (statement.zone_table.empty() || rule == nullptr || rule->zone().empty()) continue;
         if (statement.zone_table < rule->table())
-            return at(-1, "column " + column.name + " has the newer table " + rule->table() + " of time zones");
+            return error_at(-1,
+                            concat("column ", column.name, " has the newer table ", rule->table(), " of time zones"));
         column.time_rule =
             TRY(record::TimeRule::make(rule->format(), rule->zone(), statement.zone_table, rule->first_table()));
     }
     if (statement.partitions) {
         const auto count = static_cast<std::int32_t>(statement.partitions->value);
         if (const std::string why = partitions_fault(schema, count); !why.empty())
-            return at(statement.partitions->position, why + "; create another stream");
+            return error_at(statement.partitions->position, why + "; create another stream");
         schema.partitions = count;
     }
     configure(stream, statement.configs);
@@ -403,36 +369,37 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& statement) 
     if (statement.retain_ms) stream.retain_ms = statement.retain_ms->value;
     if (statement.retain_bytes) stream.retain_bytes = statement.retain_bytes->value;
     TRY(check_topic_clauses(stream));
-    for (const auto* of_time : {&statement.delay_ms, &statement.max_future_ms, &statement.idle_after_ms}) {
+    for (const auto* of_time : {&statement.delay_ms, &statement.max_future_ms, &statement.idle_after_ms})
         if (*of_time && schema.event_time < 0 && !stream.query)
-            return at((*of_time)->position, "DELAY, MAX FUTURE and IDLE AFTER belong to EVENT TIME, which " +
-                                                stream.name + " does not have: its events use their arrival time");
-    }
+            return error_at((*of_time)->position,
+                            concat("DELAY, MAX FUTURE and IDLE AFTER belong to EVENT TIME, which ", stream.name,
+                                   " does not have: its events use their arrival time"));
     if (statement.delay_ms) schema.delay_ms = statement.delay_ms->value;
     if (statement.max_future_ms) schema.max_future_ms = statement.max_future_ms->value;
     if (statement.idle_after_ms) schema.idle_after_ms = statement.idle_after_ms->value;
-    if (statement.dedup_within_ms) {
+    if (const auto& within = statement.dedup_within_ms) {
         if (schema.dedup_key.empty())
-            return at(statement.dedup_within_ms->position,
-                      stream.name +
-                          " has no DEDUP KEY, and one cannot be added to an existing stream; create another stream");
-        if (statement.dedup_within_ms->value < schema.dedup_within_ms)
-            return at(statement.dedup_within_ms->position,
-                      "DEDUP WITHIN can only be increased: it is " + record::format_duration(schema.dedup_within_ms) +
-                          ", and clients that resend events rely on it; create another stream");
-        schema.dedup_within_ms = statement.dedup_within_ms->value;
+            return error_at(within->position, stream.name +
+                                                  " has no DEDUP KEY, and one cannot be added to an existing "
+                                                  "stream; create another stream");
+        if (within->value < schema.dedup_within_ms)
+            return error_at(
+                within->position,
+                concat("DEDUP WITHIN can only be increased: it is ", record::format_duration(schema.dedup_within_ms),
+                       ", and clients that resend events rely on it; create another stream"));
+        schema.dedup_within_ms = within->value;
     }
     if (!schema.dedup_key.empty() && schema.dedup_within_ms > stream.retain_ms) {
         const bool by_retain = statement.retain_ms && !statement.dedup_within_ms;
         const auto& setting = by_retain ? statement.retain_ms : statement.dedup_within_ms;
-        return at(setting ? setting->position : -1,
-                  "DEDUP WITHIN " + record::format_duration(schema.dedup_within_ms) + " may not exceed RETAIN " +
-                      record::format_duration(stream.retain_ms) +
-                      (by_retain ? ": RETAIN must be at least as long" : ": also set RETAIN"));
+        return error_at(setting ? setting->position : -1,
+                        concat("DEDUP WITHIN ", record::format_duration(schema.dedup_within_ms),
+                               " may not exceed RETAIN ", record::format_duration(stream.retain_ms),
+                               by_retain ? ": RETAIN must be at least as long" : ": also set RETAIN"));
     }
     if (canonical(stream).size() > limits::sql_bytes_max)
-        return Error{Errc::too_large,
-                     "the stream's statement would have more than " + std::to_string(limits::sql_bytes_max) + " bytes"};
+        return make_error(Errc::too_large, "the stream's statement would have more than ", limits::sql_bytes_max,
+                          " bytes");
     // The parser has the rules of how a column's parts go together.
     if (const auto again = changes_columns ? parse(canonical(stream)) : Statement(); !again)
         return Error{again.error().code, again.error().detail};
@@ -443,8 +410,8 @@ Status check_change(const CreateStream& from, const CreateStream& to, bool chang
     const record::Schema& old = from.schema;
     const record::Schema& now = to.schema;
     const auto refuse = [&](const std::string& why) {
-        return Error{Errc::conflict, "stream " + from.name + " cannot be changed this way: " + why +
-                                         ". Create another stream, or drop this one if you no longer need its events"};
+        return make_error(Errc::conflict, "stream ", from.name, " cannot be changed this way: ", why,
+                          ". Create another stream, or drop this one if you no longer need its events");
     };
     if (from.is_table != to.is_table) return refuse(from.is_table ? "it is a table" : "it is not a table");
     if (from.query.has_value() != to.query.has_value())
@@ -456,9 +423,8 @@ Status check_change(const CreateStream& from, const CreateStream& to, bool chang
                           query_of(from) != query_of(to)))
         return refuse("a table keeps its columns, its key and its SELECT");
     const auto needs_alter = [&](const std::string& why, const std::string& clause) {
-        return Error{Errc::conflict, "stream " + from.name + " cannot be changed this way: " + why +
-                                         ". If that is intended, use ALTER STREAM " + quoted_if_needed(from.name) +
-                                         clause};
+        return make_error(Errc::conflict, "stream ", from.name, " cannot be changed this way: ", why,
+                          ". If that is intended, use ALTER STREAM ", quoted_if_needed(from.name), clause);
     };
     if (!changes_columns && old.masks != now.masks) return needs_alter("its MASK would change", " SET MASK");
     for (std::size_t c = 0; !changes_columns && c < old.columns.size(); ++c) {
@@ -486,9 +452,9 @@ Status check_change(const CreateStream& from, const CreateStream& to, bool chang
                       ", because clients that resend events rely on it");
     if (const std::string why = partitions_fault(old, now.partitions); !why.empty()) return refuse(why);
     if (!is_same(old.partition_by, now.partition_by))
-        return refuse("PARTITIONS " + std::to_string(old.partitions) +
-                      (old.partition_by < 0 ? "" : " BY " + name_of(old, old.partition_by)) +
-                      " cannot be changed, because offsets and the order of events depend on it");
+        return refuse(concat("PARTITIONS ", old.partitions,
+                             old.partition_by < 0 ? "" : " BY " + name_of(old, old.partition_by),
+                             " cannot be changed, because offsets and the order of events depend on it"));
     if (old.on_error != now.on_error) return refuse("ON ERROR cannot be changed");
     if (old.lenient != now.lenient) return refuse("an undeclared stream cannot become a declared one, or the reverse");
     return {};
@@ -496,11 +462,11 @@ Status check_change(const CreateStream& from, const CreateStream& to, bool chang
 
 std::string loss_text(const CreateStream& from, const CreateStream& to) {
     if (to.retain_ms < from.retain_ms)
-        return "RETAIN would become shorter, from " + record::format_duration(from.retain_ms) + " to " +
-               record::format_duration(to.retain_ms);
+        return concat("RETAIN would become shorter, from ", record::format_duration(from.retain_ms), " to ",
+                      record::format_duration(to.retain_ms));
     if (to.retain_bytes >= 0 && (from.retain_bytes < 0 || to.retain_bytes < from.retain_bytes))
-        return "MAX would become " + format_size(to.retain_bytes) + ", from " +
-               (from.retain_bytes < 0 ? "none" : format_size(from.retain_bytes));
+        return concat("MAX would become ", format_size(to.retain_bytes), ", from ",
+                      from.retain_bytes < 0 ? "none" : format_size(from.retain_bytes));
     return {};
 }
 

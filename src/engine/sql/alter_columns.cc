@@ -1,9 +1,8 @@
 // ALTER COLUMN, RENAME COLUMN and DROP COLUMN. A column is only a way to read events, so no stored byte changes.
 #include "record/time_rule.h"
-#include "sql/detail/parse_stream.h"
+#include "sql/detail/parsers.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace weir::sql {
 namespace {
@@ -41,16 +40,16 @@ std::string role_of(const record::Schema& schema, int column) {
 Status drop_column(CreateStream& stream, int index, std::int64_t position) {
     record::Schema& schema = stream.schema;
     const std::string name = schema.columns[static_cast<std::size_t>(index)].name;
-    if (schema.columns.size() == 1)
-        return Error{Errc::invalid_argument, "a stream needs at least one column", 0, position};
+    if (schema.columns.size() == 1) return error_at(position, "a stream needs at least one column");
     schema.columns.erase(schema.columns.begin() + index);
     stream.check_places.erase(stream.check_places.begin() + index);
     stream.default_places.erase(stream.default_places.begin() + index);
     for (const record::Column& other : schema.columns)
         if (!mentions(other.stated_check(), name).empty())
-            return Error{Errc::conflict,
-                         "the CHECK of column " + other.name + " reads " + name + ": drop or change that CHECK first",
-                         0, position};
+            return error_at(
+                position,
+                concat("the CHECK of column ", other.name, " reads ", name, ": drop or change that CHECK first"),
+                Errc::conflict);
     for (int* later : {&schema.event_time, &schema.partition_by})
         if (*later > index) --*later;
     for (int& later : schema.dedup_key)
@@ -58,20 +57,16 @@ Status drop_column(CreateStream& stream, int index, std::int64_t position) {
     return {};
 }
 
-Result<ChangeKind> parse_change_kind(Cursor& cursor, bool& has_value) {
-    has_value = true;
+Result<ChangeKind> parse_change_kind(Cursor& cursor) {
     if (cursor.accept({"TYPE"}) || cursor.accept({"SET", "DATA", "TYPE"})) return ChangeKind::type;
     if (cursor.accept({"SET", "FROM"})) return ChangeKind::source;
-    if (cursor.accept({"SET", "DEFAULT"})) return ChangeKind::default_value;
-    if (cursor.accept({"SET", "CHECK"})) return ChangeKind::check;
-    has_value = false;
-    if (cursor.accept({"DROP", "DEFAULT"})) return ChangeKind::default_value;
-    if (cursor.accept({"DROP", "CHECK"})) return ChangeKind::check;
+    if (cursor.accept({"SET", "DEFAULT"}) || cursor.accept({"DROP", "DEFAULT"})) return ChangeKind::default_value;
+    if (cursor.accept({"SET", "CHECK"}) || cursor.accept({"DROP", "CHECK"})) return ChangeKind::check;
     if (cursor.accept({"DROP", "NOT", "NULL"})) return ChangeKind::nullable;
     if (cursor.sees({"SET", "NOT", "NULL"}))
-        return cursor.unsupported(cursor.peek(),
-                                  "SET NOT NULL is not supported, because stored events may have no value; for new "
-                                  "events, use SET CHECK (column IS NOT NULL)");
+        return cursor.unsupported(
+            "SET NOT NULL is not supported, because stored events may have no value; for new events, use SET CHECK "
+            "(column IS NOT NULL)");
     return cursor.unexpected(
         {"TYPE", "SET FROM", "SET DEFAULT", "SET CHECK", "DROP DEFAULT", "DROP CHECK", "DROP NOT NULL"});
 }
@@ -79,20 +74,19 @@ Result<ChangeKind> parse_change_kind(Cursor& cursor, bool& has_value) {
 }  // namespace
 
 Result<AlterStream::ColumnChange> parse_column_change(Cursor& cursor) {
-    const Token& verb = cursor.peek();
-    cursor.advance();
+    const Token& verb = cursor.next();
     (void)cursor.accept({"COLUMN"});
     AlterStream::ColumnChange change;
     change.if_exists = verb.is_word("DROP") && cursor.accept({"IF", "EXISTS"});
-    const auto position = static_cast<std::int64_t>(cursor.peek().position);
+    const std::int64_t position = cursor.position();
     change.name = TRY(cursor.name("a column"));
     if (verb.is_word("RENAME")) {
         TRY(cursor.expect({"TO"}));
         change.kind = ChangeKind::name;
         change.to.column.name = TRY(cursor.name("the column's new name"));
     } else if (verb.is_word("ALTER")) {
-        bool has_value = false;
-        change.kind = TRY(parse_change_kind(cursor, has_value));
+        const bool has_value = !cursor.sees({"DROP"});
+        change.kind = TRY(parse_change_kind(cursor));
         if (has_value) change.to = TRY(parse_column_part(cursor, change.kind, change.name));
     }
     change.to.position = position;
@@ -102,9 +96,8 @@ Result<AlterStream::ColumnChange> parse_column_change(Cursor& cursor) {
 Status change_column(CreateStream& stream, const AlterStream::ColumnChange& change) {
     record::Schema& schema = stream.schema;
     const int index = schema.column(change.name);
-    const auto refuse = [&](Errc code, const std::string& why) { return Error{code, why, 0, change.to.position}; };
     if (index < 0 && change.if_exists) return {};
-    if (index < 0) return refuse(Errc::invalid_argument, stream.name + " has no column " + change.name);
+    if (index < 0) return error_at(change.to.position, stream.name + " has no column " + change.name);
     const auto c = static_cast<std::size_t>(index);
     record::Column& column = schema.columns[c];
     const record::Column before = column;
@@ -140,7 +133,7 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
             break;
         case ChangeKind::name:
             if (const int other = schema.column(to.name); other >= 0 && other != index)
-                return refuse(Errc::invalid_argument, "there is a column " + to.name + " already");
+                return error_at(change.to.position, "there is a column " + to.name + " already");
             column.name = to.name;
             for (record::Column& any : schema.columns)
                 for (std::string* check : {&any.check_sql, &any.check_as_written})
@@ -151,9 +144,11 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
     }
     const std::string role = role_of(schema, index);
     if (!role.empty() && (change.kind == ChangeKind::drop || !reads_alike(before, column)))
-        return refuse(Errc::conflict, "column " + before.name + " is " + role +
-                                          ", which decides how events are stored. To change it, create a second "
-                                          "stream, SWAP the two, and INSERT the old events");
+        return error_at(change.to.position,
+                        concat("column ", before.name, " is ", role,
+                               ", which decides how events are stored. To change it, create a second "
+                               "stream, SWAP the two, and INSERT the old events"),
+                        Errc::conflict);
     return change.kind == ChangeKind::drop ? drop_column(stream, index, change.to.position) : Status();
 }
 
@@ -178,8 +173,7 @@ bool may_read(std::string_view text, std::string_view column) {
     bool begins_item = false;
     for (Token token = next_token(text, 0); token.kind != TokenKind::end; token = next_token(text, token.end())) {
         if ((token.is("*") && begins_item) || token.is_word("NATURAL")) return true;
-        begins_item = token.is_word("SELECT") || token.is_word("DISTINCT") || token.is_word("ALL") || token.is(",") ||
-                      token.is(".");
+        begins_item = token.is_one_of({"SELECT", "DISTINCT", "ALL"}) || token.is(",") || token.is(".");
     }
     return !mentions(text, column).empty();
 }

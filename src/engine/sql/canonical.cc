@@ -1,6 +1,7 @@
 #include "record/time.h"
 #include "record/time_rule.h"
-#include "sql/detail/parse_stream.h"
+#include "sql/detail/parsers.h"
+#include "sql/detail/view_aggregates.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
 
@@ -15,7 +16,7 @@ std::string column_text(const record::Column& column) {
     if (const record::TimeRule* rule = column.time_rule.get()) {
         if (!rule->format().empty()) out += " FORMAT " + quote_string(rule->format());
         if (!rule->zone().empty())
-            out += " ZONE " + quote_string(rule->zone()) + " VERSION " + quote_string(rule->first_table());
+            out += concat(" ZONE ", quote_string(rule->zone()), " VERSION ", quote_string(rule->first_table()));
         if (rule->table() != rule->first_table()) out += " TO " + quote_string(rule->table());
     }
     if (column.number_format != record::NumberFormat::plain)
@@ -23,67 +24,38 @@ std::string column_text(const record::Column& column) {
     if (column.not_null) out += " NOT NULL";
     if (!column.check_sql.empty()) {
         out += " CHECK (" + column.stated_check() + ")";
-        if (column.check_semantics >= 3) out += " SEMANTICS " + std::to_string(column.check_semantics);
+        if (column.check_semantics >= 3) out += concat(" SEMANTICS ", column.check_semantics);
         if (column.check_semantics >= 4) out += " PRINTED " + quote_string(column.check_sql);
     }
     if (!column.default_sql.empty()) out += " DEFAULT (" + column.default_sql + ")";
     if (column.source != record::ColumnSource::value) return out + " FROM " + column.path_text;
-    if (column.path != std::vector<record::PathStep>{default_path_step(column.name)})
-        out += " FROM " + quote_string(column.path_text);
+    if (column.path != default_path(column.name)) out += " FROM " + quote_string(column.path_text);
     return out;
 }
 
-const std::string& column_name(const record::Schema& schema, int column) {
-    return schema.columns[static_cast<std::size_t>(column)].name;
-}
-
-std::string aggregate_text(const ViewItem& item) {
-    switch (item.aggregate) {
-        case AggregateKind::count_star:
-            return "count(*)";
-        case AggregateKind::count:
-            return "count(" + item.argument_sql + ")";
-        case AggregateKind::sum:
-            return "sum(" + item.argument_sql + ")";
-        case AggregateKind::min:
-            return "min(" + item.argument_sql + ")";
-        case AggregateKind::max:
-            return "max(" + item.argument_sql + ")";
-        case AggregateKind::avg:
-            return "avg(" + item.argument_sql + ")";
-        case AggregateKind::count_distinct:
-            return "count(DISTINCT " + item.argument_sql + ")";
-        case AggregateKind::first:
-            return "first(" + item.argument_sql + ")";
-        case AggregateKind::last:
-            return "last(" + item.argument_sql + ")";
-        case AggregateKind::arg_max:
-            return "arg_max(" + item.argument_sql + ", " + item.second_sql + ")";
-        case AggregateKind::arg_min:
-            return "arg_min(" + item.argument_sql + ", " + item.second_sql + ")";
-        case AggregateKind::approx_quantile:
-            return "approx_quantile(" + item.argument_sql + ", " + item.second_sql + ")";
-        case AggregateKind::var_samp:
-            return "var_samp(" + item.argument_sql + ")";
-        case AggregateKind::var_pop:
-            return "var_pop(" + item.argument_sql + ")";
-        case AggregateKind::stddev_samp:
-            return "stddev_samp(" + item.argument_sql + ")";
-        case AggregateKind::stddev_pop:
-            return "stddev_pop(" + item.argument_sql + ")";
-        case AggregateKind::percentile_cont:
-            if (item.second_sql.empty()) return "median(" + item.argument_sql + ")";
-            return "percentile_cont(" + item.argument_sql + ", " + item.second_sql + ")";
-        case AggregateKind::percentile_disc:
-            return "percentile_disc(" + item.argument_sql + ", " + item.second_sql + ")";
-    }
-    return {};
+// "a, b"
+std::string column_names(const record::Schema& schema, const std::vector<int>& columns) {
+    std::string out;
+    for (const int column : columns)
+        out += (out.empty() ? "" : ", ") + quoted_if_needed(schema.columns[static_cast<std::size_t>(column)].name);
+    return out;
 }
 
 std::string item_text(const CreateView& view, const ViewItem& item) {
     if (!item.computed_sql.empty()) return item.computed_sql;
     if (!item.is_aggregate) return view.keys[static_cast<std::size_t>(item.key)].sql;
     return aggregate_text(item) + (item.filter_sql.empty() ? "" : " FILTER (WHERE " + item.filter_sql + ")");
+}
+
+// " SEMANTICS 4 PRINTED (...)"
+std::string semantics_text(int semantics, const std::vector<Printed>& printed) {
+    std::string out = concat(" SEMANTICS ", semantics);
+    for (const Printed& one : printed) {
+        out += concat(&one == printed.data() ? " PRINTED (" : ", ", quote_string(one.written), " ",
+                      quote_string(one.type));
+        if (one.sql != one.written) out += " AS " + quote_string(one.sql);
+    }
+    return printed.empty() ? out : out + ")";
 }
 
 constexpr std::int64_t week_ms = 7LL * 86'400'000;
@@ -96,6 +68,45 @@ bool slides_by_weeks(const ViewWindow& window) {
 
 }  // namespace
 
+std::string joins_text(const std::string& alias, const std::vector<Join>& joins) {
+    std::string out = alias.empty() ? "" : " AS " + quoted_if_needed(alias);
+    for (const Join& join : joins) {
+        const std::string as = " AS " + quoted_if_needed(join.alias);
+        if (join.kind == Join::Kind::each) {
+            out += concat(", json_each(", join.on.sql, ")", as);
+            continue;
+        }
+        out += join.is_asof ? " ASOF" : "";
+        out += join.kind == Join::Kind::left ? " LEFT JOIN " : " JOIN ";
+        out += concat(quoted_if_needed(join.name), join.alias == join.name ? "" : as, " ON ", join.on.sql);
+    }
+    return out;
+}
+
+std::string query_text(const FlowQuery& query) {
+    std::string out;
+    for (const FlowQuery* select : query.selects()) {
+        out += select == &query ? " AS SELECT " : " UNION ALL SELECT ";
+        for (const FlowItem& item : select->items) {
+            if (&item != select->items.data()) out += ", ";
+            if (item.is_star)
+                out += item.name.empty() ? "*" : quoted_if_needed(item.name) + ".*";
+            else
+                out += item.value.sql + (item.name.empty() ? "" : " AS " + quoted_if_needed(item.name));
+        }
+        out += " FROM " + quoted_if_needed(select->stream) + joins_text(select->alias, select->joins);
+        if (!select->where.sql.empty()) out += " WHERE " + select->where.sql;
+    }
+    for (const Placed& key : query.primary_key)
+        out += (&key == query.primary_key.data() ? " PRIMARY KEY (" : ", ") + quoted_if_needed(key.sql);
+    if (!query.primary_key.empty()) out += ")";
+    if (!query.delete_when.sql.empty()) out += " DELETE WHEN " + query.delete_when.sql;
+    if (query.lateness_ms) out += " LATENESS " + record::format_duration(*query.lateness_ms);
+    if (query.retain_ms) out += " RETAIN " + record::format_duration(*query.retain_ms);
+    if (query.retain_bytes) out += " MAX " + format_size(*query.retain_bytes);
+    return out + (query.from_now ? " FROM NOW" : "") + semantics_text(std::max(query.semantics, 3), query.printed);
+}
+
 // Every default is written out: a later version's defaults must not change what an old entry means.
 std::string canonical(const CreateStream& statement) {
     const record::Schema& schema = statement.schema;
@@ -107,35 +118,28 @@ std::string canonical(const CreateStream& statement) {
     if (schema.columns.empty()) return out + query;
     for (std::size_t c = 0; c < schema.columns.size() - (statement.is_table ? 1 : 0); ++c)
         out += (c == 0 ? " (" : ", ") + column_text(schema.columns[c]);
-    for (const int& key : statement.primary_key)
-        out += (&key == statement.primary_key.data() ? ", PRIMARY KEY (" : ", ") +
-               quoted_if_needed(column_name(schema, key));
+    if (!statement.primary_key.empty()) out += ", PRIMARY KEY (" + column_names(schema, statement.primary_key);
     if (statement.is_table) out += ")";
-    std::string times = " DELAY " + record::format_duration(schema.delay_ms) + " MAX FUTURE " +
-                        record::format_duration(schema.max_future_ms);
+    std::string times = concat(" DELAY ", record::format_duration(schema.delay_ms), " MAX FUTURE ",
+                               record::format_duration(schema.max_future_ms));
     if (schema.idle_after_ms >= 0) times += " IDLE AFTER " + record::format_duration(schema.idle_after_ms);
-    if (schema.event_time >= 0)
-        out += ", EVENT TIME " + quoted_if_needed(column_name(schema, schema.event_time)) + times;
-    if (!schema.dedup_key.empty()) {
-        out += ", DEDUP KEY (";
-        for (std::size_t i = 0; i < schema.dedup_key.size(); ++i) {
-            out += (i == 0 ? "" : ", ") + quoted_if_needed(column_name(schema, schema.dedup_key[i]));
-        }
-        out += ") WITHIN " + record::format_duration(schema.dedup_within_ms);
-    }
-    out += ") PARTITIONS " + std::to_string(schema.partitions);
-    if (schema.partition_by >= 0) out += " BY " + quoted_if_needed(column_name(schema, schema.partition_by));
+    if (schema.event_time >= 0) out += ", EVENT TIME " + column_names(schema, {schema.event_time}) + times;
+    if (!schema.dedup_key.empty())
+        append_all(out, ", DEDUP KEY (", column_names(schema, schema.dedup_key), ") WITHIN ",
+                   record::format_duration(schema.dedup_within_ms));
+    out += concat(") PARTITIONS ", schema.partitions);
+    if (schema.partition_by >= 0) out += " BY " + column_names(schema, {schema.partition_by});
     out += " RETAIN " + record::format_duration(statement.retain_ms);
     if (statement.retain_bytes >= 0) out += " MAX " + format_size(statement.retain_bytes);
-    out += " ON ERROR " + std::string(record::on_error_name(schema.on_error));
+    out += concat(" ON ERROR ", record::on_error_name(schema.on_error));
     if (!schema.subject.empty()) out += " SCHEMA " + quote_string(schema.subject);
     const char* before = " WITH (";
     for (const auto& [name, value] : schema.topic_configs)
-        out += std::exchange(before, ", ") + quote_string(name) + " = " + quote_string(value);
+        out += concat(std::exchange(before, ", "), quote_string(name), " = ", quote_string(value));
     if (!schema.topic_configs.empty()) out += ")";
     out += masks_text(schema.masks);
     if (schema.lenient) out += " LENIENT";
-    if (schema.revision > 0) out += " REVISION " + std::to_string(schema.revision);
+    if (schema.revision > 0) out += concat(" REVISION ", schema.revision);
     // Derived events keep their time, whether a column shows it or not.
     if (statement.query && schema.event_time < 0) out += times;
     return out + query;
@@ -157,9 +161,9 @@ std::string canonical(const CreateView& statement) {
     std::string out = statement.or_replace ? "CREATE OR REPLACE MATERIALIZED VIEW " : "CREATE MATERIALIZED VIEW ";
     if (statement.if_not_exists) out += "IF NOT EXISTS ";
     if (statement.is_row_view) {
-        return out + quoted_if_needed(statement.name) + " AS (" + statement.query.sql + ")" +
-               (statement.from_retained ? " FROM RETAINED" : "") +
-               semantics_text(statement.semantics, statement.printed);
+        return concat(out, quoted_if_needed(statement.name), " AS (", statement.query.sql, ")",
+                      statement.from_retained ? " FROM RETAINED" : "",
+                      semantics_text(statement.semantics, statement.printed));
     }
     out += quoted_if_needed(statement.name) + " AS SELECT ";
     for (const ViewItem& item : statement.items) {
@@ -196,14 +200,14 @@ std::string source_text(const CreateView& statement) {
     std::string stream = quoted_if_needed(statement.stream);
     if (window.kind == WindowKind::none) return stream;
     const auto length = [&window](std::int64_t n) {
-        return ", " + (window.in_months ? std::to_string(n) + "mo" : record::format_duration(n));
+        return ", " + (window.in_months ? concat(n, "mo") : record::format_duration(n));
     };
-    if (window.kind == WindowKind::session) return "SESSION(" + stream + length(window.size) + ")";
+    if (window.kind == WindowKind::session) return concat("SESSION(", stream, length(window.size), ")");
     std::string out = window.kind == WindowKind::hop
-                          ? "HOP(" + stream + length(window.size) + length(window.slide) + ")"
-                          : "TUMBLE(" + stream + length(window.size) + ")";
+                          ? concat("HOP(", stream, length(window.size), length(window.slide), ")")
+                          : concat("TUMBLE(", stream, length(window.size), ")");
     if (!window.zone.empty())
-        out += " ZONE " + quote_string(window.zone) + " VERSION " + quote_string(window.zone_table);
+        out += concat(" ZONE ", quote_string(window.zone), " VERSION ", quote_string(window.zone_table));
     const std::int64_t offset_ms = window.offset_ms.value_or(0);
     const bool is_default_zero = !slides_by_weeks(window) || statement.semantics == 1 || statement.semantics == 2;
     if (!window.offset_ms || (offset_ms == 0 && is_default_zero)) return out;

@@ -12,12 +12,6 @@
 
 namespace weir::sql {
 
-// An expression, and where it stands in the statement that was parsed.
-struct Placed {
-    std::string sql;
-    Places places = {};
-};
-
 // What the binder made of one of a flow's expressions when the flow was defined. From SEMANTICS 4 on, a definition
 // stores these, so no later rule of the binder can change the flow.
 struct Printed {
@@ -75,8 +69,6 @@ struct FlowQuery {
 
 // " o LEFT JOIN products p ON ...": what follows the first source.
 std::string joins_text(const std::string& alias, const std::vector<Join>& joins);
-// " SEMANTICS 4 PRINTED (...)"
-std::string semantics_text(int semantics, const std::vector<Printed>& printed);
 // " AS SELECT ...", canonical.
 std::string query_text(const FlowQuery& query);
 

@@ -18,28 +18,8 @@ bool counts_rows(AggregateKind kind) {
     return kind == AggregateKind::count_star || kind == AggregateKind::count || kind == AggregateKind::count_distinct;
 }
 
-// For the keys, then for all aggregates.
-std::vector<std::string> slot_types(const CreateView& view, const record::Schema& schema,
-                                    FlowExpressions& expressions) {
-    const TableShape stream = stream_shape(view.stream, schema);
-    std::vector<std::string> types;
-    types.reserve(view.keys.size());
-    for (const ViewKey& key : view.keys)
-        types.push_back(key.kind == ViewKey::Kind::expression ? expressions.type_of(key.sql, stream) : "TIMESTAMP");
-    for (const auto* items : {&view.items, &view.inner_aggregates}) {
-        for (const ViewItem& item : *items) {
-            if (!item.is_aggregate) continue;
-            types.push_back(
-                counts_rows(item.aggregate)
-                    ? "INTEGER"
-                    : aggregate_type(item.aggregate, expressions.type_of(item.argument_sql, stream), view.semantics));
-        }
-    }
-    return types;
-}
-
 std::string slot_column(std::size_t slot) {
-    return "weir_slot_" + std::to_string(slot);
+    return concat("weir_slot_", slot);
 }
 
 class MemberWriter {
@@ -56,21 +36,15 @@ class MemberWriter {
 
     // What does not parse is left to the planner, which says why.
     Status write(std::string& text, Places& places, std::span<const std::string> aliases = {}) const {
-        const auto tokens = tokenize(text);
-        if (!has_payload_ || !tokens) return {};
-        syntax::Tree tree(tokens.value());
-        const auto expr = syntax::parse_expression(tree, syntax::Grammar::weir);
-        if (!expr) return {};
-        auto written = binder::bind_members(tree, *expr.value(), sources_, aliases);
-        if (!written) {
-            Error error = std::move(written).error();
-            error.position = origin_of(places, error.position);
-            return error;
-        }
+        if (!has_payload_) return {};
+        const auto parsed = read_expression(text, syntax::Grammar::weir);
+        if (!parsed) return {};
+        Placed written = TRY(
+            with_origin(binder::bind_members(parsed.value().tree, *parsed.value().root, sources_, aliases), places));
         // The printer also adds parentheses, which must not change a definition that has no such name.
-        if (written.value().places.empty() || arrows_in(written.value().sql) == arrows_in(text)) return {};
-        places = through(written.value().places, places);
-        text = std::move(written).value().sql;
+        if (written.places.empty() || arrows_in(written.sql) == arrows_in(text)) return {};
+        places = through(written.places, places);
+        text = std::move(written.sql);
         return {};
     }
     Status write(Placed& text) const { return write(text.sql, text.places); }
@@ -86,18 +60,13 @@ class MemberWriter {
 
 Result<BoundExpression> FlowExpressions::bind(const Placed& text, const TableShape& shape, Role role) {
     constexpr auto prefixes = std::to_array<std::string_view>({"", "WHERE ", "DISTINCT ", "JSON "});
-    const std::string written = select_ + std::string(prefixes.at(static_cast<std::size_t>(role))) + text.sql;
+    const std::string written = concat(select_, prefixes.at(static_cast<std::size_t>(role)), text.sql);
     BoundExpression bound;
     if (const auto stored = std::ranges::find(stored_, written, &Printed::written); stored != stored_.end()) {
         bound = {{stored->sql, text.places}, stored->type};
     } else {
-        auto made = bind_expression(text.sql, shape, semantics_, semantics_ >= 4 ? role : Role::value);
-        if (!made) {
-            Error error = std::move(made).error();
-            error.position = origin_of(text.places, error.position);
-            return error;
-        }
-        bound = std::move(made).value();
+        const Role bound_as = semantics_ >= 4 ? role : Role::value;
+        bound = TRY(with_origin(bind_expression(text.sql, shape, semantics_, bound_as), text.places));
         bound.text.places = through(bound.text.places, text.places);
     }
     const Token first = next_token(text.sql, 0);
@@ -136,10 +105,20 @@ bool is_mean(AggregateKind kind) {
 }
 
 TableShape slot_shape(const CreateView& view, const record::Schema& schema, FlowExpressions& expressions) {
+    const TableShape stream = stream_shape(view.stream, schema);
     TableShape row;
-    for (std::string& type : slot_types(view, schema, expressions)) {
-        const bool is_computed_text = view.semantics >= 4 && type == "TEXT" && row.columns.size() >= view.keys.size();
-        row.columns.emplace_back(slot_column(row.columns.size()), is_computed_text ? some_text : std::move(type));
+    const auto add = [&row](std::string_view type) { row.columns.emplace_back(slot_column(row.columns.size()), type); };
+    for (const ViewKey& key : view.keys)
+        add(key.kind == ViewKey::Kind::expression ? expressions.type_of(key.sql, stream) : "TIMESTAMP");
+    for (const auto* items : {&view.items, &view.inner_aggregates}) {
+        for (const ViewItem& item : *items) {
+            if (!item.is_aggregate) continue;
+            const std::string type =
+                counts_rows(item.aggregate)
+                    ? "INTEGER"
+                    : aggregate_type(item.aggregate, expressions.type_of(item.argument_sql, stream), view.semantics);
+            add(view.semantics >= 4 && type == "TEXT" ? some_text : type);
+        }
     }
     return row;
 }

@@ -32,7 +32,7 @@ class FlowExpressions {
     Result<BoundExpression> bind(const Placed& text, const TableShape& shape, Role role = Role::value);
     std::string type_of(const std::string& text, const TableShape& shape);  // empty: it has none, or does not bind
     // The SELECT of a UNION ALL, from 0, that the next expressions are of: the same text may differ in each.
-    void set_select(std::size_t number) { select_ = number == 0 ? "" : std::to_string(number + 1) + ": "; }
+    void set_select(std::size_t number) { select_ = number == 0 ? "" : concat(number + 1, ": "); }
     // What has been asked for so far, each once.
     const std::vector<Printed>& used() const { return used_; }
 

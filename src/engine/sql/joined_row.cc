@@ -37,10 +37,6 @@ std::vector<TokenSpan> column_references(const syntax::Tree& tree) {
     return found;
 }
 
-Placed part_of(const Cursor& cursor, TokenSpan span, const Placed& whole) {
-    return {cursor.text(span), through(cursor.places(span), whole.places)};
-}
-
 bool is_suffixed(const syntax::Expr& expr) {
     return expr.cast_form == syntax::CastForm::colons || expr.kind == syntax::Kind::at_time_zone;
 }
@@ -63,7 +59,7 @@ std::optional<ColumnType> type_called(const std::string& name) {
 
 record::Column joined_column(const std::string& alias, std::string_view name, ColumnType type, bool is_untyped) {
     record::Column column;
-    column.name = alias + "." + std::string(name);
+    column.name = concat(alias, ".", name);
     column.type = type;
     column.is_untyped = is_untyped;
     return column;
@@ -86,7 +82,7 @@ Result<JoinedRow> JoinedRow::make(const std::string& stream, const record::Schem
         } else {
             source.stream = find(join.name);
             if (source.stream == nullptr)
-                return Error{Errc::not_found, "there is no table or stream named " + join.name, 0, join.position};
+                return error_at(join.position, "there is no table or stream named " + join.name, Errc::not_found);
             source.count = source.stream->schema.columns.size() - (source.stream->is_table() ? 1 : 0);
             for (std::size_t c = 0; c < source.count; ++c) {
                 const record::Column& column = source.stream->schema.columns[c];
@@ -95,12 +91,10 @@ Result<JoinedRow> JoinedRow::make(const std::string& stream, const record::Schem
             }
             columns.push_back(joined_column(join.alias, "(has a partner)", ColumnType::integer, false));
         }
-        for (std::size_t c = source.first; c < columns.size(); ++c) {
-            if (schema.column(columns[c].name) < 0) continue;
-            return Error{Errc::invalid_argument,
-                         stream + " has a column called " + columns[c].name + ": choose another alias", 0,
-                         join.position};
-        }
+        for (std::size_t c = source.first; c < columns.size(); ++c)
+            if (schema.column(columns[c].name) >= 0)
+                return error_at(join.position,
+                                concat(stream, " has a column called ", columns[c].name, ": choose another alias"));
         row.sources_.push_back(std::move(source));
     }
     return row;
@@ -108,7 +102,8 @@ Result<JoinedRow> JoinedRow::make(const std::string& stream, const record::Schem
 
 Status JoinedRow::add_column(record::Column column) {
     if (schema_.column(column.name) >= 0)
-        return Error{Errc::invalid_argument, "the stream has a column called " + column.name + ", which is reserved"};
+        return make_error(Errc::invalid_argument, "the stream has a column called ", column.name,
+                          ", which is reserved");
     schema_.columns.push_back(std::move(column));
     return {};
 }
@@ -140,34 +135,28 @@ Result<Placed> JoinedRow::bind(const Placed& expression, std::size_t visible) co
         const Token& first = tree.tokens[span.first];
         const Token& last = tree.tokens[span.last - 1];
         const std::string name = token_value(last);
-        const auto refuse = [&](const std::string& why) {
-            return Error{Errc::invalid_argument, why, 0,
-                         origin_of(expression.places, static_cast<std::int64_t>(first.position))};
-        };
+        const std::int64_t position = origin_of(expression.places, static_cast<std::int64_t>(first.position));
         const bool is_qualified = &first != &last;
         int found = -1;
         for (std::size_t s = 0; s < std::min(visible, sources_.size()); ++s) {
             if (is_qualified && !same_word(sources_[s].alias, token_value(first))) continue;
             const int column = find_in(sources_[s], name);
             if (column >= 0 && found >= 0) {
-                return refuse("column " + name + " is ambiguous: write " +
-                              sources_[source_of(static_cast<std::size_t>(found))].alias + "." + name + " or " +
-                              sources_[s].alias + "." + name);
+                return error_at(position, concat("column ", name, " is ambiguous: write ",
+                                                 sources_[source_of(static_cast<std::size_t>(found))].alias, ".", name,
+                                                 " or ", sources_[s].alias, ".", name));
             }
             found = std::max(found, column);
         }
         if (found < 0 && is_qualified) {
-            Error error = refuse("no such column: " + std::string(tree.text(span)));
+            Error error = error_at(position, concat("no such column: ", tree.text(span)));
             explain_hidden_column(error);
             return error;
         }
         if (found < 0) continue;  // SQLite says what it is
-        edits.push_back({Edit::Order::opens, first.position, last.end(),
-                         quoted_name(schema_.columns[static_cast<std::size_t>(found)].name)});
+        edits.push_back(replacing(tree, span, quoted_name(schema_.columns[static_cast<std::size_t>(found)].name)));
     }
-    Places places;
-    std::string bound = apply_edits(expression.sql, 0, expression.sql.size(), edits, &places);
-    return Placed{std::move(bound), through(places, expression.places)};
+    return apply_edits(expression, edits);
 }
 
 Result<CreateView> JoinedRow::bind(CreateView view) const {
@@ -225,7 +214,7 @@ std::vector<Placed> conjuncts(const Placed& condition) {
     const Cursor cursor(parsed.value().tokens);
     std::vector<Placed> found;
     for (const syntax::Expr* part : syntax::conjuncts(parsed.value().root))
-        found.push_back(part_of(cursor, part->span, condition));
+        found.push_back(cursor.placed(part->span).within(condition.places));
     return found;
 }
 
@@ -239,14 +228,15 @@ std::optional<Comparison> comparison(const Placed& condition) {
     for (const syntax::Expr* side : test.args)
         if (binding_of(*side) <= syntax::Binding::order) return std::nullopt;
     const Cursor cursor(parsed.value().tokens);
-    return Comparison{part_of(cursor, test.args[0]->span, condition), part_of(cursor, test.args[1]->span, condition),
+    return Comparison{cursor.placed(test.args[0]->span).within(condition.places),
+                      cursor.placed(test.args[1]->span).within(condition.places),
                       is_equality ? "=" : std::string(cursor.token(test.token).text)};
 }
 
 std::optional<ColumnType> computed_type(const std::string& bound, const record::Schema& schema) {
-    const std::string told = expression_type(bound, stream_shape("", schema));
+    const auto told = bind_expression(bound, stream_shape("", schema), 3);
     for (const ColumnType type : {ColumnType::timestamp, ColumnType::boolean})
-        if (told == record::type_name(type)) return type;
+        if (told && told.value().type == record::type_name(type)) return type;
     const auto parsed = tree_of(bound);
     if (!parsed) return std::nullopt;
     const syntax::Expr& whole = *parsed.value().root;

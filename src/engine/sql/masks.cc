@@ -1,6 +1,6 @@
 // MASK: its syntax, and which columns a mask may cover.
 #include "record/path.h"
-#include "sql/detail/parse_stream.h"
+#include "sql/detail/parsers.h"
 
 #include <algorithm>
 #include <utility>
@@ -46,15 +46,13 @@ std::string mask_fault(const CreateStream& stream, const Mask& mask, std::size_t
 
 Result<Mask> parse_mask(Cursor& cursor) {
     const Token& token = cursor.peek();
-    if (token.kind != TokenKind::string) return cursor.unexpected({"a JSON path in quotes, such as '$.password'"});
     Mask mask;
-    mask.path_text = token_value(token);
+    mask.path_text = TRY(cursor.string("a JSON path in quotes, such as '$.password'"));
     auto steps = record::parse_path(mask.path_text, true);
     if (!steps) return cursor.error(token, "MASK: " + steps.error().detail);
     mask.path = std::move(steps).value();
     if (mask.path.empty() || mask.path[0].index != -1)
         return cursor.error(token, "MASK needs the path of a member, such as '$.password'");
-    cursor.advance();
     TRY(cursor.expect({"AS"}));
     if (cursor.accept({"NULL"})) return mask;
     mask.kind = Mask::Kind::hash;
@@ -88,7 +86,7 @@ std::string masks_text(const std::vector<Mask>& masks) {
         out += (out.empty() ? " MASK (" : ", ") + quote_string(mask.path_text) + " AS ";
         out += mask.kind == Mask::Kind::null   ? "NULL"
                : mask.kind == Mask::Kind::hash ? "HASH"
-                                               : "LAST " + std::to_string(mask.characters);
+                                               : concat("LAST ", mask.characters);
     }
     return out.empty() ? out : out + ")";
 }
@@ -96,11 +94,12 @@ std::string masks_text(const std::vector<Mask>& masks) {
 Status check_masks(const CreateStream& stream) {
     for (const Mask& mask : stream.schema.masks) {
         if (stream.query)
-            return Error{Errc::invalid_argument, "MASK applies to events that are sent: mask " + stream.query->stream};
+            return make_error(Errc::invalid_argument, "MASK applies to events that are sent: mask ",
+                              stream.query->stream);
         for (std::size_t c = 0; c < stream.schema.columns.size(); ++c)
             if (const std::string fault = mask_fault(stream, mask, c); !fault.empty())
-                return Error{Errc::invalid_argument, "MASK " + quote_string(mask.path_text) + ": column " +
-                                                         stream.schema.columns[c].name + " " + fault};
+                return make_error(Errc::invalid_argument, "MASK ", quote_string(mask.path_text), ": column ",
+                                  stream.schema.columns[c].name, " ", fault);
     }
     return {};
 }
@@ -111,9 +110,9 @@ Status set_masks(CreateStream& stream, std::vector<Mask> masks) {
         const auto covers = [&column](const Mask& mask) { return overlaps(mask, column); };
         if (is_key_column(stream, c) &&
             std::ranges::count_if(masks, covers) != std::ranges::count_if(stream.schema.masks, covers))
-            return Error{Errc::conflict, "column " + column.name +
-                                             " is part of a key, so its mask must stay as it is: the same value would "
-                                             "get another key. Create a second stream, and SWAP them"};
+            return make_error(Errc::conflict, "column ", column.name,
+                              " is part of a key, so its mask must stay as it is: the same value would "
+                              "get another key. Create a second stream, and SWAP them");
     }
     stream.schema.masks = std::move(masks);
     return {};

@@ -12,14 +12,10 @@
 namespace weir::sql {
 namespace {
 
-bool has_over(const syntax::Expr& expr) {
-    return expr.over != nullptr;
-}
-
 // Empty: a flow can compute it.
 std::string_view over_fault(const syntax::Expr& call) {
     const syntax::Window& over = *call.over;
-    const auto nests = [](const syntax::Expr* part) { return contains(*part, has_over); };
+    const auto nests = [](const syntax::Expr* part) { return contains(*part, &syntax::Expr::over); };
     if (std::ranges::any_of(parts_of(call), nests))
         return "OVER cannot be inside another OVER: compute the inner one in a derived stream of its own";
     if (!over.base.empty()) return "there is no window of this name: define it with WINDOW name AS (...) after WHERE";
@@ -37,7 +33,7 @@ std::string_view over_fault(const syntax::Expr& call) {
 
 OverCall over_call(const Cursor& cursor, const syntax::Expr& expr, const Places& places) {
     const auto part = [&](const syntax::Expr* of) {
-        return of == nullptr ? Placed() : Placed{cursor.text(of->span), through(cursor.places(of->span), places)};
+        return of == nullptr ? Placed() : cursor.placed(of->span).within(places);
     };
     const syntax::Window& over = *expr.over;
     OverCall call;
@@ -58,7 +54,7 @@ OverCall over_call(const Cursor& cursor, const syntax::Expr& expr, const Places&
 }  // namespace
 
 std::string over_column(std::size_t call) {
-    return "(over " + std::to_string(call + 1) + ")";
+    return concat("(over ", call + 1, ")");
 }
 
 Result<Placed> take_over_calls(const Placed& expression, std::vector<OverCall>& calls) {
@@ -68,21 +64,19 @@ Result<Placed> take_over_calls(const Placed& expression, std::vector<OverCall>& 
     const Cursor cursor(parsed.value().tokens);
     std::vector<Edit> edits;
     for (const syntax::Expr& expr : tree.exprs) {
-        if (!has_over(expr)) continue;
+        if (expr.over == nullptr) continue;
         const std::int64_t position = origin_of(expression.places, static_cast<std::int64_t>(tree.begin(expr.span)));
         if (const std::string_view why = over_fault(expr); !why.empty())
-            return Error{Errc::unsupported, std::string(why), 0, position};
+            return error_at(position, std::string(why), Errc::unsupported);
         OverCall call = over_call(cursor, expr, expression.places);
         call.position = position;
         const auto at = static_cast<std::size_t>(std::ranges::find(calls, call.text, &OverCall::text) - calls.begin());
         if (at == over_calls_max)
-            return Error{Errc::unsupported, "a statement has at most 32 calls with OVER", 0, position};
+            return error_at(position, "a statement has at most 32 calls with OVER", Errc::unsupported);
         if (at == calls.size()) calls.push_back(std::move(call));
         edits.push_back(replacing(tree, expr.span, quoted_name(over_column(at))));
     }
-    Places places;
-    std::string text = apply_edits(expression.sql, 0, expression.sql.size(), edits, &places);
-    return Placed{std::move(text), through(places, expression.places)};
+    return apply_edits(expression, edits);
 }
 
 }  // namespace weir::sql

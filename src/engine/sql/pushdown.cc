@@ -3,10 +3,10 @@
 #include "base/ascii.h"
 #include "base/number_text.h"
 #include "sql/detail/edits.h"
-#include "sql/detail/first_rows.h"
 #include "sql/detail/scan_terms.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
+#include "types/words.h"
 
 #include <algorithm>
 #include <array>
@@ -31,8 +31,7 @@ struct PushedStatement {
     const TableShape* shape_of(const syntax::Table& table) const {
         if (table.form != syntax::Table::Form::name || table.span.last != table.span.first + 1) return nullptr;
         for (const syntax::Query& query : tree.queries)
-            for (const syntax::CommonTable& common : query.with)
-                if (same_word(common.name, table.name)) return nullptr;
+            if (find_named(query.with, table.name, &syntax::CommonTable::name)) return nullptr;
         return catalog.find(table.name);
     }
 
@@ -150,7 +149,7 @@ class ScanPlanner {
         if (!is_key(own) || terms_[own].column != none || terms_[other].has_input || terms_[other].is_own ||
             contains(*other, may_differ_next_time))
             return;
-        const std::string name = scan_.name + " key " + std::to_string(scan_.outputs.size());
+        const std::string name = concat(scan_.name, " key ", scan_.outputs.size());
         scan_.join_keys.push_back(scan_.outputs.size());
         scan_.outputs.push_back({.term = terms_.term(own), .name = name});
         equalities.push_back({test, other, quoted_name(name)});
@@ -348,8 +347,8 @@ class ScanPlanner {
         const char* const clause = regroups ? " GROUP BY " : " ORDER BY ";
         std::string end;
         for (std::size_t i = 0; i < grouped_.size(); ++i) {
-            end += (i == 0 && select_.order_by.empty() ? clause : ", ") + quoted_name(table_alias()) + "." +
-                   quoted_name(grouped_[i].name);
+            end += concat(i == 0 && select_.order_by.empty() ? clause : ", ",
+                          quoted_name(table_.alias.value_or(shape_.name)), ".", quoted_name(grouped_[i].name));
             if (select_.order_by.size() == grouped_.size() && select_.query.order_by[i].is_descending) end += " DESC";
         }
         if (stays_apart && !regroups) end += " LIMIT -1 OFFSET 0";
@@ -358,8 +357,6 @@ class ScanPlanner {
         return !scan_.outputs.empty();
     }
 
-    const std::string& table_alias() const { return table_.alias ? *table_.alias : shape_.name; }
-
     // The name of such a column of the table.
     std::string output(Output wanted) {
         for (const Output& known : scan_.outputs) {
@@ -367,7 +364,7 @@ class ScanPlanner {
             named.name = known.name;
             if (named == known) return known.name;
         }
-        if (wanted.name.empty()) wanted.name = scan_.name + " " + std::to_string(scan_.outputs.size());
+        if (wanted.name.empty()) wanted.name = concat(scan_.name, " ", scan_.outputs.size());
         return scan_.outputs.emplace_back(std::move(wanted)).name;
     }
     std::string key_name(ScanNode node) {
@@ -416,7 +413,7 @@ class ScanPlanner {
         std::string text;
         if (call.text.starts_with("json_group_")) {
             const std::string ends = call.text.ends_with("array") ? "[]" : "{}";
-            text = "('" + ends.substr(0, 1) + "' || coalesce(" + column(kind) + ", '') || '" + ends.substr(1) + "')";
+            text = concat("('", ends.substr(0, 1), "' || coalesce(", column(kind), ", '') || '", ends.substr(1), "')");
         } else if (scan_.mode == Mode::groups) {
             text = "coalesce(" + column(kind) + ", NULL)";
         } else if (kind == Output::Kind::count) {
@@ -425,7 +422,7 @@ class ScanPlanner {
             text = "weir_avg(" + column(Output::Kind::total);
             text += ", " + column(Output::Kind::count) + ")";
         } else {
-            text = (kind <= Output::Kind::total ? "weir_" : "") + call.text + "(" + column(kind) + ")";
+            text = concat(kind <= Output::Kind::total ? "weir_" : "", call.text, "(", column(kind), ")");
         }
         edits_.push_back(terms_.replace(node, text));
         has_partial_sums_ = true;
@@ -484,7 +481,7 @@ void push_select_down(const PushedStatement& statement, const syntax::Query& que
             if (mode != Mode::rows && !may_group) continue;
             PushedScan scan;
             scan.stream = each.shape.name;
-            scan.name = std::string(pushed_prefix) + std::to_string(out.scans.size());
+            scan.name = concat(pushed_prefix, out.scans.size());
             scan.mode = mode;
             scan.is_joined = written.from.size() > 1;
             if (!ScanPlanner(statement, *select, *each.table, each.shape, scan)
@@ -503,32 +500,27 @@ void push_select_down(const PushedStatement& statement, const syntax::Query& que
 void add_equalities(const PushedStatement& statement, PlannedScans& planned) {
     std::vector<Edit> added;
     for (const auto& [test, other, key] : planned.equalities) {
-        const std::string value = apply_edits(statement.sql, statement.tree.begin(other->span),
-                                              statement.tree.end(other->span), planned.edits, nullptr);
-        const std::size_t end = statement.tree.end(test->span);
-        added.push_back(
-            {Edit::Order::closes, end, end, " AND (" + value + ") = " + key});  // with the value's collation
+        const syntax::Tree& tree = statement.tree;
+        const Placed value = apply_edits(statement.sql, tree.begin(other->span), tree.end(other->span), planned.edits);
+        const std::size_t end = tree.end(test->span);
+        // With the value's collation.
+        added.push_back({Edit::Order::closes, end, end, concat(" AND (", value.sql, ") = ", key)});
     }
     planned.edits.insert(planned.edits.end(), added.begin(), added.end());
 }
 
 bool allows_pushdown(const std::vector<Token>& tokens) {
     // Functions that build JSON ask whether an argument came from a JSON function, which a column cannot tell them.
-    constexpr auto json_readers =
-        std::to_array<std::string_view>({"json_extract", "json_type", "json_valid", "json_array_length", "json_each"});
+    constexpr std::string_view json_readers = "json_extract json_type json_valid json_array_length json_each";
     std::size_t makers = 0, sources = 0;
     for (const Token& token : tokens) {
         const std::string name = token.is_name() ? lower_ascii(token_value(token)) : "";
         if (token.is_word("indexed") || token.is_word("explain") || name.starts_with(pushed_prefix)) return false;
         if (name == "rowid" || name == "_rowid_" || name == "oid") return false;
-        if (name.starts_with("json") && std::ranges::find(json_readers, name) == json_readers.end()) ++makers;
+        if (name.starts_with("json") && !types::has_word(json_readers, name)) ++makers;
         if (token.is("->") || name == "json_extract") ++sources;
     }
     return tokens.size() <= pushed_tokens_max && (makers == 0 || makers + sources == 1);
-}
-
-std::size_t number_of_parameter(const Token& token) {
-    return token.text.starts_with('?') ? leading_number<std::size_t>(token.text.substr(1)) : 0;
 }
 
 }  // namespace
@@ -541,7 +533,7 @@ std::optional<Pushdown> push_down(const std::string& sql, const PushdownCatalog&
     std::vector<Edit>& edits = planned.edits;
     const auto edited = [&] {
         keep_names(tree, edits);
-        return apply_edits(sql, 0, sql.size(), edits, nullptr);
+        return apply_edits(sql, 0, sql.size(), edits).sql;
     };
     if (!edits.empty()) return push_down(edited(), catalog);  // once: all parameters have numbers then
     std::map<std::size_t, std::pair<const syntax::Query*, const syntax::Select*>> in_text_order;
@@ -560,7 +552,7 @@ std::optional<Pushdown> push_down(const std::string& sql, const PushdownCatalog&
 std::size_t parameter_count(std::string_view sql) {
     std::size_t count = 0;
     for (Token token = next_token(sql, 0); token.kind != TokenKind::end; token = next_token(sql, token.end()))
-        if (token.kind == TokenKind::parameter) count = std::max(count, number_of_parameter(token));
+        if (token.text.starts_with('?')) count = std::max(count, leading_number<std::size_t>(token.text.substr(1)));
     return count;
 }
 

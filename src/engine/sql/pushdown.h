@@ -4,7 +4,7 @@
 //   rows    SELECT ts, payload->>'$.a' FROM s WHERE n > 5 ORDER BY ts DESC LIMIT 9
 //           The table has the rows that pass the conditions, in their order, with JSON members as columns. With ORDER
 //           BY and LIMIT it leaves out rows that cannot be among the first, and so it does for the first
-//           rows of each group (detail/first_rows.h).
+//           rows of each group (detail/first_rows.cc).
 //   groups  SELECT path, count(*) FROM s GROUP BY 1 HAVING sum(n) > 5
 //           The table has the finished groups. GROUP BY goes, and HAVING becomes WHERE.
 //   parts   SELECT c.name, sum(s.n) FROM s JOIN c ON c.id = s.id GROUP BY 1

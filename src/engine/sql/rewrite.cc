@@ -6,7 +6,6 @@
 #include "syntax/parser.h"
 #include "types/type.h"
 
-#include <algorithm>
 #include <array>
 #include <optional>
 #include <utility>
@@ -44,14 +43,10 @@ Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& fin
     const auto parsed = TRY(read_query(text, syntax::Grammar::weir));
     const std::optional<Placed> plain = TRY(restructure(text, parsed.tree, find));
     if (!plain) return binder::bind_query(parsed.tree, *parsed.root, find);
-    auto query = rewrite_query(plain->sql, find);  // once: nothing is left to restructure
-    if (query) {
-        query.value().positions = through(query.value().positions, plain->places);
-        return query;
-    }
-    Error error = std::move(query).error();
-    if (error.position >= 0) error.position = origin_of(plain->places, error.position);
-    return error;
+    // Once: nothing is left to restructure.
+    RewrittenQuery query = TRY(with_known_origin(rewrite_query(plain->sql, find), plain->places));
+    query.positions = through(query.positions, plain->places);
+    return query;
 }
 
 std::size_t RewrittenQuery::user_position(std::size_t rewritten) const {
@@ -70,18 +65,8 @@ TableShape stream_shape(const std::string& name, const record::Schema& schema) {
     return shape;
 }
 
-namespace {
-
-const HiddenColumn* hidden_column(std::string_view name) {
-    const auto* found =
-        std::ranges::find_if(hidden_columns, [&](const HiddenColumn& hidden) { return same_word(hidden.name, name); });
-    return found == hidden_columns.end() ? nullptr : found;
-}
-
-}  // namespace
-
 bool is_hidden_column(std::string_view name) {
-    return hidden_column(name) != nullptr;
+    return find_named(hidden_columns, name, &HiddenColumn::name) != nullptr;
 }
 
 void explain_hidden_column(Error& error) {
@@ -90,30 +75,21 @@ void explain_hidden_column(Error& error) {
     if (at == std::string::npos) return;
     std::string_view name = std::string_view(error.detail).substr(at + unknown.size());
     name.remove_prefix(name.rfind('.') + 1);  // s._offset
-    const HiddenColumn* hidden = hidden_column(name);
+    const HiddenColumn* hidden = find_named(hidden_columns, name, &HiddenColumn::name);
     if (hidden == nullptr) return;
-    error.detail.replace(at, std::string::npos,
-                         std::string(hidden->name) +
-                             " cannot be read here, because it describes how the event is stored, not its content; " +
-                             std::string(hidden->instead));
+    error.detail.replace(
+        at, std::string::npos,
+        concat(hidden->name, " cannot be read here, because it describes how the event is stored, not its content; ",
+               hidden->instead));
 }
 
 Result<BoundExpression> bind_expression(std::string_view text, const TableShape& shape, int semantics, Role role) {
-    const std::vector<Token> tokens = TRY(tokenize(text));
-    syntax::Tree tree(tokens);
-    const syntax::Grammar grammar = semantics >= 3 ? syntax::Grammar::weir : syntax::Grammar::sqlite;
-    return binder::bind_expression(tree, *TRY(syntax::parse_expression(tree, grammar)), shape, semantics, role);
+    const auto parsed = TRY(read_expression(text, semantics >= 3 ? syntax::Grammar::weir : syntax::Grammar::sqlite));
+    return binder::bind_expression(parsed.tree, *parsed.root, shape, semantics, role);
 }
 
-std::string expression_type(const std::string& text, const TableShape& shape, int semantics) {
-    auto bound = bind_expression(text, shape, semantics);
-    return bound ? std::move(bound).value().type : std::string();
-}
-
-Result<std::string> rewrite_expression(std::string_view text, const TableShape& shape, Places* places, int semantics) {
-    BoundExpression bound = TRY(bind_expression(text, shape, semantics));
-    if (places != nullptr) *places = std::move(bound.text.places);
-    return std::move(bound.text.sql);
+Result<std::string> rewrite_expression(std::string_view text, const TableShape& shape, int semantics) {
+    return TRY(bind_expression(text, shape, semantics)).text.sql;
 }
 
 }  // namespace weir::sql

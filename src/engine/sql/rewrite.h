@@ -49,8 +49,6 @@ struct TableShape {
 // where an expression's type is only known row by row).
 TableShape stream_shape(const std::string& name, const record::Schema& schema);
 TableShape view_shape(const CreateView& view, const record::Schema& schema);
-// The type of an expression over one table's columns, as far as its text tells; else "".
-std::string expression_type(const std::string& text, const TableShape& shape, int semantics = 3);
 // Whether this aggregate of lengths of time is a length of time.
 bool keeps_duration(AggregateKind kind);
 bool is_hidden_column(std::string_view name);
@@ -103,9 +101,8 @@ struct BoundExpression {
 Result<BoundExpression> bind_expression(std::string_view text, const TableShape& shape, int semantics,
                                         Role role = Role::value);
 
-// The same for an expression over one table's columns (view WHERE, aggregate arguments, CHECK). `places`, where given:
-// of the result in `text`. `semantics`: that of the view or CHECK, see view_semantics.
-Result<std::string> rewrite_expression(std::string_view text, const TableShape& shape, Places* places = nullptr,
-                                       int semantics = 3);
+// Only the text of that: for a view's WHERE, the arguments of its aggregates, or a CHECK. `semantics`: see
+// view_semantics.
+Result<std::string> rewrite_expression(std::string_view text, const TableShape& shape, int semantics = 3);
 
 }  // namespace weir::sql

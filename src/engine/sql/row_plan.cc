@@ -2,7 +2,7 @@
 
 #include "base/limits.h"
 #include "base/number_text.h"
-#include "sql/detail/parse_window.h"
+#include "sql/detail/parsers.h"
 #include "sql/detail/row_scope.h"
 #include "sql/detail/view_aggregates.h"
 #include "sql/flow_expressions.h"
@@ -61,13 +61,11 @@ class RowViewPlanner {
     Result<RowPlan> plan() {
         syntax::Tree tree(cursor_.tokens());
         const RowRelation rows = TRY(plan_query(*TRY(parse_query(tree, syntax::Grammar::weir)), {}, {}));
-        if (rows.is_events) {
-            return cursor_.error(cursor_.token(0),
+        if (rows.is_events)
+            return cursor_.error(0,
                                  "a view needs an aggregate or GROUP BY, or ORDER BY ... LIMIT, if it reads a stream; "
                                  "CREATE STREAM ... AS SELECT filters and reshapes events");
-        }
-        if (rows.columns.size() > limits::columns_max)
-            return cursor_.error(cursor_.token(0), "a view has at most 200 columns");
+        if (rows.columns.size() > limits::columns_max) return cursor_.error(0, "a view has at most 200 columns");
         const auto count_named = [&rows](const std::string& name) {
             return std::ranges::count_if(rows.columns, [&](const RowColumn& one) { return same_word(one.name, name); });
         };
@@ -75,19 +73,18 @@ class RowViewPlanner {
             const std::string& name = column.name;
             if (count_named(name) > 1 || name.size() > limits::name_bytes_max || same_word(name, "true") ||
                 same_word(name, "false")) {
-                return cursor_.error(cursor_.token(0), (count_named(name) > 1 ? "two columns of the view are called "
-                                                                              : "no column can be called ") +
-                                                           name.substr(0, 60) + "; give one another name with AS");
+                return cursor_.error(
+                    0, (count_named(name) > 1 ? "two columns of the view are called " : "no column can be called ") +
+                           name.substr(0, 60) + "; give one another name with AS");
             }
-            note(std::string(printed_column) + name,
-                 column.type == some_document ? column.type : stored_type(column.type));
+            note(concat(printed_column, name), column.type == some_document ? column.type : stored_type(column.type));
         }
         for (std::size_t part = 0; part < rows.key.size(); ++part) {
             const auto shown = std::ranges::find(rows.columns, static_cast<int>(part), &RowColumn::part);
             const bool is_shown = shown != rows.columns.end();
             const std::string& name = is_shown ? shown->name : rows.key[part];
             const bool is_taken = !is_shown && (count_named(name) > 0 || std::ranges::count(rows.key, name) > 1);
-            note(std::string(printed_key) + name + (is_taken ? "_key" + std::to_string(part + 1) : ""),
+            note(concat(printed_key, name, is_taken ? concat("_key", part + 1) : ""),
                  is_shown ? std::to_string(shown - rows.columns.begin()) : "");
         }
         plan_.printed.insert(plan_.printed.end(), expressions_.used().begin(), expressions_.used().end());
@@ -101,7 +98,7 @@ class RowViewPlanner {
     }
 
     RowColumn new_column(const std::string& name, std::string type) {
-        return {{}, name, std::move(type), name.substr(0, 30) + "#" + std::to_string(++columns_made_)};
+        return {{}, name, std::move(type), concat(name.substr(0, 30), "#", ++columns_made_)};
     }
 
     // `rows` is its first input, and then what it gives; the caller sets the columns and the key.
@@ -120,11 +117,7 @@ class RowViewPlanner {
         if (const int column = rows.column_of(text.sql); column >= 0 && role == Role::value)
             return TypedTerm{{column}, rows.columns[static_cast<std::size_t>(column)].type, text.sql};
         BoundExpression bound = TRY(expressions_.bind(text, rows.shape(), role));
-        if (Status sound = check_(rows.schema(), bound.text.sql); !sound) {
-            Error error = std::move(sound).error();
-            error.position = origin_of(bound.text.places, error.position);
-            return error;
-        }
+        TRY(with_origin(check_(rows.schema(), bound.text.sql), bound.text.places));
         return TypedTerm{{-1, bound.text.sql}, bound.type, "(" + bound.text.sql + "\n)"};
     }
 
@@ -219,9 +212,9 @@ class RowViewPlanner {
         CreateView windowed;
         if (table.form == syntax::Table::Form::name) return windowed.window;
         if (!same_word(name, "tumble") && !same_word(name, "hop")) {
-            return refuse(table.span.first, name + "() cannot stand in such a view: use it in a " +
-                                                (same_word(name, "session") ? "view" : "derived stream") +
-                                                " of its own, and read that");
+            return refuse(table.span.first,
+                          concat(name, "() cannot stand in such a view: use it in a ",
+                                 same_word(name, "session") ? "view" : "derived stream", " of its own, and read that"));
         }
         Cursor cursor(
             TRY(tokenize(std::string_view(view_.query.sql).substr(0, cursor_.token(table.span.last - 1).end()))));
@@ -250,19 +243,16 @@ class RowViewPlanner {
     Result<RowRelation> plan_source(const syntax::Table& table, std::string& name) {
         RowStep step{.kind = StepKind::source, .window = TRY(window_of(table, name))};
         // A key's scope was checked for these names.
-        const auto is_it = [&name](const Join& join) { return same_word(join.name, name); };
-        if (same_word(view_.stream, name) || std::ranges::any_of(view_.joins, is_it)) step.source = find_(name);
-        if (step.source == nullptr) {
-            Error error = refuse(table.span.first, "there is no stream, table or view named " + name);
-            error.code = Errc::not_found;
-            return error;
-        }
+        if (same_word(view_.stream, name) || find_named(view_.joins, name, &Join::name)) step.source = find_(name);
+        if (step.source == nullptr)
+            return error_at(cursor_.token(table.span.first).position, "there is no stream, table or view named " + name,
+                            Errc::not_found);
         const record::Stream& source = *step.source;
         const bool has_window = step.window.kind != WindowKind::none;
         if (has_window && source.is_table()) {
-            return refuse(table.span.first, "the rows of " + name +
-                                                " can change, and windows need a stream: read FROM " + name +
-                                                ", and GROUP BY bucket(its time, '1h')");
+            return refuse(table.span.first,
+                          concat("the rows of ", name, " can change, and windows need a stream: read FROM ", name,
+                                 ", and GROUP BY bucket(its time, '1h')"));
         }
         RowRelation rows{.step = plan_.steps.size(), .is_events = !source.is_table()};
         const TableShape shape = stream_shape(name, source.schema);
@@ -354,11 +344,12 @@ class RowViewPlanner {
             const auto shown = std::ranges::find(right.rows.columns, static_cast<int>(part), &RowColumn::part);
             const std::string& name = right.rows.columns[0].table;
             return refuse(
-                at, "ON must give the whole key of " + name + ": " +
-                        (shown == right.rows.columns.end()
-                             ? "it must select " + right.rows.key[part] + " for that"
-                             : "add " + name + "." + shown->name + " = a value, joined by AND") +
-                        ". If one row has many partners, put those first, or group them in a subquery and join that");
+                at,
+                concat("ON must give the whole key of ", name, ": ",
+                       shown == right.rows.columns.end()
+                           ? "it must select " + right.rows.key[part] + " for that"
+                           : concat("add ", name, ".", shown->name, " = a value, joined by AND"),
+                       ". If one row has many partners, put those first, or group them in a subquery and join that"));
         }
         RowRelation& rows = scope.rows;
         add_map(rows, {}, std::move(probes));
@@ -371,7 +362,7 @@ class RowViewPlanner {
         const std::string rest = table.on == nullptr ? "" : TRY(condition_of(scope, conditions));
         Mapping kept = all_of(rows);
         for (std::size_t c = first; is_left && !rest.empty() && c < kept.terms.size(); ++c)
-            kept.terms[c] = {-1, "CASE WHEN " + rest + " THEN " + quoted_name(rows.columns[c].id) + " END"};
+            kept.terms[c] = {-1, concat("CASE WHEN ", rest, " THEN ", quoted_name(rows.columns[c].id), " END")};
         add_map(rows, is_left ? "" : quoted_name(rows.columns.back().id) + (rest.empty() ? "" : " AND " + rest),
                 std::move(kept));
         return {};
@@ -464,7 +455,7 @@ class RowViewPlanner {
             RowAggregate made;
             AggregateInputs inputs = TRY(plan_aggregate(scope, *call, map, made));
             if (const std::string filter = TRY(condition_of(scope, {call->filter})); !filter.empty())
-                inputs.needed = raw_term("CASE WHEN " + filter + " THEN " + inputs.needed.sql + " END");
+                inputs.needed = raw_term(concat("CASE WHEN ", filter, " THEN ", inputs.needed.sql, " END"));
             made.value = place(map, inputs.value);
             made.needed = place(map, inputs.needed);
             if (inputs.type == "TIMESTAMP" && is_mean(made.kind)) mean_times.push_back(grouped.columns.size());
@@ -550,9 +541,9 @@ class RowViewPlanner {
                 add(column.name, {{static_cast<int>(c)}, column.type});
             }
             if (items.terms.size() > before && items.terms.size() <= limits::columns_max) continue;
-            return cursor_.error(cursor_.token(item.span.first),
-                                 scope.ungrouped ? "SELECT * in a view: name the GROUP BY terms and aggregates"
-                                                 : "this star must stand for 1 to 200 columns");
+            return cursor_.error(item.span.first, scope.ungrouped
+                                                      ? "SELECT * in a view: name the GROUP BY terms and aggregates"
+                                                      : "this star must stand for 1 to 200 columns");
         }
         return items;
     }
@@ -671,11 +662,7 @@ class RowViewPlanner {
 }  // namespace
 
 Result<RowPlan> plan_rows(const CreateView& view, const FindStream& find, const CheckExpression& check) {
-    auto plan = RowViewPlanner(view, TRY(tokenize(view.query.sql)), find, check).plan();
-    if (plan) return plan;
-    Error error = std::move(plan).error();
-    error.position = origin_of(view.query.places, error.position);
-    return error;
+    return with_origin(RowViewPlanner(view, TRY(tokenize(view.query.sql)), find, check).plan(), view.query.places);
 }
 
 record::Column column_of_type(const std::string& name, const std::string& type) {

@@ -275,17 +275,8 @@ struct ChangeAlert {
 };
 
 struct Show {
-    enum class What : std::uint8_t {
-        streams,
-        views,
-        watermarks,
-        queries,
-        sinks,
-        sources,
-        alerts,
-        tables,
-        connections
-    } what = What::streams;
+    enum class What : std::uint8_t { streams, views, watermarks, queries, sinks, sources, alerts, tables, connections };
+    What what = What::streams;
 };
 
 struct CancelQuery {

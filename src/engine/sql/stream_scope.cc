@@ -1,5 +1,6 @@
 #include "sql/stream_scope.h"
 
+#include "base/text.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
 
@@ -26,13 +27,13 @@ Result<StreamScope> StreamScope::of(std::vector<std::string> patterns) {
     if (patterns.empty())
         return Error{Errc::invalid_argument, "the list of streams is empty; leave it out to allow all streams"};
     if (patterns.size() > patterns_max)
-        return Error{Errc::invalid_argument, "the list of streams has more than " + std::to_string(patterns_max) +
-                                                 " entries; use a common prefix, such as shop_*"};
+        return make_error(Errc::invalid_argument, "the list of streams has more than ", patterns_max,
+                          " entries; use a common prefix, such as shop_*");
     for (std::size_t i = 0; i < patterns.size(); ++i) {
         if (is_stream_pattern(patterns[i])) continue;
-        return Error{Errc::invalid_argument, "entry " + std::to_string(i + 1) +
-                                                 " of the list of streams is neither a stream's name nor a prefix "
-                                                 "followed by *, such as shop_*"};
+        return make_error(Errc::invalid_argument, "entry ", i + 1,
+                          " of the list of streams is neither a stream's name nor a prefix "
+                          "followed by *, such as shop_*");
     }
     StreamScope scope;
     scope.patterns_ = std::make_shared<const std::vector<std::string>>(std::move(patterns));
@@ -76,10 +77,7 @@ std::span<const std::string> StreamScope::patterns() const {
 }
 
 std::string StreamScope::text(std::string_view separator) const {
-    std::string all;
-    for (const std::string& pattern : patterns())
-        all.append(all.empty() ? "" : separator).append(pattern);
-    return all;
+    return is_limited() ? join_with(*patterns_, separator) : "";
 }
 
 bool StreamScope::operator==(const StreamScope& other) const {

@@ -6,6 +6,8 @@
 namespace weir::sql {
 
 using syntax::bad_token_reason;
+using syntax::error_at;
+using syntax::find_named;
 using syntax::format_size;
 using syntax::next_token;
 using syntax::parse_size_bytes;

@@ -1,9 +1,10 @@
 #include "sql/topic.h"
 
+#include "base/ascii.h"
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "base/utf8.h"
-#include "sql/detail/parse_stream.h"
+#include "sql/detail/parsers.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -75,21 +76,16 @@ const KnownConfig* find_config(std::string_view name) {
     return found == known_configs.end() ? nullptr : found;
 }
 
-std::string_view without_spaces(std::string_view text) {
-    text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
-    return text.substr(0, text.find_last_not_of(' ') + 1);
-}
-
 template <class Number>
 std::optional<Number> config_number(std::string_view text) {
-    return number_from<Number>(without_spaces(text));
+    return number_from<Number>(trimmed(text));
 }
 
 std::vector<std::string_view> config_items(std::string_view list) {
     std::vector<std::string_view> items;
     for (std::size_t at = 0; at <= list.size();) {
         const std::size_t end = std::min(list.find(',', at), list.size());
-        items.push_back(without_spaces(list.substr(at, end - at)));
+        items.push_back(trimmed(list.substr(at, end - at)));
         at = end + 1;
     }
     return items;
@@ -98,7 +94,7 @@ std::vector<std::string_view> config_items(std::string_view list) {
 // What the config needs, if `value` is not that.
 std::string config_fault(const KnownConfig& config, std::string_view value) {
     if (value.size() > config_bytes_max || std::ranges::any_of(value, [](char c) { return c < ' ' || c > '~'; }))
-        return "at most " + std::to_string(config_bytes_max) + " printable ASCII characters";
+        return concat("at most ", config_bytes_max, " printable ASCII characters");
     if (config.type == ConfigType::boolean)
         return same_word(value, "true") || same_word(value, "false") ? "" : "true or false";
     if (config.type == ConfigType::real) {
@@ -109,12 +105,12 @@ std::string config_fault(const KnownConfig& config, std::string_view value) {
         const std::int64_t most = config.type == ConfigType::integer ? INT32_MAX : INT64_MAX;
         const auto number = config_number<std::int64_t>(value);
         if (number && *number >= config.least && *number <= most) return {};
-        return "a whole number from " + std::to_string(config.least) + " to " + std::to_string(most);
+        return concat("a whole number from ", config.least, " to ", most);
     }
     if (config.choices.empty()) return {};
     const std::vector<std::string_view> choices = config_items(config.choices);
     for (const std::string_view item : config.type == ConfigType::list ? config_items(value) : std::vector{value})
-        if (std::ranges::find(choices, item) == choices.end()) return "one of " + std::string(config.choices);
+        if (std::ranges::find(choices, item) == choices.end()) return concat("one of ", config.choices);
     return {};
 }
 
@@ -134,22 +130,23 @@ std::string retention_bytes_text(std::int64_t retain_bytes, const record::Schema
 std::string configs_sql(std::span<const ConfigChange> configs) {
     std::string out;
     for (const ConfigChange& config : configs)
-        out += (out.empty() ? "(" : ", ") + quote_string(config.name) + " = " +
-               (config.value ? quote_string(*config.value) : "DEFAULT");
+        out += concat(out.empty() ? "(" : ", ", quote_string(config.name), " = ",
+                      config.value ? quote_string(*config.value) : "DEFAULT");
     return out + ")";
 }
 
 }  // namespace
 
 std::string create_topic_sql(std::string_view name, std::int32_t partitions, std::span<const ConfigChange> configs) {
-    return "CREATE STREAM " + quoted_if_needed(name) +
-           " (key TEXT FROM KEY, event_time TIMESTAMP FROM TIMESTAMP, payload JSON FROM '$', EVENT TIME event_time) "
-           "PARTITIONS " +
-           std::to_string(partitions) + " ON ERROR KEEP" + (configs.empty() ? "" : " WITH " + configs_sql(configs));
+    return concat(
+        "CREATE STREAM ", quoted_if_needed(name),
+        " (key TEXT FROM KEY, event_time TIMESTAMP FROM TIMESTAMP, payload JSON FROM '$', EVENT TIME event_time) "
+        "PARTITIONS ",
+        partitions, " ON ERROR KEEP", configs.empty() ? "" : " WITH " + configs_sql(configs));
 }
 
 std::string alter_topic_sql(std::string_view name, std::span<const ConfigChange> changes) {
-    return "ALTER STREAM " + quoted_if_needed(name) + " SET " + configs_sql(changes);
+    return concat("ALTER STREAM ", quoted_if_needed(name), " SET ", configs_sql(changes));
 }
 
 Status check_topic_config(const ConfigChange& change) {
@@ -157,20 +154,18 @@ Status check_topic_config(const ConfigChange& change) {
     if (config == nullptr) {
         std::vector<std::string_view> names(known_configs.size());
         std::ranges::transform(known_configs, names.begin(), &KnownConfig::name);
-        const std::string_view near = nearest_word(change.name, names);
-        return Error{Errc::invalid_argument, "there is no topic config " + std::string(cut_utf8(change.name, 60)) +
-                                                 (near.empty() ? "" : "; did you mean " + std::string(near) + "?")};
+        return make_error(Errc::invalid_argument, "there is no topic config ", cut_utf8(change.name, 60),
+                          suggestion(change.name, names));
     }
     const std::string needed = change.value ? config_fault(*config, *change.value) : "";
     if (needed.empty()) return {};
-    return Error{Errc::invalid_argument, "topic config " + change.name + " must be " + needed};
+    return make_error(Errc::invalid_argument, "topic config ", change.name, " must be ", needed);
 }
 
 Status check_honoured(std::string_view name, std::string_view value) {
     if (name != message_bytes || config_number<std::size_t>(value).value_or(0) <= limits::event_bytes_max) return {};
-    return Error{Errc::invalid_argument, "topic config max.message.bytes can be at most " +
-                                             std::to_string(limits::event_bytes_max) +
-                                             ", the size of the largest record: lower it, or leave it out"};
+    return make_error(Errc::invalid_argument, "topic config max.message.bytes can be at most ", limits::event_bytes_max,
+                      ", the size of the largest record: lower it, or leave it out");
 }
 
 std::vector<TopicConfig> topic_configs(const record::Stream& stream) {
@@ -220,17 +215,9 @@ Result<std::vector<ConfigChange>> parse_configs(Cursor& cursor) {
     std::vector<ConfigChange> changes;
     do {
         const Token& name = cursor.peek();
-        if (name.kind != TokenKind::string)
-            return cursor.error(name, place_of(name) + ": expected a topic config in quotes, such as 'cleanup.policy'");
-        ConfigChange change{token_value(name), std::nullopt};
-        cursor.advance();
+        ConfigChange change{TRY(cursor.string("a topic config in quotes, such as 'cleanup.policy'")), std::nullopt};
         TRY(cursor.expect_op("=", "the name of a topic config"));
-        const Token& value = cursor.peek();
-        if (value.kind == TokenKind::string)
-            change.value = token_value(value);
-        else if (!value.is_word("DEFAULT"))
-            return cursor.error(value, place_of(value) + ": expected a value in quotes, or DEFAULT");
-        cursor.advance();
+        if (!cursor.accept({"DEFAULT"})) change.value = TRY(cursor.string("a value in quotes, or DEFAULT"));
         if (const Status good = check_topic_config(change); !good) return cursor.error(name, good.error().detail);
         if (std::ranges::find(changes, change.name, &ConfigChange::name) != changes.end())
             return cursor.error(name, change.name + " is given twice");
@@ -288,8 +275,8 @@ Status check_topic_clauses(const CreateStream& stream) {
     if (schema.lenient) return Error{Errc::invalid_argument, "ON ERROR KEEP cannot be combined with LENIENT"};
     for (const record::Column& column : schema.columns) {
         if (column.check_sql.empty() && !column.not_null) continue;
-        return Error{Errc::invalid_argument, "ON ERROR KEEP stores every record, so column " + column.name +
-                                                 " cannot have " + (column.not_null ? "NOT NULL" : "a CHECK")};
+        return make_error(Errc::invalid_argument, "ON ERROR KEEP stores every record, so column ", column.name,
+                          " cannot have ", column.not_null ? "NOT NULL" : "a CHECK");
     }
     return {};
 }

@@ -1,9 +1,7 @@
-#include "base/wire.h"
 #include "store/database.h"
 #include "store/exact_sum.h"
 #include "stream/detail/aggregate.h"
 #include "stream/detail/aggregate_value.h"
-#include "stream/detail/percentiles.h"
 #include "stream/detail/sketch.h"
 #include "stream/spread.h"
 
@@ -31,10 +29,8 @@ std::uint32_t texts_of(Shape shape) {
     if (shape == Shape::argument) return 2;
     if (shape == Shape::spread) return spread_texts;
     if (shape == Shape::percentiles) return percentiles_texts;
-    return shape == Shape::extreme_value || shape == Shape::position_value || shape == Shape::sketch ||
-                   shape == Shape::exact_real || shape == Shape::exact_value
-               ? 1
-               : 0;
+    if (shape == Shape::exact_real || shape == Shape::exact_value || shape == Shape::sketch) return 1;
+    return shape == Shape::extreme_value || shape == Shape::position_value ? 1 : 0;
 }
 
 std::uint32_t words_of(Shape shape, std::uint32_t partitions) {
@@ -80,93 +76,79 @@ std::string argument_sql(const record::Schema& schema, const Input& input, bool 
     return as_number ? "weir_number(" + sql + ")" : sql;
 }
 
-Result<PlannedInput> plan_input(const record::Schema& schema, const Input& input) {
-    PlannedInput planned;
-    if (input.column < 0) return planned;
-    if (input.column >= static_cast<int>(schema.columns.size())) {
-        return Error{Errc::invalid_argument,
-                     "an aggregate reads column " + std::to_string(input.column) + ", which the stream does not have"};
-    }
-    planned.column = static_cast<std::size_t>(input.column);
-    planned.type = schema.columns[planned.column].type;
-    return planned;
-}
-
 Result<PlannedAggregate> plan_one(const record::Schema& schema, const AggregateTerm& wanted, bool exact_sums,
                                   std::vector<std::string>& expressions) {
     PlannedAggregate planned;
     planned.kind = wanted.kind;
     if (wanted.kind == Aggregate::count_star) return planned;
 
-    planned.input = TRY(plan_input(schema, wanted.input));
+    planned.input = TRY(plan_input(schema, wanted.input, "an aggregate"));
     const bool is_column = wanted.input.column >= 0;
     const ColumnType type = planned.input.type;
-    const auto evaluate = [&](bool as_number) {
-        planned.input.expression = static_cast<int>(expressions.size());
-        expressions.push_back(argument_sql(schema, wanted.input, as_number));
-    };
+    const bool is_whole_column = is_column && is_whole(type), is_real_column = is_column && type == ColumnType::real;
+    const bool is_number_column = is_whole_column || is_real_column;
+    bool needs_number = false;
     switch (wanted.kind) {
         case Aggregate::count_star:
         case Aggregate::count:
             planned.shape = is_column ? Shape::count_column : Shape::count_value;
-            if (!is_column) evaluate(false);
             break;
         case Aggregate::sum:
         case Aggregate::avg:
-            if (is_column && is_whole(type)) {
-                planned.shape = Shape::sum_whole;
-            } else if (is_column && type == ColumnType::real) {
-                planned.shape = exact_sums ? Shape::exact_real : Shape::sum_real;
-            } else {
-                planned.shape = exact_sums ? Shape::exact_value : Shape::sum_value;
-                evaluate(true);
-            }
+            planned.shape = exact_sums ? Shape::exact_value : Shape::sum_value;
+            if (is_whole_column) planned.shape = Shape::sum_whole;
+            if (is_real_column) planned.shape = exact_sums ? Shape::exact_real : Shape::sum_real;
+            needs_number = true;
             break;
         case Aggregate::min:
         case Aggregate::max:
-            planned.shape = is_column && is_whole(type)             ? Shape::extreme_whole
-                            : is_column && type == ColumnType::real ? Shape::extreme_real
-                                                                    : Shape::extreme_value;
-            if (!is_column) evaluate(false);
+            planned.shape = Shape::extreme_value;
+            if (is_number_column) planned.shape = is_whole_column ? Shape::extreme_whole : Shape::extreme_real;
             break;
         case Aggregate::count_distinct:
             planned.shape = Shape::distinct;
-            if (!is_column) evaluate(false);
             break;
         case Aggregate::first:
         case Aggregate::last:
-            planned.shape = is_column && !record::is_sliced(type) ? Shape::position_number : Shape::position_value;
-            if (!is_column) evaluate(false);
+            planned.shape = is_number_column ? Shape::position_number : Shape::position_value;
             break;
         case Aggregate::arg_max:
         case Aggregate::arg_min:
             planned.shape = Shape::argument;
-            if (!is_column) evaluate(false);
-            planned.by = TRY(plan_input(schema, wanted.by));
-            if (wanted.by.column < 0) {
-                planned.by.expression = static_cast<int>(expressions.size());
-                expressions.push_back(argument_sql(schema, wanted.by, false));
-            }
+            planned.by = TRY(plan_input(schema, wanted.by, "an aggregate"));
             break;
         case Aggregate::approx_quantile:
         case Aggregate::percentile_cont:
         case Aggregate::percentile_disc:
             planned.shape = is_percentile(wanted.kind) ? Shape::percentiles : Shape::sketch;
             planned.quantile = wanted.quantile;
-            if (!is_column || record::is_sliced(type)) evaluate(true);
+            needs_number = true;
             break;
         case Aggregate::var_samp:
         case Aggregate::var_pop:
         case Aggregate::stddev_samp:
         case Aggregate::stddev_pop:
             planned.shape = Shape::spread;
-            if (!is_column || record::is_sliced(type)) evaluate(true);
+            needs_number = true;
             break;
     }
+    const auto evaluate = [&](const Input& input) {
+        expressions.push_back(argument_sql(schema, input, needs_number));
+        return static_cast<int>(expressions.size() - 1);
+    };
+    if (needs_number ? !is_number_column : !is_column) planned.input.expression = evaluate(wanted.input);
+    if (planned.shape == Shape::argument && wanted.by.column < 0) planned.by.expression = evaluate(wanted.by);
     return planned;
 }
 
 }  // namespace
+
+Result<PlannedInput> plan_input(const record::Schema& schema, const Input& input, std::string_view reader) {
+    if (input.column < 0) return PlannedInput{};
+    const auto column = static_cast<std::size_t>(input.column);
+    if (column < schema.columns.size()) return PlannedInput{column, schema.columns[column].type};
+    return make_error(Errc::invalid_argument, reader, " reads column ", column, ", which the stream does not have");
+}
 
 Result<AggregateLayout> plan_aggregates(const record::Schema& schema, const AggregationPlan& plan,
                                         std::vector<std::string>& expressions) {

@@ -1,10 +1,7 @@
-#include "base/check.h"
 #include "store/exact_sum.h"
 #include "stream/detail/aggregate.h"
 #include "stream/detail/aggregate_value.h"
-#include "stream/detail/percentiles.h"
 #include "stream/detail/sketch.h"
-#include "stream/detail/word_sum.h"
 #include "stream/spread.h"
 
 #include <algorithm>
@@ -24,7 +21,7 @@ Value whole_sum(int128 whole) {
     return Value::of(static_cast<std::int64_t>(whole));
 }
 
-// Rounded once, as a query's (store/detail/sum_functions.h).
+// Rounded once, as a query's (store/aggregate_functions.cc).
 Value exact_sum_of(const PlannedAggregate& aggregate, Accumulators from) {
     constexpr std::array<std::uint64_t, store::near_limbs> none{};
     const std::uint64_t* words = from.words + aggregate.word;
@@ -74,12 +71,15 @@ Value spread_of(const PlannedAggregate& aggregate, Accumulators from) {
     return Value::of(is_variance ? *variance : std::sqrt(*variance));
 }
 
-void add_reals(const std::uint64_t* from, std::uint32_t partitions, std::uint64_t* to) {
-    for (std::uint32_t p = 0; p < partitions; ++p)
+// The part of a sum that is of REALs.
+void merge_reals(const AggregateLayout& layout, const std::uint64_t* from, const std::string* from_texts,
+                 std::uint64_t* to, std::string* to_texts) {
+    if (layout.exact_sums) return store::add_sum(from, *from_texts, to, *to_texts);
+    for (std::uint32_t p = 0; p < layout.partitions; ++p)
         add_real(to[p], std::bit_cast<double>(from[p]));
 }
 
-// `to` and `text` are a copy of the first set and become the merged one.
+// Of this aggregate's words and texts. `to` and `to_texts` are a copy of the first set and become the merged one.
 void merge_one(const AggregateLayout& layout, const PlannedAggregate& aggregate, const std::uint64_t* from,
                const std::string* from_texts, std::uint64_t* to, std::string* to_texts) {
     const bool is_min = aggregate.kind == Aggregate::min;
@@ -95,25 +95,15 @@ void merge_one(const AggregateLayout& layout, const PlannedAggregate& aggregate,
             add128(to + 1, read128(from + 1));
             return;
         case Shape::sum_real:
-            to[0] += from[0];
-            add_reals(from + 1, layout.partitions, to + 1);
-            return;
-        case Shape::sum_value:
-            to[0] += from[0];
-            to[1] += from[1];
-            add128(to + 2, read128(from + 2));
-            add_reals(from + 4, layout.partitions, to + 4);
-            return;
         case Shape::exact_real:
             to[0] += from[0];
-            store::add_sum(from + 1, from_texts[aggregate.text], to + 1, to_texts[aggregate.text]);
-            return;
+            return merge_reals(layout, from + 1, from_texts, to + 1, to_texts);
+        case Shape::sum_value:
         case Shape::exact_value:
             to[0] += from[0];
             to[1] += from[1];
             add128(to + 2, read128(from + 2));
-            store::add_sum(from + 4, from_texts[aggregate.text], to + 4, to_texts[aggregate.text]);
-            return;
+            return merge_reals(layout, from + 4, from_texts, to + 4, to_texts);
         case Shape::extreme_whole:
         case Shape::extreme_real: {
             if (from[0] == 0) return;
@@ -124,106 +114,88 @@ void merge_one(const AggregateLayout& layout, const PlannedAggregate& aggregate,
             if (to[0] == 0 || replaces_extreme(is_min, value(from[1]), value(to[1]))) std::copy_n(from, 2, to);
             return;
         }
-        case Shape::extreme_value: {
-            const std::string& text = from_texts[aggregate.text];
-            if (from[0] == 0) return;
-            if (!replaces_extreme(is_min, held_value(from[0], from[1], text),
-                                  held_value(to[0], to[1], to_texts[aggregate.text])))
+        case Shape::extreme_value:
+            if (from[0] == 0 || !replaces_extreme(is_min, held_value(from[0], from[1], *from_texts),
+                                                  held_value(to[0], to[1], *to_texts)))
                 return;
             std::copy_n(from, 2, to);
-            to_texts[aggregate.text] = text;
+            *to_texts = *from_texts;
             return;
-        }
         case Shape::position_number:
         case Shape::position_value:
             if (from[0] == 0 || !replaces_position(aggregate.kind == Aggregate::first, to, held_position(from))) return;
             std::copy_n(from, position_words, to);
-            if (aggregate.shape == Shape::position_value) to_texts[aggregate.text] = from_texts[aggregate.text];
+            if (aggregate.shape == Shape::position_value) *to_texts = *from_texts;
             return;
         case Shape::argument: {
-            const std::string* texts = from_texts + aggregate.text;
-            const Value by = held_value(from[position_words], from[position_words + 1], texts[1]);
-            if (from[0] == 0 || !replaces_argument(aggregate.kind == Aggregate::arg_max, by, held_position(from), to,
-                                                   to_texts[aggregate.text + 1]))
-                return;
+            const Value by = held_value(from[position_words], from[position_words + 1], from_texts[1]);
+            const bool is_max = aggregate.kind == Aggregate::arg_max;
+            if (from[0] == 0 || !replaces_argument(is_max, by, held_position(from), to, to_texts[1])) return;
             std::copy_n(from, argument_words, to);
-            std::copy_n(texts, 2, to_texts + aggregate.text);
+            std::copy_n(from_texts, 2, to_texts);
             return;
         }
         case Shape::sketch:
-            if (!aggregate.is_shared) merge_sketches(from, from_texts[aggregate.text], to, to_texts[aggregate.text]);
-            return;
+            return merge_sketches(from, *from_texts, to, *to_texts);
         case Shape::spread:
-            merge_spreads(from, from_texts + aggregate.text, to, to_texts + aggregate.text);
-            return;
+            return merge_spreads(from, from_texts, to, to_texts);
         case Shape::percentiles:
-            if (!aggregate.is_shared)
-                merge_percentiles(from, from_texts + aggregate.text, to, to_texts + aggregate.text);
-            return;
+            return merge_percentiles(from, from_texts, to, to_texts);
     }
+}
+
+Value read_one(const AggregateLayout& layout, const PlannedAggregate& aggregate, Accumulators from) {
+    const std::uint64_t* words = from.words + aggregate.word;
+    const std::string* texts = from.texts + aggregate.text;
+    switch (aggregate.shape) {
+        case Shape::count_rows:
+        case Shape::count_column:
+        case Shape::count_value:
+        case Shape::distinct:
+            return Value::of(static_cast<std::int64_t>(words[0]));
+        case Shape::sum_whole:
+        case Shape::sum_real:
+        case Shape::sum_value:
+        case Shape::exact_real:
+        case Shape::exact_value:
+            return layout.exact_sums ? exact_sum_of(aggregate, from) : sum_of(aggregate, words, layout.partitions);
+        case Shape::extreme_whole:
+            return words[0] == 0 ? Value::null() : Value::of(static_cast<std::int64_t>(words[1]));
+        case Shape::extreme_real:
+            return words[0] == 0 ? Value::null() : Value::of(std::bit_cast<double>(words[1]));
+        case Shape::extreme_value:
+            return held_value(words[0], words[1], *texts);
+        case Shape::position_number:
+            return held_value(words[0], words[4], {});
+        case Shape::position_value:
+        case Shape::argument:
+            return held_value(words[0], words[4], *texts);
+        case Shape::sketch:
+            return words[0] == 0 ? Value::null() : Value::of(quantile_of(words, *texts, aggregate.quantile));
+        case Shape::spread:
+            return spread_of(aggregate, from);
+        case Shape::percentiles:
+            break;
+    }
+    const auto rank = aggregate.kind == Aggregate::percentile_cont ? store::Rank::continuous : store::Rank::discrete;
+    return read_percentile(words, texts, rank, aggregate.quantile);
 }
 
 }  // namespace
 
 void read_aggregates(const AggregateLayout& layout, Accumulators from, std::vector<Value>& values) {
-    for (const PlannedAggregate& aggregate : layout.aggregates) {
-        const std::uint64_t* words = from.words + aggregate.word;
-        switch (aggregate.shape) {
-            case Shape::count_rows:
-            case Shape::count_column:
-            case Shape::count_value:
-            case Shape::distinct:
-                values.push_back(Value::of(static_cast<std::int64_t>(words[0])));
-                break;
-            case Shape::sum_whole:
-            case Shape::sum_real:
-            case Shape::sum_value:
-            case Shape::exact_real:
-            case Shape::exact_value:
-                values.push_back(layout.exact_sums ? exact_sum_of(aggregate, from)
-                                                   : sum_of(aggregate, words, layout.partitions));
-                break;
-            case Shape::extreme_whole:
-                values.push_back(words[0] == 0 ? Value::null() : Value::of(static_cast<std::int64_t>(words[1])));
-                break;
-            case Shape::extreme_real:
-                values.push_back(words[0] == 0 ? Value::null() : Value::of(std::bit_cast<double>(words[1])));
-                break;
-            case Shape::extreme_value:
-                values.push_back(held_value(words[0], words[1], from.texts[aggregate.text]));
-                break;
-            case Shape::position_number:
-                values.push_back(held_value(words[0], words[4], {}));
-                break;
-            case Shape::position_value:
-            case Shape::argument:
-                values.push_back(held_value(words[0], words[4], from.texts[aggregate.text]));
-                break;
-            case Shape::sketch:
-                values.push_back(words[0] == 0
-                                     ? Value::null()
-                                     : Value::of(quantile_of(words, from.texts[aggregate.text], aggregate.quantile)));
-                break;
-            case Shape::spread:
-                values.push_back(spread_of(aggregate, from));
-                break;
-            case Shape::percentiles: {
-                const bool is_continuous = aggregate.kind == Aggregate::percentile_cont;
-                values.push_back(read_percentile(words, from.texts + aggregate.text,
-                                                 is_continuous ? store::Rank::continuous : store::Rank::discrete,
-                                                 aggregate.quantile));
-                break;
-            }
-        }
-    }
+    for (const PlannedAggregate& aggregate : layout.aggregates)
+        values.push_back(read_one(layout, aggregate, from));
 }
 
 void merge_aggregates(const AggregateLayout& layout, Accumulators a, Accumulators b, MergedAccumulators& out) {
     out.words.assign(a.words, a.words + layout.words);
     out.texts.assign(a.texts, a.texts + layout.texts);
-    for (const PlannedAggregate& aggregate : layout.aggregates)
-        merge_one(layout, aggregate, b.words + aggregate.word, b.texts, out.words.data() + aggregate.word,
-                  out.texts.data());
+    for (const PlannedAggregate& aggregate : layout.aggregates) {
+        if (aggregate.is_shared) continue;
+        merge_one(layout, aggregate, b.words + aggregate.word, b.texts + aggregate.text,
+                  out.words.data() + aggregate.word, out.texts.data() + aggregate.text);
+    }
 }
 
 }  // namespace weir::stream::detail

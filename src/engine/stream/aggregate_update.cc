@@ -1,9 +1,7 @@
 #include "store/exact_sum.h"
 #include "stream/detail/aggregate.h"
 #include "stream/detail/aggregate_value.h"
-#include "stream/detail/percentiles.h"
 #include "stream/detail/sketch.h"
-#include "stream/detail/word_sum.h"
 #include "stream/spread.h"
 
 #include <bit>
@@ -12,23 +10,14 @@ namespace weir::stream::detail {
 
 namespace {
 
-using record::ColumnType;
 using store::Value;
 using store::ValueType;
 
 // What the input is of row i.
 Value input_value(const PlannedInput& input, const GroupedRows& rows, std::size_t i) {
-    if (input.expression >= 0)
-        return rows.evaluated->values[i * rows.evaluated->expressions + static_cast<std::size_t>(input.expression)];
-    const record::ColumnData& column = rows.batch->columns[input.column];
-    const std::uint32_t row = rows.rows[i];
-    if (column.present[row] == 0) return Value::null();
-    if (input.type == ColumnType::real) return Value::of(rows.batch->real(input.column, row));
-    if (!record::is_sliced(input.type)) return Value::of(column.number[row]);
-    // An accumulator only needs to tell text from blob; JSON compares as text.
-    const std::string_view text = rows.batch->text(input.column, row);
-    if (text.size() > input.text_bytes_max) return Value::null();
-    return input.type == ColumnType::blob ? Value::of_blob(text) : Value::of(text);
+    if (input.expression >= 0) return input.result(*rows.evaluated, i);
+    const Value value = column_value(*rows.batch, input.column, input.type, rows.rows[i]);
+    return value.text.size() > input.text_bytes_max ? Value::null() : value;
 }
 
 // The group's text `text` in the set that row i counts in.
@@ -55,6 +44,15 @@ void update_extreme(bool is_min, std::uint64_t* words, std::string& text, Value 
     hold(value, words[0], words[1], text, group, table);
 }
 
+// Of a column of numbers.
+template <class Number>
+void keep_extreme(bool is_min, std::uint64_t* words, Number value) {
+    const auto held = std::bit_cast<Number>(words[1]);
+    const bool replaces = words[0] == 0 || (is_min ? value < held : value > held);
+    words[0] = 1;
+    if (replaces) words[1] = value == 0 ? 0 : std::bit_cast<std::uint64_t>(value);  // -0.0 and 0.0 are one number
+}
+
 void update_positions(const PlannedAggregate& aggregate, const AggregateLayout& layout, const GroupedRows& rows,
                       GroupTable& table) {
     const bool is_first = aggregate.kind == Aggregate::first;
@@ -64,11 +62,10 @@ void update_positions(const PlannedAggregate& aggregate, const AggregateLayout& 
         if (!replaces_position(is_first, w, position)) continue;
         const Value value = input_value(aggregate.input, rows, i);
         if (value.type == ValueType::null) continue;
-        if (aggregate.shape == Shape::position_number) {
+        if (aggregate.shape == Shape::position_number)
             hold_value(value, w[0], w[4]);
-        } else {
+        else
             hold(value, w[0], w[4], text_of(layout, rows, i, aggregate.text, table), rows.groups[i], table);
-        }
         hold_position(position, w);
     }
 }
@@ -99,36 +96,22 @@ void add_far_real(const PlannedAggregate& aggregate, const AggregateLayout& layo
     if (far.size() != size) table.on_text_resize(rows.groups[i], size, far.size());
 }
 
-void update_sketches(const PlannedAggregate& aggregate, const AggregateLayout& layout, const GroupedRows& rows,
-                     GroupTable& table) {
-    for (std::size_t i = 0; i < rows.rows.size(); ++i) {
-        const Value value = input_value(aggregate.input, rows, i);
-        if (value.type == ValueType::null) continue;
-        std::string& buckets = text_of(layout, rows, i, aggregate.text, table);
-        const std::size_t size = buckets.size();
-        add_to_sketch(value.type == ValueType::integer ? static_cast<double>(value.integer) : value.real,
-                      rows.accumulators[i] + aggregate.word, buckets);
-        if (buckets.size() != size) table.on_text_resize(rows.groups[i], size, buckets.size());
-    }
-}
-
-// Spreads and percentiles, which both have two texts.
+// Sketches have one text; spreads and percentiles have two.
 void update_numbers(const PlannedAggregate& aggregate, const AggregateLayout& layout, const GroupedRows& rows,
                     GroupTable& table) {
     for (std::size_t i = 0; i < rows.rows.size(); ++i) {
         const Value value = input_value(aggregate.input, rows, i);
         if (value.type == ValueType::null) continue;
         std::string* texts = &text_of(layout, rows, i, aggregate.text, table);
-        const std::size_t before = texts[0].size() + texts[1].size();
+        const bool is_sketch = aggregate.shape == Shape::sketch;
+        const auto bytes = [texts, is_sketch] { return texts[0].size() + (is_sketch ? 0 : texts[1].size()); };
+        const std::size_t before = bytes();
         std::uint64_t* words = rows.accumulators[i] + aggregate.word;
-        if (aggregate.shape == Shape::percentiles) {
-            add_to_percentiles(value, words, texts);
-        } else {
-            add_to_spread(value.type == ValueType::integer ? static_cast<double>(value.integer) : value.real, words,
-                          texts);
-        }
-        const std::size_t after = texts[0].size() + texts[1].size();
-        if (after != before) table.on_text_resize(rows.groups[i], before, after);
+        const double real = value.type == ValueType::integer ? static_cast<double>(value.integer) : value.real;
+        if (is_sketch) add_to_sketch(real, words, texts[0]);
+        if (aggregate.shape == Shape::percentiles) add_to_percentiles(value, words, texts);
+        if (aggregate.shape == Shape::spread) add_to_spread(real, words, texts);
+        if (const std::size_t after = bytes(); after != before) table.on_text_resize(rows.groups[i], before, after);
     }
 }
 
@@ -140,9 +123,31 @@ void update_aggregates(const AggregateLayout& layout, const GroupedRows& rows, G
     const std::size_t stride = rows.evaluated == nullptr ? 0 : rows.evaluated->expressions;
     for (const PlannedAggregate& aggregate : layout.aggregates) {
         const std::uint32_t word = aggregate.word;
+        const bool is_min = aggregate.kind == Aggregate::min;
         const auto words = [&](std::size_t i) { return rows.accumulators[i] + word; };
         const auto value = [&](std::size_t i) -> const Value& {
             return rows.evaluated->values[i * stride + static_cast<std::size_t>(aggregate.input.expression)];
+        };
+        // Calls add(i, the bits of its number) for each row whose column is not NULL.
+        const auto each_number = [&](const auto& add) {
+            const std::uint8_t* present = columns[aggregate.input.column].present.data();
+            const std::int64_t* number = columns[aggregate.input.column].number.data();
+            for (std::size_t i = 0; i < count; ++i)
+                if (const std::uint32_t row = rows.rows[i]; present[row] != 0) add(i, number[row]);
+        };
+        // The sum of an expression. on_real(i, v) adds a REAL to it.
+        const auto sum_values = [&](const auto& on_real) {
+            for (std::size_t i = 0; i < count; ++i) {
+                const Value& v = value(i);
+                if (v.type == ValueType::integer) {
+                    ++words(i)[0];
+                    add128(words(i) + 2, v.integer);
+                } else if (v.type == ValueType::real) {
+                    ++words(i)[0];
+                    ++words(i)[1];
+                    on_real(i, v.real);
+                }
+            }
         };
         // One loop an aggregate: the branch on the shape is taken once, and the loop's body is a few instructions.
         switch (aggregate.shape) {
@@ -160,96 +165,46 @@ void update_aggregates(const AggregateLayout& layout, const GroupedRows& rows, G
                 for (std::size_t i = 0; i < count; ++i)
                     *words(i) += value(i).type != ValueType::null ? 1 : 0;
                 break;
-            case Shape::sum_whole: {
-                const std::uint8_t* present = columns[aggregate.input.column].present.data();
-                const std::int64_t* number = columns[aggregate.input.column].number.data();
-                for (std::size_t i = 0; i < count; ++i) {
-                    const std::uint32_t row = rows.rows[i];
-                    if (present[row] == 0) continue;
+            case Shape::sum_whole:
+                each_number([&](std::size_t i, std::int64_t whole) {
                     ++words(i)[0];
-                    add128(words(i) + 1, number[row]);
-                }
+                    add128(words(i) + 1, whole);
+                });
                 break;
-            }
-            case Shape::sum_real: {
-                const std::uint8_t* present = columns[aggregate.input.column].present.data();
-                for (std::size_t i = 0; i < count; ++i) {
-                    const std::uint32_t row = rows.rows[i];
-                    if (present[row] == 0) continue;
+            case Shape::sum_real:
+                each_number([&](std::size_t i, std::int64_t bits) {
                     ++words(i)[0];
-                    add_real(words(i)[1 + rows.partition], rows.batch->real(aggregate.input.column, row));
-                }
+                    add_real(words(i)[1 + rows.partition], std::bit_cast<double>(bits));
+                });
                 break;
-            }
             case Shape::sum_value:
-                for (std::size_t i = 0; i < count; ++i) {
-                    const Value& v = value(i);
-                    if (v.type == ValueType::integer) {
-                        ++words(i)[0];
-                        add128(words(i) + 2, v.integer);
-                    } else if (v.type == ValueType::real) {
-                        ++words(i)[0];
-                        ++words(i)[1];
-                        add_real(words(i)[4 + rows.partition], v.real);
-                    }
-                }
+                sum_values([&](std::size_t i, double v) { add_real(words(i)[4 + rows.partition], v); });
                 break;
-            case Shape::exact_real: {
-                const std::uint8_t* present = columns[aggregate.input.column].present.data();
-                for (std::size_t i = 0; i < count; ++i) {
-                    const std::uint32_t row = rows.rows[i];
-                    if (present[row] == 0) continue;
+            case Shape::exact_real:
+                each_number([&](std::size_t i, std::int64_t bits) {
                     ++words(i)[0];
-                    const double v = rows.batch->real(aggregate.input.column, row);
+                    const double v = std::bit_cast<double>(bits);
                     if (!store::add_near(words(i) + 1, v)) add_far_real(aggregate, layout, rows, i, v, table);
-                }
+                });
                 break;
-            }
             case Shape::exact_value:
-                for (std::size_t i = 0; i < count; ++i) {
-                    const Value& v = value(i);
-                    if (v.type == ValueType::integer) {
-                        ++words(i)[0];
-                        add128(words(i) + 2, v.integer);
-                    } else if (v.type == ValueType::real) {
-                        ++words(i)[0];
-                        ++words(i)[1];
-                        if (!store::add_near(words(i) + 4, v.real))
-                            add_far_real(aggregate, layout, rows, i, v.real, table);
-                    }
-                }
+                sum_values([&](std::size_t i, double v) {
+                    if (!store::add_near(words(i) + 4, v)) add_far_real(aggregate, layout, rows, i, v, table);
+                });
                 break;
             case Shape::extreme_whole:
-            case Shape::extreme_real: {
-                const std::uint8_t* present = columns[aggregate.input.column].present.data();
-                const std::int64_t* number = columns[aggregate.input.column].number.data();
-                const bool is_min = aggregate.kind == Aggregate::min;
-                const bool is_whole_shape = aggregate.shape == Shape::extreme_whole;
-                for (std::size_t i = 0; i < count; ++i) {
-                    const std::uint32_t row = rows.rows[i];
-                    if (present[row] == 0) continue;
-                    std::uint64_t* w = words(i);
-                    std::int64_t bits = number[row];
-                    bool replaces = w[0] == 0;
-                    if (is_whole_shape) {
-                        const auto held = static_cast<std::int64_t>(w[1]);
-                        replaces = replaces || (is_min ? bits < held : bits > held);
-                    } else {
-                        const double v = std::bit_cast<double>(bits);
-                        const double held = std::bit_cast<double>(w[1]);
-                        replaces = replaces || (is_min ? v < held : v > held);
-                        if (v == 0) bits = 0;  // -0.0 and 0.0 are one number
-                    }
-                    w[0] = 1;
-                    if (replaces) w[1] = static_cast<std::uint64_t>(bits);
-                }
+                each_number([&](std::size_t i, std::int64_t whole) { keep_extreme(is_min, words(i), whole); });
                 break;
-            }
+            case Shape::extreme_real:
+                each_number([&](std::size_t i, std::int64_t bits) {
+                    keep_extreme(is_min, words(i), std::bit_cast<double>(bits));
+                });
+                break;
             case Shape::extreme_value:
                 for (std::size_t i = 0; i < count; ++i) {
                     std::string& text = text_of(layout, rows, i, aggregate.text, table);
-                    update_extreme(aggregate.kind == Aggregate::min, words(i), text,
-                                   input_value(aggregate.input, rows, i), rows.groups[i], table);
+                    update_extreme(is_min, words(i), text, input_value(aggregate.input, rows, i), rows.groups[i],
+                                   table);
                 }
                 break;
             case Shape::distinct:
@@ -262,8 +217,6 @@ void update_aggregates(const AggregateLayout& layout, const GroupedRows& rows, G
                 update_arguments(aggregate, layout, rows, table);
                 break;
             case Shape::sketch:
-                if (!aggregate.is_shared) update_sketches(aggregate, layout, rows, table);
-                break;
             case Shape::spread:
             case Shape::percentiles:
                 if (!aggregate.is_shared) update_numbers(aggregate, layout, rows, table);

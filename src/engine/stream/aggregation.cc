@@ -7,11 +7,9 @@
 #include "stream/detail/distinct.h"
 #include "stream/detail/emission.h"
 #include "stream/detail/group_cache.h"
-#include "stream/detail/group_layout.h"
 #include "stream/detail/key_plan.h"
 #include "stream/detail/picked_rows.h"
 #include "stream/detail/row_expressions.h"
-#include "stream/detail/sessions.h"
 #include "stream/detail/view_meta.h"
 #include "stream/detail/watermarks.h"
 
@@ -43,9 +41,8 @@ GroupLayout plan_layout(const AggregationPlan& plan, detail::AggregateLayout agg
     const std::uint32_t sets = layout.has_second ? 2 : 1;
     layout.words = aggregates.words * sets;
     layout.texts = aggregates.texts * sets;
-    const bool has_distinct = std::any_of(aggregates.aggregates.begin(), aggregates.aggregates.end(),
-                                          [](const auto& a) { return a.shape == detail::Shape::distinct; });
-    if (has_distinct) layout.id_word = layout.words++;
+    if (std::ranges::count(aggregates.aggregates, detail::Shape::distinct, &detail::PlannedAggregate::shape) > 0)
+        layout.id_word = layout.words++;
     if (plan.emit_every_ms > 0) layout.epoch_word = layout.words++;
     if (layout.has_second) layout.sets_word = layout.words++;
     layout.aggregates = std::move(aggregates);
@@ -61,7 +58,7 @@ GroupCache::Options groups_options(const AggregationPlan& plan, const GroupLayou
     options.shared_cache = plan.shared_cache;
     options.tells_loaded = plan.emit_every_ms > 0;
     options.is_sound = [&layout](const std::uint64_t* words, const std::string* texts) {
-        const detail::GroupState state{{}, words, texts, no_group};
+        const detail::GroupState state{{}, words, texts};
         return is_sound(layout.aggregates, state.first()) &&
                (!layout.has_second || is_sound(layout.aggregates, state.second(layout)));
     };
@@ -70,20 +67,18 @@ GroupCache::Options groups_options(const AggregationPlan& plan, const GroupLayou
 
 class Aggregation final : public Operator {
   public:
-    Aggregation(const record::Schema& schema, AggregationPlan plan, StateReader& state, std::string prefix,
-                detail::CompiledPlan compiled)
+    Aggregation(AggregationPlan plan, StateReader& state, std::string prefix, detail::CompiledPlan compiled)
         : plan_(std::move(plan)),
-          state_(state),
           prefix_(std::move(prefix)),
           keys_(std::move(compiled.keys)),
           layout_(plan_layout(plan_, std::move(compiled.aggregates))),
-          picked_(plan_, std::move(compiled.where), {layout_.aggregates.has_positions, layout_.has_second}),
+          picked_(plan_.windows, plan_.lateness_ms, std::move(compiled.where),
+                  {layout_.aggregates.has_positions, layout_.has_second}),
           expression_(std::move(compiled.values)),
           groups_(groups_options(plan_, layout_, prefix_), state, state_bytes_),
-          emission_(plan_, layout_, keys_, groups_, std::move(compiled.of_rows)),
+          emission_(plan_, layout_, keys_, groups_, std::move(compiled.row_writer)),
           watermarks_(plan_.partitions, plan_.delay_ms) {
-        if (layout_.id_word != no_word)
-            sets_.emplace(schema, plan_, layout_, prefix_, plan_.cache_bytes / 2, state, state_bytes_);
+        if (layout_.id_word != no_word) sets_.emplace(plan_, layout_, prefix_, state, state_bytes_);
     }
 
     Status process(const PartitionRows& rows, std::vector<LateRow>& late) override {
@@ -92,23 +87,23 @@ class Aggregation final : public Operator {
         if (rows.rows.empty()) return {};
         const std::size_t late_before = late.size();
         PartitionWatermark watermark = watermarks_.at(rows.partition);
-        ViewCounts counts = counts_;
+        ViewCounts counts = meta_.counts;
 
         TRY(picked_.pick(rows, watermarks_, watermark, counts, late));
         Status grouped = group(*rows.columns);
-        const detail::GroupedRows batch = grouped_rows(rows);
+        const detail::GroupedRows batch = picked_.grouped(rows, row_groups_, accumulators_, evaluated_);
         if (grouped && sets_) grouped = sets_->find(batch, groups_.table());
         if (!grouped) {
             late.resize(late_before);
             groups_.forget_created();
-            if (sets_) sets_->forget();
+            if (sets_) sets_->values().forget_created();
             return grouped;
         }
         // From here on nothing fails.
         keep_created();
         if (picked_.size() > 0) update(batch);
         watermarks_.at(rows.partition) = watermark;
-        counts_ = counts;
+        meta_.counts = counts;
         meta_dirty_ = true;
         on_watermark();
         groups_.evict(picked_.size());
@@ -120,10 +115,10 @@ class Aggregation final : public Operator {
         std::string had;
         for (std::string too_much = excess(); !too_much.empty(); too_much = excess()) {
             if (plan_.windows.is_all_time())
-                return Error{Errc::too_large, "it has more than " + too_much + ": use WHERE, or a window"};
+                return make_error(Errc::too_large, "it has more than ", too_much, ": use WHERE, or a window");
             if (groups_.windows().size() < 2) {
-                return Error{Errc::too_large, "its newest window alone has more than " + too_much +
-                                                  ": reduce the groups with WHERE, or use smaller windows"};
+                return make_error(Errc::too_large, "its newest window alone has more than ", too_much,
+                                  ": reduce the groups with WHERE, or use smaller windows");
             }
             if (had.empty()) had = too_much;
             close_before(std::next(groups_.windows().begin())->first);
@@ -139,13 +134,13 @@ class Aggregation final : public Operator {
             groups += window.groups;
         }
         close_before(start_ms);
-        if (rows_from_ms_ >= start_ms) return;
+        if (meta_.rows_from_ms >= start_ms) return;
         removed_before_ms_ = start_ms;
-        rows_from_ms_ = rows_to_ms_ < start_ms ? INT64_MAX : start_ms;
+        meta_.rows_from_ms = meta_.rows_to_ms < start_ms ? INT64_MAX : start_ms;
         meta_dirty_ = true;
     }
     std::int64_t removed_before_ms() const override { return removed_before_ms_; }
-    std::int64_t rows_from_ms() const override { return rows_from_ms_; }
+    std::int64_t rows_from_ms() const override { return meta_.rows_from_ms; }
 
     void raise_watermark(PartitionNo partition, std::int64_t watermark_ms) override {
         if (!watermarks_.raise(partition, watermark_ms)) return;
@@ -160,9 +155,9 @@ class Aggregation final : public Operator {
     }
 
     bool on_append_time(std::int64_t append_ms) override {
-        const Emission::State before = emission_.state();
+        const std::int64_t before_ms = emission_.state().boundary_ms;
         const bool is_due = emission_.on_append_time(append_ms);
-        meta_dirty_ = meta_dirty_ || emission_.state().boundary_ms != before.boundary_ms;
+        meta_dirty_ = meta_dirty_ || emission_.state().boundary_ms != before_ms;
         return is_due;
     }
     std::int64_t rows_due_at_ms() const override { return emission_.due_at_ms(); }
@@ -192,21 +187,19 @@ class Aggregation final : public Operator {
     void discard_dirty_rows() override {
         changed_windows_.clear();
         if (!emission_.has_rows()) return;
-        emission_.discard();
+        emission_.forget_due();
         meta_dirty_ = meta_dirty_ || has_epochs();
     }
 
     Status collect_checkpoint(StateChanges& changes) override {
         TRY(groups_.collect(changes));
         if (sets_) TRY(sets_->values().collect(changes));
-        if (meta_dirty_ || meta_in_flight_) {
-            const detail::ViewMeta meta{counts_,       groups_created_, emission_.state(), picked_.closed_before_ms,
-                                        rows_from_ms_, rows_to_ms_};
-            TRY(changes.add(
-                {prefix_ + detail::view_meta_letter, encode_meta(shape(), meta, watermarks_, has_epochs())}));
-            meta_dirty_ = false;
-            meta_in_flight_ = true;
-        }
+        if (!meta_dirty_ && !meta_in_flight_) return {};
+        meta_.epochs = emission_.state();
+        meta_.closed_before_ms = picked_.closed_before_ms;
+        TRY(changes.add({prefix_ + detail::view_meta_letter, encode_meta(shape(), meta_, watermarks_, has_epochs())}));
+        meta_dirty_ = false;
+        meta_in_flight_ = true;
         return {};
     }
 
@@ -258,12 +251,12 @@ class Aggregation final : public Operator {
         return groups_.dirty_bytes() + (sets_ ? sets_->values().dirty_bytes() : 0);
     }
     std::size_t group_bytes() const override { return layout_.words * sizeof(std::uint64_t); }
-    ViewCounts counts() const override { return counts_; }
+    ViewCounts counts() const override { return meta_.counts; }
     const std::vector<PartitionWatermark>& partitions() const override { return watermarks_.all(); }
     std::uint64_t open_groups() const override { return groups_.count(); }
     std::uint64_t distinct_values() const override { return sets_ ? sets_->values().count() : 0; }
     std::uint64_t state_bytes() const override { return state_bytes_; }
-    std::uint64_t groups_created() const override { return groups_created_; }
+    std::uint64_t groups_created() const override { return meta_.groups_created; }
     std::int64_t watermark_ms(PartitionNo partition) const override { return watermarks_.of(partition); }
     std::int64_t least_watermark_ms() const override { return watermarks_.least(); }
     std::int64_t next_close_ms() const override {
@@ -276,21 +269,14 @@ class Aggregation final : public Operator {
         return std::min(drops_ms, plan_.windows.end_ms(not_final->first));
     }
 
-    Status load() {
-        const std::optional<std::string> meta = TRY(state_.get(prefix_ + detail::view_meta_letter));
+    Status load(StateReader& state) {
+        const std::optional<std::string> meta = TRY(state.get(prefix_ + detail::view_meta_letter));
         if (!meta) return {};
-        detail::ViewMeta loaded;
-        if (!decode_meta(*meta, shape(), has_epochs(), loaded, watermarks_)) {
-            return Error{Errc::corrupt, "the state of a view does not match the view's definition"};
-        }
-        counts_ = loaded.counts;
-        groups_created_ = loaded.groups_created;
-        picked_.closed_before_ms = loaded.closed_before_ms;
-        rows_from_ms_ = loaded.rows_from_ms;
-        rows_to_ms_ = loaded.rows_to_ms;
+        TRY(decode_meta(*meta, shape(), has_epochs(), meta_, watermarks_));
+        picked_.closed_before_ms = meta_.closed_before_ms;
         TRY(groups_.load());
-        if (sets_) TRY(sets_->load());
-        emission_.restore(loaded.epochs, watermarks_.least());
+        if (sets_) TRY(sets_->values().load());
+        emission_.restore(meta_.epochs, watermarks_.least());
         return {};
     }
 
@@ -318,12 +304,11 @@ class Aggregation final : public Operator {
             if (i > 0 && picked_.rows[i] == picked_.rows[i - 1]) {
                 writer_.set_window(picked_.starts_ms[i]);
             } else {
-                if (is_same_window) {
+                if (is_same_window)
                     writer_.begin_same_window();
-                } else {
+                else
                     writer_.begin(picked_.starts_ms[i]);
-                }
-                for (const detail::KeyPart& part : keys_.parts())
+                for (const detail::PlannedInput& part : keys_.parts())
                     write_part(writer_, part, batch, picked_.rows[i], &evaluated_, i);
             }
             const std::string_view key = writer_.key();
@@ -351,12 +336,12 @@ class Aggregation final : public Operator {
         const std::uint32_t index = TRY(groups_.load_or_create(hash, key, window));
         const bool is_new = groups_.created().size() > created;
         if (is_new && layout_.id_word != no_word)
-            groups_.table().words(index)[layout_.id_word] = groups_created_ + groups_.created().size();
+            groups_.table().words(index)[layout_.id_word] = meta_.groups_created + groups_.created().size();
         return index;
     }
 
     void keep_created() {
-        groups_created_ += groups_.created().size();
+        meta_.groups_created += groups_.created().size();
         const Window* last = nullptr;
         for (const std::uint32_t index : groups_.created()) {
             emission_.on_created(index);
@@ -365,25 +350,11 @@ class Aggregation final : public Operator {
             last = window;
             changed_windows_.insert(window->start_ms);
             if (plan_.keep_ms < 0) continue;
-            rows_from_ms_ = std::min(rows_from_ms_, window->start_ms);
-            rows_to_ms_ = std::max(rows_to_ms_, window->start_ms);
+            meta_.rows_from_ms = std::min(meta_.rows_from_ms, window->start_ms);
+            meta_.rows_to_ms = std::max(meta_.rows_to_ms, window->start_ms);
         }
         emission_.before_update(row_groups_, groups_.loaded());
         groups_.keep_created();
-    }
-
-    detail::GroupedRows grouped_rows(const PartitionRows& rows) const {
-        detail::GroupedRows grouped;
-        grouped.batch = rows.columns;
-        grouped.rows = picked_.rows;
-        grouped.groups = row_groups_;
-        grouped.accumulators = accumulators_;
-        grouped.evaluated = expression_ != nullptr ? &evaluated_ : nullptr;
-        grouped.partition = static_cast<std::uint32_t>(rows.partition);
-        grouped.event_times_ms = picked_.times_ms;
-        grouped.offsets = picked_.offsets;
-        grouped.second = picked_.second;
-        return grouped;
     }
 
     void update(const detail::GroupedRows& rows) {
@@ -422,14 +393,10 @@ class Aggregation final : public Operator {
 
     // What the view has too much of; empty: nothing.
     std::string excess() const {
-        const auto above = [](std::uint64_t count, std::uint64_t most, const char* what) {
-            return count > most ? std::to_string(most) + " " + what : std::string();
-        };
-        if (auto groups = above(open_groups(), plan_.groups_max, "open groups"); !groups.empty()) return groups;
-        if (auto values = above(distinct_values(), plan_.distinct_max, "distinct values"); !values.empty())
-            return values;
-        if (auto bytes = above(state_bytes_, plan_.state_bytes_max, "bytes of state"); !bytes.empty()) return bytes;
-        return above(groups_.windows().size(), plan_.windows_max, "open windows");
+        if (open_groups() > plan_.groups_max) return concat(plan_.groups_max, " open groups");
+        if (distinct_values() > plan_.distinct_max) return concat(plan_.distinct_max, " distinct values");
+        if (state_bytes_ > plan_.state_bytes_max) return concat(plan_.state_bytes_max, " bytes of state");
+        return groups_.windows().size() > plan_.windows_max ? concat(plan_.windows_max, " open windows") : "";
     }
 
     // Their rows stay as they are, and what comes for them is late.
@@ -456,7 +423,6 @@ class Aggregation final : public Operator {
     }
 
     AggregationPlan plan_;
-    StateReader& state_;
     std::string prefix_;
     detail::KeyPlan keys_;
     GroupLayout layout_;
@@ -468,10 +434,8 @@ class Aggregation final : public Operator {
     std::optional<detail::DistinctSets> sets_;  // where there is a count(DISTINCT)
     Emission emission_;
     detail::Watermarks watermarks_;
-    ViewCounts counts_;
+    detail::ViewMeta meta_;                   // emission_ and picked_ have the present epochs and closed_before_ms
     std::set<std::int64_t> changed_windows_;  // starts; not yet taken
-    std::uint64_t groups_created_ = 0;
-    std::int64_t rows_from_ms_ = INT64_MAX, rows_to_ms_ = INT64_MIN;  // detail/view_meta.h
     std::int64_t removed_before_ms_ = INT64_MIN;
     bool meta_dirty_ = false;
     bool meta_in_flight_ = false;
@@ -495,33 +459,29 @@ std::uint64_t SharedCache::grow(std::uint64_t held, std::uint64_t wanted) {
 
 Status check_constants(const record::Schema& schema, const AggregationPlan& plan) {
     const store::Semantics semantics = std::max(plan.semantics, store::Semantics::third);
-    std::vector<std::string> expressions;
-    const auto add = [&expressions](const std::string& sql) {
-        if (!sql.empty()) expressions.push_back(sql);
+    const auto check = [semantics](const record::Schema& over, const std::string& sql) {
+        return sql.empty() ? Status() : store::check_constants(over, sql, store::Use::again, semantics);
     };
-    add(plan.where_sql);
+    TRY(check(schema, plan.where_sql));
     for (const GroupTerm& key : plan.keys)
-        add(key.input.sql);
+        TRY(check(schema, key.input.sql));
     for (const AggregateTerm& aggregate : plan.aggregates) {
-        add(aggregate.input.sql);
-        add(aggregate.by.sql);
+        TRY(check(schema, aggregate.input.sql));
+        TRY(check(schema, aggregate.by.sql));
     }
-    for (const std::string& sql : expressions)
-        TRY(store::check_constants(schema, sql, store::Use::again, semantics));
     const record::Schema row = detail::row_schema(schema, plan);
     for (const std::string& sql : plan.computed_sql)
         TRY(store::check_constants(row, sql, store::Use::again, semantics));
-    return plan.having_sql.empty() ? Status()
-                                   : store::check_constants(row, plan.having_sql, store::Use::again, semantics);
+    return check(row, plan.having_sql);
 }
 
 Result<std::unique_ptr<Operator>> open_aggregation(const record::Schema& schema, AggregationPlan plan,
                                                    StateReader& state, std::string prefix) {
     detail::CompiledPlan compiled = TRY(detail::compile_plan(schema, plan));
     if (plan.session_gap_ms > 0)
-        return detail::open_sessions(schema, std::move(plan), std::move(compiled), state, std::move(prefix));
-    auto view = std::make_unique<Aggregation>(schema, std::move(plan), state, std::move(prefix), std::move(compiled));
-    TRY(view->load());
+        return detail::open_sessions(std::move(plan), std::move(compiled), state, std::move(prefix));
+    auto view = std::make_unique<Aggregation>(std::move(plan), state, std::move(prefix), std::move(compiled));
+    TRY(view->load(state));
     return std::unique_ptr<Operator>(std::move(view));
 }
 

@@ -13,7 +13,7 @@
 // partition, offset) and leave NULLs out, as all aggregates do. arg_max(x, y) and arg_min(x, y) are x, NULL or not, of
 // the row with the greatest or least y; NULLs of y are left out, and of equal ones the first row counts, in the order
 // of first(x). approx_quantile(x, q) is what percentile_disc(q) would be, within 1 % (detail/sketch.h). The
-// percentiles are exact while a group has few enough distinct numbers (detail/percentiles.h).
+// percentiles are exact while a group has few enough distinct numbers (also detail/sketch.h).
 //
 // When rows are written (the log decides it, never a clock or a batch's size):
 //   EMIT CHANGES          a group's row when the group changed
@@ -83,7 +83,7 @@ constexpr std::uint64_t removed_groups_max = 100'000;
 
 struct AggregationPlan {
     Windows windows;
-    std::int64_t session_gap_ms = 0;  // above 0: sessions (detail/sessions.h), with windows of 1 ms
+    std::int64_t session_gap_ms = 0;  // above 0: sessions (sessions.cc), with windows of 1 ms
     std::int64_t lateness_ms = 0;
     std::int64_t delay_ms = 0;
     std::int32_t partitions = 1;

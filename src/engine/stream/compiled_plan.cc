@@ -21,8 +21,8 @@ Status check_plan(const AggregationPlan& plan) {
 // What each text of a row may have (row_text_bytes_max).
 std::size_t share_texts(KeyPlan& keys, AggregateLayout& layout, std::size_t computed) {
     std::size_t texts = layout.texts + computed;
-    for (const KeyPart& part : keys.parts())
-        texts += part.source == KeyPart::Source::whole || part.source == KeyPart::Source::real ? 0 : 2;
+    for (const PlannedInput& part : keys.parts())
+        texts += part.expression >= 0 || record::is_sliced(part.type) ? 2 : 0;
     const std::size_t share = row_text_bytes_max / std::max<std::size_t>(texts, 1);
     keys.limit_texts(share);
     for (PlannedAggregate& aggregate : layout.aggregates)
@@ -31,6 +31,12 @@ std::size_t share_texts(KeyPlan& keys, AggregateLayout& layout, std::size_t comp
 }
 
 }  // namespace
+
+Result<std::unique_ptr<store::Expression>> compile_condition(const record::Schema& schema, const std::string& sql,
+                                                             store::Semantics semantics) {
+    if (sql.empty()) return std::unique_ptr<store::Expression>();
+    return store::Expression::compile(schema, {"(" + sql + "\n) IS TRUE"}, store::Use::again, {}, semantics);
+}
 
 Result<CompiledPlan> compile_plan(const record::Schema& schema, const AggregationPlan& plan) {
     TRY(check_plan(plan));
@@ -42,15 +48,10 @@ Result<CompiledPlan> compile_plan(const record::Schema& schema, const Aggregatio
     if (!expressions.empty())
         compiled.values = TRY(store::Expression::compile(schema, expressions, store::Use::again,
                                                          {text_bytes_max, evaluated_bytes_max}, plan.semantics));
-    if (!plan.where_sql.empty()) {
-        const auto compile = [&](const std::string& sql) {
-            return store::Expression::compile(schema, {sql}, store::Use::again, {}, plan.semantics);
-        };
-        TRY(compile(plan.where_sql));  // alone, for the error's position
-        compiled.where = TRY(compile("(" + plan.where_sql + "\n) IS TRUE"));
-    }
-    if (!plan.having_sql.empty() || !plan.computed_sql.empty())
-        compiled.of_rows = TRY(RowExpressions::compile(schema, plan, {text_bytes_max, evaluated_bytes_max}));
+    if (!plan.where_sql.empty())  // alone, for the error's position
+        TRY(store::Expression::compile(schema, {plan.where_sql}, store::Use::again, {}, plan.semantics));
+    compiled.where = TRY(compile_condition(schema, plan.where_sql, plan.semantics));
+    compiled.row_writer = TRY(RowWriter::compile(schema, plan, {text_bytes_max, evaluated_bytes_max}));
     return compiled;
 }
 

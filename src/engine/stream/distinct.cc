@@ -12,34 +12,16 @@ namespace {
 // Where a value counts.
 enum ValueSet : std::uint64_t { counts_nowhere = 0, counts_in_first = 1, counts_in_second = 2 };
 
-GroupCache::Options cache_options(const AggregationPlan& plan, const GroupLayout& layout, std::string prefix,
-                                  std::uint64_t cache_bytes) {
-    GroupCache::Options options;
-    options.prefix = std::move(prefix);
-    options.window_letter = 'e';
-    options.group_letter = 'd';
-    options.words = layout.has_second ? 1 : 0;
-    options.cache_bytes = cache_bytes;
-    options.shared_cache = plan.shared_cache;
-    return options;
-}
-
 }  // namespace
 
-std::vector<DistinctInput> distinct_inputs(const record::Schema& schema, const AggregateLayout& layout) {
+std::vector<DistinctInput> distinct_inputs(const AggregateLayout& layout) {
     std::vector<DistinctInput> inputs;
     for (std::size_t i = 0; i < layout.aggregates.size(); ++i) {
         const PlannedAggregate& aggregate = layout.aggregates[i];
         if (aggregate.shape != Shape::distinct) continue;
-        DistinctInput& input = inputs.emplace_back();
-        input.aggregate = static_cast<std::uint16_t>(i);
-        input.word = aggregate.word;
-        if (aggregate.input.expression < 0) {
-            input.argument = column_part(schema, static_cast<int>(aggregate.input.column));
-        } else {
-            input.argument.source = KeyPart::Source::expression;
-            input.argument.expression = static_cast<std::size_t>(aggregate.input.expression);
-        }
+        PlannedInput argument = aggregate.input;
+        argument.text_bytes_max = SIZE_MAX;  // its text is in no row
+        inputs.push_back({static_cast<std::uint16_t>(i), aggregate.word, argument});
     }
     return inputs;
 }
@@ -51,8 +33,8 @@ Value one_of_equals(const Value& value) {
 }
 
 bool write_distinct(KeyWriter& writer, const DistinctInput& input, const GroupedRows& rows, std::size_t i) {
-    if (input.argument.source == KeyPart::Source::expression) {
-        const Value& value = rows.evaluated->values[i * rows.evaluated->expressions + input.argument.expression];
+    if (input.argument.expression >= 0) {
+        const Value& value = input.argument.result(*rows.evaluated, i);
         if (value.type == ValueType::null) return false;
         writer.add_value(one_of_equals(value));
         return true;
@@ -62,12 +44,17 @@ bool write_distinct(KeyWriter& writer, const DistinctInput& input, const Grouped
     return true;
 }
 
-DistinctSets::DistinctSets(const record::Schema& schema, const AggregationPlan& plan, const GroupLayout& layout,
-                           std::string prefix, std::uint64_t cache_bytes, StateReader& state,
-                           std::uint64_t& state_bytes)
+DistinctSets::DistinctSets(const AggregationPlan& plan, const GroupLayout& layout, std::string prefix,
+                           StateReader& state, std::uint64_t& state_bytes)
     : layout_(layout),
-      sets_(distinct_inputs(schema, layout.aggregates)),
-      values_(cache_options(plan, layout, std::move(prefix), cache_bytes), state, state_bytes) {}
+      sets_(distinct_inputs(layout.aggregates)),
+      values_({.prefix = std::move(prefix),
+               .window_letter = 'e',
+               .group_letter = 'd',
+               .words = layout.has_second ? 1U : 0U,
+               .cache_bytes = plan.cache_bytes / 2,
+               .shared_cache = plan.shared_cache},
+              state, state_bytes) {}
 
 Status DistinctSets::find(const GroupedRows& rows, GroupTable& groups) {
     found_.clear();

@@ -10,7 +10,7 @@ namespace weir::stream::detail {
 using store::Value;
 
 Emission::Emission(const AggregationPlan& plan, const GroupLayout& layout, KeyPlan& keys, GroupCache& groups,
-                   std::unique_ptr<RowExpressions> expressions)
+                   std::unique_ptr<RowWriter> writer)
     : mode_(plan.emit == Emit::final_rows ? Mode::final_rows
             : plan.emit_every_ms > 0      ? Mode::every
                                           : Mode::changes),
@@ -19,7 +19,7 @@ Emission::Emission(const AggregationPlan& plan, const GroupLayout& layout, KeyPl
       layout_(layout),
       keys_(keys),
       groups_(groups),
-      expressions_(std::move(expressions)) {}
+      writer_(std::move(writer)) {}
 
 // ---- A batch
 
@@ -112,10 +112,6 @@ bool Emission::wants(const Window& window) const {
     return !dirty_.empty() || !due_windows_.empty();
 }
 
-void Emission::on_closing() {
-    has_closing_rows_ = has_closing_rows_ || mode_ == Mode::every;
-}
-
 void Emission::restore(const State& state, std::int64_t least_ms) {
     boundary_ms_ = state.boundary_ms;
     epoch_ = state.epoch;
@@ -143,49 +139,31 @@ std::vector<std::uint32_t> Emission::in_key_order(std::vector<std::uint32_t> ind
 }
 
 Status Emission::for_each_due(const OnState& on_state) {
-    TRY(for_each_of_due_windows(on_state));
-    std::vector<std::uint32_t> dirty;
-    groups_.collect_flagged(dirty_, row_dirty, dirty);
-    for (const std::uint32_t index : in_key_order(std::move(dirty))) {
-        const Window* window = groups_.table().group(index).window;
-        if (window->is_due) continue;
-        TRY(on_state(group_state(groups_.table(), index), false));
-    }
-    return mode_ == Mode::every ? for_each_held(on_state) : Status();
-}
-
-Status Emission::for_each_of_due_windows(const OnState& on_state) {
     for (const Window* window : due_windows_) {
         std::vector<std::uint32_t> indices;
         for (std::uint32_t index = window->first; index != no_group; index = groups_.table().group(index).next)
             indices.push_back(index);
         for (const std::uint32_t index : in_key_order(std::move(indices)))
             TRY(on_state(group_state(groups_.table(), index), true));
-        TRY(groups_.for_each_stored(*window, [&](std::string_view key, const std::vector<std::uint64_t>& words,
-                                                 const std::vector<std::string>& texts) {
-            return on_state({key, words.data(), texts.data(), no_group}, true);
-        }));
+        TRY(groups_.for_each_stored(*window, [&](const GroupState& state) { return on_state(state, true); }));
     }
-    return {};
+    for (const std::uint32_t index : in_key_order(groups_.flagged(dirty_, row_dirty)))
+        if (!groups_.table().group(index).window->is_due) TRY(on_state(group_state(groups_.table(), index), false));
+    return mode_ == Mode::every ? for_each_held(on_state) : Status();
 }
 
 Status Emission::for_each_held(const OnState& on_state) {
-    std::vector<std::uint32_t> held;
-    groups_.collect_flagged(held_, row_held, held);
-    for (const std::uint32_t index : in_key_order(std::move(held))) {
+    for (const std::uint32_t index : in_key_order(groups_.flagged(held_, row_held))) {
         const GroupState state = group_state(groups_.table(), index);
         if (epoch_of(state.words) < due_epoch_ || groups_.table().group(index).window->is_closing)
             TRY(on_state(state, false));
     }
     const auto read_back = [&](const Window& window, std::uint64_t before_epoch) -> Status {
         if (!window.has_evicted_rows) return {};
-        return groups_.for_each_stored(window,
-                                       [&](std::string_view key, const std::vector<std::uint64_t>& words,
-                                           const std::vector<std::string>& texts) -> Status {
-                                           const std::uint64_t epoch = epoch_of(words.data());
-                                           if (epoch < written_epoch_ || epoch >= before_epoch) return {};
-                                           return on_state({key, words.data(), texts.data(), no_group}, false);
-                                       });
+        return groups_.for_each_stored(window, [&](const GroupState& state) {
+            const std::uint64_t epoch = epoch_of(state.words);
+            return epoch < written_epoch_ || epoch >= before_epoch ? Status() : on_state(state, false);
+        });
     };
     if (is_due()) {
         for (const auto& [start_ms, window] : groups_.windows())
@@ -201,29 +179,27 @@ Status Emission::for_each_held(const OnState& on_state) {
 void Emission::read_row(const GroupState& state, bool first_only, std::vector<Value>& row) {
     row.clear();
     keys_.read(state.key, row);
-    if (first_only || !layout_.has_second || (state.words[layout_.sets_word] & second_has_rows) == 0) {
-        read_aggregates(layout_.aggregates, state.first(), row);
-        return;
-    }
+    if (first_only || !layout_.has_second || (state.words[layout_.sets_word] & second_has_rows) == 0)
+        return read_aggregates(layout_.aggregates, state.first(), row);
     merge_aggregates(layout_.aggregates, state.first(), state.second(layout_), merged_);
-    read_aggregates(layout_.aggregates, {merged_.words.data(), merged_.texts.data()}, row);
+    read_aggregates(layout_.aggregates, merged_.view(), row);
 }
 
 Status Emission::take(const OnRow& on_row, const OnGone& on_gone) {
-    RowWriter writer(expressions_.get(), on_row, on_gone);
+    writer_->begin(on_row, on_gone);
     for (const OwnedRow& copy : snapshots_)
-        TRY(writer.write(copy.key, copy.values));
+        TRY(writer_->write(copy.key, copy.values));
     TRY(for_each_due([&](const GroupState& state, bool with_first) -> Status {
         const std::uint64_t sets = layout_.has_second ? state.words[layout_.sets_word] : first_has_rows;
         if (with_first && (sets & first_has_rows) != 0) {
             read_row(state, true, row_);
-            TRY(writer.write(state.key, row_));
+            TRY(writer_->write(state.key, row_));
             if ((sets & second_has_rows) == 0) return {};
         }
         read_row(state, false, row_);
-        return writer.write(state.key, row_);
+        return writer_->write(state.key, row_);
     }));
-    TRY(writer.flush());
+    TRY(writer_->flush());
     forget_due();
     return {};
 }
@@ -240,16 +216,12 @@ void Emission::forget_due() {
 }
 
 void Emission::forget_held() {
-    std::vector<std::uint32_t> held;
-    groups_.collect_flagged(held_, row_held, held);
-    held_.clear();
-    for (const std::uint32_t index : held) {
-        if (epoch_of(groups_.table().words(index)) < due_epoch_) {
-            groups_.clear_flag(index, row_held);
-        } else {
-            held_.push_back(index);
-        }
-    }
+    held_ = groups_.flagged(held_, row_held);
+    std::erase_if(held_, [this](std::uint32_t index) {
+        const bool is_written = epoch_of(groups_.table().words(index)) < due_epoch_;
+        if (is_written) groups_.clear_flag(index, row_held);
+        return is_written;
+    });
     for (auto& [start_ms, window] : groups_.windows())
         window.has_evicted_rows = window.has_evicted_rows && window.last_epoch >= due_epoch_;
     snapshots_.clear();

@@ -16,6 +16,10 @@ constexpr std::size_t eviction_steps_per_call = 4096;
 constexpr std::size_t eviction_steps_per_group = 8;
 constexpr unsigned groups_a_turn = 128;  // some 50 us: each of them is a cache miss or two
 
+Error malformed_group() {
+    return {Errc::corrupt, "a group's state does not match the view's definition"};
+}
+
 }  // namespace
 
 GroupCache::GroupCache(Options options, StateReader& state, std::uint64_t& state_bytes)
@@ -51,11 +55,10 @@ Status GroupCache::load() {
     return {};
 }
 
-std::uint64_t GroupCache::bytes_of(std::uint32_t index) const {
-    const Group& group = table_.group(index);
-    std::uint64_t bytes = overhead_bytes + group.key_size + std::uint64_t{options_.words} * 8;
+std::uint64_t GroupCache::bytes_of(const GroupState& state) const {
+    std::uint64_t bytes = overhead_bytes + state.key.size() + std::uint64_t{options_.words} * 8;
     for (std::uint32_t t = 0; t < options_.texts; ++t)
-        bytes += group.texts[t].size();
+        bytes += state.texts[t].size();
     return bytes;
 }
 
@@ -64,13 +67,13 @@ std::uint64_t GroupCache::bytes_of(std::uint32_t index) const {
 Result<std::uint32_t> GroupCache::load_or_create(std::uint64_t hash, std::string_view key, Window& window) {
     std::optional<std::string> stored;
     if (window.groups > window.in_memory - window.uncounted)
-        stored = TRY(state_.get(options_.prefix + options_.group_letter + std::string(key)));
+        stored = TRY(state_.get(concat(options_.prefix, options_.group_letter, key)));
     const std::uint32_t index = table_.insert(hash, key, window);
     if (stored) {
         if (!table_.decode(*stored, index) ||
             (options_.is_sound && !options_.is_sound(table_.words(index), table_.group(index).texts.get()))) {
             release(index);
-            return Error{Errc::corrupt, "a group's state does not match the view's definition"};
+            return malformed_group();
         }
         if (options_.tells_loaded) loaded_.push_back(index);
     } else {
@@ -117,18 +120,19 @@ void GroupCache::mark_first_change(std::uint32_t index) {
     changed_windows_.push_back(window.start_ms);
 }
 
-void GroupCache::collect_flagged(const std::vector<std::uint32_t>& list, std::uint8_t flag,
-                                 std::vector<std::uint32_t>& out) const {
+std::vector<std::uint32_t> GroupCache::flagged(const std::vector<std::uint32_t>& list, std::uint8_t flag,
+                                               std::vector<std::uint32_t> found) const {
     os::Pauses looking(groups_a_turn * 8), sorting(4096);
     for (const std::uint32_t index : list) {
         looking.step();
-        if ((table_.group(index).flags & flag) != 0) out.push_back(index);
+        if ((table_.group(index).flags & flag) != 0) found.push_back(index);
     }
-    std::sort(out.begin(), out.end(), [&sorting](std::uint32_t a, std::uint32_t b) {
+    std::sort(found.begin(), found.end(), [&sorting](std::uint32_t a, std::uint32_t b) {
         sorting.step();
         return a < b;
     });
-    out.erase(std::unique(out.begin(), out.end()), out.end());
+    found.erase(std::unique(found.begin(), found.end()), found.end());
+    return found;
 }
 
 void GroupCache::release(std::uint32_t index) {
@@ -139,40 +143,28 @@ void GroupCache::release(std::uint32_t index) {
 
 // ---- Reading back, dropping and evicting
 
-Status GroupCache::for_each_stored(const Window& window,
-                                   const std::function<Status(std::string_view, const std::vector<std::uint64_t>&,
-                                                              const std::vector<std::string>&)>& on_group) {
+Status GroupCache::for_each_stored(const Window& window, const std::function<Status(const GroupState&)>& on_group) {
     if (!window.is_stored || window.groups <= window.in_memory) return {};
-    std::vector<std::uint64_t> words;
-    std::vector<std::string> texts;
+    std::vector<std::uint64_t> words(options_.words);
+    std::vector<std::string> texts(options_.texts);
     Status status;
     const std::size_t prefix_size = options_.prefix.size() + 1;
-    TRY(state_.scan(group_prefix(window.start_ms), [&](std::string_view key, std::string_view value) {
+    TRY(state_.scan(key_of(options_.group_letter, window.start_ms), [&](std::string_view key, std::string_view value) {
         key.remove_prefix(prefix_size);
         if (table_.find(hash_key(key), key) != no_group) return true;
-        if (!table_.decode(value, words, texts) ||
-            (options_.is_sound && !options_.is_sound(words.data(), texts.data()))) {
-            status = Error{Errc::corrupt, "a group's state does not match the view's definition"};
-            return false;
-        }
-        status = on_group(key, words, texts);
+        const bool is_sound = table_.decode(value, words.data(), texts.data()) &&
+                              (!options_.is_sound || options_.is_sound(words.data(), texts.data()));
+        status = is_sound ? on_group({key, words.data(), texts.data()}) : malformed_group();
         return status.has_value();
     }));
     return status;
 }
 
-Status GroupCache::for_each(
-    const Window& window,
-    const std::function<Status(std::string_view key, const std::uint64_t* words, std::uint64_t bytes)>& on_group) {
+Status GroupCache::for_each(const Window& window, const OnGroup& on_group) {
     for (std::uint32_t index = window.first; index != no_group; index = table_.group(index).next)
         TRY(on_group(table_.group(index).key(), table_.words(index), bytes_of(index)));
-    return for_each_stored(window, [&](std::string_view key, const std::vector<std::uint64_t>& words,
-                                       const std::vector<std::string>& texts) {
-        std::uint64_t bytes = overhead_bytes + key.size() + words.size() * 8;
-        for (const std::string& text : texts)
-            bytes += text.size();
-        return on_group(key, words.data(), bytes);
-    });
+    return for_each_stored(window,
+                           [&](const GroupState& state) { return on_group(state.key, state.words, bytes_of(state)); });
 }
 
 Result<bool> GroupCache::erase(Window& window,
@@ -183,7 +175,7 @@ Result<bool> GroupCache::erase(Window& window,
     std::uint64_t gone_bytes = 0;
     TRY(for_each(window, [&](std::string_view key, const std::uint64_t* words, std::uint64_t bytes) {
         if (!is_erased(key, words)) return Status();
-        gone.push_back({prefix + std::string(key)});
+        gone.push_back({concat(prefix, key)});
         gone_bytes += bytes;
         return Status();
     }));
@@ -274,12 +266,6 @@ void GroupCache::release_clean(std::uint32_t index) {
 
 // ---- Checkpoints
 
-Status GroupCache::collect(StateChanges& changes) {
-    TRY(collect_groups(changes));
-    TRY(collect_windows(changes));
-    return collect_dropped(changes);
-}
-
 void GroupCache::checkpoint_done() {
     for (const std::uint32_t index : in_flight_)
         clear_flag(index, in_flight);
@@ -292,8 +278,7 @@ void GroupCache::checkpoint_done() {
 
 Status GroupCache::spill(StateDrafts& drafts, std::vector<std::uint32_t>& moved) {
     constexpr std::uint64_t drafts_bytes = 8u << 20;  // at once
-    std::vector<std::uint32_t> order;
-    collect_flagged(checkpoint_dirty_, checkpoint_dirty, order);
+    const std::vector<std::uint32_t> order = flagged(checkpoint_dirty_, checkpoint_dirty);
     os::Pauses pauses(groups_a_turn);
     for (std::size_t begin = 0, end = 0; begin < order.size(); begin = end) {
         std::vector<StateChange> changes;
@@ -326,13 +311,11 @@ StateChange GroupCache::change_of(std::uint32_t index) const {
     return change;
 }
 
-Status GroupCache::collect_groups(StateChanges& changes) {
+Status GroupCache::collect(StateChanges& changes) {
     // What was collected before and never declared stored goes along again.
-    std::vector<std::uint32_t> order;
-    for (const std::uint32_t index : in_flight_) {
-        if ((table_.group(index).flags & in_flight) != 0) order.push_back(index);
-    }
-    collect_flagged(checkpoint_dirty_, checkpoint_dirty, order);
+    std::vector<std::uint32_t> order = in_flight_;
+    std::erase_if(order, [this](std::uint32_t index) { return (table_.group(index).flags & in_flight) == 0; });
+    order = flagged(checkpoint_dirty_, checkpoint_dirty, std::move(order));
     os::Pauses pauses(groups_a_turn);
     for (const std::uint32_t index : order) {
         pauses.step();
@@ -345,7 +328,8 @@ Status GroupCache::collect_groups(StateChanges& changes) {
     in_flight_ = std::move(order);
     checkpoint_dirty_.clear();
     dirty_bytes_ = 0;
-    return {};
+    TRY(collect_windows(changes));
+    return collect_dropped(changes);
 }
 
 // Looks at those alone whose groups changed: there may be a million windows.
@@ -371,7 +355,7 @@ Status GroupCache::collect_windows(StateChanges& changes) {
         writer.u64(window.groups);
         writer.u64(window.bytes);
         writer.u64(window.last_epoch);
-        TRY(changes.add({window_record_key(start), std::move(record)}));
+        TRY(changes.add({key_of(options_.window_letter, start), std::move(record)}));
         windows_in_flight_.push_back(start);
         window.is_stored = true;
     }
@@ -384,30 +368,16 @@ Status GroupCache::collect_dropped(StateChanges& changes) {
     dropped_in_flight_.clear();
     std::vector<std::int64_t> left;
     for (const std::int64_t start : dropped_) {
-        const bool is_closing = std::any_of(closing_.begin(), closing_.end(),
-                                            [&](const Windows::node_type& node) { return node.key() == start; });
-        if (is_closing) {  // its rows are still to be read
-            left.push_back(start);
+        if (std::ranges::any_of(closing_, [start](const Windows::node_type& node) { return node.key() == start; })) {
+            left.push_back(start);  // its rows are still to be read
             continue;
         }
-        TRY(changes.add({group_prefix(start), std::nullopt, true}));
-        TRY(changes.add({window_record_key(start), std::nullopt}));
+        TRY(changes.add({key_of(options_.group_letter, start), std::nullopt, true}));
+        TRY(changes.add({key_of(options_.window_letter, start), std::nullopt}));
         dropped_in_flight_.push_back(start);
     }
     dropped_ = std::move(left);
     return {};
-}
-
-std::string GroupCache::window_record_key(std::int64_t start_ms) const {
-    KeyWriter window;
-    window.begin(start_ms);
-    return options_.prefix + options_.window_letter + std::string(window.key());
-}
-
-std::string GroupCache::group_prefix(std::int64_t start_ms) const {
-    KeyWriter window;
-    window.begin(start_ms);
-    return options_.prefix + options_.group_letter + std::string(window.key());
 }
 
 }  // namespace weir::stream::detail

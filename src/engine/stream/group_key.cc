@@ -2,6 +2,8 @@
 
 #include "base/check.h"
 #include "stream/aggregation.h"
+#include "stream/detail/aggregate_value.h"
+#include "stream/detail/key_plan.h"
 #include "stream/row_key.h"
 
 #include <algorithm>
@@ -10,7 +12,6 @@ namespace weir::stream::detail {
 
 namespace {
 
-__extension__ typedef __int128 int128;
 using beu16 = WireInt<std::uint16_t, std::endian::big>;
 
 constexpr int residual_bias = 32768;  // an integer differs from the nearest double by at most 512
@@ -24,29 +25,17 @@ std::uint64_t load(std::string_view bytes) {
 }  // namespace
 
 void KeyWriter::add_value(const store::Value& value) {
-    switch (value.type) {
-        case store::ValueType::null:
-            add_null();
-            return;
-        case store::ValueType::integer:
-        case store::ValueType::real: {
-            const bool is_real = value.type == store::ValueType::real;
-            const double nearest = is_real ? value.real : static_cast<double>(value.integer);
-            const auto residual = is_real ? 0 : static_cast<int>(int128{value.integer} - static_cast<int128>(nearest));
-            tag(KeyTag::number, 12);
-            store(size_ - 11, ordered_bits(nearest));
-            const beu16 wire(static_cast<std::uint16_t>(residual + residual_bias));
-            std::memcpy(bytes_.data() + size_ - 3, &wire, sizeof wire);
-            bytes_[size_ - 1] = is_real ? 1 : 0;
-            return;
-        }
-        case store::ValueType::text:
-            add_escaped(KeyTag::text, value.text);
-            return;
-        case store::ValueType::blob:
-            add_escaped(KeyTag::blob, value.text);
-            return;
-    }
+    if (value.type == store::ValueType::null) return add_null();
+    if (value.type == store::ValueType::text) return add_escaped(KeyTag::text, value.text);
+    if (value.type == store::ValueType::blob) return add_escaped(KeyTag::blob, value.text);
+    const bool is_real = value.type == store::ValueType::real;
+    const double nearest = is_real ? value.real : static_cast<double>(value.integer);
+    const auto residual = is_real ? 0 : static_cast<int>(int128{value.integer} - static_cast<int128>(nearest));
+    tag(KeyTag::number, 12);
+    store(size_ - 11, ordered_bits(nearest));
+    const beu16 wire(static_cast<std::uint16_t>(residual + residual_bias));
+    std::memcpy(bytes_.data() + size_ - 3, &wire, sizeof wire);
+    bytes_[size_ - 1] = is_real ? 1 : 0;
 }
 
 void KeyWriter::add_escaped(KeyTag kind, std::string_view text) {
@@ -80,7 +69,30 @@ std::int64_t key_window_start(std::string_view key) {
     return static_cast<std::int64_t>(load(key) ^ (std::uint64_t{1} << 63));
 }
 
-bool decode_key(std::string_view key, std::vector<store::Value>& values, std::vector<std::string>& scratch) {
+void KeyPlan::read(std::string_view key, std::vector<store::Value>& row) {
+    CHECK(row_key_values(key, values_, texts_));
+    CHECK(values_.size() == parts_.size());
+    const std::int64_t start = key_window_start(key);
+    std::size_t next = 0;
+    for (const GroupTerm::Kind kind : kinds_) {
+        if (kind == GroupTerm::Kind::input)
+            row.push_back(values_[next++]);
+        else
+            row.push_back(store::Value::of(kind == GroupTerm::Kind::window_start ? start : windows_.end_ms(start)));
+    }
+}
+
+}  // namespace weir::stream::detail
+
+namespace weir::stream {
+
+std::optional<std::int64_t> row_window_start(std::string_view encoded_key) {
+    if (encoded_key.size() < detail::window_bytes) return std::nullopt;
+    return detail::key_window_start(encoded_key);
+}
+
+bool row_key_values(std::string_view key, std::vector<store::Value>& values, std::vector<std::string>& scratch) {
+    using namespace detail;
     values.clear();
     scratch.clear();
     if (key.size() < window_bytes) return false;
@@ -150,19 +162,6 @@ bool decode_key(std::string_view key, std::vector<store::Value>& values, std::ve
         }
     }
     return true;
-}
-
-}  // namespace weir::stream::detail
-
-namespace weir::stream {
-
-std::optional<std::int64_t> row_window_start(std::string_view encoded_key) {
-    if (encoded_key.size() < detail::window_bytes) return std::nullopt;
-    return detail::key_window_start(encoded_key);
-}
-
-bool row_key_values(std::string_view key, std::vector<store::Value>& values, std::vector<std::string>& scratch) {
-    return detail::decode_key(key, values, scratch);
 }
 
 void append_key_value(std::string& key, const store::Value& value) {

@@ -32,12 +32,8 @@ std::uint32_t GroupTable::insert(std::uint64_t hash, std::string_view key, Windo
     DCHECK(g.flags == 0);
     g.hash = hash;
     g.key_size = static_cast<std::uint32_t>(key.size());
-    if (key.size() <= Group::inline_bytes) {
-        std::memcpy(g.inline_key, key.data(), key.size());
-    } else {
-        g.long_key = std::make_unique<char[]>(key.size());
-        std::memcpy(g.long_key.get(), key.data(), key.size());
-    }
+    if (key.size() > Group::inline_bytes) g.long_key = std::make_unique<char[]>(key.size());
+    std::memcpy(key.size() > Group::inline_bytes ? g.long_key.get() : g.inline_key, key.data(), key.size());
     g.flags = in_use;
     if (texts_ > 0) g.texts = std::make_unique<std::string[]>(texts_);
     std::fill_n(this->words(index), words_, std::uint64_t{0});
@@ -157,32 +153,22 @@ void GroupTable::encode(std::uint32_t index, std::string& out) const {
         writer.bytes(group(index).texts[t]);
 }
 
-bool GroupTable::decode(std::string_view bytes, std::vector<std::uint64_t>& words,
-                        std::vector<std::string>& texts) const {
+bool GroupTable::decode(std::string_view bytes, std::uint64_t* words, std::string* texts) const {
     WireReader reader(bytes);
     if (reader.u8() != state_version) return false;
-    words.resize(words_);
-    for (std::uint64_t& word : words)
-        word = reader.u64();
-    texts.resize(texts_);
-    for (std::string& text : texts)
-        text.assign(reader.bytes());
+    for (std::uint32_t w = 0; w < words_; ++w)
+        words[w] = reader.u64();
+    for (std::uint32_t t = 0; t < texts_; ++t)
+        texts[t].assign(reader.bytes());
     return reader.ok() && reader.at_end();
 }
 
 bool GroupTable::decode(std::string_view bytes, std::uint32_t index) {
-    WireReader reader(bytes);
-    if (reader.u8() != state_version) return false;
-    std::uint64_t* words = this->words(index);
-    for (std::uint32_t w = 0; w < words_; ++w)
-        words[w] = reader.u64();
-    for (std::uint32_t t = 0; t < texts_; ++t) {
-        const std::string_view text = reader.bytes();
-        // The window has these bytes already: it is the same group as before.
-        bytes_ = bytes_ - group(index).texts[t].size() + text.size();
-        group(index).texts[t].assign(text);
-    }
-    return reader.ok() && reader.at_end();
+    // The window has the bytes of its texts already: it is the same group as before.
+    bytes_ -= bytes_of(index);
+    const bool is_whole = decode(bytes, words(index), group(index).texts.get());
+    bytes_ += bytes_of(index);
+    return is_whole;
 }
 
 void GroupTable::grow() {

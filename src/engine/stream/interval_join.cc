@@ -18,7 +18,6 @@
 #include "stream/detail/waiting_input.h"
 
 #include <algorithm>
-#include <numeric>
 #include <optional>
 #include <utility>
 
@@ -26,7 +25,6 @@ namespace weir::stream {
 
 namespace {
 
-using detail::column_value;
 using detail::moment_of;
 using detail::partition_of;
 using detail::saturating_add;
@@ -83,10 +81,7 @@ class TimelineJoin final : public EventOperator {
             TRY(find_first(side));
             side.keys = TRY(detail::compile_inputs(plan_.sides[s].schema, plan_.sides[s].keys, plan_.semantics));
         }
-        if (!plan_.condition_sql.empty()) {
-            condition_ = TRY(store::Expression::compile(plan_.joined, {"(" + plan_.condition_sql + "\n) IS TRUE"},
-                                                        store::Use::again, {}, plan_.semantics));
-        }
+        condition_ = TRY(detail::compile_condition(plan_.joined, plan_.condition_sql, plan_.semantics));
         const std::optional<std::string> stored = TRY(state.get(prefix_ + detail::view_meta_letter));
         return stored ? decode_meta(*stored) : Status();
     }
@@ -116,7 +111,7 @@ class TimelineJoin final : public EventOperator {
             late_before_ms = std::max(late_before_ms, saturating_add(saturating_add(side.first_ms, side.to_ms), 1));
             TRY(forget_first(side, INT64_MIN, on_joined));
         }
-        TRY(write_all(on_joined));
+        TRY(batch_.write_all(on_joined));
         return had;
     }
 
@@ -159,12 +154,11 @@ class TimelineJoin final : public EventOperator {
     // `row` of the batch is row i of `evaluated_`. Valid until the next call.
     std::string_view key_of(const JoinInput& input, std::uint32_t row, std::size_t i) {
         const IntervalJoinPlan::Side& side = plan_.sides[input.side];
-        const record::ColumnBatch& batch = *input.rows.columns;
         std::size_t expression = i * evaluated_.expressions;
         writer_.begin(0);
         for (const Input& key : side.keys) {
             const store::Value value =
-                key.column < 0 ? evaluated_.values[expression++] : column_value(side.schema, batch, key.column, row);
+                detail::value_of(key, side.schema, *input.rows.columns, row, evaluated_, expression);
             if (value.type == store::ValueType::null) return {};
             const store::Value plain = detail::one_of_equals(value);
             if (plain.type == store::ValueType::integer) {
@@ -254,33 +248,19 @@ class TimelineJoin final : public EventOperator {
 
     // The rows of the batch that pass the condition.
     Status write_pairs(const OnJoined& on_joined) {
-        rows_.resize(batch_.columns().rows);
-        std::iota(rows_.begin(), rows_.end(), 0);
-        if (condition_ != nullptr && !rows_.empty()) {
-            TRY(condition_->evaluate(batch_.columns(), rows_, passes_));
-            std::erase_if(rows_, [this](std::uint32_t row) { return passes_.values[row].integer == 0; });
+        std::vector<std::uint32_t>& rows = batch_.select_all();
+        if (condition_ != nullptr && !rows.empty()) {
+            TRY(condition_->evaluate(batch_.columns(), rows, passes_));
+            std::erase_if(rows, [this](std::uint32_t row) { return passes_.values[row].integer == 0; });
         }
-        for (std::size_t i = 0; plan_.is_left_join && i < rows_.size(); ++i) {
-            const Candidate& left = candidates_[rows_[i]];
+        for (std::size_t i = 0; plan_.is_left_join && i < rows.size(); ++i) {
+            const Candidate& left = candidates_[rows[i]];
             const std::string_view key = std::string_view(candidate_keys_).substr(left.key_at, left.key_size);
             TRY(list(sides_[left_side], left.moment, key, true));
         }
         candidates_.clear();
         candidate_keys_.clear();
-        return write_rows(on_joined);
-    }
-
-    Status write_all(const OnJoined& on_joined) {
-        rows_.resize(batch_.columns().rows);
-        std::iota(rows_.begin(), rows_.end(), 0);
-        return write_rows(on_joined);
-    }
-
-    Status write_rows(const OnJoined& on_joined) {
-        if (!rows_.empty())
-            TRY(on_joined({&batch_.columns(), rows_, std::span(batch_.left()).first(batch_.columns().rows)}));
-        batch_.clear();
-        return {};
+        return batch_.write_selected(on_joined);
     }
 
     // The first event, and some of those after it that wait for less than `least_ms`.
@@ -306,7 +286,7 @@ class TimelineJoin final : public EventOperator {
                 ++counts_.unmatched;
             }
             TRY(side.events->erase(key, moment));
-            if (batch_.is_full()) TRY(write_all(on_joined));
+            if (batch_.is_full()) TRY(batch_.write_all(on_joined));
             TRY(timelines_.step());
             begin = end;
         }
@@ -315,18 +295,17 @@ class TimelineJoin final : public EventOperator {
     }
 
     static Status find_first(JoinSide& side) {
-        const std::optional<Timeline::Item> first = TRY(side.order->at_or_after({}, first_moment));
-        side.first_ms = first ? first->moment.time_ms : INT64_MAX;
+        side.first_ms = TRY(side.order->first_time_ms());
         return {};
     }
 
     // What the join has too much of; empty: nothing.
     std::string excess() const {
-        if (waiting() > plan_.waiting_max) return std::to_string(plan_.waiting_max) + " waiting events";
+        if (waiting() > plan_.waiting_max) return concat(plan_.waiting_max, " waiting events");
         std::uint64_t bytes = 0;
         for (const JoinSide& side : sides_)
             bytes += side.events->bytes() + side.order->bytes();
-        return bytes > plan_.state_bytes_max ? std::to_string(plan_.state_bytes_max) + " bytes of state" : "";
+        return bytes > plan_.state_bytes_max ? concat(plan_.state_bytes_max, " bytes of state") : "";
     }
 
     std::string encode_meta() const {
@@ -361,7 +340,6 @@ class TimelineJoin final : public EventOperator {
     detail::JoinedBatch batch_;
     std::vector<Candidate> candidates_;    // of a LEFT JOIN: one for each row of the batch
     std::vector<Partner> partners_, due_;  // those of `due_` end in listed_
-    std::vector<std::uint32_t> rows_;
     std::string candidate_keys_, partner_bytes_, envelope_, event_, listed_;
     store::Evaluated evaluated_, passes_;
     detail::KeyWriter writer_;

@@ -14,38 +14,21 @@ constexpr std::uint64_t full_bytes_max = 1 << 20;  // less is free of a disk tha
 
 }  // namespace
 
-Error lmdb_error(int code, const char* doing) {
-    Error error;
-    error.detail = std::string("state store: ") + doing + ": " + mdb_strerror(code);
-    switch (code) {
-        case MDB_MAP_FULL:
-        case ENOSPC:
-        case EDQUOT:
-        case EFBIG:
-            error.code = Errc::disk_full;
-            break;
-        case MDB_CORRUPTED:
-        case MDB_PAGE_NOTFOUND:
-        case MDB_INVALID:
-        case MDB_VERSION_MISMATCH:
-            error.code = Errc::corrupt;
-            break;
-        default:
-            error.code = Errc::io;
-            break;
-    }
+Error lmdb_error(int code, std::string_view doing) {
+    Error error = make_error(Errc::io, "state store: ", doing, ": ", mdb_strerror(code));
+    if (code == MDB_MAP_FULL || code == ENOSPC || code == EDQUOT || code == EFBIG) error.code = Errc::disk_full;
+    if (code == MDB_CORRUPTED || code == MDB_PAGE_NOTFOUND || code == MDB_INVALID || code == MDB_VERSION_MISMATCH)
+        error.code = Errc::corrupt;
     if (code > 0) error.os_errno = code;  // LMDB's own codes are negative
     return error;
 }
 
 Result<LmdbEnvironmentPtr> LmdbEnvironment::open(const std::string& path, std::uint64_t map_bytes, unsigned flags) {
     const auto made = std::make_shared<LmdbEnvironment>();
-    if (const int code = mdb_env_create(&made->env_); code != MDB_SUCCESS) return lmdb_error(code, "create");
+    TRY(lmdb_status(mdb_env_create(&made->env_), "create"));
     (void)mdb_env_set_maxreaders(made->env_, readers_max);
-    if (const int code = mdb_env_set_mapsize(made->env_, map_bytes); code != MDB_SUCCESS)
-        return lmdb_error(code, "set the map's size");
-    const int code = mdb_env_open(made->env_, path.c_str(), flags, 0600);
-    if (code != MDB_SUCCESS) return lmdb_error(code, ("open " + path).c_str());
+    TRY(lmdb_status(mdb_env_set_mapsize(made->env_, map_bytes), "set the map's size"));
+    TRY(lmdb_status(mdb_env_open(made->env_, path.c_str(), flags, 0600), "open " + path));
     TRY(made->open_table((flags & MDB_NOSUBDIR) != 0 ? path : path + "/data.mdb"));
     return LmdbEnvironmentPtr(made);
 }
@@ -58,41 +41,39 @@ LmdbEnvironment::~LmdbEnvironment() {
 // `path`: the file that was mapped.
 Status LmdbEnvironment::open_table(const std::string& path) {
     MDB_stat stat{};
-    if (const int code = mdb_env_stat(env_, &stat); code != MDB_SUCCESS) return lmdb_error(code, "look");
+    TRY(lmdb_status(mdb_env_stat(env_, &stat), "look"));
     page_bytes_ = stat.ms_psize;
     mapped_.emplace(path, mapped_bytes_max);
     MDB_txn* txn = nullptr;
-    if (const int code = mdb_txn_begin(env_, nullptr, 0, &txn); code != MDB_SUCCESS) return lmdb_error(code, "begin");
+    TRY(lmdb_status(mdb_txn_begin(env_, nullptr, 0, &txn), "begin"));
     if (const int code = mdb_dbi_open(txn, nullptr, 0, &table_); code != MDB_SUCCESS) {
         mdb_txn_abort(txn);
         return lmdb_error(code, "open the table");
     }
-    const int code = mdb_txn_commit(txn);  // it changes nothing, so nothing is written
-    return code == MDB_SUCCESS ? Status() : Status(lmdb_error(code, "open the table"));
+    return lmdb_status(mdb_txn_commit(txn), "open the table");  // it changes nothing, so nothing is written
 }
 
 Result<MDB_envinfo> LmdbEnvironment::look() const {
     MDB_envinfo found{};
-    if (const int code = mdb_env_info(env_, &found); code != MDB_SUCCESS) return lmdb_error(code, "look");
+    TRY(lmdb_status(mdb_env_info(env_, &found), "look"));
     return found;
 }
 
-Result<std::optional<LmdbReading>> LmdbReading::begin(LmdbEnvironmentPtr environment) {
-    LmdbReading reading(std::move(environment));
-    const int code = mdb_txn_begin(reading.environment_->env(), nullptr, MDB_RDONLY, &reading.txn_);
-    if (code == MDB_PANIC) return std::optional<LmdbReading>();
-    if (code != MDB_SUCCESS) return lmdb_error(code, "begin reading");
-    return std::optional<LmdbReading>(std::move(reading));
-}
-
-Result<LmdbWriting> LmdbWriting::begin(LmdbEnvironmentPtr environment) {
+Result<std::optional<LmdbTransaction>> LmdbTransaction::to_read(LmdbEnvironmentPtr environment) {
     MDB_txn* txn = nullptr;
-    const int code = mdb_txn_begin(environment->env(), nullptr, 0, &txn);
-    if (code != MDB_SUCCESS) return lmdb_error(code, "begin");
-    return LmdbWriting(std::move(environment), txn);
+    const int code = mdb_txn_begin(environment->env(), nullptr, MDB_RDONLY, &txn);
+    if (code == MDB_PANIC) return std::optional<LmdbTransaction>();
+    TRY(lmdb_status(code, "begin reading"));
+    return std::optional(LmdbTransaction(std::move(environment), txn));
 }
 
-Status LmdbWriting::commit(const std::string& dir) {
+Result<LmdbTransaction> LmdbTransaction::to_write(LmdbEnvironmentPtr environment) {
+    MDB_txn* txn = nullptr;
+    TRY(lmdb_status(mdb_txn_begin(environment->env(), nullptr, 0, &txn), "begin"));
+    return LmdbTransaction(std::move(environment), txn);
+}
+
+Status LmdbTransaction::commit(const std::string& dir) {
     int code = mdb_txn_commit(txn_.release());
     if (code == MDB_SUCCESS) return {};
     std::error_code failed;

@@ -36,10 +36,10 @@ namespace weir::stream {
 namespace {
 
 using detail::lmdb_error;
+using detail::lmdb_status;
 using detail::LmdbEnvironment;
 using detail::LmdbEnvironmentPtr;
-using Reading = detail::LmdbReading;
-using Writing = detail::LmdbWriting;
+using Transaction = detail::LmdbTransaction;
 
 constexpr std::size_t plain_key_bytes_max = 480;
 constexpr std::uint64_t scratch_commit_bytes = 8 << 20;  // without a sync a commit costs little
@@ -101,9 +101,7 @@ constexpr std::string_view orders_prefix = "\xffo";
 constexpr std::string_view orders_end = "\xffz";
 
 std::string orders_key(std::uint32_t number) {
-    std::string key(orders_prefix);
-    key.append(bytes_of(beu32(number)));
-    return key;
+    return concat(orders_prefix, bytes_of(beu32(number)));
 }
 
 // What a change says, without owning it.
@@ -127,7 +125,7 @@ class LmdbStore final : public StateStore {
     Status open(const std::string& dir, std::uint64_t map_bytes) {
         std::error_code made;
         std::filesystem::create_directories(dir, made);
-        if (made) return Error{Errc::io, "state store: make " + dir + ": " + made.message(), made.value()};
+        if (made) return Error{Errc::io, concat("state store: make ", dir, ": ", made.message()), made.value()};
         dir_ = dir;
         map_bytes_ = map_bytes;
         // An emulator or `ulimit -v` may refuse so many addresses. A smaller map grows when it is full.
@@ -156,7 +154,7 @@ class LmdbStore final : public StateStore {
 
     Result<std::optional<std::string>> get(std::string_view key) override {
         if (key.empty()) return std::optional<std::string>();
-        const Reading reading = TRY(begin_reading());
+        const Transaction reading = TRY(begin_reading());
         const std::string raw = stored_key(key);
         MDB_val raw_key = val_of(raw);
         MDB_val raw_value{};
@@ -174,7 +172,7 @@ class LmdbStore final : public StateStore {
 
     Status scan(std::string_view prefix,
                 const std::function<bool(std::string_view key, std::string_view value)>& on_item) override {
-        const Reading reading = TRY(begin_reading());
+        const Transaction reading = TRY(begin_reading());
         if (prefix.empty() && !is_scratch_) TRY(check_keys(reading));
         return scan_in(reading, prefix, on_item);
     }
@@ -196,13 +194,14 @@ class LmdbStore final : public StateStore {
         std::filesystem::remove(copy, failed);
         if (std::filesystem::space(dir_, failed).available <
             std::filesystem::file_size(path, failed) + rewrite_spare_bytes)
-            return Error{Errc::disk_full, "state store: there is no room for a copy of " + path};
+            return make_error(Errc::disk_full, "state store: there is no room for a copy of ", path);
         if (Status copied = copy_items(copy); !copied) {
             std::filesystem::remove(copy, failed);
             return copied;
         }
         std::filesystem::rename(copy, path, failed);
-        if (failed) return Error{Errc::io, "state store: replace " + path + ": " + failed.message(), failed.value()};
+        if (failed)
+            return Error{Errc::io, concat("state store: replace ", path, ": ", failed.message()), failed.value()};
         TRY(open_again(map_bytes_));
         return os::make_real_disk()->sync_dir(dir_);
     }
@@ -211,20 +210,19 @@ class LmdbStore final : public StateStore {
     Status copy_items(const std::string& path) const {
         const LmdbEnvironmentPtr copy =
             TRY(LmdbEnvironment::open(path, map_bytes_, MDB_NOTLS | MDB_NOSUBDIR | MDB_NOLOCK));
-        std::optional<Writing> part = TRY(Writing::begin(copy));
+        std::optional<Transaction> part = TRY(Transaction::to_write(copy));
         std::uint64_t bytes = 0;
         const auto add = [&](std::string_view key, std::string_view value) -> Status {
             MDB_val raw_key = val_of(key), raw_value = val_of(value);
-            const int code = mdb_put(part->txn(), copy->table(), &raw_key, &raw_value, MDB_APPEND);
-            if (code != MDB_SUCCESS) return lmdb_error(code, "copy");
+            TRY(lmdb_status(mdb_put(part->txn(), copy->table(), &raw_key, &raw_value, MDB_APPEND), "copy"));
             bytes += 2 * (key.size() + value.size());
             if (bytes < commit_bytes_) return {};
             bytes = 0;
             TRY(part->commit(dir_));
-            part.emplace(TRY(Writing::begin(copy)));
+            part.emplace(TRY(Transaction::to_write(copy)));
             return {};
         };
-        const Reading reading = TRY(begin_reading());
+        const Transaction reading = TRY(begin_reading());
         TRY(check_keys(reading));  // the copy would hide the damage
         Status added;
         TRY(walk(reading, "", [&](MDB_cursor*, std::string_view key, std::string_view value) {
@@ -242,7 +240,7 @@ class LmdbStore final : public StateStore {
             if (done || is_scratch_) return done;
             const bool is_map_full = done.error().code == Errc::disk_full && done.error().os_errno == 0;
             if (!is_map_full) {
-                if (!TRY(Reading::begin(environment_.get()))) TRY(open_again(map_bytes_));
+                if (!TRY(Transaction::to_read(environment_.get()))) TRY(open_again(map_bytes_));
                 return done;
             }
             TRY(open_again(2 * TRY(environment_.get()->look()).me_mapsize));
@@ -289,15 +287,15 @@ class LmdbStore final : public StateStore {
         return opened;
     }
 
-    Result<Reading> begin_reading() const {
+    Result<Transaction> begin_reading() const {
         for (;;) {
             LmdbEnvironmentPtr environment = environment_.get();
             if (environment && environment->env() == nullptr)
                 return Error{Errc::io, "state store: it could not be opened again"};
             if (environment) {
-                auto reading = TRY(Reading::begin(std::move(environment)));
+                auto reading = TRY(Transaction::to_read(std::move(environment)));
                 if (reading) return std::move(*reading);
-                if (is_scratch_) return Error{Errc::io, "state store: a write to " + dir_ + " failed"};
+                if (is_scratch_) return make_error(Errc::io, "state store: a write to ", dir_, " failed");
             }
             os::Progress never;  // the thread that commits opens it again
             (void)never.wait_for(1, std::chrono::milliseconds(1));
@@ -314,18 +312,16 @@ class LmdbStore final : public StateStore {
         const std::uint64_t needed = std::uint64_t{TRY(environment->look()).me_last_pgno} + 1;
         if (failed || pages >= needed) return {};
         if (detail::lmdb_free_pages_from(pages, path, page_bytes) == needed - pages) return {};
-        return Error{Errc::corrupt, path + " has " + std::to_string(bytes) + " bytes of " +
-                                        std::to_string(needed * page_bytes) +
-                                        ": it was cut short. Restore the data directory from a backup"};
+        return make_error(Errc::corrupt, path, " has ", bytes, " bytes of ", needed * page_bytes,
+                          ": it was cut short. Restore the data directory from a backup");
     }
 
     // Stored items whose key, as it is stored, begins as `prefix` does; stop by returning false. on_item may delete the
     // item that its cursor is at.
-    template <class Transaction, class OnItem>
+    template <class OnItem>
     static Status walk(const Transaction& in, std::string_view prefix, OnItem&& on_item) {
         MDB_cursor* cursor = nullptr;
-        if (const int code = mdb_cursor_open(in.txn(), in.environment().table(), &cursor); code != MDB_SUCCESS)
-            return lmdb_error(code, "open a cursor");
+        TRY(lmdb_status(mdb_cursor_open(in.txn(), in.environment().table(), &cursor), "open a cursor"));
         const std::string_view begin = prefix.substr(0, plain_key_bytes_max);
         MDB_val key = val_of(begin);
         MDB_val value;
@@ -341,15 +337,14 @@ class LmdbStore final : public StateStore {
             code = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
         }
         mdb_cursor_close(cursor);
-        return code == MDB_SUCCESS || code == MDB_NOTFOUND ? Status() : Status(lmdb_error(code, "scan"));
+        return code == MDB_NOTFOUND ? Status() : lmdb_status(code, "scan");
     }
 
     // A page has no checksum. Where its head is damaged, keys are missing, or those of another page are seen in their
     // place, and the values that are left are whole.
-    static Status check_keys(const Reading& reading) {
+    static Status check_keys(const Transaction& reading) {
         MDB_stat stat{};
-        if (const int code = mdb_stat(reading.txn(), reading.environment().table(), &stat); code != MDB_SUCCESS)
-            return lmdb_error(code, "look");
+        TRY(lmdb_status(mdb_stat(reading.txn(), reading.environment().table(), &stat), "look"));
         std::string_view last;  // where LMDB has it, as long as the transaction reads
         std::uint64_t keys = 0;
         bool is_in_order = true;
@@ -360,13 +355,11 @@ class LmdbStore final : public StateStore {
             return is_in_order;
         }));
         if (is_in_order && keys == stat.ms_entries) return {};
-        return Error{Errc::corrupt, "state store: a page is damaged: " +
-                                        (is_in_order ? std::to_string(keys) + " values are found, and there were " +
-                                                           std::to_string(stat.ms_entries)
-                                                     : std::string("its keys are out of order"))};
+        return make_error(Errc::corrupt, "state store: a page is damaged: ",
+                          is_in_order ? concat(keys, " values are found, and there were ", stat.ms_entries)
+                                      : std::string("its keys are out of order"));
     }
 
-    template <class Transaction>
     static Status scan_in(const Transaction& in, std::string_view prefix,
                           const std::function<bool(std::string_view, std::string_view)>& on_item) {
         Status status;
@@ -385,7 +378,7 @@ class LmdbStore final : public StateStore {
     // A write transaction, and about how much memory its pages take.
     class Spending {
       public:
-        Spending(const LmdbStore& store, Writing&& writing) : store_(store), writing_(std::move(writing)) {}
+        Spending(const LmdbStore& store, Transaction&& writing) : store_(store), writing_(std::move(writing)) {}
 
         std::uint64_t spent() const { return spent_; }
         bool has_room(std::size_t value_bytes, std::uint64_t bytes_max) const {
@@ -407,7 +400,7 @@ class LmdbStore final : public StateStore {
             MDB_val raw_key = val_of(raw);
             MDB_val place{item_bytes(key, value), nullptr};  // written where it stays: a group's texts may be 15 MiB
             const int code = mdb_put(writing_.txn(), writing_.environment().table(), &raw_key, &place, MDB_RESERVE);
-            if (code != MDB_SUCCESS) return lmdb_error(code, "put");
+            TRY(lmdb_status(code, "put"));
             write_item(key, value, static_cast<char*>(place.mv_data));
             writing_.environment().was_read(2 * os::MappedFile::random_read_bytes);  // the page, and a free one's place
             spent_ += page_bytes() + place.mv_size;  // a long key is there, too: count(DISTINCT) of long texts
@@ -455,10 +448,10 @@ class LmdbStore final : public StateStore {
 
         const LmdbStore& store_;
         std::uint64_t spent_ = 0;
-        Writing writing_;
+        Transaction writing_;
     };
 
-    Result<Writing> begin() const { return Writing::begin(environment_.get()); }
+    Result<Transaction> begin() const { return Transaction::to_write(environment_.get()); }
 
     // Prefixes, then the others in key order: neighbours share pages, which then are touched once.
     static std::vector<const StateChange*> in_order(const std::vector<StateChange>& changes) {
@@ -479,7 +472,7 @@ class LmdbStore final : public StateStore {
         std::uint64_t bytes = 0;
         for (const StateChange* change : changes) {
             if (change->is_prefix) {
-                const Reading reading = TRY(begin_reading());
+                const Transaction reading = TRY(begin_reading());
                 TRY(walk(reading, change->key, [&](MDB_cursor*, std::string_view key, std::string_view value) {
                     bytes += key.size() + value.size();
                     return bytes <= commit_bytes_;

@@ -1,26 +1,36 @@
 // State, by its letter after the prefix:
 //
-//   w   -                  (time, partition and offset)  a waiting event (detail/joined_batch.h), then the plan's
-//   values f   call u16, its key  a frame (detail/frames.h) x   -                  (time, a running number)      the
-//   key of a RANGE frame that may be empty after that time m                      counts u64 x 3 | running number u64 |
-//   late-before and watermarks (detail/view_meta.h)
+//   w   -                  (time, partition and offset)  a waiting event (detail/joined_batch.h), and the plan's values
+//   f   call u16, its key  a Frame
+//   x   -                  (time, a running number)      the key of a RANGE frame that may be empty after that time
+//   m                      counts u64 x 3 | running number u64 | late-before and watermarks (detail/view_meta.h)
 #include "stream/over.h"
 
 #include "base/number_text.h"
+#include "base/result.h"
+#include "base/wire.h"
 #include "record/json.h"
 #include "record/json_string.h"
+#include "store/exact_sum.h"
+#include "store/value.h"
+#include "stream/detail/aggregate.h"
+#include "stream/detail/aggregate_value.h"
 #include "stream/detail/distinct.h"
-#include "stream/detail/frames.h"
 #include "stream/detail/joined_batch.h"
+#include "stream/detail/time.h"
 #include "stream/detail/timelines.h"
 #include "stream/detail/view_meta.h"
 #include "stream/detail/waiting_input.h"
+#include "stream/row_key.h"
+#include "stream/timeline.h"
 
 #include <algorithm>
 #include <bit>
 #include <cmath>
-#include <numeric>
+#include <cstdint>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
 
 namespace weir::stream {
@@ -28,6 +38,158 @@ namespace {
 
 using store::Value;
 using store::ValueType;
+
+// type u8 | i64, or length u32 and bytes. Text that is read points into the reader's bytes.
+void write_frame_value(WireWriter& out, const Value& value) {
+    std::uint64_t tag = 0, number = 0;
+    if (value.type != ValueType::null) detail::hold_value(value, tag, number);
+    out.u8(static_cast<std::uint8_t>(tag));
+    if (value.type == ValueType::text || value.type == ValueType::blob)
+        out.bytes(value.text);
+    else if (tag != 0)
+        out.u64(number);
+}
+
+Value read_frame_value(WireReader& in) {
+    const std::uint8_t tag = in.u8();
+    if (tag == 0 || tag > detail::held_tag_max) return {};
+    const auto type = static_cast<ValueType>(tag - 1);
+    const bool is_text = type == ValueType::text || type == ValueType::blob;
+    return is_text ? detail::held_value(tag, 0, in.bytes()) : detail::held_value(tag, in.u64(), {});
+}
+
+Value value_of_item(const Timeline::Item& item) {
+    WireReader in(item.value);
+    return read_frame_value(in);
+}
+
+// The frames of calls with OVER, one for each call and key. A frame is a key of a timeline:
+//
+//   first_moment          rows u64 | last time i64 | of count, sum and avg: values i64 | reals i64 | whole sum 2 x u64
+//                         | exact sum of the reals
+//   (time, row's number)  a value that the frame still needs
+//
+// A sum needs its values only to subtract them when they leave. min and max keep only values that no later one beats,
+// so the first is the result. Each event therefore costs a few seeks, however large the frame is.
+class Frame {
+  public:
+    // All three outlive it. Errors, here and below: corrupt, io.
+    Frame(Timeline& frames, const OverPlan::Call& call, std::string_view key)
+        : frames_(frames), call_(call), key_(key) {}
+
+    // False: it is new.
+    Result<bool> load() {
+        const std::optional<Timeline::Item> head = TRY(frames_.at_or_before(key_, first_moment));
+        if (!head) return false;
+        WireReader in(head->value);
+        rows_ = in.u64();
+        last_ms_ = in.i64();
+        if (is_sum()) {
+            values_ = in.i64();
+            reals_ = in.i64();
+            const store::uint128 low = in.u64();
+            whole_ = static_cast<store::int128>(store::uint128{in.u64()} << 64 | low);
+        }
+        if (in.ok() && (reals_ == 0 || real_.add_encoded(in.bytes()))) return true;
+        return Error{Errc::corrupt, "a frame in the state of OVER is malformed"};
+    }
+
+    // Times never fall.
+    Status add(std::int64_t time_ms, const Value& value) {
+        ++rows_;
+        last_ms_ = time_ms;
+        const bool slides = call_.preceding >= 0;
+        if (slides) TRY(drop_old_values());
+        bool is_kept = false;
+        if (call_.function == OverFunction::lag || call_.function == OverFunction::first_value) {
+            is_kept = slides || rows_ == 1;
+        } else if (value.type != ValueType::null) {
+            if (is_sum()) count(value, 1);
+            is_kept = (!is_sum() && TRY(drop_beaten_values(value))) || slides;
+        }
+        std::string bytes;
+        WireWriter out(bytes);
+        if (is_kept) {
+            write_frame_value(out, value);
+            TRY(frames_.put(key_, {time_ms, rows_}, bytes));
+            bytes.clear();
+        }
+        out.u64(rows_);
+        out.i64(last_ms_);
+        if (is_sum()) {
+            out.i64(values_);
+            out.i64(reals_);
+            out.u64(static_cast<std::uint64_t>(whole_));
+            out.u64(static_cast<std::uint64_t>(whole_ >> 64));
+        }
+        if (reals_ != 0) out.bytes(real_.encode());
+        TRY(frames_.put(key_, first_moment, bytes));
+        return {};
+    }
+
+    // Valid until the next call of the timeline. `fallback`: of lag.
+    Result<Value> result(const Value& fallback) {
+        if (call_.function == OverFunction::count) return Value::of(values_);
+        if (is_sum()) {
+            if (values_ == 0) return Value::null();
+            const bool is_mean = call_.function == OverFunction::avg;
+            if (!is_mean && reals_ == 0 && whole_ >= INT64_MIN && whole_ <= INT64_MAX)
+                return Value::of(static_cast<std::int64_t>(whole_));
+            const double real = real_.read(whole_, is_mean ? static_cast<std::uint64_t>(values_) : 1);
+            return std::isnan(real) ? Value::null() : Value::of(real);
+        }
+        if (call_.function == OverFunction::lag && rows_ <= static_cast<std::uint64_t>(call_.preceding))
+            return fallback;
+        const std::optional<Timeline::Item> item = TRY(first());
+        return item ? value_of_item(*item) : Value::null();
+    }
+
+    std::int64_t last_ms() const { return last_ms_; }
+
+  private:
+    bool is_sum() const { return call_.function >= OverFunction::count && call_.function <= OverFunction::avg; }
+    Result<std::optional<Timeline::Item>> first() { return frames_.at_or_after(key_, {INT64_MIN, 1}); }
+
+    void count(const Value& value, int times) {
+        values_ += times;
+        if (value.type == ValueType::integer) whole_ += store::int128{value.integer} * times;
+        if (value.type != ValueType::real) return;
+        reals_ += times;
+        real_.add(value.real, times);
+    }
+
+    Status drop_old_values() {
+        while (const std::optional<Timeline::Item> item = TRY(first())) {
+            const Moment moment = item->moment;
+            if (call_.is_range ? moment.time_ms >= detail::saturating_subtract(last_ms_, call_.preceding)
+                               : rows_ - moment.tie <= static_cast<std::uint64_t>(call_.preceding))
+                break;
+            if (is_sum()) count(value_of_item(*item), -1);
+            TRY(frames_.erase(key_, moment));
+        }
+        return {};
+    }
+
+    // True: no value is left.
+    Result<bool> drop_beaten_values(const Value& value) {
+        // Ends: each turn erases one.
+        for (;;) {
+            const std::optional<Timeline::Item> last = TRY(frames_.at_or_before(key_, {INT64_MAX, UINT64_MAX}));
+            if (!last || last->moment == first_moment) return true;
+            const int order = detail::compare_values(value, value_of_item(*last));
+            if (call_.function == OverFunction::min ? order >= 0 : order <= 0) return false;
+            TRY(frames_.erase(key_, last->moment));
+        }
+    }
+
+    Timeline& frames_;
+    const OverPlan::Call& call_;
+    std::string_view key_;
+    std::uint64_t rows_ = 0;
+    std::int64_t last_ms_ = 0, values_ = 0, reals_ = 0;
+    store::int128 whole_ = 0;
+    store::ExactSum real_;
+};
 
 // Appends it as a cell of this column (detail/joined_batch.h).
 void write_result(WireWriter& out, const record::Column& column, const Value& value, std::string& token) {
@@ -90,13 +252,13 @@ class Over final : public EventOperator, private detail::WaitingInput {
             picked.closed_before_ms = detail::saturating_add(first_ms_, 1);
             TRY(release_first_time(on_joined));
         }
-        TRY(write_batch(on_joined));
+        TRY(batch_.write_all(on_joined));
         TRY(expire_frames(std::max(complete_before_ms, picked.closed_before_ms)));
         const std::string held = excess(*frames_, " keys and values");
         if (held.empty()) return had;
-        return Error{Errc::too_large, "the frames of OVER hold more than " + held +
-                                          "; DROP it, and CREATE it with fewer keys or with a frame such as RANGE 1h "
-                                          "PRECEDING, which forgets quiet keys"};
+        return make_error(Errc::too_large, "the frames of OVER hold more than ", held,
+                          "; DROP it, and CREATE it with fewer keys or with a frame such as RANGE 1h "
+                          "PRECEDING, which forgets quiet keys");
     }
 
     Status forget_events(std::size_t, const IsRemoved& is_removed) override {
@@ -114,7 +276,7 @@ class Over final : public EventOperator, private detail::WaitingInput {
             const std::size_t number = key.size() < 2 ? SIZE_MAX : static_cast<std::uint8_t>(key[1]);
             if (number >= plan_.calls.size()) return malformed();
             const std::string whole = row_key_from(0) + key.substr(2);  // the values point into it
-            if (!detail::decode_key(whole, values_, texts)) return malformed();
+            if (!row_key_values(whole, values_, texts)) return malformed();
             std::vector<Value> row(plan_.source.columns.size());
             for (std::size_t part = 0; part < values_.size(); ++part) {
                 const int column = plan_.values[plan_.calls[number].keys.at(part)].column;
@@ -150,7 +312,7 @@ class Over final : public EventOperator, private detail::WaitingInput {
     static Error malformed() { return {Errc::corrupt, "the state of OVER does not match its definition"}; }
 
     std::string excess(const Timeline& timeline, const char* items) const {
-        if (timeline.items() > items_max_) return std::to_string(items_max_) + items;
+        if (timeline.items() > items_max_) return concat(items_max_, items);
         return timeline.bytes() > limits::view_state_bytes_max ? "4 GiB" : "";
     }
 
@@ -167,11 +329,9 @@ class Over final : public EventOperator, private detail::WaitingInput {
         WireWriter out(item_);
         out.bytes(cells_);
         std::size_t expression = i * evaluated_.expressions;
-        for (const Input& value : plan_.values) {
-            detail::write_frame_value(
-                out, value.column < 0 ? evaluated_.values[expression++]
-                                      : detail::column_value(plan_.source, batch, value.column, picked.rows[at]));
-        }
+        for (const Input& value : plan_.values)
+            write_frame_value(out,
+                              detail::value_of(value, plan_.source, batch, picked.rows[at], evaluated_, expression));
         TRY(waiting_->put({}, detail::moment_of(picked.times_ms[at], input.rows.partition, offset), item_));
         first_ms_ = std::min(first_ms_, picked.times_ms[at]);
         return timelines_.step();
@@ -186,7 +346,7 @@ class Over final : public EventOperator, private detail::WaitingInput {
         event_ = in.bytes();
         values_.resize(plan_.values.size());
         for (Value& value : values_)
-            value = detail::read_frame_value(in);
+            value = read_frame_value(in);
         if (!in.ok() || !in.at_end()) return malformed();
         return std::optional(item->moment);
     }
@@ -197,13 +357,13 @@ class Over final : public EventOperator, private detail::WaitingInput {
     }
 
     // Of the event in values_.
-    Result<detail::Frame> frame_of(const OverPlan::Call& call, std::int64_t time_ms, bool adds) {
+    Result<Frame> frame_of(const OverPlan::Call& call, std::int64_t time_ms, bool adds) {
         key_.begin(0);
         key_.add_raw16(static_cast<std::uint16_t>(&call - plan_.calls.data()));
         for (const std::size_t key : call.keys)
             key_.add_value(detail::one_of_equals(values_[key]));
         const std::string_view key = key_.key().substr(detail::window_bytes);
-        detail::Frame frame(*frames_, call, key);
+        Frame frame(*frames_, call, key);
         if (!TRY(frame.load()) && call.is_range && call.preceding >= 0)
             TRY(expiries_->put({}, {detail::saturating_add(time_ms, call.preceding), ++expiry_number_}, key));
         if (adds) TRY(frame.add(time_ms, values_[call.argument]));
@@ -234,23 +394,15 @@ class Over final : public EventOperator, private detail::WaitingInput {
             out.bytes({});
             std::size_t column = plan_.source.columns.size();
             for (const OverPlan::Call& call : plan_.calls) {
-                detail::Frame frame = TRY(frame_of(call, time_ms, !has_peers || !call.is_range));
+                Frame frame = TRY(frame_of(call, time_ms, !has_peers || !call.is_range));
                 const Value result = TRY(frame.result(call.fallback == SIZE_MAX ? Value() : values_[call.fallback]));
                 write_result(out, plan_.joined.columns[column++], result, scratch_);
             }
             TRY(batch_.add(detail::partition_of(moment), time_ms, event_, cells_));
             TRY(waiting_->erase({}, moment));
-            if (batch_.is_full()) TRY(write_batch(on_joined));
+            if (batch_.is_full()) TRY(batch_.write_all(on_joined));
             TRY(timelines_.step());
         }
-        return {};
-    }
-
-    Status write_batch(const OnJoined& on_joined) {
-        rows_.resize(batch_.columns().rows);
-        std::iota(rows_.begin(), rows_.end(), 0);
-        if (!rows_.empty()) TRY(on_joined({&batch_.columns(), rows_, std::span(batch_.left()).first(rows_.size())}));
-        batch_.clear();
         return {};
     }
 
@@ -262,7 +414,7 @@ class Over final : public EventOperator, private detail::WaitingInput {
             TRY(expiries_->erase({}, due->moment));
             const std::size_t number = key.size() < 2 ? SIZE_MAX : static_cast<std::uint8_t>(key[1]);
             if (number >= plan_.calls.size()) return malformed();
-            detail::Frame frame(*frames_, plan_.calls[number], key);
+            Frame frame(*frames_, plan_.calls[number], key);
             TRY(frame.load());
             const std::int64_t until_ms = detail::saturating_add(frame.last_ms(), plan_.calls[number].preceding);
             if (until_ms < next_ms)
@@ -289,7 +441,6 @@ class Over final : public EventOperator, private detail::WaitingInput {
     std::string item_, cells_, scratch_;
     std::string_view event_;     // in item_
     std::vector<Value> values_;  // their text is in item_
-    std::vector<std::uint32_t> rows_;
     store::Evaluated evaluated_;
     detail::KeyWriter key_;
 };
@@ -298,11 +449,7 @@ class Over final : public EventOperator, private detail::WaitingInput {
 
 Result<std::unique_ptr<EventOperator>> open_over(OverPlan plan, const StateBudget& budget, StateReader& state,
                                                  std::string prefix) {
-    std::unique_ptr<store::Expression> where;
-    if (!plan.where_sql.empty()) {
-        where = TRY(store::Expression::compile(plan.source, {"(" + plan.where_sql + "\n) IS TRUE"}, store::Use::again,
-                                               {}, store::Semantics::fourth));
-    }
+    auto where = TRY(detail::compile_condition(plan.source, plan.where_sql, store::Semantics::fourth));
     auto over = std::make_unique<Over>(std::move(plan), std::move(where), budget, std::move(prefix));
     TRY(over->load(state));
     return std::unique_ptr<EventOperator>(std::move(over));

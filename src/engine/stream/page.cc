@@ -17,30 +17,19 @@ bool Page::is_sound() const {
     return values_at() + begin_of(count()) == bytes_.size();
 }
 
-std::uint32_t Page::lower_bound(Moment wanted, const std::optional<std::string>& wanted_name) const {
-    std::uint32_t low = 0, high = count();
+std::uint32_t Page::place_of(Moment wanted, const std::optional<std::string>& wanted_name) const {
+    const bool is_leaf = level() == 0;
+    std::uint32_t low = is_leaf ? 0 : 1, high = count();
     while (low < high) {
         const std::uint32_t middle = low + (high - low) / 2;
-        if (std::is_lt(compare(middle, wanted, wanted_name))) {
+        const std::strong_ordering order = compare(middle, wanted, wanted_name);
+        if (is_leaf ? std::is_lt(order) : std::is_lteq(order)) {
             low = middle + 1;
         } else {
             high = middle;
         }
     }
-    return low;
-}
-
-std::uint32_t Page::child_for(Moment wanted, const std::optional<std::string>& wanted_name) const {
-    std::uint32_t low = 1, high = count();
-    while (low < high) {
-        const std::uint32_t middle = low + (high - low) / 2;
-        if (std::is_lteq(compare(middle, wanted, wanted_name))) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low - 1;
+    return is_leaf ? low : low - 1;
 }
 
 void Page::insert(std::uint32_t index, Moment at, std::string_view bytes) {

@@ -52,7 +52,7 @@ std::optional<ColumnType> slot_type(const record::Schema& schema, const Aggregat
 }
 
 std::string slot_name(std::size_t slot, const char* part = "") {
-    return "_r" + std::to_string(slot) + part;
+    return concat("_r", slot, part);
 }
 
 }  // namespace
@@ -64,14 +64,11 @@ std::string row_term(const record::Schema& schema, const AggregationPlan& plan, 
         return is_aggregate && record::is_sliced(*type) ? "(+" + slot_name(slot) + ")" : slot_name(slot);
     }
     const bool is_sum = is_aggregate && plan.aggregates.at(slot - plan.keys.size()).kind == Aggregate::sum;
+    const std::string numbers = concat("CASE ", slot_name(slot, "t"), " WHEN 1 THEN ", slot_name(slot, "i"),
+                                       " WHEN 2 THEN ", slot_name(slot, "r"));
     // A number has a number's affinity, as a column has: `sum(bytes) > '1000'` compares numbers.
-    if (is_sum) {
-        return "CAST(CASE " + slot_name(slot, "t") + " WHEN 1 THEN " + slot_name(slot, "i") + " WHEN 2 THEN " +
-               slot_name(slot, "r") + " END AS weir_numeric)";
-    }
-    return "(CASE " + slot_name(slot, "t") + " WHEN 1 THEN " + slot_name(slot, "i") + " WHEN 2 THEN " +
-           slot_name(slot, "r") + " WHEN 3 THEN " + slot_name(slot, "s") + " WHEN 4 THEN " + slot_name(slot, "b") +
-           " END)";
+    if (is_sum) return concat("CAST(", numbers, " END AS weir_numeric)");
+    return concat("(", numbers, " WHEN 3 THEN ", slot_name(slot, "s"), " WHEN 4 THEN ", slot_name(slot, "b"), " END)");
 }
 
 Status check_row_expression(const record::Schema& schema, const AggregationPlan& plan, const std::string& sql) {
@@ -86,24 +83,17 @@ using store::ValueType;
 
 namespace {
 
-void add_null(record::ColumnData& column, ColumnType type) {
-    column.present.push_back(0);
-    if (record::is_sliced(type)) {
-        column.slice.emplace_back();
-    } else {
-        column.number.push_back(0);
-    }
-}
+constexpr std::size_t judged_rows_max = 256;  // judged together
+constexpr std::size_t judged_bytes_max = 4u << 20;
 
 }  // namespace
 
 record::Schema row_schema(const record::Schema& schema, const AggregationPlan& plan) {
     record::Schema row;
     const auto add_column = [&](std::string name, ColumnType type) {
-        record::Column column;
+        record::Column& column = row.columns.emplace_back();
         column.name = std::move(name);
         column.type = type;
-        row.columns.push_back(std::move(column));
     };
     for (std::size_t slot = 0; slot < plan.keys.size() + plan.aggregates.size(); ++slot) {
         if (const std::optional<ColumnType> type = slot_type(schema, plan, slot)) {
@@ -119,10 +109,10 @@ record::Schema row_schema(const record::Schema& schema, const AggregationPlan& p
     return row;
 }
 
-Result<std::unique_ptr<RowExpressions>> RowExpressions::compile(const record::Schema& schema,
-                                                                const AggregationPlan& plan,
-                                                                store::ResultBounds bounds) {
-    std::unique_ptr<RowExpressions> made(new RowExpressions());
+Result<std::unique_ptr<RowWriter>> RowWriter::compile(const record::Schema& schema, const AggregationPlan& plan,
+                                                      store::ResultBounds bounds) {
+    auto made = std::make_unique<RowWriter>();
+    if (plan.having_sql.empty() && plan.computed_sql.empty()) return made;
     made->schema_ = row_schema(schema, plan);
     for (std::size_t slot = 0; slot < plan.keys.size() + plan.aggregates.size(); ++slot)
         made->slots_.push_back(slot_type(schema, plan, slot));
@@ -134,30 +124,23 @@ Result<std::unique_ptr<RowExpressions>> RowExpressions::compile(const record::Sc
     }
     made->expression_ =
         TRY(store::Expression::compile(made->schema_, expressions, store::Use::again, bounds, plan.semantics));
-    made->clear();
     return made;
 }
 
-void RowExpressions::add(const std::vector<Value>& row) {
+void RowWriter::add_to_batch(const std::vector<Value>& row) {
     CHECK(row.size() == slots_.size());
     std::size_t at = 0;
     const std::vector<bool>& used = expression_->columns_used();
     const auto add_value = [&](const Value& value, bool is_this) {
-        const bool is_used = used[at];
-        const ColumnType type = schema_.columns[at].type;
+        const bool is_present = is_this && used[at];
+        const bool is_sliced = record::is_sliced(schema_.columns[at].type);
         record::ColumnData& column = batch_.columns[at++];
-        if (!is_this || !is_used) {
-            add_null(column, type);
-            return;
-        }
-        column.present.push_back(1);
-        if (record::is_sliced(type)) {
-            column.slice.push_back(
-                {static_cast<std::uint32_t>(batch_.bytes.size()), static_cast<std::uint32_t>(value.text.size())});
-            batch_.bytes.append(value.text);
+        column.present.push_back(is_present ? 1 : 0);
+        if (is_sliced) {
+            column.slice.push_back(record::append_slice(batch_.bytes, is_present ? value.text : std::string_view()));
         } else {
-            column.number.push_back(value.type == ValueType::real ? std::bit_cast<std::int64_t>(value.real)
-                                                                  : value.integer);
+            const auto bits = value.type == ValueType::real ? std::bit_cast<std::int64_t>(value.real) : value.integer;
+            column.number.push_back(is_present ? bits : 0);
         }
     };
     for (std::size_t slot = 0; slot < slots_.size(); ++slot) {
@@ -174,24 +157,48 @@ void RowExpressions::add(const std::vector<Value>& row) {
     ++batch_.rows;
 }
 
-Status RowExpressions::evaluate(const OnResult& on_row) {
+void OwnedRow::own_texts() {
+    texts.reserve(values.size());  // nothing below moves
+    for (Value& value : values) {
+        if (value.type == ValueType::text || value.type == ValueType::blob) value.text = texts.emplace_back(value.text);
+    }
+}
+
+void RowWriter::begin(const OnRow& on_row, const OnGone& on_gone) {
+    on_row_ = &on_row;
+    on_gone_ = &on_gone;
+    clear();
+}
+
+void RowWriter::clear() {
+    pending_.clear();
+    pending_bytes_ = 0;
+    batch_.reset(schema_);
+}
+
+Status RowWriter::write(std::string_view key, const std::vector<Value>& row) {
+    if (expression_ == nullptr) return (*on_row_)(key, row);
+    add_to_batch(row);
+    OwnedRow& pending = pending_.emplace_back(OwnedRow{std::string(key), row, {}});
+    pending.own_texts();
+    pending_bytes_ += key.size();
+    for (const std::string& text : pending.texts)
+        pending_bytes_ += text.size();
+    if (batch_.rows < judged_rows_max && batch_.bytes.size() + pending_bytes_ < judged_bytes_max) return {};
+    return flush();
+}
+
+// Whether the table has a row that fails is not known: it is taken out all the same.
+Status RowWriter::flush() {
     std::vector<std::uint32_t> all(batch_.rows);
     std::iota(all.begin(), all.end(), 0);
-    for (std::size_t from = 0, step = all.size(); from < all.size();) {
-        const auto some = std::span(all).subspan(from, std::min(step, all.size() - from));
-        const Status evaluated = expression_->evaluate(batch_, some, evaluated_);
-        if (!evaluated && evaluated.error().code == Errc::overloaded) {
-            step = (some.size() + 1) / 2;
-            continue;
-        }
-        TRY(Status(evaluated));
-        for (std::size_t i = 0; i < some.size(); ++i) {
-            const auto values =
-                std::span(evaluated_.values).subspan(i * evaluated_.expressions, evaluated_.expressions);
-            TRY(on_row(from + i, !has_having_ || values[0].integer != 0, values.subspan(has_having_ ? 1 : 0)));
-        }
-        from += some.size();
-    }
+    TRY(evaluate_in_parts(expression_.get(), batch_, all, all.size(), evaluated_, [&](std::size_t at, std::size_t i) {
+        const auto values = std::span(evaluated_.values).subspan(i * evaluated_.expressions, evaluated_.expressions);
+        OwnedRow& row = pending_[at];
+        if (has_having_ && values[0].integer == 0) return (*on_gone_)(row.key);
+        row.values.insert(row.values.end(), values.begin() + (has_having_ ? 1 : 0), values.end());
+        return (*on_row_)(row.key, row.values);
+    }));
     clear();
     return {};
 }

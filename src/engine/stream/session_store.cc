@@ -11,10 +11,6 @@ namespace weir::stream::detail {
 
 namespace {
 
-Accumulators accumulators_of(const Session& session) {
-    return {session.accumulators.words.data(), session.accumulators.texts.data()};
-}
-
 Error malformed_session() {
     return {Errc::corrupt, "a session's state does not match the view's definition"};
 }
@@ -64,7 +60,7 @@ Status SessionStore::decode(std::int64_t start_ms, std::string_view stored, Sess
         word = reader.u64();
     for (std::string& text : session.accumulators.texts)
         text.assign(reader.bytes());
-    if (!reader.ok() || !reader.at_end() || !is_sound(layout_, accumulators_of(session))) return malformed_session();
+    if (!reader.ok() || !reader.at_end() || !is_sound(layout_, session.accumulators.view())) return malformed_session();
     return {};
 }
 
@@ -111,7 +107,7 @@ Status SessionStore::absorb(Session& other) {
     session_.start_ms = std::min(session_.start_ms, other.start_ms);
     session_.last_ms = std::max(session_.last_ms, other.last_ms);
     TRY(merge_sets(other));
-    merge_aggregates(layout_, accumulators_of(other), accumulators_of(session_), merged_);
+    merge_aggregates(layout_, other.accumulators.view(), session_.accumulators.view(), merged_);
     std::swap(session_.accumulators, merged_);
     return {};
 }
@@ -258,13 +254,8 @@ Status SessionStore::erase_kept(const IsErased& is_erased) {
 }
 
 Status SessionStore::find_first_ends() {
-    const auto first_of = [](Timeline* timeline) -> Result<std::int64_t> {
-        if (timeline == nullptr) return INT64_MAX;
-        const std::optional<Timeline::Item> item = TRY(timeline->at_or_after({}, first_moment));
-        return item ? item->moment.time_ms : INT64_MAX;
-    };
-    first_open_end_ms_ = TRY(first_of(closing_));
-    first_kept_end_ms_ = TRY(first_of(kept_));
+    first_open_end_ms_ = TRY(closing_->first_time_ms());
+    if (kept_ != nullptr) first_kept_end_ms_ = TRY(kept_->first_time_ms());
     return {};
 }
 

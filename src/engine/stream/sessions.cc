@@ -1,13 +1,21 @@
+// The operator of a view over SESSION(stream, gap).
+//
+// Events of a group that are at most the gap apart belong to one session, which runs from its first event to its last
+// plus the gap. An event is late if it is more than the lateness behind its partition's watermark. A session closes,
+// in fit(), when the least watermark is beyond its end plus the lateness: no event that is not late can reach it then.
+//
+// A row's identity is its start and its group. When a start moves or sessions merge, the old rows are gone.
+//
 // A batch is first summed by group in tumbling windows as long as the gap: the events of such a run surely share a
 // session. Then each run is merged into the sessions that it reaches.
-#include "stream/detail/sessions.h"
 
 #include "base/check.h"
 #include "base/wire.h"
+#include "stream/detail/aggregate.h"
+#include "stream/detail/compiled_plan.h"
 #include "stream/detail/distinct.h"
-#include "stream/detail/group_layout.h"
 #include "stream/detail/picked_rows.h"
-#include "stream/detail/row_writer.h"
+#include "stream/detail/row_expressions.h"
 #include "stream/detail/session_store.h"
 #include "stream/detail/view_meta.h"
 #include "stream/detail/watermarks.h"
@@ -27,12 +35,13 @@ constexpr std::uint32_t no_row = UINT32_MAX;
 
 class Sessions final : public Operator {
   public:
-    Sessions(const record::Schema& schema, AggregationPlan plan, CompiledPlan compiled, std::string prefix)
+    Sessions(AggregationPlan plan, CompiledPlan compiled, std::string prefix)
         : plan_(std::move(plan)),
           prefix_(std::move(prefix)),
           compiled_(std::move(compiled)),
-          distinct_(distinct_inputs(schema, compiled_.aggregates)),
-          picked_(plan_, std::move(compiled_.where), {compiled_.aggregates.has_positions, false}),
+          distinct_(distinct_inputs(compiled_.aggregates)),
+          picked_(plan_.windows, plan_.lateness_ms, std::move(compiled_.where),
+                  {compiled_.aggregates.has_positions, false}),
           watermarks_(plan_.partitions, plan_.delay_ms),
           timelines_({prefix_, plan_.cache_bytes, plan_.shared_cache}, plan_.drafts),
           store_(plan_, compiled_.aggregates, timelines_),
@@ -43,8 +52,7 @@ class Sessions final : public Operator {
         const std::optional<std::string> stored = TRY(state.get(prefix_ + view_meta_letter));
         if (!stored) return {};
         ViewMeta meta;
-        if (!decode_meta(*stored, shape(), false, meta, watermarks_))
-            return Error{Errc::corrupt, "the state of a view does not match the view's definition"};
+        TRY(decode_meta(*stored, shape(), false, meta, watermarks_));
         counts_ = meta.counts;
         store_.last_id = meta.groups_created;
         picked_.closed_before_ms = meta.closed_before_ms;
@@ -95,12 +103,14 @@ class Sessions final : public Operator {
     void release_rows() override {}
 
     Status take_dirty_rows(const OnRow& on_row, const OnGone& on_gone) override {
-        RowWriter writer(compiled_.of_rows.get(), on_row, on_gone);
+        RowWriter& writer = *compiled_.row_writer;
+        writer.begin(on_row, on_gone);
         std::vector<store::Value> row;
         TRY(store_.for_each_due([&](std::int64_t start_ms, std::string_view group, const Session* session) {
             const std::string key = row_key_from(start_ms).append(group);
             if (session == nullptr) return on_gone(key);
-            read_row(key, *session, row);
+            read_keys(key, store::Value::of(store_.end_of(session->last_ms)), row);
+            read_aggregates(compiled_.aggregates, session->accumulators.view(), row);
             return writer.write(key, row);
         }));
         TRY(writer.flush());
@@ -122,10 +132,7 @@ class Sessions final : public Operator {
     Status list_keys(const OnKey& on_key) override {
         std::vector<store::Value> row;
         return store_.erase_open([&](const std::string& key) -> Result<bool> {
-            row.clear();
-            compiled_.keys.read(key, row);
-            for (std::size_t i = 0; i < plan_.keys.size(); ++i)
-                if (plan_.keys[i].kind == GroupTerm::Kind::window_end) row[i] = {};  // the key does not have it
+            read_keys(key, store::Value::null(), row);
             TRY(on_key(key, row));
             return false;
         });
@@ -158,23 +165,14 @@ class Sessions final : public Operator {
     };
 
     std::string shape() const {
-        GroupLayout layout;
-        layout.aggregates = compiled_.aggregates;
+        const GroupLayout layout{compiled_.aggregates};
         return state_shape(plan_, layout, compiled_.keys.parts().size()).append(bytes_of(lei64(plan_.session_gap_ms)));
     }
 
     Status add_picked(const PartitionRows& rows) {
         if (compiled_.values != nullptr) TRY(picked_.evaluate(*compiled_.values, *rows.columns, evaluated_));
         find_runs(*rows.columns);
-        GroupedRows grouped;
-        grouped.batch = rows.columns;
-        grouped.rows = picked_.rows;
-        grouped.groups = row_groups_;
-        grouped.accumulators = accumulators_;
-        grouped.evaluated = compiled_.values != nullptr ? &evaluated_ : nullptr;
-        grouped.partition = static_cast<std::uint32_t>(rows.partition);
-        grouped.event_times_ms = picked_.times_ms;
-        grouped.offsets = picked_.offsets;
+        const GroupedRows grouped = picked_.grouped(rows, row_groups_, accumulators_, evaluated_);
         update_aggregates(compiled_.aggregates, grouped, table_);
         Status added;
         for (const Run& run : runs_) {
@@ -201,7 +199,7 @@ class Sessions final : public Operator {
                 to_ms = store_.end_of(from_ms);
             }
             writer_.begin(from_ms);
-            for (const KeyPart& part : compiled_.keys.parts())
+            for (const PlannedInput& part : compiled_.keys.parts())
                 write_part(writer_, part, batch, picked_.rows[i], &evaluated_, i);
             const std::uint64_t hash = hash_key(writer_.key());
             std::uint32_t group = table_.find(hash, writer_.key());
@@ -232,15 +230,12 @@ class Sessions final : public Operator {
         }
     }
 
-    void read_row(std::string_view key, const Session& session, std::vector<store::Value>& row) {
+    // `end`: of the session, which the key does not have.
+    void read_keys(std::string_view key, const store::Value& end, std::vector<store::Value>& row) {
         row.clear();
         compiled_.keys.read(key, row);
-        for (std::size_t i = 0; i < plan_.keys.size(); ++i) {
-            if (plan_.keys[i].kind == GroupTerm::Kind::window_end)
-                row[i] = store::Value::of(store_.end_of(session.last_ms));
-        }
-        read_aggregates(compiled_.aggregates, {session.accumulators.words.data(), session.accumulators.texts.data()},
-                        row);
+        for (std::size_t i = 0; i < plan_.keys.size(); ++i)
+            if (plan_.keys[i].kind == GroupTerm::Kind::window_end) row[i] = end;
     }
 
     // A session with this end was closed before its time, so events that might reach it are late. INT64_MIN: none was.
@@ -251,9 +246,9 @@ class Sessions final : public Operator {
 
     // What the view has too much of; empty: nothing.
     std::string excess() const {
-        if (open_groups() > plan_.groups_max) return std::to_string(plan_.groups_max) + " open sessions";
-        if (distinct_values() > plan_.distinct_max) return std::to_string(plan_.distinct_max) + " distinct values";
-        if (state_bytes() > plan_.state_bytes_max) return std::to_string(plan_.state_bytes_max) + " bytes of state";
+        if (open_groups() > plan_.groups_max) return concat(plan_.groups_max, " open sessions");
+        if (distinct_values() > plan_.distinct_max) return concat(plan_.distinct_max, " distinct values");
+        if (state_bytes() > plan_.state_bytes_max) return concat(plan_.state_bytes_max, " bytes of state");
         return {};
     }
 
@@ -282,11 +277,11 @@ class Sessions final : public Operator {
 
 }  // namespace
 
-Result<std::unique_ptr<Operator>> open_sessions(const record::Schema& schema, AggregationPlan plan,
-                                                CompiledPlan compiled, StateReader& state, std::string prefix) {
+Result<std::unique_ptr<Operator>> open_sessions(AggregationPlan plan, CompiledPlan compiled, StateReader& state,
+                                                std::string prefix) {
     if (plan.windows.size != 1 || plan.emit_every_ms > 0 || !plan.exact_sums)
         return Error{Errc::invalid_argument, "sessions need windows of 1 ms and exact sums, and cannot have EVERY"};
-    auto view = std::make_unique<Sessions>(schema, std::move(plan), std::move(compiled), std::move(prefix));
+    auto view = std::make_unique<Sessions>(std::move(plan), std::move(compiled), std::move(prefix));
     TRY(view->load(state));
     return std::unique_ptr<Operator>(std::move(view));
 }

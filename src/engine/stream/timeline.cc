@@ -90,12 +90,11 @@ Result<bool> Timeline::descend(std::string_view key, Moment moment) {
     name_.assign(1, root_letter).append(key);
     CachedPage* cached = TRY(pages_->find(name_));
     if (cached == nullptr) return false;
-    while (Page(cached->bytes).level() > 0) {
-        path_.push_back({cached, Page(cached->bytes).child_for(moment, item_name_)});
+    for (;;) {
+        path_.push_back({cached, Page(cached->bytes).place_of(moment, item_name_)});
+        if (Page(cached->bytes).level() == 0) return true;
         cached = TRY(child(path_.back()));
     }
-    path_.push_back({cached, Page(cached->bytes).lower_bound(moment, item_name_)});
-    return true;
 }
 
 Result<CachedPage*> Timeline::child(const Step& parent) {
@@ -155,6 +154,10 @@ Result<std::optional<Timeline::Item>> Timeline::at_or_before(std::string_view ke
 
 Result<std::optional<Timeline::Item>> Timeline::at_or_after(std::string_view key, Moment moment) {
     return TRY(seek(key, moment)) ? std::optional(current()) : std::nullopt;
+}
+
+Result<std::int64_t> Timeline::first_time_ms() {
+    return TRY(seek({}, first_moment)) ? current().moment.time_ms : INT64_MAX;
 }
 
 Status Timeline::for_each(std::string_view key, Moment from, const OnItem& on_item) {

@@ -62,6 +62,8 @@ class Timeline {
     // Cost of each: O(log items of the key). `is_strict`: only before.
     Result<std::optional<Item>> at_or_before(std::string_view key, Moment moment, bool is_strict = false);
     Result<std::optional<Item>> at_or_after(std::string_view key, Moment moment);
+    Result<std::int64_t> first_time_ms();  // of the empty key; INT64_MAX: it has no item
+
     // True: the item is new. Else its value was replaced.
     Result<bool> put(std::string_view key, Moment moment, std::string_view value);
     // True: there was one.

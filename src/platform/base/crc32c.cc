@@ -15,17 +15,17 @@ namespace {
 
 constexpr std::uint32_t polynomial = 0x82F63B78u;  // reflected
 
-#if defined(__SSE4_2__) || defined(__ARM_FEATURE_CRC32)
-
-// The instruction takes three cycles and starts one a cycle, so three blocks are summed side by side. Joining them
-// needs "the CRC register after block_bytes zero bytes", a linear map: four tables of 256 words.
-constexpr std::size_t block_bytes = 1024;
-
 constexpr std::uint32_t after_zero_bytes(std::uint32_t crc, std::size_t count) {
     for (std::size_t i = 0; i < count * 8; i++)
         crc = (crc >> 1) ^ ((crc & 1u) ? polynomial : 0u);
     return crc;
 }
+
+#if defined(__SSE4_2__) || defined(__ARM_FEATURE_CRC32)
+
+// The instruction takes three cycles and starts one a cycle, so three blocks are summed side by side. Joining them
+// needs "the CRC register after block_bytes zero bytes", a linear map: four tables of 256 words.
+constexpr std::size_t block_bytes = 1024;
 
 struct ShiftTables {
     std::array<std::array<std::uint32_t, 256>, 4> t{};
@@ -67,12 +67,8 @@ std::uint64_t after_byte(std::uint64_t crc, const char* p) {
 struct ByteTable {
     std::array<std::uint32_t, 256> t{};
     ByteTable() {
-        for (unsigned i = 0; i < 256; i++) {
-            std::uint32_t c = i;
-            for (int k = 0; k < 8; k++)
-                c = (c >> 1) ^ ((c & 1u) ? polynomial : 0u);
-            t[i] = c;
-        }
+        for (unsigned i = 0; i < 256; i++)
+            t[i] = after_zero_bytes(i, 1);
     }
 };
 

@@ -1,6 +1,8 @@
 // Identities. Each is its own type, so that mixing an offset with an index does not compile.
 #pragma once
 
+#include "base/concat.h"
+
 #include <compare>
 #include <cstdint>
 #include <functional>
@@ -28,9 +30,9 @@ struct ObjectId {
     LogIndex index;
     auto operator<=>(const ObjectId&) const = default;
     bool is_null() const { return index.value == 0; }
-    std::string text() const { return std::to_string(shard.value) + ":" + std::to_string(index.value); }
+    std::string text() const { return concat(shard.value, ":", index.value); }
     // "0_17": safe in file names and SQL identifiers.
-    std::string file_text() const { return std::to_string(shard.value) + "_" + std::to_string(index.value); }
+    std::string file_text() const { return concat(shard.value, "_", index.value); }
     std::uint64_t packed() const { return static_cast<std::uint64_t>(shard.value) << 48 | index.value; }
     static ObjectId from_packed(std::uint64_t p) {
         return {ShardId(static_cast<std::uint16_t>(p >> 48)), LogIndex(p & 0xffffffffffffull)};

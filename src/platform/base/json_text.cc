@@ -94,4 +94,31 @@ void append_flag(std::string& out, std::string_view name, bool flag) {
     out += flag ? "true" : "false";
 }
 
+void JsonMember::append_to(std::string& out) const {
+    if (kind_ == Kind::text) append_member(out, name_, text_);
+    if (kind_ == Kind::integer) append_member(out, name_, number_);
+    if (kind_ == Kind::flag) append_flag(out, name_, number_ != 0);
+    if (kind_ != Kind::raw) return;
+    append_name(out, name_);
+    out += text_;
+}
+
+void append_members(std::string& out, std::initializer_list<JsonMember> members) {
+    for (const JsonMember& member : members)
+        member.append_to(out);
+}
+
+void append_object(std::string& out, std::initializer_list<JsonMember> members) {
+    if (!out.empty() && !out.ends_with(':')) append_comma(out);
+    out += '{';
+    append_members(out, members);
+    out += '}';
+}
+
+std::string json_object(std::initializer_list<JsonMember> members) {
+    std::string out;
+    append_object(out, members);
+    return out;
+}
+
 }  // namespace weir

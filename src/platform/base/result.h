@@ -4,10 +4,13 @@
 // std::expected: g++ 12 has it only under C++23. Names follow std::expected, so that a later move is a replacement.
 #pragma once
 
+#include "base/concat.h"
+
 #include <cstdint>
+#include <memory>
 #include <string>
+#include <type_traits>
 #include <utility>
-#include <variant>
 
 namespace weir {
 
@@ -35,49 +38,7 @@ enum class Errc : std::uint8_t {
 };
 
 // Stable lower-case name of a code, as logs and problem answers show it ("not_found").
-constexpr const char* errc_name(Errc code) {
-    switch (code) {
-        case Errc::invalid_argument:
-            return "invalid_argument";
-        case Errc::not_found:
-            return "not_found";
-        case Errc::already_exists:
-            return "already_exists";
-        case Errc::conflict:
-            return "conflict";
-        case Errc::too_large:
-            return "too_large";
-        case Errc::overloaded:
-            return "overloaded";
-        case Errc::disk_full:
-            return "disk_full";
-        case Errc::not_leader:
-            return "not_leader";
-        case Errc::recovering:
-            return "recovering";
-        case Errc::building:
-            return "building";
-        case Errc::timed_out:
-            return "outcome_unknown";
-        case Errc::deadline:
-            return "deadline";
-        case Errc::unauthorised:
-            return "unauthorised";
-        case Errc::forbidden:
-            return "forbidden";
-        case Errc::unsupported:
-            return "unsupported";
-        case Errc::corrupt:
-            return "corrupt";
-        case Errc::io:
-            return "io_error";
-        case Errc::cancelled:
-            return "cancelled";
-        case Errc::shutting_down:
-            return "shutting_down";
-    }
-    return "unknown";
-}
+const char* errc_name(Errc code);
 
 struct [[nodiscard]] Error {
     Errc code = Errc::invalid_argument;
@@ -86,43 +47,101 @@ struct [[nodiscard]] Error {
     std::int64_t position = -1;  // byte offset in the text that was parsed (SQL), -1 where there is none
 };
 
+[[gnu::cold]] Error error_of_parts(Errc code, std::initializer_list<TextPart> parts);
+
+// make_error(Errc::too_large, "there are ", count, " views"): the detail is concat() of the parts.
+[[gnu::always_inline]] inline Error make_error(Errc code, const auto&... parts) {
+    return error_of_parts(code, {parts...});
+}
+
 template <class T>
-class [[nodiscard]] Result {
-  public:
-    Result(T value) : state_(std::in_place_index<0>, std::move(value)) {}      // NOLINT: reads as `return value;`
-    Result(Error error) : state_(std::in_place_index<1>, std::move(error)) {}  // NOLINT: reads as `return Error{...};`
+class Result;
 
-    bool has_value() const noexcept { return state_.index() == 0; }
-    explicit operator bool() const noexcept { return has_value(); }
-
-    // Precondition of value(): has_value(). Of error(): !has_value(). Broken: std::get throws, which ends the process.
-    T& value() & { return std::get<0>(state_); }
-    const T& value() const& { return std::get<0>(state_); }
-    T&& value() && { return std::get<0>(std::move(state_)); }
-    const Error& error() const& { return std::get<1>(state_); }
-    Error&& error() && { return std::get<1>(std::move(state_)); }
-
-  private:
-    std::variant<T, Error> state_;
-};
-
+// The Error is on the heap, and all that touches it is in result.cc: thousands of places pass one on, and each would
+// get its own copy of that code. What was moved from still has failed, with its code.
 template <>
 class [[nodiscard]] Result<void> {
   public:
     Result() = default;
-    Result(Error error) : error_(std::move(error)), ok_(false) {}  // NOLINT: reads as `return Error{...};`
-    bool has_value() const noexcept { return ok_; }
-    explicit operator bool() const noexcept { return ok_; }
+    [[gnu::cold]] Result(Error&& error);       // NOLINT: reads as `return Error{...};`
+    [[gnu::cold]] Result(const Error& error);  // NOLINT: likewise
+    Result(const Result& other) : error_(other ? nullptr : other.copy()) {}
+    Result(Result&& other) noexcept : error_(other ? nullptr : other.take()) {}
+    Result& operator=(Result other) noexcept {
+        std::swap(error_, other.error_);
+        return *this;
+    }
+    ~Result() {
+        if (error_ != nullptr) release(error_);
+    }
+
+    bool has_value() const noexcept { return error_ == nullptr; }
+    explicit operator bool() const noexcept { return has_value(); }
     void value() const noexcept {}
-    const Error& error() const& { return error_; }
-    Error&& error() && { return std::move(error_); }
+    const Error& error() const&;  // without a failure: an Error that says nothing
+    Error&& error() &&;
 
   private:
-    Error error_;
-    bool ok_ = true;
+    [[gnu::cold]] Error* copy() const;
+    [[gnu::cold]] Error* take() noexcept;
+    [[gnu::cold]] static void release(Error* error) noexcept;
+
+    Error* error_ = nullptr;
 };
 
 using Status = Result<void>;
+
+[[noreturn, gnu::cold]] void misread_result(const Status& status);
+
+template <class T>
+class [[nodiscard]] Result {
+  public:
+    Result(T value) : value_(std::move(value)) {}         // NOLINT: reads as `return value;`
+    Result(Error&& error) : status_(std::move(error)) {}  // NOLINT: reads as `return Error{...};`
+    Result(const Error& error) : status_(error) {}        // NOLINT: likewise
+    Result(const Result& other) requires std::is_copy_constructible_v<T> : status_(other.status_) {
+        if (status_) std::construct_at(&value_, other.value_);
+    }
+    Result(Result&& other) noexcept : status_(std::move(other.status_)) {
+        if (status_) std::construct_at(&value_, std::move(other.value_));
+    }
+    Result& operator=(Result other) noexcept {
+        std::destroy_at(this);
+        return *std::construct_at(this, std::move(other));
+    }
+    ~Result() {
+        if (status_) value_.~T();
+    }
+
+    bool has_value() const noexcept { return status_.has_value(); }
+    explicit operator bool() const noexcept { return has_value(); }
+
+    // Precondition of value(): has_value(). Of error(): !has_value(). Broken: the process ends.
+    T& value() & { return expect(true), value_; }
+    const T& value() const& { return expect(true), value_; }
+    T&& value() && { return expect(true), std::move(value_); }
+    const Error& error() const& { return expect(false), status_.error(); }
+    Error&& error() && { return expect(false), std::move(status_).error(); }
+
+  private:
+    void expect(bool a_value) const {
+        if (has_value() != a_value) misread_result(status_);
+    }
+
+    Status status_;
+    union {
+        T value_;
+    };
+};
+
+// `result`, but that the detail of its error begins with the parts: TRY(prefixed(read(path), path, ": ")).
+template <class T>
+Result<T> prefixed(Result<T> result, const auto&... parts) {
+    if (result) return result;
+    Error error = std::move(result).error();
+    error.detail = concat(parts..., error.detail);
+    return error;
+}
 
 }  // namespace weir
 

@@ -1,5 +1,7 @@
 #include "base/text.h"
 
+#include "base/concat.h"
+
 #include <algorithm>
 #include <array>
 #include <cmath>
@@ -131,7 +133,7 @@ std::string people_count(std::int64_t count) {
 }
 
 std::string people_count_of(std::int64_t count, std::string_view noun) {
-    return people_count(count) + " " + std::string(noun) + (count == 1 ? "" : "s");
+    return concat(people_count(count), " ", noun, count == 1 ? "" : "s");
 }
 
 std::string people_bytes(double bytes) {
@@ -141,14 +143,14 @@ std::string people_bytes(double bytes) {
         bytes /= 1024;
         ++unit;
     }
-    if (unit == 0) return std::to_string(static_cast<std::int64_t>(bytes)) + " B";
+    if (unit == 0) return concat(static_cast<std::int64_t>(bytes), " B");
     char text[48];
     std::snprintf(text, sizeof text, bytes < 99.95 ? "%.1f %s" : "%.0f %s", bytes, units[unit]);
     return text;
 }
 
 std::string people_duration_ms(double ms) {
-    if (ms < 0.9995) return std::to_string(std::lround(ms * 1000)) + " µs";
+    if (ms < 0.9995) return concat(std::lround(ms * 1000), " µs");
     if (ms < 999.5) return with_one_digit(ms, "ms");
     if (ms < 59'950) return with_one_digit(ms / 1000, "s");
     const auto seconds = static_cast<std::int64_t>(ms / 1000);

@@ -84,8 +84,7 @@ class UvConnection final : public Connection {
     std::size_t port() const override { return port_.index; }
     const os::SocketAddress& peer() const override { return peer_; }
     os::SocketAddress local() const override {
-        os::SocketAddress own;
-        own.size = sizeof own.bytes;
+        os::SocketAddress own{.size = sizeof(sockaddr_storage)};
         ::getsockname(socket(), reinterpret_cast<sockaddr*>(&own.bytes), &own.size);
         return own;
     }
@@ -260,7 +259,7 @@ void UvConnection::accept(std::size_t connections, std::size_t connections_max) 
     shared_.protocol.on_accept(*this);
     if (state_ == State::closed) return;
     if (connections > connections_max)
-        return refuse(Refusal::connections, "more than " + std::to_string(connections_max) + " connections");
+        return refuse(Refusal::connections, concat("more than ", connections_max, " connections"));
     uv_tcp_nodelay(&tcp_, 1);
     if (const unsigned ms = port_.options.unacknowledged_ms_max; ms > 0)
         ::setsockopt(socket(), IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof ms);
@@ -321,8 +320,7 @@ void UvConnection::on_header_bytes(std::string_view bytes) {
     if (!header) return refuse(Refusal::protocol, header.error().detail);
     if (header.value().size == 0) return;
     peer_ = header.value().client.value_or(peer_);
-    const std::string received = std::move(header_);
-    header_.clear();
+    const std::string received = std::exchange(header_, {});
     begin_stream(std::string_view(received).substr(header.value().size));
 }
 
@@ -566,8 +564,7 @@ void UvLoop::on_connection(Port& port) {
 
 void UvLoop::read_datagrams(const Port& port) {
     for (int i = 0; i < datagrams_a_turn; ++i) {
-        os::SocketAddress from;
-        from.size = sizeof from.bytes;
+        os::SocketAddress from{.size = sizeof(sockaddr_storage)};
         const ssize_t size = ::recvfrom(port.udp.descriptor(), shared_.buffer.data(), shared_.buffer.size(), 0,
                                         reinterpret_cast<sockaddr*>(&from.bytes), &from.size);
         if (size < 0) return;
@@ -578,9 +575,7 @@ void UvLoop::read_datagrams(const Port& port) {
 
 void UvLoop::run_tasks() {
     bell_.hear();
-    std::vector<std::function<void()>> tasks;
-    tasks_.drain(tasks);
-    for (const auto& task : tasks)
+    for (const auto& task : tasks_.drain())
         task();
 }
 

@@ -1,8 +1,9 @@
 #include "net/proxy_header.h"
 
+#include "base/number_text.h"
+
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstdint>
 #include <cstring>
 #include <netinet/in.h>
@@ -19,7 +20,7 @@ constexpr std::string_view binary_start = "\r\n\r\n\0\r\nQUIT\n"sv;
 constexpr std::size_t binary_head_bytes = 16;
 
 Error bad_header(const char* why) {
-    return Error{Errc::invalid_argument, std::string("the PROXY protocol header ") + why};
+    return make_error(Errc::invalid_argument, "the PROXY protocol header ", why);
 }
 
 Result<ProxyHeader> parse_text(std::string_view bytes) {
@@ -33,12 +34,11 @@ Result<ProxyHeader> parse_text(std::string_view bytes) {
         word = rest.substr(0, rest.find(' '));
         rest.remove_prefix(std::min(word.size() + 1, rest.size()));
     }
-    os::HostPort source{std::string(words[1])};
-    const char* const port_end = words[3].data() + words[3].size();
-    const auto port = std::from_chars(words[3].data(), port_end, source.port);
+    const auto port = number_from<std::uint16_t>(words[3]);
+    const os::HostPort source{std::string(words[1]), port.value_or(0)};
     os::SocketAddress client;
-    if ((words[0] != "TCP4" && words[0] != "TCP6") || port.ec != std::errc() || port.ptr != port_end ||
-        words[4].empty() || !rest.empty() || !os::is_host_text(source.host) || !os::parse_literal(source, client))
+    if ((words[0] != "TCP4" && words[0] != "TCP6") || !port || words[4].empty() || !rest.empty() ||
+        !os::is_host_text(source.host) || !os::parse_literal(source, client))
         return bad_header("is not PROXY TCP4 or TCP6 with two addresses and two ports");
     return ProxyHeader{end + 1, client};
 }

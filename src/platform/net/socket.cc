@@ -6,7 +6,6 @@
 #include <netinet/in.h>
 #include <string>
 #include <sys/socket.h>
-#include <unistd.h>
 
 namespace weir::net {
 namespace {
@@ -15,8 +14,8 @@ constexpr int udp_socket_bytes = 4 << 20;  // the kernel grants at most net.core
 constexpr int port_attempts_max = 20;
 
 Error cannot_listen(const os::HostPort& address, int type, int number) {
-    std::string why = std::string("cannot listen on ") + (type == SOCK_DGRAM ? "UDP " : "") + address.text() + ": " +
-                      std::strerror(number);
+    std::string why =
+        concat("cannot listen on ", type == SOCK_DGRAM ? "UDP " : "", address.text(), ": ", std::strerror(number));
     if (number == EADDRINUSE) why += "; stop the program that has this port, or choose another";
     if (number == EACCES) why += "; ports below 1024 need privileges, so choose another, such as 5514";
     return Error{Errc::io, why, number};
@@ -27,7 +26,7 @@ Result<Socket> bound_socket(os::HostPort& address, int type) {
     os::SocketAddress where;
     const std::size_t zone = address.host.find(':') != std::string::npos ? address.host.find('%') : std::string::npos;
     if (!os::parse_literal({address.host.substr(0, zone), address.port}, where))
-        return Error{Errc::invalid_argument, address.host + " is not an IP address"};
+        return make_error(Errc::invalid_argument, address.host, " is not an IP address");
     if (zone != std::string::npos)  // as in fe80::1%eth0
         reinterpret_cast<sockaddr_in6*>(&where.bytes)->sin6_scope_id = ::if_nametoindex(&address.host[zone + 1]);
     Socket socket(::socket(where.bytes.ss_family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
@@ -45,10 +44,6 @@ Result<Socket> bound_socket(os::HostPort& address, int type) {
 }
 
 }  // namespace
-
-Socket::~Socket() {
-    if (descriptor_ >= 0) ::close(descriptor_);
-}
 
 Result<Bound> bind_port(const os::HostPort& address, bool takes_udp) {
     for (int attempt = 1;; ++attempt) {

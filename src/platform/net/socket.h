@@ -3,30 +3,13 @@
 
 #include "base/result.h"
 #include "os/address.h"
-
-#include <utility>
+#include "os/descriptor.h"
 
 namespace weir::net {
 
 inline constexpr int listen_backlog = 1024;
 
-// Owns a descriptor.
-class Socket {
-  public:
-    explicit Socket(int descriptor = -1) : descriptor_(descriptor) {}
-    Socket(Socket&& other) noexcept : descriptor_(other.release()) {}
-    Socket& operator=(Socket&& other) noexcept {
-        std::swap(descriptor_, other.descriptor_);
-        return *this;
-    }
-    ~Socket();
-
-    int descriptor() const { return descriptor_; }  // -1: none
-    int release() { return std::exchange(descriptor_, -1); }
-
-  private:
-    int descriptor_;
-};
+using Socket = os::Descriptor;
 
 struct Bound {
     os::HostPort address;  // with the real port

@@ -40,14 +40,11 @@ class Ring {
         }
         return row(step);
     }
-    const float* find(std::int64_t step) const {
-        return empty() || step < first() || step > last_ ? nullptr : const_cast<Ring*>(this)->row(step);
+    float* row(std::int64_t step) const {  // from first() to last()
+        return values_.get() + static_cast<std::size_t>(step % static_cast<std::int64_t>(rows_)) * width_;
     }
 
   private:
-    float* row(std::int64_t step) {
-        return values_.get() + static_cast<std::size_t>(step % static_cast<std::int64_t>(rows_)) * width_;
-    }
     const std::size_t rows_, width_;
     std::unique_ptr<float[]> values_;
     std::size_t count_ = 0;
@@ -91,6 +88,18 @@ double quantile_of(const Metrics::Reading& before, const Metrics::Reading& now, 
     return lower;
 }
 
+// NaN: it has none.
+double value_of(const SeriesSpec& series, const Metrics::Reading& before, const Metrics::Reading& now,
+                double passed_s) {
+    if (series.kind == SeriesKind::gauge) return now.value;
+    if (series.kind == SeriesKind::quantile) return quantile_of(before, now, series.quantile);
+    // A counter that appears began at 0.
+    if (series.kind == SeriesKind::rate)
+        return passed_s > 0 ? std::max(now.value - before.value, 0.0) / passed_s : std::nan("");
+    return now.count > before.count ? (now.value - before.value) / static_cast<double>(now.count - before.count)
+                                    : std::nan("");
+}
+
 }  // namespace
 
 struct History::State {
@@ -103,7 +112,6 @@ struct History::State {
     std::vector<Metrics::Reading> before;  // at the last sample
     std::int64_t before_us = 0;            // when that was
     std::int64_t wall_at_start_ms = 0, monotonic_at_start_us = 0;
-    bool started = false;
 
     void restart(std::int64_t wall_ms, std::int64_t monotonic_us) {
         seconds.clear();
@@ -111,7 +119,6 @@ struct History::State {
         std::ranges::fill(folds, Fold{});
         wall_at_start_ms = wall_ms;
         monotonic_at_start_us = monotonic_us;
-        started = true;
     }
 };
 
@@ -127,43 +134,22 @@ void History::sample(std::int64_t wall_ms, std::int64_t monotonic_us) {
     std::lock_guard lock(state_->mutex);
     State& s = *state_;
     const auto own_ms = [&] { return s.wall_at_start_ms + (monotonic_us - s.monotonic_at_start_us) / 1000; };
-    const bool first = !s.started;
+    const bool first = s.seconds.empty();
     if (first || std::abs(own_ms() - wall_ms) > clock_gap_ms) s.restart(wall_ms, monotonic_us);
     const std::int64_t second = own_ms() / second_ms;
     if (!s.seconds.empty() && second <= s.seconds.last()) return;
     const double passed_s = static_cast<double>(monotonic_us - s.before_us) / 1e6;
     const std::int64_t half = second * second_ms / half_ms;
-    if (!s.seconds.empty()) {
-        const std::int64_t half_before = s.seconds.last() * second_ms / half_ms;
-        if (half > half_before) {
-            float* row = s.halves.append(half_before);
-            for (std::size_t i = 0; i < series_.size(); ++i)
-                row[i] = std::exchange(s.folds[i], Fold{}).value(series_[i].folds_to_maximum());
-        }
+    if (const std::int64_t half_before = s.seconds.last() * second_ms / half_ms;
+        !s.seconds.empty() && half > half_before) {
+        float* row = s.halves.append(half_before);
+        for (std::size_t i = 0; i < series_.size(); ++i)
+            row[i] = std::exchange(s.folds[i], Fold{}).value(series_[i].folds_to_maximum());
     }
     float* row = s.seconds.append(second);
     for (std::size_t i = 0; i < series_.size(); ++i) {
-        const Metrics::Reading &then = s.before[i], &present = now[i];
-        double value = std::nan("");
-        if (present.found) {
-            switch (series_[i].kind) {
-                case SeriesKind::gauge:
-                    value = present.value;
-                    break;
-                case SeriesKind::rate:
-                    // A counter that appears began at 0.
-                    if (!first && passed_s > 0) value = std::max(present.value - then.value, 0.0) / passed_s;
-                    break;
-                case SeriesKind::mean:
-                    if (!first && present.count > then.count)
-                        value = (present.value - then.value) / static_cast<double>(present.count - then.count);
-                    break;
-                case SeriesKind::quantile:
-                    if (!first) value = quantile_of(then, present, series_[i].quantile);
-                    break;
-            }
-        }
-        row[i] = static_cast<float>(value);
+        const bool is_known = now[i].found && (!first || series_[i].kind == SeriesKind::gauge);
+        row[i] = is_known ? static_cast<float>(value_of(series_[i], s.before[i], now[i], passed_s)) : missing;
         s.folds[i].add(row[i]);
     }
     s.before = std::move(now);
@@ -186,13 +172,13 @@ Result<History::Answer> History::read(const Query& query) const {
         answer.step_ms = std::max<std::int64_t>(1, (least + resolution - 1) / resolution) * resolution;
     }
     if (answer.step_ms < resolution || answer.step_ms % resolution != 0)
-        return refused("this range has one point every " + std::to_string(resolution / 1000) +
-                       " s: `step` must be a multiple of that");
+        return refused(
+            concat("this range has one point every ", resolution / 1000, " s: `step` must be a multiple of that"));
     answer.from_ms = query.from_ms - query.from_ms % answer.step_ms;
     const std::int64_t steps = (query.to_ms - answer.from_ms + answer.step_ms - 1) / answer.step_ms;
     if (steps > static_cast<std::int64_t>(points_max))
-        return refused("the range has " + std::to_string(steps) + " points per series, and the limit is " +
-                       std::to_string(points_max) + ": use a larger `step` or a shorter range");
+        return refused(concat("the range has ", steps, " points per series, and the limit is ", points_max,
+                              ": use a larger `step` or a shorter range"));
     const Ring& ring = resolution == second_ms ? s.seconds : s.halves;
     const std::int64_t rows = answer.step_ms / resolution;
     answer.values.assign(query.series.size(), std::vector<float>(static_cast<std::size_t>(steps), missing));
@@ -203,7 +189,7 @@ Result<History::Answer> History::read(const Query& query) const {
         const std::int64_t first = (answer.from_ms + step * answer.step_ms) / resolution;
         const std::int64_t end = std::min(first + rows, ring.last() + 1);
         for (std::int64_t r = std::max(first, ring.first()); r < end; ++r) {
-            const float* row = ring.find(r);
+            const float* row = ring.row(r);
             for (std::size_t i = 0; i < folds.size(); ++i)
                 folds[i].add(row[query.series[i]]);
         }
@@ -223,18 +209,17 @@ std::vector<SeriesSpec> node_series() {
     using enum SeriesKind;
     const auto events = [](const char* result) {
         return SeriesSpec{
-            "events_" + std::string(result), "events/s",          "Events with the result " + std::string(result), rate,
-            "weir_cluster_events_total",     {{"result", result}}};
+            concat("events_", result),   "events/s",          concat("Events with the result ", result), rate,
+            "weir_cluster_events_total", {{"result", result}}};
     };
     const auto requests = [](const char* route) {
-        return SeriesSpec{
-            std::string(route) + "_requests", "requests/s",      "Requests to the route " + std::string(route), rate,
-            "weir_http_requests_total",       {{"route", route}}};
+        return SeriesSpec{concat(route, "_requests"), "requests/s",      concat("Requests to the route ", route), rate,
+                          "weir_http_requests_total", {{"route", route}}};
     };
     const auto seconds = [](const char* route, double q, const char* suffix) {
-        return SeriesSpec{std::string(route) + "_seconds_" + suffix,
+        return SeriesSpec{concat(route, "_seconds_", suffix),
                           "seconds",
-                          "Latency of the route " + std::string(route),
+                          concat("Latency of the route ", route),
                           quantile,
                           "weir_http_request_duration_seconds",
                           {{"route", route}},

@@ -50,8 +50,6 @@ class History {
     // `metrics` outlives this object.
     History(const Metrics& metrics, std::vector<SeriesSpec> series);
     ~History();
-    History(const History&) = delete;
-    History& operator=(const History&) = delete;
 
     const std::vector<SeriesSpec>& series() const { return series_; }
     static std::size_t bytes_for(std::size_t series) { return (seconds_max + halves_max) * sizeof(float) * series; }

@@ -2,10 +2,12 @@
 #include "obs/log.h"
 
 #include "base/ascii.h"
+#include "base/concat.h"
 #include "base/encodings.h"
 #include "base/utf8.h"
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <memory>
 #include <spdlog/logger.h>
@@ -21,10 +23,6 @@ std::atomic<bool> is_json_log = false;
 constexpr std::size_t time_and_level_bytes = 33;  // "2015-05-17T10:05:04.123Z warning "
 constexpr std::size_t text_bytes_max = log_line_bytes_max - time_and_level_bytes - 1;
 
-bool is_plain(char c) {
-    return is_letter_or_digit(c) || std::string_view("._-:/+@%,").find(c) != std::string_view::npos;
-}
-
 // Length of the UTF-8 sequence at the front of `text` that is safe to show; 0: escape its first byte.
 std::size_t showable(std::string_view text) {
     const std::string_view one = text.substr(0, utf8_length(text.data(), text.size()));
@@ -38,12 +36,11 @@ std::size_t showable(std::string_view text) {
 
 // Appends one token that ends where it seems to end. False: `out` has reached the limit and the rest was left out.
 bool append_escaped(std::string& out, std::string_view text) {
-    if (!text.empty() && std::ranges::all_of(text, is_plain)) {
+    if (!text.empty() && is_word_with(text, "._-:/+@%,")) {
         const std::size_t room = text_bytes_max - std::min(text_bytes_max, out.size());
         out.append(text.substr(0, room));
         return text.size() <= room;
     }
-    constexpr const char* hex = "0123456789abcdef";
     out.push_back('"');
     while (!text.empty()) {
         if (out.size() >= text_bytes_max) return false;
@@ -57,22 +54,13 @@ bool append_escaped(std::string& out, std::string_view text) {
         } else if (c == '\n' || c == '\r' || c == '\t') {
             out.append(c == '\n' ? "\\n" : c == '\r' ? "\\r" : "\\t");
         } else {
-            const auto byte = static_cast<unsigned char>(c);
             out.append("\\x");
-            out.push_back(hex[byte >> 4]);
-            out.push_back(hex[byte & 15]);
+            append_hex(out, text.substr(0, 1));
         }
         text.remove_prefix(std::max<std::size_t>(taken, 1));
     }
     out.push_back('"');
     return true;
-}
-
-// Cuts at the limit, never within a UTF-8 sequence, and says so.
-void cut(std::string& out) {
-    constexpr std::string_view mark = "...";
-    out.resize(cut_utf8(out, text_bytes_max - mark.size()).size());
-    out.append(mark);
 }
 
 // False: the limit was reached, and the string ends early. Bytes that are not UTF-8 become U+FFFD.
@@ -103,19 +91,8 @@ std::unique_ptr<spdlog::formatter> line_formatter(bool is_json) {
         spdlog::pattern_time_type::utc, "\n");
 }
 
-spdlog::level::level_enum spdlog_level(Level level) {
-    switch (level) {
-        case Level::debug:
-            return spdlog::level::debug;
-        case Level::info:
-            return spdlog::level::info;
-        case Level::warning:
-            return spdlog::level::warn;
-        case Level::error:
-            return spdlog::level::err;
-    }
-    return spdlog::level::err;
-}
+// By Level.
+constexpr std::array spdlog_levels{spdlog::level::debug, spdlog::level::info, spdlog::level::warn, spdlog::level::err};
 
 spdlog::logger& logger() {
     // Made at the first line and never destroyed: threads may still log while the program ends.
@@ -142,8 +119,9 @@ std::string format_fields(std::string_view event, std::initializer_list<Field> f
         out.push_back('=');
         whole = append_escaped(out, field.value);
     }
-    if (!whole || out.size() > text_bytes_max) cut(out);
-    return out;
+    if (whole && out.size() <= text_bytes_max) return out;
+    constexpr std::string_view mark = "...";
+    return concat(cut_utf8(out, text_bytes_max - mark.size()), mark);
 }
 
 std::string format_json_fields(std::string_view event, std::initializer_list<Field> fields) {
@@ -176,7 +154,7 @@ void log(Level level, std::string_view event, std::initializer_list<Field> field
     if (level < least_level.load(std::memory_order_relaxed)) return;
     const std::string text = logs_json() ? format_json_fields(event, fields) : format_fields(event, fields);
     // The overload without format arguments: braces in the text mean nothing.
-    logger().log(spdlog_level(level), spdlog::string_view_t(text.data(), text.size()));
+    logger().log(spdlog_levels[static_cast<std::size_t>(level)], spdlog::string_view_t(text.data(), text.size()));
 }
 
 }  // namespace weir::obs

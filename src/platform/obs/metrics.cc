@@ -1,6 +1,7 @@
 // Metrics over prometheus-cpp: its registry and serialiser, behind handles that keep its types out of our headers.
 #include "obs/metrics.h"
 
+#include "base/ascii.h"
 #include "obs/log.h"
 
 #include <prometheus/counter.h>
@@ -21,9 +22,13 @@ namespace weir::obs {
 namespace {
 
 bool is_metric_name(const std::string& name) {
-    const auto letter = [](char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || c == ':'; };
-    return !name.empty() && letter(name[0]) &&
-           std::ranges::all_of(name, [&](char c) { return letter(c) || (c >= '0' && c <= '9'); });
+    return !name.empty() && !is_digit(name[0]) && is_word_with(name, "_:");
+}
+
+std::string bound_text(double bound) {
+    if (std::isinf(bound)) return "+Inf";
+    char text[32];
+    return {text, std::to_chars(text, text + sizeof text, bound).ptr};
 }
 
 void refused(const std::string& name, const char* why) {
@@ -121,50 +126,30 @@ Histogram Metrics::histogram(const std::string& name, const std::string& help, c
 void Metrics::on_scrape(const std::string& name, const std::string& help, bool is_counter,
                         std::function<std::vector<Sample>()> read) {
     if (!is_metric_name(name)) return refused(name, "not a metric name");
-    auto source = std::make_shared<State::Source>();
-    source->name = name;
-    source->help = help;
-    source->type = is_counter ? prometheus::MetricType::Counter : prometheus::MetricType::Gauge;
-    source->read = std::move(read);
+    const auto type = is_counter ? prometheus::MetricType::Counter : prometheus::MetricType::Gauge;
+    auto source = std::make_shared<State::Source>(State::Source{name, help, type, std::move(read)});
     std::lock_guard lock(state_->mutex);
     state_->sources.push_back(std::move(source));
 }
 
-namespace {
-
-using Families = std::vector<prometheus::MetricFamily>;
-
-std::string bound_text(double bound) {
-    if (std::isinf(bound)) return "+Inf";
-    char text[32];
-    const auto end = std::to_chars(text, text + sizeof text, bound).ptr;
-    return {text, end};
-}
-
-}  // namespace
-
 // Everything there is now, sorted by name.
-Families Metrics::State::collect() const {
+std::vector<prometheus::MetricFamily> Metrics::State::collect() const {
     std::vector<std::shared_ptr<const Source>> read_now;
     {
         std::lock_guard lock(mutex);
         read_now = sources;
     }
-    Families families = registry.Collect();
+    std::vector<prometheus::MetricFamily> families = registry.Collect();
     for (const auto& source : read_now) {
         // The format wants a name once: sources of one name share a family, the first one's help and type hold.
         auto family = std::ranges::find(families, source->name, &prometheus::MetricFamily::name);
-        if (family == families.end()) {
-            families.push_back({source->name, source->help, source->type, {}});
-            family = families.end() - 1;
-        }
+        if (family == families.end()) family = families.insert(family, {source->name, source->help, source->type, {}});
         if (family->type != source->type) continue;
         for (const Sample& sample : source->read()) {
-            prometheus::ClientMetric metric;
+            prometheus::ClientMetric& metric = family->metric.emplace_back();
             for (const auto& [label, value] : sample.labels)
                 metric.label.push_back({label, value});
             metric.counter.value = metric.gauge.value = sample.value;
-            family->metric.push_back(std::move(metric));
         }
     }
     std::erase_if(families, [](const prometheus::MetricFamily& family) { return family.metric.empty(); });
@@ -204,12 +189,7 @@ std::vector<Metrics::Line> Metrics::lines() const {
 }
 
 Metrics::Reading Metrics::read(const std::string& name, const Labels& labels) const {
-    const auto fits = [&](const Labels& have) {
-        return std::ranges::all_of(labels, [&](const auto& wanted) {
-            const auto found = have.find(wanted.first);
-            return found != have.end() && found->second == wanted.second;
-        });
-    };
+    const auto fits = [&](const Labels& have) { return std::ranges::includes(have, labels); };
     Reading reading;
     std::vector<State::Series> series;
     std::vector<std::shared_ptr<const State::Source>> sources;

@@ -46,8 +46,6 @@ class Metrics {
   public:
     Metrics();
     ~Metrics();
-    Metrics(const Metrics&) = delete;
-    Metrics& operator=(const Metrics&) = delete;
 
     // Registers, or finds what has the same name and labels. A name that is no metric name, or is taken by another
     // type, is a mistake in the program: it is logged, and the handle counts nothing.

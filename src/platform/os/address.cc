@@ -13,7 +13,7 @@ namespace weir::os {
 
 std::string HostPort::text() const {
     const bool is_v6 = host.find(':') != std::string::npos;
-    return (is_v6 ? '[' + host + ']' : host) + ':' + std::to_string(port);
+    return concat(is_v6 ? '[' + host + ']' : host, ':', port);
 }
 
 bool is_host_text(std::string_view text) {
@@ -91,16 +91,15 @@ Result<std::vector<SocketAddress>> look_up(const HostPort& address) {
     addrinfo* first = nullptr;
     const std::string port = std::to_string(address.port);
     const int failure = ::getaddrinfo(address.host.c_str(), port.c_str(), &hints, &first);
-    if (failure != 0) return Error{Errc::not_found, address.host + ": " + ::gai_strerror(failure)};
+    if (failure != 0) return make_error(Errc::not_found, address.host, ": ", ::gai_strerror(failure));
     for (const addrinfo* at = first; at != nullptr; at = at->ai_next) {
         if (at->ai_addrlen > sizeof(sockaddr_storage)) continue;
-        SocketAddress one;
+        SocketAddress& one = found.emplace_back();
         std::memcpy(&one.bytes, at->ai_addr, at->ai_addrlen);
         one.size = at->ai_addrlen;
-        found.push_back(one);
     }
     ::freeaddrinfo(first);
-    if (found.empty()) return Error{Errc::not_found, address.host + ": has no address"};
+    if (found.empty()) return make_error(Errc::not_found, address.host, ": has no address");
     return found;
 }
 

@@ -6,7 +6,6 @@
 #include <csignal>
 #include <cstddef>
 #include <fcntl.h>
-#include <iterator>
 #include <linux/audit.h>
 #include <linux/filter.h>
 #include <linux/landlock.h>
@@ -17,13 +16,14 @@
 #include <sys/syscall.h>
 #include <system_error>
 #include <unistd.h>
+#include <utility>
 #include <vector>
 
 namespace weir::os {
 namespace {
 
 Error kernel_error(const char* act, int err) {
-    return {Errc::io, std::string(act) + ": " + std::generic_category().message(err), err};
+    return {Errc::io, concat(act, ": ", std::generic_category().message(err)), err};
 }
 
 // Without it neither lock can be taken by a process without privileges; and no program that is executed gains any.
@@ -106,63 +106,40 @@ constexpr int free_calls[] = {
     SYS_readlink,
 #endif
 };
-#if defined(__x86_64__)
-constexpr int opens[] = {SYS_openat, SYS_open};
-constexpr unsigned open_flags_at[] = {2, 1};  // which argument
-#else
-constexpr int opens[] = {SYS_openat};
-constexpr unsigned open_flags_at[] = {2};
-#endif
 
-// SQLite's locks are POSIX locks; the rest is what opening a file asks.
-constexpr int free_fcntls[] = {F_GETFD, F_SETFD, F_GETFL, F_GETLK, F_SETLK, F_SETLKW};
+// With the argument that has their flags.
+constexpr std::pair<int, unsigned> opens[] = {
+    {SYS_openat, 2},
+#if defined(__x86_64__)
+    {SYS_open, 1},
+#endif
+};
 
 class Filter {
   public:
     // `pid`: the only process that it may signal (abort() does).
-    Filter(std::uint32_t pid, int writable) {
+    Filter(pid_t pid, int writable) {
         load(offsetof(seccomp_data, arch));
         add(BPF_JMP | BPF_JEQ | BPF_K, this_arch, 1, 0);
         kill();
         load(offsetof(seccomp_data, nr));
         for (const int call : free_calls)
-            allow_if_equal(static_cast<std::uint32_t>(call));
-        for (std::size_t i = 0; i < std::size(opens); ++i) {
-            when(opens[i], [&] { allow_if_none(open_flags_at[i], O_WRONLY | O_RDWR | O_CREAT | O_TRUNC | O_APPEND); });
-        }
-        when(SYS_mmap, [&] { allow_if_none(2, PROT_EXEC); });
-        when(SYS_mprotect, [&] { allow_if_none(2, PROT_EXEC); });
-        when(SYS_fcntl, [&] {
-            load_argument(1);
-            for (const int command : free_fcntls)
-                allow_if_equal(static_cast<std::uint32_t>(command));
-        });
+            allow_if_equal(call);
+        for (const auto& [call, flags_at] : opens)
+            allow_without(call, flags_at, O_WRONLY | O_RDWR | O_CREAT | O_TRUNC | O_APPEND);
+        allow_without(SYS_mmap, 2, PROT_EXEC);
+        allow_without(SYS_mprotect, 2, PROT_EXEC);
+        // SQLite's locks are POSIX locks; the rest is what opening a file asks.
+        allow_with(SYS_fcntl, 1, {F_GETFD, F_SETFD, F_GETFL, F_GETLK, F_SETLK, F_SETLKW});
         // What a failing check has to say.
-        for (const int call : {SYS_write, SYS_writev}) {
-            when(call, [&] {
-                load_argument(0);
-                allow_if_equal(STDERR_FILENO);
-            });
-        }
-        when(SYS_pwrite64, [&] {
-            load_argument(0);
-            if (writable >= 0) allow_if_equal(static_cast<std::uint32_t>(writable));
-        });
-        when(SYS_prlimit64, [&] {
-            load_argument(1);
-            allow_if_equal(RLIMIT_CPU);
-        });
+        allow_with(SYS_write, 0, {STDERR_FILENO});
+        allow_with(SYS_writev, 0, {STDERR_FILENO});
+        allow_with(SYS_pwrite64, 0, writable >= 0 ? std::vector{writable} : std::vector<int>());
+        allow_with(SYS_prlimit64, 1, {RLIMIT_CPU});
         // Abseil, which newer versions of RE2 use, gives its memory a name.
-        when(SYS_prctl, [&] {
-            load_argument(0);
-            allow_if_equal(PR_SET_VMA);
-        });
-        for (const int call : {SYS_tgkill, SYS_kill}) {
-            when(call, [&] {
-                load_argument(0);
-                allow_if_equal(pid);
-            });
-        }
+        allow_with(SYS_prctl, 0, {PR_SET_VMA});
+        allow_with(SYS_tgkill, 0, {pid});
+        allow_with(SYS_kill, 0, {pid});
         kill();
     }
 
@@ -180,23 +157,25 @@ class Filter {
     }
     void kill() { add(BPF_RET | BPF_K, SECCOMP_RET_KILL_PROCESS); }
     void allow() { add(BPF_RET | BPF_K, SECCOMP_RET_ALLOW); }
-    void allow_if_equal(std::uint32_t k) {
-        add(BPF_JMP | BPF_JEQ | BPF_K, k, 0, 1);
+    void allow_if_equal(int k) {
+        add(BPF_JMP | BPF_JEQ | BPF_K, static_cast<std::uint32_t>(k), 0, 1);
         allow();
     }
-    void allow_if_none(unsigned argument, std::uint32_t bits) {
+    // These two decide about `call` by one of its arguments. Other calls jump over their instructions.
+    void allow_with(int call, unsigned argument, const std::vector<int>& values) {
+        add(BPF_JMP | BPF_JEQ | BPF_K, static_cast<std::uint32_t>(call), 0,
+            static_cast<std::uint8_t>(2 * values.size() + 2));
+        load_argument(argument);
+        for (const int value : values)
+            allow_if_equal(value);
+        kill();
+    }
+    void allow_without(int call, unsigned argument, std::uint32_t bits) {
+        add(BPF_JMP | BPF_JEQ | BPF_K, static_cast<std::uint32_t>(call), 0, 4);
         load_argument(argument);
         add(BPF_JMP | BPF_JSET | BPF_K, bits, 1, 0);
         allow();
-    }
-    // `rule` runs for that call only and ends in a kill.
-    template <typename Rule>
-    void when(int call, Rule&& rule) {
-        const std::size_t jump = code_.size();
-        add(BPF_JMP | BPF_JEQ | BPF_K, static_cast<std::uint32_t>(call));
-        rule();
         kill();
-        code_[jump].jf = static_cast<std::uint8_t>(code_.size() - jump - 1);
     }
 
     std::vector<sock_filter> code_;
@@ -236,7 +215,7 @@ Result<bool> restrict_files_to(const std::string& dir) {
 Result<bool> restrict_system_calls(int writable) {
     if (this_arch == 0) return false;
     TRY(give_up_privileges());
-    Filter filter(static_cast<std::uint32_t>(::getpid()), writable);
+    Filter filter(::getpid(), writable);
     sock_fprog program = filter.program();
     // With TSYNC: threads that run already as well.
     const long set = ::syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC, &program);

@@ -4,10 +4,14 @@
 #include "base/encodings.h"
 #include "base/wire.h"
 #include "os/clock.h"
+#include "os/hmac.h"
 
+#include <bit>
+#include <climits>
 #include <cstring>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
+#include <openssl/hmac.h>
 
 namespace weir::os {
 
@@ -42,6 +46,16 @@ std::array<std::uint8_t, 20> sha1(std::string_view bytes) {
     return digest;
 }
 
+Digest hmac_sha256(std::string_view key, std::string_view bytes) {
+    Digest digest{};
+    unsigned size = 0;
+    CHECK(key.size() <= INT_MAX);
+    CHECK(::HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
+                 reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), digest.data(), &size) != nullptr);
+    CHECK(size == digest.size());
+    return digest;
+}
+
 bool same_digest(const Digest& a, const Digest& b) {
     return CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
 }
@@ -51,11 +65,12 @@ void wipe(std::string& secret) {
     secret.clear();
 }
 
+Digest random_digest() {
+    return std::bit_cast<Digest>(std::array{random_u64(), random_u64(), random_u64(), random_u64()});
+}
+
 std::string random_secret() {
-    Digest bytes{};
-    for (std::uint8_t& byte : bytes)
-        byte = static_cast<std::uint8_t>(random_u64());
-    return hex_of(bytes);
+    return hex_of(random_digest());
 }
 
 std::string hex_of(const Digest& digest) {

@@ -19,8 +19,6 @@ class Sha256 {
   public:
     Sha256();
     ~Sha256();
-    Sha256(const Sha256&) = delete;
-    Sha256& operator=(const Sha256&) = delete;
     Digest of(std::string_view bytes);
 
   private:
@@ -37,6 +35,7 @@ bool same_digest(const Digest& a, const Digest& b);
 // Overwrites, also where the compiler sees that nobody reads the bytes again.
 void wipe(std::string& secret);
 
+Digest random_digest();
 std::string random_secret();               // 256 random bits, as 64 hex digits
 std::string hex_of(const Digest& digest);  // 64 lower-case digits
 // 64 hex digits in either case; nullopt: anything else.

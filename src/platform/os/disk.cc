@@ -17,30 +17,22 @@ Result<std::string> read_file(Disk& disk, const std::string& path, std::size_t b
     auto file = TRY(disk.open(path, OpenMode::read));
     std::uint64_t size = TRY(file->size());
     if (size > bytes_max) {
-        return Error{Errc::too_large, path + " has " + std::to_string(size) + " bytes, but at most " +
-                                          std::to_string(bytes_max) + " can be read"};
+        return make_error(Errc::too_large, path, " has ", size, " bytes, but at most ", bytes_max, " can be read");
     }
     std::string bytes(static_cast<std::size_t>(size), '\0');
-    std::size_t got = TRY(file->read_at(0, bytes));
-    bytes.resize(got);
+    bytes.resize(TRY(file->read_at(0, bytes)));
     return bytes;
 }
 
-namespace {
-
-Status write_whole(Disk& disk, const std::string& path, std::string_view bytes) {
-    auto file = TRY(disk.open(path, OpenMode::create));
-    TRY(file->truncate(0));
-    const std::string_view pieces[] = {bytes};
-    TRY(file->write_at(0, pieces));
-    return file->sync();
-}
-
-}  // namespace
-
 Status replace_file(Disk& disk, const std::string& path, std::string_view bytes) {
     const std::string beside = path + ".tmp";
-    auto written = write_whole(disk, beside, bytes);
+    const auto write_beside = [&]() -> Status {
+        const auto file = TRY(disk.open(beside, OpenMode::create));
+        TRY(file->truncate(0));
+        TRY(file->write_at(0, {&bytes, 1}));
+        return file->sync();
+    };
+    Status written = write_beside();
     if (!written) {
         // What is left of it would only waste the room that may be what is missing; the first error is the one that
         // counts.

@@ -1,4 +1,4 @@
-// HMAC-SHA-256 (RFC 2104), from OpenSSL's libcrypto: a proof that its maker knows a secret.
+// HMAC-SHA-256 (RFC 2104), from OpenSSL's libcrypto: a proof that its maker knows a secret. Defined in digest.cc.
 #pragma once
 
 #include "os/digest.h"

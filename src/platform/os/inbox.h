@@ -27,7 +27,7 @@ class Inbox {
             std::lock_guard lock(mutex_);
             if (closed_ || (bytes > 0 && bytes_ > 0 && bytes_ + bytes > bytes_max_)) return false;
             items_.push_back(std::move(value));
-            sizes_.push_back(bytes);
+            items_bytes_ += bytes;
             bytes_ += bytes;
             is_enough = bytes_ >= enough_bytes_;
         }
@@ -37,15 +37,18 @@ class Inbox {
     }
     // Moves everything out (appends to `out`). The bytes count as free from here on.
     void drain(std::vector<T>& out) { release(drain_held(out)); }
+    std::vector<T> drain() {
+        std::vector<T> all;
+        drain(all);
+        return all;
+    }
     // The same, but the bytes count until release(): what was taken out is still there while the owner works on it.
     std::size_t drain_held(std::vector<T>& out) {
         std::lock_guard lock(mutex_);
         for (auto& item : items_)
             out.push_back(std::move(item));
         items_.clear();
-        const std::size_t bytes = std::accumulate(sizes_.begin(), sizes_.end(), std::size_t{0});
-        sizes_.clear();
-        return bytes;
+        return std::exchange(items_bytes_, 0);
     }
     void release(std::size_t bytes) {
         std::lock_guard lock(mutex_);
@@ -89,8 +92,8 @@ class Inbox {
     mutable std::mutex mutex_;
     std::condition_variable ready_;
     std::vector<T> items_;
-    std::vector<std::size_t> sizes_;
-    std::size_t bytes_ = 0;
+    std::size_t items_bytes_ = 0;
+    std::size_t bytes_ = 0;  // those, and what is held
     std::size_t enough_bytes_ = 0;
     const std::size_t bytes_max_;
     bool closed_ = false;

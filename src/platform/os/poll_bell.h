@@ -1,6 +1,8 @@
 // PollBell: wakes a loop that waits in epoll or poll, from any thread.
 #pragma once
 
+#include "os/descriptor.h"
+
 #include <atomic>
 
 namespace weir::os {
@@ -8,11 +10,8 @@ namespace weir::os {
 class PollBell {
   public:
     PollBell();
-    ~PollBell();
-    PollBell(const PollBell&) = delete;
-    PollBell& operator=(const PollBell&) = delete;
 
-    int descriptor() const { return descriptor_; }  // readable after ring(), until hear()
+    int descriptor() const { return counter_.descriptor(); }  // readable after ring(), until hear()
     // Makes a system call only for the first ring since the last hear().
     void ring();
     // The loop calls this when the descriptor is readable, before it looks for work. A ring() after that ends the next
@@ -21,7 +20,7 @@ class PollBell {
     void hear();
 
   private:
-    int descriptor_;
+    const Descriptor counter_;
     std::atomic<bool> has_rung_{false};
 };
 

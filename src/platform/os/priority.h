@@ -1,4 +1,4 @@
-// How much of the machine's processors a thread gets, and how many there are.
+// How much of the machine's processors a thread gets, and how many there are. Defined in thread.cc.
 #pragma once
 
 #include <cstddef>

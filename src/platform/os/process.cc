@@ -1,6 +1,7 @@
 #include "os/process.h"
 
 #include "base/check.h"
+#include "os/clock.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -14,7 +15,6 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <system_error>
-#include <time.h>
 #include <unistd.h>
 #include <utility>
 
@@ -26,62 +26,38 @@ Error process_error(const std::string& act, int err) {
     return Error{code, act + ": " + std::generic_category().message(err), err};
 }
 
-// posix_spawn's two attribute objects; each call of theirs answers an errno, the first is kept.
-class SpawnSetup {
-  public:
-    SpawnSetup() {
-        keep(::posix_spawn_file_actions_init(&actions_));
-        keep(::posix_spawnattr_init(&attributes_));
-    }
-    SpawnSetup(const SpawnSetup&) = delete;
-    SpawnSetup& operator=(const SpawnSetup&) = delete;
-    ~SpawnSetup() {
-        ::posix_spawn_file_actions_destroy(&actions_);
-        ::posix_spawnattr_destroy(&attributes_);
-    }
+// 0 or an errno. `socket` and `file` (-1: none) are the parent's descriptors for the child.
+int start_child(const SpawnOptions& options, int socket, int file, pid_t& pid) {
+    int error = 0;  // each call answers an errno; the first is kept
+    const auto keep = [&error](int result) { error = error != 0 ? error : result; };
+    posix_spawn_file_actions_t actions;
+    int number = options.socket_number;
+    keep(::posix_spawn_file_actions_init(&actions));
+    keep(::posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0));
+    // When both are equal this clears close-on-exec, which is what we want.
+    keep(::posix_spawn_file_actions_adddup2(&actions, socket, number));
+    if (number == 1) keep(::posix_spawn_file_actions_addopen(&actions, 2, "/dev/null", O_WRONLY, 0));
+    if (file >= 0) keep(::posix_spawn_file_actions_adddup2(&actions, file, ++number));
+    keep(::posix_spawn_file_actions_addclosefrom_np(&actions, std::max(number + 1, 3)));
 
-    void descriptors(int socket, int number, int file) {
-        keep(::posix_spawn_file_actions_addopen(&actions_, 0, "/dev/null", O_RDONLY, 0));
-        // When both are equal this clears close-on-exec, which is what we want.
-        keep(::posix_spawn_file_actions_adddup2(&actions_, socket, number));
-        if (number == 1) keep(::posix_spawn_file_actions_addopen(&actions_, 2, "/dev/null", O_WRONLY, 0));
-        if (file >= 0) keep(::posix_spawn_file_actions_adddup2(&actions_, file, ++number));
-        keep(::posix_spawn_file_actions_addclosefrom_np(&actions_, std::max(number + 1, 3)));
-    }
-    void signals() {
-        sigset_t none;
-        ::sigemptyset(&none);
-        keep(::posix_spawnattr_setsigmask(&attributes_, &none));
-        sigset_t defaults;
-        ::sigemptyset(&defaults);
-        for (int signal : {SIGPIPE, SIGTERM, SIGINT})
-            ::sigaddset(&defaults, signal);
-        keep(::posix_spawnattr_setsigdefault(&attributes_, &defaults));
-        keep(::posix_spawnattr_setflags(&attributes_, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF));
-    }
-    // 0 or an errno.
-    int run(const SpawnOptions& options, pid_t& pid) {
-        if (error_ != 0) return error_;
-        std::vector<char*> argv;
-        for (const auto& argument : options.arguments)
-            argv.push_back(const_cast<char*>(argument.c_str()));
-        argv.push_back(nullptr);
-        return ::posix_spawn(&pid, options.program.c_str(), &actions_, &attributes_, argv.data(), environ);
-    }
+    posix_spawnattr_t attributes;
+    sigset_t signals;
+    ::sigemptyset(&signals);
+    keep(::posix_spawnattr_init(&attributes));
+    keep(::posix_spawnattr_setsigmask(&attributes, &signals));
+    for (int signal : {SIGPIPE, SIGTERM, SIGINT})
+        ::sigaddset(&signals, signal);
+    keep(::posix_spawnattr_setsigdefault(&attributes, &signals));
+    keep(::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF));
 
-  private:
-    void keep(int error) {
-        if (error_ == 0) error_ = error;
-    }
-    posix_spawn_file_actions_t actions_;
-    posix_spawnattr_t attributes_;
-    int error_ = 0;
-};
-
-std::int64_t now_ms() {
-    timespec now{};
-    ::clock_gettime(CLOCK_MONOTONIC, &now);
-    return std::int64_t{now.tv_sec} * 1000 + now.tv_nsec / 1'000'000;
+    std::vector<char*> argv;
+    for (const auto& argument : options.arguments)
+        argv.push_back(const_cast<char*>(argument.c_str()));
+    argv.push_back(nullptr);
+    if (error == 0) error = ::posix_spawn(&pid, options.program.c_str(), &actions, &attributes, argv.data(), environ);
+    ::posix_spawn_file_actions_destroy(&actions);
+    ::posix_spawnattr_destroy(&attributes);
+    return error;
 }
 
 constexpr int look_every_ms = 5;       // where there is no pidfd
@@ -95,19 +71,13 @@ Result<Child> Child::spawn(const SpawnOptions& options) {
     if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
         return process_error("socketpair", errno);
     }
+    Descriptor ours(ends[0]);
+    const Descriptor theirs(ends[1]);
     pid_t pid = -1;
-    SpawnSetup setup;
     // A copy, because the file itself may have the number that the socket gets first.
-    const int file = options.file < 0 ? -1 : ::fcntl(options.file, F_DUPFD_CLOEXEC, options.socket_number + 1);
-    setup.descriptors(ends[1], options.socket_number, file);
-    setup.signals();
-    int err = setup.run(options, pid);
-    ::close(ends[1]);
-    if (file >= 0) ::close(file);
-    if (err != 0) {
-        ::close(ends[0]);
-        return process_error("start " + options.program, err);
-    }
+    const Descriptor file(options.file < 0 ? -1 : ::fcntl(options.file, F_DUPFD_CLOEXEC, options.socket_number + 1));
+    const int err = start_child(options, theirs.descriptor(), file.descriptor(), pid);
+    if (err != 0) return process_error("start " + options.program, err);
     // A hint: where it is not allowed the child runs at our own priority. Threads it starts later inherit the value; a
     // child that started some within these microseconds has those at ours.
     if (options.nice != 0) {
@@ -117,13 +87,13 @@ Result<Child> Child::spawn(const SpawnOptions& options) {
     }
     // The child is not reaped by anybody else, so its pid cannot belong to another process yet.
     int pidfd = static_cast<int>(::syscall(SYS_pidfd_open, pid, 0));
-    return Child(pid, pidfd, ends[0]);
+    return Child(pid, pidfd, std::move(ours));
 }
 
 Child::Child(Child&& other) noexcept
     : pid_(std::exchange(other.pid_, -1)),
-      pidfd_(std::exchange(other.pidfd_, -1)),
-      socket_(std::exchange(other.socket_, -1)),
+      pidfd_(std::move(other.pidfd_)),
+      socket_(std::move(other.socket_)),
       ended_(std::exchange(other.ended_, std::nullopt)) {}
 
 Child::~Child() {
@@ -131,18 +101,12 @@ Child::~Child() {
         kill();
         (void)wait(destroy_wait_ms);
     }
-    close_socket();
-    if (pidfd_ >= 0) ::close(pidfd_);
-}
-
-void Child::close_socket() {
-    if (socket_ >= 0) ::close(std::exchange(socket_, -1));
 }
 
 void Child::kill() {
     // Through the pidfd the signal can never reach a stranger that took over the number.
-    if (pidfd_ >= 0) {
-        ::syscall(SYS_pidfd_send_signal, pidfd_, SIGKILL, nullptr, 0);
+    if (pidfd_.descriptor() >= 0) {
+        ::syscall(SYS_pidfd_send_signal, pidfd_.descriptor(), SIGKILL, nullptr, 0);
     } else if (!ended_ && pid_ > 0) {
         ::kill(pid_, SIGKILL);
     }
@@ -150,7 +114,8 @@ void Child::kill() {
 
 Result<std::optional<ExitStatus>> Child::wait(int timeout_ms) {
     CHECK(pid_ > 0);
-    const std::int64_t deadline = now_ms() + timeout_ms;
+    RealClock clock;
+    const std::int64_t deadline = clock.monotonic_us() / 1000 + timeout_ms;
     while (!ended_) {
         int status = 0;
         pid_t got = ::waitpid(pid_, &status, WNOHANG);
@@ -162,18 +127,13 @@ Result<std::optional<ExitStatus>> Child::wait(int timeout_ms) {
         }
         int left = -1;
         if (timeout_ms >= 0) {
-            std::int64_t until = deadline - now_ms();
+            std::int64_t until = deadline - clock.monotonic_us() / 1000;
             if (until <= 0) return std::optional<ExitStatus>();
             left = static_cast<int>(until);
         }
-        pollfd entry{pidfd_, POLLIN, 0};
-        int n = 0;
-        if (pidfd_ >= 0) {
-            n = ::poll(&entry, 1, left);
-        } else {
-            n = ::poll(nullptr, 0, left < 0 ? look_every_ms : std::min(left, look_every_ms));
-        }
-        if (n < 0 && errno != EINTR) return process_error("poll", errno);
+        if (pidfd_.descriptor() < 0) left = left < 0 ? look_every_ms : std::min(left, look_every_ms);
+        pollfd entry{pidfd_.descriptor(), POLLIN, 0};  // ignored without a descriptor
+        if (::poll(&entry, 1, left) < 0 && errno != EINTR) return process_error("poll", errno);
     }
     return ended_;
 }
@@ -203,11 +163,8 @@ Status limit_memory(std::uint64_t bytes) {
 std::uint64_t raise_open_files() {
     rlimit limit{};
     if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return 0;
-    if (limit.rlim_cur < limit.rlim_max) {
-        rlimit raised = limit;
-        raised.rlim_cur = limit.rlim_max;
-        if (::setrlimit(RLIMIT_NOFILE, &raised) == 0) limit = raised;
-    }
+    const rlimit raised{limit.rlim_max, limit.rlim_max};
+    if (limit.rlim_cur < limit.rlim_max && ::setrlimit(RLIMIT_NOFILE, &raised) == 0) limit = raised;
     return limit.rlim_cur;
 }
 

@@ -6,10 +6,12 @@
 #pragma once
 
 #include "base/result.h"
+#include "os/descriptor.h"
 
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::os {
@@ -42,9 +44,9 @@ class Child {
     ~Child();  // kills and reaps
 
     int pid() const { return pid_; }
-    int socket() const { return socket_; }
-    void close_socket();  // the child reads the end of its input
-    void kill();          // SIGKILL; no effect once it has ended
+    int socket() const { return socket_.descriptor(); }
+    void close_socket() { socket_ = Descriptor(); }  // the child reads the end of its input
+    void kill();                                     // SIGKILL; no effect once it has ended
     // It can write files up to this size from now on (the soft RLIMIT_FSIZE). Errors: io.
     Status limit_file_size(std::uint64_t bytes);
     // How it ended; nullopt when it still runs after `timeout_ms` (0 only looks, -1 waits without end). Reaps it; later
@@ -52,10 +54,10 @@ class Child {
     Result<std::optional<ExitStatus>> wait(int timeout_ms);
 
   private:
-    Child(int pid, int pidfd, int socket) : pid_(pid), pidfd_(pidfd), socket_(socket) {}
+    Child(int pid, int pidfd, Descriptor socket) : pid_(pid), pidfd_(pidfd), socket_(std::move(socket)) {}
     int pid_;
-    int pidfd_;  // -1 where the kernel or a filter has none: wait() then looks every few ms
-    int socket_;
+    Descriptor pidfd_;  // absent where the kernel or a filter has none: wait() then looks every few ms
+    Descriptor socket_;
     std::optional<ExitStatus> ended_;
 };
 

@@ -28,7 +28,7 @@ Error error_of(int err, const std::string& act, const std::string& path) {
     if (err == ENOENT || err == ENOTDIR) code = Errc::not_found;
     if (err == EEXIST) code = Errc::already_exists;
     if (err == ENOSPC || err == EDQUOT || err == EFBIG) code = Errc::disk_full;
-    return Error{code, act + " " + path + ": " + std::generic_category().message(err), err};
+    return Error{code, concat(act, " ", path, ": ", std::generic_category().message(err)), err};
 }
 
 // Inside an open file a missing name or a taken one cannot be the reason: whatever is not a full disk is io.
@@ -36,6 +36,16 @@ Error file_error(int err, const std::string& act, const std::string& path) {
     Error error = error_of(err, act, path);
     if (error.code != Errc::disk_full) error.code = Errc::io;
     return error;
+}
+
+// Repeats a call that fails with -1 for as long as a signal interrupts it.
+auto uninterrupted(const auto& call) {
+    for (;;)
+        if (const auto result = call(); result >= 0 || errno != EINTR) return result;
+}
+
+int open_folder(const std::string& dir) {
+    return ::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
 class RealFile final : public File {
@@ -116,12 +126,8 @@ class RealFile final : public File {
     }
 
     Status truncate(std::uint64_t bytes) override {
-        int got = 0;
-        do {
-            got = ::ftruncate(fd_, static_cast<off_t>(bytes));
-        } while (got != 0 && errno == EINTR);
-        if (got != 0) return file_error(errno, "truncate", path_);
-        return {};
+        if (uninterrupted([&] { return ::ftruncate(fd_, static_cast<off_t>(bytes)); }) == 0) return {};
+        return file_error(errno, "truncate", path_);
     }
 
     Status allocate(std::uint64_t bytes) override {
@@ -160,14 +166,14 @@ class RealFile final : public File {
     std::atomic<bool> without_read_ahead_{false};
 };
 
-Status sync_folder(const std::string& dir) {
-    int fd = ::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0) return error_of(errno, "open folder", dir);
-    int got = ::fsync(fd);
-    int err = errno;
-    ::close(fd);
-    if (got != 0) return file_error(err, "fsync folder", dir);
-    return {};
+// True: it is new.
+Result<bool> make_folder(const std::string& dir) {
+    if (::mkdir(dir.c_str(), 0750) == 0) return true;
+    const int err = errno;
+    struct stat info {};
+    // Some file systems answer EROFS or EACCES before EEXIST: what counts is whether a folder is there.
+    if (::stat(dir.c_str(), &info) != 0 || !S_ISDIR(info.st_mode)) return error_of(err, "make folder", dir);
+    return false;
 }
 
 class RealDisk final : public Disk {
@@ -181,25 +187,10 @@ class RealDisk final : public Disk {
     }
 
     Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override {
-        int flags = O_CLOEXEC;
-        switch (mode) {
-            case OpenMode::read:
-                flags |= O_RDONLY;
-                break;
-            case OpenMode::write:
-                flags |= O_RDWR;
-                break;
-            case OpenMode::create:
-                flags |= O_RDWR | O_CREAT;
-                break;
-            case OpenMode::create_new:
-                flags |= O_RDWR | O_CREAT | O_EXCL;
-                break;
-        }
-        int fd = -1;
-        do {
-            fd = ::open(path.c_str(), flags, 0640);
-        } while (fd < 0 && errno == EINTR);
+        int flags = O_CLOEXEC | (mode == OpenMode::read ? O_RDONLY : O_RDWR);
+        if (mode == OpenMode::create) flags |= O_CREAT;
+        if (mode == OpenMode::create_new) flags |= O_CREAT | O_EXCL;
+        const int fd = uninterrupted([&] { return ::open(path.c_str(), flags, 0640); });
         if (fd < 0) return error_of(errno, "open", path);
         return std::unique_ptr<File>(std::make_unique<RealFile>(fd, path));
     }
@@ -224,7 +215,7 @@ class RealDisk final : public Disk {
 
     Result<std::vector<std::string>> list(const std::string& dir) override {
         // Not opendir: TSan does not know it, and takes the number of a socket that libuv closed for still in use.
-        const int fd = ::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        const int fd = open_folder(dir);
         if (fd < 0) return error_of(errno, "list", dir);
         DIR* stream = ::fdopendir(fd);
         if (stream == nullptr) {
@@ -251,25 +242,13 @@ class RealDisk final : public Disk {
         for (std::size_t end = 0; end != std::string::npos;) {
             end = dir.find('/', end + 1);
             const std::string part = dir.substr(0, end);
-            if (::mkdir(part.c_str(), 0750) == 0) {
-                TRY(sync_folder(parent_of(part)));
-                continue;
-            }
-            int err = errno;
-            struct stat info {};
-            // Some file systems answer EROFS or EACCES before EEXIST: what counts is whether a folder is there.
-            if (::stat(part.c_str(), &info) != 0 || !S_ISDIR(info.st_mode)) {
-                return error_of(err, "make folder", part);
-            }
+            if (TRY(make_folder(part))) TRY(sync_dir(parent_of(part)));
         }
         return {};
     }
 
     Status make_dir(const std::string& dir) override {
-        if (::mkdir(dir.c_str(), 0750) == 0) return {};
-        const int err = errno;
-        struct stat info {};
-        if (::stat(dir.c_str(), &info) != 0 || !S_ISDIR(info.st_mode)) return error_of(err, "make folder", dir);
+        TRY(make_folder(dir));
         return {};
     }
 
@@ -280,7 +259,12 @@ class RealDisk final : public Disk {
         return {};
     }
 
-    Status sync_dir(const std::string& dir) override { return sync_folder(dir); }
+    Status sync_dir(const std::string& dir) override {
+        const Descriptor folder(open_folder(dir));
+        if (folder.descriptor() < 0) return error_of(errno, "open folder", dir);
+        if (::fsync(folder.descriptor()) != 0) return file_error(errno, "fsync folder", dir);
+        return {};
+    }
 
     Result<bool> exists(const std::string& path) override {
         struct stat info {};
@@ -299,20 +283,8 @@ class RealDisk final : public Disk {
     }
 };
 
-}  // namespace
-
-std::unique_ptr<Disk> make_real_disk(std::function<void(const Error&)> on_damage) {
-    return std::make_unique<RealDisk>(std::move(on_damage));
-}
-
-namespace {
-
 int try_lock(int fd, int how) {
-    int got = 0;
-    do {
-        got = ::flock(fd, how | LOCK_NB);
-    } while (got != 0 && errno == EINTR);
-    return got == 0 ? 0 : errno;
+    return uninterrupted([&] { return ::flock(fd, how | LOCK_NB); }) == 0 ? 0 : errno;
 }
 
 // The pid that stands in the lock file; empty: none.
@@ -330,29 +302,29 @@ bool is_gone(const std::string& holder) {
     return pid > 0 && ::kill(static_cast<pid_t>(pid), 0) != 0 && errno == ESRCH;
 }
 
-int open_folder(const std::string& dir) {
-    return ::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-}
-
 }  // namespace
 
-int DirLock::try_both(int how) const {
-    // Not every file system has locks for folders: there LOCK is all.
-    if (folder_fd_ >= 0 && try_lock(folder_fd_, how) == EWOULDBLOCK) return EWOULDBLOCK;
-    return fd_ < 0 ? 0 : try_lock(fd_, how);
+std::unique_ptr<Disk> make_real_disk(std::function<void(const Error&)> on_damage) {
+    return std::make_unique<RealDisk>(std::move(on_damage));
 }
 
 Status DirLock::hold(int how, const std::string& dir) const {
-    int err = try_both(how);
+    const int fd = fd_.descriptor(), folder_fd = folder_fd_.descriptor();
+    const auto try_both = [&] {
+        // Not every file system has locks for folders: there LOCK is all.
+        if (folder_fd >= 0 && try_lock(folder_fd, how) == EWOULDBLOCK) return EWOULDBLOCK;
+        return fd < 0 ? 0 : try_lock(fd, how);
+    };
+    int err = try_both();
     // A process that was killed while it started another leaves the lock with that one, up to its exec.
     constexpr int looks = 200, between_ms = 10;
-    for (int i = 0; i < looks && err == EWOULDBLOCK && is_gone(holder_of(fd_)); i++) {
+    for (int i = 0; i < looks && err == EWOULDBLOCK && is_gone(holder_of(fd)); i++) {
         (void)::poll(nullptr, 0, between_ms);  // nobody tells when a lock is free
-        err = try_both(how);
+        err = try_both();
     }
     if (err == 0) return {};
     if (err != EWOULDBLOCK) return file_error(err, "lock", dir + "/LOCK");
-    const std::string holder = holder_of(fd_);
+    const std::string holder = holder_of(fd);
     // Who shares it does not write its pid: what stands there is of the last one that took it.
     if (holder.empty() || is_gone(holder))
         return Error{Errc::conflict,
@@ -370,7 +342,7 @@ Result<DirLock> DirLock::take(const std::string& dir) {
     DirLock lock(fd, open_folder(dir));
     TRY(lock.hold(LOCK_EX, dir));
     // The pid is for people: a lock whose text could not be written is a lock all the same.
-    std::string text = std::to_string(::getpid()) + "\n";
+    std::string text = concat(::getpid(), "\n");
     if (::ftruncate(fd, 0) == 0) (void)!::pwrite(fd, text.data(), text.size(), 0);
     return lock;
 }
@@ -382,15 +354,6 @@ Result<DirLock> DirLock::share(const std::string& dir) {
     DirLock lock(fd, open_folder(dir));
     TRY(lock.hold(LOCK_SH, dir));
     return lock;
-}
-
-DirLock::DirLock(DirLock&& other) noexcept
-    : fd_(std::exchange(other.fd_, -1)), folder_fd_(std::exchange(other.folder_fd_, -1)) {}
-
-DirLock::~DirLock() {
-    // The file stays: removing it would let a second process lock a name that a third then makes anew.
-    if (folder_fd_ >= 0) ::close(folder_fd_);
-    if (fd_ >= 0) ::close(fd_);
 }
 
 }  // namespace weir::os

@@ -1,6 +1,7 @@
 // os::Disk on POSIX.
 #pragma once
 
+#include "os/descriptor.h"
 #include "os/disk.h"
 
 #include <functional>
@@ -21,15 +22,13 @@ class DirLock {
     // For who only reads `dir`: beside others that do, and never beside one that has taken it. Makes and writes
     // nothing. Waits and errors as take().
     static Result<DirLock> share(const std::string& dir);
-    DirLock(DirLock&& other) noexcept;
-    DirLock& operator=(DirLock&&) = delete;
-    ~DirLock();
 
   private:
     DirLock(int fd, int folder_fd) : fd_(fd), folder_fd_(folder_fd) {}
     Status hold(int how, const std::string& dir) const;
-    int try_both(int how) const;
-    int fd_, folder_fd_;  // -1: not there
+    // Either may be absent. The file stays: removing it would let a second process lock a name that a third then makes
+    // anew.
+    Descriptor fd_, folder_fd_;
 };
 
 }  // namespace weir::os

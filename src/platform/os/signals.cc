@@ -15,7 +15,7 @@ namespace weir::os {
 namespace {
 
 Error signal_error(const char* act, int err) {
-    return Error{Errc::io, std::string(act) + ": " + std::generic_category().message(err), err};
+    return Error{Errc::io, concat(act, ": ", std::generic_category().message(err)), err};
 }
 
 // A handler finds nothing but what has a fixed place.

@@ -1,5 +1,7 @@
 #include "os/signature.h"
 
+#include "base/concat.h"
+
 #include <array>
 #include <cstddef>
 #include <memory>
@@ -66,7 +68,7 @@ bool is_signed_by_p256(std::string_view x, std::string_view y, std::string_view 
     const Freed<OSSL_PARAM_BLD> values(OSSL_PARAM_BLD_new(), OSSL_PARAM_BLD_free);
     const Freed<ECDSA_SIG> pair(ECDSA_SIG_new(), ECDSA_SIG_free);
     if (!values || !pair || x.size() != size || y.size() != size || signature.size() != 2 * size) return false;
-    const std::string point = '\4' + std::string(x) + std::string(y);  // uncompressed
+    const std::string point = concat('\4', x, y);  // uncompressed
     OSSL_PARAM_BLD_push_utf8_string(values.get(), OSSL_PKEY_PARAM_GROUP_NAME, "P-256", 0);
     OSSL_PARAM_BLD_push_octet_string(values.get(), OSSL_PKEY_PARAM_PUB_KEY, point.data(), point.size());
     const Freed<EVP_PKEY> key = public_key("EC", *values);

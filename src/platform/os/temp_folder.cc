@@ -8,10 +8,10 @@
 namespace weir::os {
 
 Result<TempFolder> TempFolder::make(const std::string& parent, const std::string& name) {
-    std::string path = parent + "/weir-" + name + "-XXXXXX";
+    std::string path = concat(parent, "/weir-", name, "-XXXXXX");
     if (::mkdtemp(path.data()) != nullptr) return TempFolder(std::move(path));
     const int number = errno;
-    return Error{Errc::io, "cannot create a folder in " + parent + ": " + std::strerror(number), number};
+    return Error{Errc::io, concat("cannot create a folder in ", parent, ": ", std::strerror(number)), number};
 }
 
 TempFolder::~TempFolder() {

@@ -1,12 +1,14 @@
 #include "os/thread.h"
 
 #include "os/clock.h"
+#include "os/priority.h"
 
 #include <algorithm>
 #include <cstdint>
 #include <cstring>
 #include <pthread.h>
 #include <sched.h>
+#include <unistd.h>
 
 namespace weir::os {
 
@@ -15,6 +17,16 @@ void name_this_thread(std::string_view name) {
     std::memcpy(text, name.data(), std::min(name.size(), sizeof text - 1));
     // Cannot fail for the calling thread and a text that fits; if it does, the thread keeps its parent's name.
     (void)::pthread_setname_np(::pthread_self(), text);
+}
+
+void lower_thread_priority(int nice) {
+    (void)!::nice(nice);  // on Linux each thread has its own
+}
+
+std::size_t usable_cores() {
+    cpu_set_t cores;
+    if (::sched_getaffinity(0, sizeof cores, &cores) != 0) return 1;
+    return static_cast<std::size_t>(std::max(CPU_COUNT(&cores), 1));
 }
 
 void let_others_run() {

@@ -11,7 +11,7 @@ namespace weir::os {
 namespace {
 
 Error unnamed_file_error(const std::string& act, int err) {
-    return {Errc::io, "cannot " + act + " a temporary file: " + std::generic_category().message(err), err};
+    return {Errc::io, concat("cannot ", act, " a temporary file: ", std::generic_category().message(err)), err};
 }
 
 }  // namespace
@@ -27,32 +27,28 @@ Result<UnnamedFile> UnnamedFile::create(const std::string& dir) {
     return UnnamedFile(fd);
 }
 
-UnnamedFile::~UnnamedFile() {
-    if (fd_ >= 0) ::close(fd_);
-}
-
 Result<std::uint64_t> UnnamedFile::free_bytes() const {
     struct statvfs disk {};
-    if (::fstatvfs(fd_, &disk) != 0) return unnamed_file_error("measure the disk of", errno);
+    if (::fstatvfs(fd(), &disk) != 0) return unnamed_file_error("measure the disk of", errno);
     return std::uint64_t{disk.f_bavail} * disk.f_frsize;
 }
 
 Status UnnamedFile::reserve(std::uint64_t offset, std::uint64_t bytes) const {
     int err = EINTR;
     while (err == EINTR)
-        err = ::posix_fallocate(fd_, static_cast<off_t>(offset), static_cast<off_t>(bytes));
+        err = ::posix_fallocate(fd(), static_cast<off_t>(offset), static_cast<off_t>(bytes));
     if (err != 0) return unnamed_file_error("grow", err);
     return {};
 }
 
 Status UnnamedFile::clear() const {
-    if (::ftruncate(fd_, 0) != 0) return unnamed_file_error("empty", errno);
+    if (::ftruncate(fd(), 0) != 0) return unnamed_file_error("empty", errno);
     return {};
 }
 
 Status UnnamedFile::write(std::uint64_t offset, std::string_view bytes) const {
     while (!bytes.empty()) {
-        const ssize_t done = ::pwrite(fd_, bytes.data(), bytes.size(), static_cast<off_t>(offset));
+        const ssize_t done = ::pwrite(fd(), bytes.data(), bytes.size(), static_cast<off_t>(offset));
         if (done < 0 && errno == EINTR) continue;
         if (done <= 0) return unnamed_file_error("write", done < 0 ? errno : EIO);
         bytes.remove_prefix(static_cast<std::size_t>(done));
@@ -63,7 +59,7 @@ Status UnnamedFile::write(std::uint64_t offset, std::string_view bytes) const {
 
 Status UnnamedFile::read(std::uint64_t offset, std::span<char> bytes) const {
     while (!bytes.empty()) {
-        const ssize_t done = ::pread(fd_, bytes.data(), bytes.size(), static_cast<off_t>(offset));
+        const ssize_t done = ::pread(fd(), bytes.data(), bytes.size(), static_cast<off_t>(offset));
         if (done < 0 && errno == EINTR) continue;
         if (done <= 0) return unnamed_file_error("read", done < 0 ? errno : EIO);
         bytes = bytes.subspan(static_cast<std::size_t>(done));

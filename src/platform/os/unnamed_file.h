@@ -3,12 +3,12 @@
 #pragma once
 
 #include "base/result.h"
+#include "os/descriptor.h"
 
 #include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
-#include <utility>
 
 namespace weir::os {
 
@@ -17,11 +17,8 @@ class UnnamedFile {
   public:
     static Result<UnnamedFile> create(const std::string& dir);  // on the disk of `dir`
     explicit UnnamedFile(int fd) : fd_(fd) {}                   // takes it over
-    UnnamedFile(UnnamedFile&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-    UnnamedFile& operator=(UnnamedFile&&) = delete;
-    ~UnnamedFile();
 
-    int fd() const { return fd_; }
+    int fd() const { return fd_.descriptor(); }
     Result<std::uint64_t> free_bytes() const;                         // of its disk
     Status reserve(std::uint64_t offset, std::uint64_t bytes) const;  // writes there will find room
     Status clear() const;
@@ -29,7 +26,7 @@ class UnnamedFile {
     Status read(std::uint64_t offset, std::span<char> bytes) const;  // all of them
 
   private:
-    int fd_;
+    Descriptor fd_;
 };
 
 }  // namespace weir::os

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <cstring>
+#include <fstream>
 #include <string>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -10,11 +10,11 @@
 namespace weir::os {
 namespace {
 
-// The number that a file begins with; 0: none ("max", no file).
-std::uint64_t number_in(const std::string& path) {
+// The number that `format` finds at the beginning of a file; 0: none ("max", no file).
+std::uint64_t number_in(const std::string& path, const char* format = "%llu") {
     unsigned long long number = 0;
     if (std::FILE* file = std::fopen(path.c_str(), "re")) {
-        if (std::fscanf(file, "%llu", &number) != 1) number = 0;
+        if (std::fscanf(file, format, &number) != 1) number = 0;
         std::fclose(file);
     }
     return number;
@@ -22,33 +22,20 @@ std::uint64_t number_in(const std::string& path) {
 
 // The group's path, from "0::/system.slice/weir.service" (cgroup v2). Empty: none.
 std::string control_group() {
-    std::string path;
-    if (std::FILE* file = std::fopen("/proc/self/cgroup", "re")) {
-        char line[4096];
-        while (std::fgets(line, sizeof line, file) != nullptr) {
-            if (std::strncmp(line, "0::/", 4) != 0) continue;
-            path = line + 3;
-            if (!path.empty() && path.back() == '\n') path.pop_back();
-        }
-        std::fclose(file);
-    }
-    return path;
+    std::ifstream groups("/proc/self/cgroup");
+    for (std::string line; std::getline(groups, line);)
+        if (line.starts_with("0::/")) return line.substr(3);
+    return {};
 }
 
 }  // namespace
 
 std::uint64_t resident_bytes_of_this_process() {
-    unsigned long long pages = 0;
-    if (std::FILE* file = std::fopen("/proc/self/statm", "re")) {
-        if (std::fscanf(file, "%*u %llu", &pages) != 1) pages = 0;
-        std::fclose(file);
-    }
-    return pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+    return number_in("/proc/self/statm", "%*u %llu") * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
 }
 
 Usage usage_of_this_process() {
-    Usage usage;
-    usage.resident_bytes = resident_bytes_of_this_process();
+    Usage usage{.resident_bytes = resident_bytes_of_this_process()};
     rusage spent{};
     if (::getrusage(RUSAGE_SELF, &spent) == 0) {
         const auto us = [](const timeval& t) { return std::int64_t{t.tv_sec} * 1'000'000 + t.tv_usec; };

@@ -30,7 +30,7 @@ Error bad_file(const std::string& path, const std::string& why) {
 Status check_readable(const std::string& path) {
     struct stat facts {};
     if (::stat(path.c_str(), &facts) != 0 || ::access(path.c_str(), R_OK) != 0)
-        return bad_file(path, std::string("cannot be read: ") + std::strerror(errno));
+        return bad_file(path, concat("cannot be read: ", std::strerror(errno)));
     if (!S_ISREG(facts.st_mode)) return bad_file(path, "is not a file");
     return {};
 }

@@ -6,11 +6,13 @@
 
 #include "base/result.h"
 #include "os/task_pool.h"
+#include "os/thread.h"
 #include "tls/session.h"
 
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 
 namespace weir::tls {
 
@@ -20,7 +22,15 @@ class HandshakeThread {
 
     // Feeds `ciphertext` to the session, and calls `done` on this thread with the result of handshake(). Until then the
     // caller must not use the session. It may let go of it: the step is then skipped, and `done` may not be called.
-    void submit(const std::shared_ptr<Session>& session, std::string ciphertext, Done done);
+    void submit(const std::shared_ptr<Session>& session, std::string ciphertext, Done done) {
+        thread_.post([weak = std::weak_ptr(session), bytes = std::move(ciphertext), tell = std::move(done)] {
+            const std::shared_ptr<Session> held = weak.lock();
+            if (held == nullptr) return;
+            held->feed(bytes);
+            tell(held->handshake());
+            os::let_others_run();
+        });
+    }
 
   private:
     os::TaskPool thread_{"weir-tls", {}};  // at its end, it drops the steps that wait

@@ -80,7 +80,7 @@ Error Session::State::handshake_error() const {
     const long verdict = SSL_get_verify_result(openssl.get());
     if (verdict != X509_V_OK)
         return {Errc::unauthorised,
-                std::string("the server's certificate is not trusted: ") + X509_verify_cert_error_string(verdict)};
+                concat("the server's certificate is not trusted: ", X509_verify_cert_error_string(verdict))};
     // The alert for a wrong key depends on the version of OpenSSL.
     const bool is_other_key = reason == SSL_R_BINDER_DOES_NOT_VERIFY || reason == SSL_R_TLSV1_ALERT_DECRYPT_ERROR ||
                               reason == SSL_R_SSLV3_ALERT_ILLEGAL_PARAMETER;
@@ -122,7 +122,7 @@ std::unique_ptr<Session> Session::connect(ContextPtr context, const std::string&
     // An empty name would switch the check off.
     if (!os::is_host_text(host) || SSL_set1_host(openssl, host.c_str()) != 1 ||
         SSL_set_tlsext_host_name(openssl, host.c_str()) != 1)
-        state.failure = Error{Errc::io, "\"" + host + "\" is not a host name"};
+        state.failure = make_error(Errc::io, "\"", host, "\" is not a host name");
     ERR_clear_error();
     return session;
 }

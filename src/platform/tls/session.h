@@ -38,8 +38,6 @@ class Session {
     // shared secret ignores it.
     static std::unique_ptr<Session> connect(ContextPtr context, const std::string& host);
     ~Session();
-    Session(const Session&) = delete;
-    Session& operator=(const Session&) = delete;
 
     // Borrows bytes from the socket until handshake() returns, or until read() returns 0 or fails.
     void feed(std::string_view ciphertext);

@@ -41,7 +41,7 @@ std::optional<std::string_view> secret_of(std::string_view field, std::string& d
 
 Problem unauthorised(const std::string& detail, const char* challenge_end) {
     Problem p = problem_of({Errc::unauthorised, detail});
-    p.authenticate = std::string(challenge) + challenge_end;
+    p.authenticate = concat(challenge, challenge_end);
     return p;
 }
 
@@ -98,7 +98,7 @@ std::optional<Problem> check_bearer(auth::Authenticator& keys, const RequestHead
     if (needs == Permission::any_key) return std::nullopt;
     // Other keys may use every route that their role allows.
     const bool is_narrow = caller.role == auth::Role::sender || caller.streams.is_limited();
-    const Match match = is_narrow ? match_route(head.method, head.target.substr(0, head.target.find('?'))) : Match();
+    const Match match = is_narrow ? match_route(head.method, head.path()) : Match();
     const bool sends = match.route != nullptr && match.route->place == Place::ingest;
     const Status allowed = sends ? keys.check_sends(caller, route) : keys.check_role(caller, role_for(needs), route);
     if (!allowed) return role_problem(allowed.error(), role_for(needs));
@@ -108,8 +108,7 @@ std::optional<Problem> check_bearer(auth::Authenticator& keys, const RequestHead
 
 Problem role_problem(const Error& error, auth::Role needed) {
     Problem p = problem_of(error);
-    p.authenticate =
-        std::string(challenge) + ", error=\"insufficient_scope\", scope=\"" + auth::role_name(needed) + "\"";
+    p.authenticate = concat(challenge, ", error=\"insufficient_scope\", scope=\"", auth::role_name(needed), "\"");
     return p;
 }
 

@@ -11,14 +11,14 @@ namespace weir::http {
 namespace {
 
 bool is_port(std::string_view text) {
-    return text.size() <= 5 && std::all_of(text.begin(), text.end(), [](char c) { return c >= '0' && c <= '9'; });
+    return text.size() <= 5 && std::ranges::all_of(text, is_digit);
 }
 
 bool is_ip(std::string_view text, int family) {
     std::array<char, 64> terminated{};
     std::array<unsigned char, 16> address;
     if (text.size() >= terminated.size()) return false;
-    std::copy(text.begin(), text.end(), terminated.begin());
+    std::ranges::copy(text, terminated.begin());
     return inet_pton(family, terminated.data(), address.data()) == 1;
 }
 
@@ -52,29 +52,24 @@ std::string hosts_entry(std::string_view host) {
 }  // namespace
 
 std::string cors_fields(std::string_view origin) {
-    std::string out = "Access-Control-Allow-Origin: ";
-    out.append(origin).append("\r\nAccess-Control-Expose-Headers: ").append(told_fields);
-    return out + "\r\nVary: Origin\r\n";
+    return concat("Access-Control-Allow-Origin: ", origin, "\r\nAccess-Control-Expose-Headers: ", told_fields,
+                  "\r\nVary: Origin\r\n");
 }
 
 std::string fields_allowed(std::string_view requested) {
     std::string out(taken_fields);
     while (!requested.empty()) {
-        const std::string_view item = requested.substr(0, requested.find(','));
-        requested.remove_prefix(std::min(item.size() + 1, requested.size()));
-        if (is_attribute_field(trimmed(item))) out.append(", ").append(trimmed(item));
+        const std::string_view item = trimmed(take_item(requested, ','));
+        if (is_attribute_field(item)) append_all(out, ", ", item);
     }
     return out;
 }
 
-BrowserRules::BrowserRules(std::vector<std::string> hosts, std::vector<std::string> origins)
-    : hosts_(std::move(hosts)), origins_(std::move(origins)) {}
-
-bool BrowserRules::allows_origin(std::string_view origin) const {
-    return std::any_of(origins_.begin(), origins_.end(), [&](const std::string& o) { return same_text(o, origin); });
+bool allows_origin(const AccessRules& rules, std::string_view origin) {
+    return std::ranges::any_of(rules.origins, [&](const std::string& o) { return same_text(o, origin); });
 }
 
-bool BrowserRules::allows_host(std::string_view host) const {
+bool allows_host(const AccessRules& rules, std::string_view host) {
     std::string_view name = host;
     if (host.starts_with('[')) {
         const std::size_t close = host.find(']');
@@ -88,21 +83,20 @@ bool BrowserRules::allows_host(std::string_view host) const {
         name = host.substr(0, colon);
     }
     if (same_text(name, "localhost") || is_ip(name, AF_INET)) return true;
-    return std::any_of(hosts_.begin(), hosts_.end(),
-                       [&](const std::string& h) { return same_text(h, name) || same_text(h, host); });
+    return std::ranges::any_of(rules.hosts,
+                               [&](const std::string& h) { return same_text(h, name) || same_text(h, host); });
 }
 
-std::optional<Problem> BrowserRules::check(const RequestHead& head, bool is_page) const {
+std::optional<Problem> check_browser(const AccessRules& rules, const RequestHead& head, bool is_page) {
     // HTTP/1.0 without Host: no browser sends that.
-    if (!(head.http10 && head.host.empty()) && !allows_host(head.host)) {
-        Problem p;
-        p.status = 421;
-        p.code = "misdirected";
-        p.detail = "this server does not accept the host name " + name_of(head.host) +
-                   "; add it to the configuration: " + hosts_entry(head.host) + ", or use the server's IP address";
-        return p;
+    if (!(head.http10 && head.host.empty()) && !allows_host(rules, head.host)) {
+        return Problem{.status = 421,
+                       .code = "misdirected",
+                       .detail = concat("this server does not accept the host name ", name_of(head.host),
+                                        "; add it to the configuration: ", hosts_entry(head.host),
+                                        ", or use the server's IP address")};
     }
-    if (allows_origin(head.origin)) return std::nullopt;
+    if (allows_origin(rules, head.origin)) return std::nullopt;
     // No page can forge this header. It is true even behind a proxy that replaces Host.
     if (same_text(head.sec_fetch_site, "same-origin")) return std::nullopt;
     const std::string_view authority = authority_of(head.origin);
@@ -110,18 +104,44 @@ std::optional<Problem> BrowserRules::check(const RequestHead& head, bool is_page
     const bool other_site = same_text(head.sec_fetch_site, "cross-site") || same_text(head.sec_fetch_site, "same-site");
     const bool is_link = is_page && same_text(head.sec_fetch_mode, "navigate");
     if (!is_other_host && (!other_site || is_link)) return std::nullopt;
-    Problem p;
-    p.status = 403;
-    p.code = "cross_origin";
+    Problem p{.status = 403, .code = "cross_origin"};
     p.detail = "a web page of another origin may not use this server; to allow it, add its origin to [http] origins";
     // Browsers send no Sec-Fetch-Site over plain HTTP, so this may also be the server's own page behind a proxy.
     if (head.sec_fetch_site.empty() && !authority.empty()) {
         p.detail +=
             ". If this is the server's own page behind a proxy, the proxy must pass on the Host header "
             "(nginx: `proxy_set_header Host $http_host;`)";
-        if (!allows_host(authority)) p.detail += ", and the server's configuration needs " + hosts_entry(authority);
+        if (!allows_host(rules, authority))
+            p.detail += ", and the server's configuration needs " + hosts_entry(authority);
     }
     return p;
+}
+
+std::vector<std::string_view> cookies_named(std::string_view field, std::string_view name) {
+    constexpr std::size_t tried_max = 16;
+    std::vector<std::string_view> values;
+    while (!field.empty() && values.size() < tried_max) {
+        const std::string_view pair = take_item(field, ';');
+        const std::size_t equals = pair.find('=');
+        if (equals != pair.npos && trimmed(pair).starts_with(name)) values.push_back(trimmed(pair.substr(equals + 1)));
+    }
+    return values;
+}
+
+std::vector<const auth::Login*> logins_in(std::string_view field, const AccessRules& rules) {
+    std::vector<const auth::Login*> logins;
+    for (const std::string_view token : cookies_named(field, login_cookie))
+        if (const auth::Login* login = auth::find_login(rules.logins, os::Sha256().of(token))) logins.push_back(login);
+    return logins;
+}
+
+bool is_own_page(const RequestHead& head, const AccessRules& rules) {
+    if (!head.sec_fetch_site.empty()) return same_text(head.sec_fetch_site, "same-origin");
+    // Over plain HTTP a GET has neither header, wherever it comes from. But another origin can add a header of its own
+    // only after a preflight, which does not allow this one.
+    if (head.origin.empty()) return head.has_page_mark;
+    const std::string host(head.host);
+    return same_text(head.origin, "https://" + host) || (!rules.tls && same_text(head.origin, "http://" + host));
 }
 
 }  // namespace weir::http

@@ -1,31 +1,81 @@
 #include "http/detail/call.h"
 
+#include "auth/activity.h"
 #include "base/check.h"
-#include "http/detail/audit.h"
+#include "base/text.h"
 #include "http/detail/read_wait.h"
 #include "http/live/live_text.h"
+#include "shard/copy.h"
 
 #include <chrono>
 #include <utility>
+#include <vector>
 
 namespace weir::http {
 namespace {
 
 constexpr std::chrono::milliseconds deadline_look{100};  // while a client takes nothing
 
+// Of a request that succeeded, and whose method is not GET.
+bool changes_nothing(const Call& call, const Parameters& parameters, const Answer& answer) {
+    switch (call.route->id) {
+        case RouteId::sql:
+        case RouteId::test_connection:
+        case RouteId::iceberg:
+        case RouteId::sso:  // these two know their caller only in the handler
+        case RouteId::logout:
+            return true;
+        case RouteId::registry:  // look-ups and compatibility checks are POSTs too
+            return call.method == "POST" &&
+                   (!call.path.starts_with("/registry/subjects/") || !call.path.ends_with("/versions"));
+        case RouteId::resend:
+            return answer.body.find("\"dry_run\":true") != std::string::npos;
+        case RouteId::reset_group:
+            return parameter(parameters, "dry_run") == "true";
+        case RouteId::backup: {  // one backup is many requests
+            const auto request = shard::CopyRequest::decode(call.body);
+            using Kind = shard::CopyRequest::Kind;
+            return answer.status != 200 || !request ||
+                   (request.value().kind != Kind::open && request.value().kind != Kind::open_with_log);
+        }
+        default:
+            return false;
+    }
+}
+
+// Decides what goes into sys.audit; statements are audited where they run (statement/execute.h). Called before the
+// answer is sent. After a change, it waits briefly until the row is stored.
+void audit_call(const RouteContext& context, const Call& call, const Parameters& parameters, const Answer& answer) {
+    auth::Activity& activity = context.statements.auth.activity();
+    const RouteId id = call.route->id;
+    const bool is_unknown = answer.status == 504;
+    if (answer.status >= 300 && !is_unknown) return;
+    if (call.method == "GET" || call.method == "HEAD") {
+        if (id == RouteId::events || id == RouteId::event || id == RouteId::histogram)
+            activity.note_read(call.caller, "read", call.parameter);
+        return;
+    }
+    if (changes_nothing(call, parameters, answer)) return;
+    std::string detail = call.method + ' ' + call.path + (call.query.empty() ? "" : '?' + call.query);
+    if (id == RouteId::reload) detail = answer.body.substr(0, answer.body.find('\n'));
+    activity.note_change(call.caller, call.route->name, printable(call.parameter),
+                         (is_unknown ? "outcome unknown: " : "") + printable(detail));
+    if (!is_unknown) activity.store();
+}
+
 }  // namespace
 
 std::optional<std::int64_t> query_deadline_us(const Call& call) {
-    if (call.route->id == RouteId::shared_dashboard) return call.arrived_us + limits::sql_timeout_ms_default * 1000;
-    if (call.route->id == RouteId::resend) return call.arrived_us + limits::sql_timeout_ms_default * 1000;
-    // A bucket or provider that hangs must not take the threads of lists and definitions.
-    if (call.route->id == RouteId::iceberg || call.route->id == RouteId::sso)
-        return call.arrived_us + limits::sql_timeout_ms_default * 1000;
+    const RouteId id = call.route->id;
+    // Iceberg and SSO count because a bucket or provider that hangs must not take the threads of lists and definitions.
+    if (id == RouteId::shared_dashboard || id == RouteId::resend || id == RouteId::iceberg || id == RouteId::sso)
+        return call.usual_deadline_us();
     const bool is_sql = call.route->handler == handle_sql;
-    if (!is_sql && call.route->id != RouteId::events) return std::nullopt;
+    if (!is_sql && id != RouteId::events) return std::nullopt;
     const auto parameters = parse_query(call.query);
     if (!parameters) return std::nullopt;
-    return is_sql ? sql_deadline_us(call, parameters.value()) : events_deadline_us(call, parameters.value());
+    if (is_sql) return sql_deadline_us(call, parameters.value());
+    return filled_parameter(parameters.value(), "where") ? std::optional(call.usual_deadline_us()) : std::nullopt;
 }
 
 bool Reply::post(std::string&& bytes, Part part) {
@@ -60,7 +110,7 @@ void Reply::send(Answer&& answer) {
     began_ = true;
     status_ = answer.status;
     const std::string date = http_date(clock_.wall_ms());
-    const std::string lines = std::string(interface_lines) + call_.headers;
+    const std::string lines = concat(interface_lines, call_.headers);
     post(whole_answer(std::move(answer),
                       {.keep_alive = call_.keep_alive, .http10 = call_.http10, .date = date, .headers = lines},
                       call_.method == "HEAD"),
@@ -73,24 +123,14 @@ void Reply::pass_to(ShardId shard, bool is_read) {
     mailbox_.post(StatementElsewhere{call_.connection, shard, is_read, call_.body});
 }
 
-bool Reply::begin(int status, std::string_view content_type, std::string_view trailers, std::string_view more_fields) {
+bool Reply::begin(std::string_view content_type, std::string_view trailers, std::string_view more_fields) {
     CHECK(!began_);
     began_ = true;
-    status_ = status;
     const std::string date = http_date(clock_.wall_ms());
-    std::string head, fields = call_.headers;
-    fields += interface_lines;
-    fields += more_fields;
+    std::string fields = concat(call_.headers, interface_lines, more_fields);
     if (!trailers.empty() && !call_.http10) fields.append("Trailer: ").append(trailers).append("\r\n");
-    // HTTP/1.0 knows no chunks: the end of the connection ends the answer.
-    append_head(head, {.status = status,
-                       .content_type = content_type,
-                       .length = call_.http10 ? -2 : -1,
-                       .keep_alive = call_.keep_alive && !call_.http10,
-                       .http10 = call_.http10,
-                       .date = date,
-                       .headers = fields});
-    return post(std::move(head), Part::more);
+    const Head way{.keep_alive = call_.keep_alive, .http10 = call_.http10, .date = date, .headers = fields};
+    return post(streamed_head(content_type, way), Part::more);
 }
 
 bool Reply::piece(std::string& bytes) {
@@ -110,7 +150,7 @@ void Reply::end(std::string_view trailers) {
     if (call_.http10)
         post({}, Part::last_and_close);
     else
-        post("0\r\n" + std::string(trailers) + "\r\n", Part::last);
+        post(concat("0\r\n", trailers, "\r\n"), Part::last);
 }
 
 void Reply::cut() {
@@ -121,9 +161,10 @@ void handle_call(const RouteContext& context, const Call& call, Reply& reply) {
     CHECK(call.route->handler != nullptr);
     const Result<Parameters> parameters = parse_query(call.query);
     const std::string staleness = call.route->reads_data ? catch_up_with_leader(context) : "";
-    Answer answer = call.unreadable ? refused(*call.unreadable)
-                    : parameters    ? call.route->handler(context, call, parameters.value(), reply)
-                                    : refused(parameters.error());
+    Result<Answer> handled = call.unreadable ? *call.unreadable
+                             : parameters    ? call.route->handler(context, call, parameters.value(), reply)
+                                             : parameters.error();
+    Answer answer = handled ? std::move(handled).value() : refused(handled.error());
     if (parameters) audit_call(context, call, parameters.value(), answer);
     if (reply.began()) return;
     answer.headers += staleness;

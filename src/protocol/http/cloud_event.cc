@@ -6,19 +6,17 @@
 #include "base/limits.h"
 #include "base/utf8.h"
 #include "http/detail/media_type.h"
+#include "http/detail/problem.h"
 
 #include <algorithm>
 #include <array>
+#include <vector>
 
 namespace weir::http {
 namespace {
 
 constexpr std::array<std::string_view, 4> required{"specversion", "id", "source", "type"};
 constexpr std::size_t json_padding_bytes = 64;
-
-Error bad_event(std::string detail) {
-    return Error{Errc::invalid_argument, std::move(detail)};
-}
 
 // RFC 9110, 5.6.4. False: a quote is not closed.
 bool unquote(std::string_view value, std::string& out) {
@@ -48,46 +46,34 @@ bool has_control(std::string_view text) {
     return false;
 }
 
-// The front of the event, for people.
-std::string shown_front(std::string_view front) {
-    const std::string_view shown = cut_utf8(front, 200);
-    return std::string(shown) + (shown.size() < front.size() ? "..." : "");
-}
-
 std::string shown(std::string_view name) {
-    return "ce-" + std::string(name.substr(0, 100));
+    return concat("ce-", name.substr(0, 100));
 }
 
 // An attribute's name in its one spelling. Errors: invalid_argument.
 Result<std::string> attribute_name(std::string_view name) {
-    std::string out(name);
-    for (char& c : out)
-        if (c >= 'A' && c <= 'Z') c = static_cast<char>(c + 32);
-    const bool good = !out.empty() && std::all_of(out.begin(), out.end(), [](char c) {
-        return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
-    });
-    if (!good)
-        return bad_event(shown(name) + " is not a valid CloudEvents attribute: names have only letters and digits");
-    if (out == "datacontenttype") return bad_event("ce-datacontenttype is not allowed: use Content-Type");
-    if (out == "data") return bad_event("ce-data is not allowed: send the data as the body");
+    std::string out = lower_ascii(name);
+    if (out.empty() || !is_word_with(out, ""))
+        return bad_input(shown(name) + " is not a valid CloudEvents attribute: names have only letters and digits");
+    if (out == "datacontenttype") return bad_input("ce-datacontenttype is not allowed: use Content-Type");
+    if (out == "data") return bad_input("ce-data is not allowed: send the data as the body");
     return out;
 }
 
 }  // namespace
 
 bool means_cloud_event(std::span<const CloudField> fields) {
-    return std::any_of(fields.begin(), fields.end(), [](const CloudField& field) {
-        return std::any_of(required.begin(), required.end(),
-                           [&](std::string_view name) { return same_text(name, field.first); });
+    return std::ranges::any_of(fields, [](const CloudField& field) {
+        return std::ranges::any_of(required, [&](std::string_view name) { return same_text(name, field.first); });
     });
 }
 
 Result<std::string> decode_attribute(std::string_view value) {
     std::string unquoted;
-    if (!unquote(value, unquoted)) return bad_event("has a quote that is not closed");
+    if (!unquote(value, unquoted)) return bad_input("has a quote that is not closed");
     std::string out = percent_decoded(unquoted);
-    if (!record::is_utf8(out)) return bad_event("is not UTF-8");
-    if (has_control(out)) return bad_event("contains a control character");
+    if (!record::is_utf8(out)) return bad_input("is not UTF-8");
+    if (has_control(out)) return bad_input("contains a control character");
     return out;
 }
 
@@ -106,21 +92,17 @@ Result<std::string> cloud_event_front(std::span<const CloudField> fields) {
     std::vector<std::string> names;
     for (const auto& [field_name, field_value] : fields) {
         std::string name = TRY(attribute_name(field_name));
-        if (std::find(names.begin(), names.end(), name) != names.end())
-            return bad_event(shown(name) + " appears twice");
-        auto value = decode_attribute(field_value);
-        if (!value) return bad_event(shown(name) + " " + value.error().detail);
-        const bool is_required = std::find(required.begin(), required.end(), name) != required.end();
-        if (is_required && value.value().empty()) return bad_event(shown(name) + " is empty");
-        if (name == "specversion" && value.value() != "1.0")
-            return bad_event("ce-specversion is " + value.value().substr(0, 20) +
-                             "; this server reads CloudEvents 1.0");
-        append_member(out, name, value.value());
+        if (std::ranges::find(names, name) != names.end()) return bad_input(shown(name) + " appears twice");
+        const std::string value = TRY(prefixed(decode_attribute(field_value), shown(name), " "));
+        if (value.empty() && std::ranges::count(required, name) > 0) return bad_input(shown(name) + " is empty");
+        if (name == "specversion" && value != "1.0")
+            return bad_input("ce-specversion is " + value.substr(0, 20) + "; this server reads CloudEvents 1.0");
+        append_member(out, name, value);
         names.push_back(std::move(name));
     }
     for (const std::string_view name : required)
-        if (std::find(names.begin(), names.end(), name) == names.end())
-            return bad_event(shown(name) +
+        if (std::ranges::find(names, name) == names.end())
+            return bad_input(shown(name) +
                              " is missing: a CloudEvent has ce-specversion, ce-id, ce-source and ce-type");
     return out;
 }
@@ -130,12 +112,14 @@ intake::MadeEvent make_cloud_event(std::string_view front, std::string_view cont
     intake::MadeEvent made;
     const auto refuse = [&](record::Reject reason, const std::string& message) {
         made.reason = reason;
-        made.message = "data of the CloudEvent " + shown_front(front) + ": " + message;
+        const std::string_view start = cut_utf8(front, 200);
+        made.message =
+            concat("data of the CloudEvent ", start, start.size() < front.size() ? "..." : "", ": ", message);
         return made;
     };
     const auto too_large = [&](std::size_t bytes) {
-        return refuse(record::Reject::too_large, "makes an event of " + std::to_string(bytes) + " bytes, at most " +
-                                                     std::to_string(limits::event_bytes_max) + " are allowed");
+        return refuse(record::Reject::too_large,
+                      concat("makes an event of ", bytes, " bytes, at most ", limits::event_bytes_max, " are allowed"));
     };
     if (body.size() > limits::event_bytes_max) return too_large(body.size());
     std::string& out = made.event;
@@ -152,15 +136,13 @@ intake::MadeEvent make_cloud_event(std::string_view front, std::string_view cont
             append_name(out, "data");
             out += body;
         }
+    } else if (!body.empty() && kind == CloudData::text && record::is_utf8(body)) {
+        append_member(out, "data", body);
     } else if (!body.empty()) {
-        if (kind == CloudData::text && record::is_utf8(body)) {
-            append_member(out, "data", body);
-        } else {
-            append_name(out, "data_base64");
-            out += '"';
-            append_base64(out, body);
-            out += '"';
-        }
+        append_name(out, "data_base64");
+        out += '"';
+        append_base64(out, body);
+        out += '"';
     }
     out += '}';
     if (out.size() > limits::event_bytes_max) return too_large(out.size());

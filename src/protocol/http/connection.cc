@@ -4,13 +4,11 @@
 #include "base/limits.h"
 #include "cluster/shard_calls.h"
 #include "http/detail/body_pace.h"
-#include "http/detail/cookies.h"
 #include "http/detail/ingest_answer.h"
 #include "http/detail/ingest_plan.h"
 #include "http/detail/loop.h"
 #include "http/detail/media_type.h"
 #include "http/live/ws_handshake.h"
-#include "http/routes/iceberg_route.h"
 #include "http/routes/page_route.h"
 #include "sql/statement.h"
 #include "tls/session.h"
@@ -55,22 +53,12 @@ constexpr std::string_view home_text =
     "  curl -X POST 'http://HOST/v1/sql' -d 'SELECT count(*) FROM clicks'\n";
 
 Refusal reason_of(int status) {
-    switch (status) {
-        case 413:
-            return Refusal::too_large;
-        case 415:
-            return Refusal::media_type;
-        case 404:
-            return Refusal::route;
-        case 405:
-            return Refusal::method;
-        case 421:
-            return Refusal::host;
-        case 403:
-            return Refusal::cross_origin;
-        default:
-            return Refusal::bad_request;
-    }
+    constexpr std::pair<int, Refusal> reasons[] = {{403, Refusal::cross_origin}, {404, Refusal::route},
+                                                   {405, Refusal::method},       {413, Refusal::too_large},
+                                                   {415, Refusal::media_type},   {421, Refusal::host}};
+    for (const auto& [known, reason] : reasons)
+        if (known == status) return reason;
+    return Refusal::bad_request;
 }
 
 // Whether a person is there, in a browser, when nothing else is: the page tells them so, with ways on. What asks below
@@ -89,7 +77,13 @@ std::string noun_of(const Route& route) {
 
 Problem too_large(std::size_t bytes_max) {
     if (bytes_max == 0) return problem_of({Errc::too_large, "this route takes no body"});
-    return problem_of({Errc::too_large, "the body is larger than " + std::to_string(bytes_max) + " bytes; split it"});
+    return problem_of({Errc::too_large, concat("the body is larger than ", bytes_max, " bytes; split it")});
+}
+
+// Whether bytes that arrive now belong to a request.
+bool reads_request(const Connection& c) {
+    return c.state == ConnectionState::idle || c.state == ConnectionState::head || c.state == ConnectionState::body ||
+           c.state == ConnectionState::discarding;
 }
 
 Answer refusal_for(const Connection& c, const Problem& problem) {
@@ -102,12 +96,8 @@ Answer refusal_for(const Connection& c, const Problem& problem) {
 std::size_t Loop::drive(Connection& c, std::string_view bytes) {
     std::size_t used = 0;
     c.in_drive = true;
-    while (used < bytes.size()) {
-        const ConnectionState s = c.state;
-        if (s == ConnectionState::busy || s == ConnectionState::sending || s == ConnectionState::lingering ||
-            s == ConnectionState::upgraded || s == ConnectionState::closed)
-            break;
-        if (s == ConnectionState::idle) {
+    while (used < bytes.size() && reads_request(c)) {
+        if (c.state == ConnectionState::idle) {
             if (!c.parser) c.parser = std::make_unique<RequestParser>();
             c.state = ConnectionState::head;
             c.head_bytes = 0;
@@ -132,10 +122,8 @@ std::size_t Loop::drive(Connection& c, std::string_view bytes) {
             const std::int64_t now_us = parts_.clock.monotonic_us();
             if (now_us >= short_until_us_) short_since_us_ = now_us;
             short_until_us_ = now_us + shortage_us;
-            Problem p =
-                problem_of({Errc::overloaded,
-                            "too many bytes of requests are in flight; nothing was stored, send it again later"});
-            fail(c, p, Refusal::body_memory);
+            const char* why = "too many bytes of requests are in flight; nothing was stored, send it again later";
+            fail(c, problem_of({Errc::overloaded, why}), Refusal::body_memory);
             break;
         }
         if (put.step == ParseStep::need_more) {
@@ -156,8 +144,7 @@ void Loop::resume(Connection& c) {
         if (c.state == ConnectionState::upgraded) on_socket_bytes(c, std::exchange(c.pending, {}));
     }
     if (c.is_live && c.half_closed) return close(c);  // as in on_end()
-    const bool waits_for_input = c.state == ConnectionState::idle || c.state == ConnectionState::head ||
-                                 c.state == ConnectionState::body || c.state == ConnectionState::discarding;
+    const bool waits_for_input = reads_request(c);
     if (waits_for_input && c.half_closed) return close(c);
     const bool has_room = hold(c);
     if (waits_for_input || (c.pending.size() < pending_bytes_max && has_room)) c.set_reading(true);
@@ -214,70 +201,67 @@ void Loop::on_head(Connection& c) {
     // For a guest, the node that has the client has applied its own rules.
     const bool is_guest = c.guest != nullptr;
     if (!is_guest) c.cors.clear();
-    if (!is_guest && !head.origin.empty() && browsers_.allows_origin(head.origin)) {
+    if (!is_guest && !head.origin.empty() && allows_origin(*rules_, head.origin)) {
         c.origin = head.origin;
         c.cors = cors_fields(head.origin);
     }
 
     if (!is_guest) c.parser->drop_prefix(rules_->base_path);
-    const std::string_view path = head.target.substr(0, head.target.find('?'));
+    const std::string_view path = head.path();
     Match match = match_route(head.method, path);
     c.foreign = ForeignRequest::of(match.route, head);
     const bool is_lost = match.route == nullptr && match.allow.empty() && is_page_address(head, path);
     const RouteId id = match.route != nullptr ? match.route->id : RouteId::none;
     const bool is_page =
         is_lost || id == RouteId::home || id == RouteId::shell || (id == RouteId::sso && head.method == "GET");
-    if (auto problem = is_guest ? std::nullopt : browsers_.check(head, is_page))
+    if (auto problem = is_guest ? std::nullopt : check_browser(*rules_, head, is_page))
         return refuse(c, *problem, reason_of(problem->status));
+    // Without reading a body, so the connection ends if there is one.
+    const auto answer_now = [&](Answer reply) {
+        if (!c.parser->complete()) c.keep_alive = false;
+        answer(c, std::move(reply));
+    };
     if (is_lost) {
         metrics_.refused(Refusal::route);
-        if (!c.parser->complete()) c.keep_alive = false;
         Answer shell = page_shell(head, path);  // asks for no key, as at the page's own addresses
         if (shell.status == 200) shell.status = 404;
-        return answer(c, shell);
+        return answer_now(shell);
     }
     if (match.route == nullptr && head.method == "OPTIONS" && !c.cors.empty() && !match.allow.empty()) {
         // The preflight of a configured origin.
-        c.cors += "Access-Control-Allow-Methods: " + match.allow +
-                  "\r\nAccess-Control-Allow-Headers: " + fields_allowed(head.requested_fields) + "\r\n";
-        if (!c.parser->complete()) c.keep_alive = false;
-        return answer(c, {.status = 204, .content_type = {}, .headers = {}, .body = {}});
+        c.cors += concat("Access-Control-Allow-Methods: ", match.allow,
+                         "\r\nAccess-Control-Allow-Headers: ", fields_allowed(head.requested_fields), "\r\n");
+        return answer_now({.status = 204, .content_type = {}});
     }
     if (match.route == nullptr && head.method == "OPTIONS" && !head.webhook_request_origin.empty()) {
         // Before keys: the consent says nothing but that events are taken here, from whoever may send them.
         const Match events = match_route("POST", path);
-        if (events.route != nullptr && events.route->place == Place::ingest) {
-            if (!c.parser->complete()) c.keep_alive = false;
-            return answer(c, webhook_consent(match.allow));
-        }
+        if (events.route != nullptr && events.route->place == Place::ingest)
+            return answer_now(webhook_consent(match.allow));
     }
     // Before 404 and 405: whoever has no key learns nothing of what is here.
     c.route = match.route;
     if (!authenticate(c)) return;
+    if (match.route == nullptr && match.allow.empty()) {
+        const bool wants_registry = path.starts_with("/subjects") || path.starts_with("/schemas/");
+        const char* hint =
+            wants_registry ? "; the schema registry's URL ends in /registry" : "; GET / lists the routes";
+        return refuse(c, problem_of({Errc::not_found, concat("there is nothing at ", path.substr(0, 200), hint)}),
+                      Refusal::route);
+    }
     if (match.route == nullptr) {
-        Problem p;
-        if (match.allow.empty()) {
-            const bool wants_registry = path.starts_with("/subjects") || path.starts_with("/schemas/");
-            p = problem_of({Errc::not_found, "there is nothing at " + std::string(path.substr(0, 200)) +
-                                                 (wants_registry ? "; the schema registry's URL ends in /registry"
-                                                                 : "; GET / lists the routes")});
-        } else {
-            p.status = 405;
-            p.code = "method_not_allowed";
-            p.detail = "this route allows " + match.allow;
-            p.allow = match.allow;
-        }
-        return refuse(c, p, reason_of(p.status));
+        const std::string detail = "this route allows " + match.allow;
+        return refuse(c, {.status = 405, .code = "method_not_allowed", .detail = detail, .allow = match.allow},
+                      Refusal::method);
     }
     if (!match.parameter.empty() && match.route->pattern.find("{node}") == std::string_view::npos &&
         noun_of(*match.route) != "group" && noun_of(*match.route) != "key") {
         if (const Status good = sql::check_name(match.parameter); !good) {
             const bool read = match.route->place != Place::ingest && match.route->method != "PUT";
-            Error error = good.error();
-            error.position = -1;
+            Error error{good.error().code, good.error().detail};
             if (read)
                 error = {Errc::not_found,
-                         "there is no " + noun_of(*match.route) + ' ' + match.parameter.substr(0, 300)};
+                         concat("there is no ", noun_of(*match.route), ' ', match.parameter.substr(0, 300))};
             return refuse(c, problem_of(error), Refusal::bad_request);
         }
     }
@@ -297,16 +281,13 @@ void Loop::on_head(Connection& c) {
     const std::size_t bytes_max = match.route->body_bytes_max;
     if (head.content_length.value_or(0) > bytes_max) return refuse(c, too_large(bytes_max), Refusal::too_large);
     if (match.route->place == Place::ingest && !is_guest && (!c.foreign || c.plan.translate)) {
-        metering_.begin_trace(c);
+        begin_trace(c);
         if (is_over_limit(c)) return;
     }
     c.parser->limit_body(bytes_max);
-    if (match.route->id == RouteId::socket) {
-        if (auto refusal = refuse_upgrade(head)) {
-            metrics_.refused(Refusal::bad_request);
-            if (!c.parser->complete()) c.keep_alive = false;
-            return answer(c, *refusal);
-        }
+    if (auto refusal = id == RouteId::socket ? refuse_upgrade(head) : std::nullopt) {
+        metrics_.refused(Refusal::bad_request);
+        return answer_now(*refusal);
     }
     c.live_parameter.clear();
     if (match.route->place == Place::live) c.live_parameter = std::move(match.parameter);
@@ -317,8 +298,7 @@ void Loop::on_head(Connection& c) {
         c.call->method = head.method;
         c.call->path = path;
         c.call->parameter = std::move(match.parameter);
-        if (const std::size_t query = head.target.find('?'); query != std::string_view::npos)
-            c.call->query = head.target.substr(query + 1, head.target.find('#') - query - 1);
+        c.call->query = query_of(head.target);
         c.call->content_type = head.content_type.substr(0, 200);
         c.call->coding = coding_of(head.content_encoding).value_or(Coding::identity);
         c.call->is_browser = is_browser(head);
@@ -367,10 +347,7 @@ void Loop::fail(Connection& c, const Problem& problem, Refusal reason) {
 }
 
 void Loop::on_complete(Connection& c) {
-    if (c.state == ConnectionState::discarding) {
-        Answer refusal = std::move(c.refusal);
-        return answer(c, std::move(refusal));
-    }
+    if (c.state == ConnectionState::discarding) return answer(c, std::move(c.refusal));
     CHECK(c.state == ConnectionState::body && c.route != nullptr);
     c.state = ConnectionState::busy;
     c.mark_us = parts_.clock.monotonic_us();
@@ -389,20 +366,15 @@ void Loop::on_complete(Connection& c) {
 
 void Loop::probe(Connection& c) {
     const RequestHead& head = c.parser->head();
-    const std::string_view path = head.target.substr(0, head.target.find('?'));
-    Answer reply{.status = 200, .content_type = "text/plain; charset=utf-8", .headers = {}, .body = {}};
+    Answer reply{.content_type = "text/plain; charset=utf-8"};
     if (c.route->id == RouteId::shell || (c.route->id == RouteId::home && wants_html(head.accept))) {
-        reply = page_shell(head, path);
+        reply = page_shell(head, head.path());
     } else if (c.route->id == RouteId::asset) {
-        reply = page_asset(head, path);
+        reply = page_asset(head, head.path());
     } else if (c.route->id == RouteId::home) {
         reply.headers = "Vary: Accept\r\n";
-        reply.body = home_text;
-        const std::string_view placeholder = "http://HOST";
-        const std::string url = (rules_->tls ? "https://" : "http://") + address_;
-        for (std::size_t at = reply.body.find(placeholder); at != std::string::npos;
-             at = reply.body.find(placeholder, at))
-            reply.body.replace(at, placeholder.size(), url);
+        reply.body =
+            with_replaced(std::string(home_text), "http://HOST", (rules_->tls ? "https://" : "http://") + address_);
     } else if (c.route->id == RouteId::livez) {
         reply.body = "ok\n";
     } else if (draining_) {
@@ -426,11 +398,9 @@ void Loop::start_call(Connection& c) {
     call.http10 = c.http10;
     call.arrived_us = parts_.clock.monotonic_us();
     call.committed = parts_.catalog.home().committed();
-    if (c.route->handler == handle_sql) {
-        if (const auto known = short_sql_.answer(call)) {
-            c.call.reset();
-            return answer(c, *known);
-        }
+    if (const auto known = c.route->handler == handle_sql ? short_sql_.answer(call) : std::nullopt) {
+        c.call.reset();
+        return answer(c, *known);
     }
     call.flow = c.flow = std::make_shared<Flow>();
     call.flow->hung_up.store(c.half_closed);
@@ -465,7 +435,7 @@ void Loop::drop_line(const Connection& c) {
 
 void Loop::answer(Connection& c, Answer reply) {
     if (c.state == ConnectionState::closed) return;
-    metering_.end_trace(c, reply.status);
+    end_trace(c, reply.status);
     if (reply.status == 503 && c.foreign && retries_only_after_close(c.parser->head())) {
         metrics_.answered(RouteId::elastic, 503, static_cast<double>(parts_.clock.monotonic_us() - c.began_us) / 1e6);
         return close(c);
@@ -518,7 +488,7 @@ void Loop::submit_events(Connection& c) {
     if (is_held_back(c)) return;
     std::string body = c.parser->take_body();
     if (c.foreign && !c.plan.translate) return answer(c, c.foreign->handshake(body));
-    metering_.count_body(c, body.size());
+    count_body(c, body.size());
     c.ticket = intake_.submit(c.id.value, std::move(c.plan), std::move(body), c.body.take());
 }
 
@@ -532,7 +502,7 @@ void Loop::on_receipts() {
 void Loop::on_receipt(Connection& c, const intake::Receipt& receipt) {
     CHECK(c.state == ConnectionState::busy);
     if (c.guest != nullptr && guests_.on_receipt(c, receipt)) return;
-    metering_.count_receipt(c, receipt);
+    count_receipt(c, receipt);
     if (auto next = c.foreign ? c.foreign->next_plan(receipt) : std::nullopt) {
         c.ticket = intake_.submit(c.id.value, std::move(*next), {}, budget_.lease(intake::Account::bodies));
         return;
@@ -556,15 +526,12 @@ void Loop::replay_applied() {
         if (one.kept.shard->visible() >= one.kept.index) {
             if (workers_->submit(one.kept)) continue;
             metrics_.refused(Refusal::pool_queue);
-            answer(*c, replayed_answer(Error{Errc::overloaded, "too many requests wait"}, c->body_print));
-            resume(*c);
+            on(AnswerRead{c->id, Error{Errc::overloaded, "too many requests wait"}});
         } else if (now_us < one.until_us) {
             one.kept.shard->expect_reads();
             unapplied_.push_back(one);
         } else {
-            const Error late{Errc::overloaded, "the first request is stored but not applied yet"};
-            answer(*c, replayed_answer(late, c->body_print));
-            resume(*c);
+            on(AnswerRead{c->id, Error{Errc::overloaded, "the first request is stored but not applied yet"}});
         }
     }
 }

@@ -2,12 +2,12 @@
 
 #include "base/json_text.h"
 #include "base/limits.h"
-#include "base/number_text.h"
 #include "base/wire.h"
 #include "http/detail/ingest_plan.h"
 #include "http/server.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 namespace weir::http {
@@ -24,11 +24,30 @@ Answer unknown_outcome(std::string detail) {
 // The answer to what was taken: everything that is not an error.
 Answer answer_to(std::string_view stream, const replica::IngestOutcome& outcome,
                  const std::vector<intake::Warning>& warnings = {}) {
-    Answer answer;
     const bool kept_any = outcome.accepted > 0 || outcome.duplicates > 0;
-    answer.status = kept_any || outcome.rejected == 0 ? 200 : 400;
+    Answer answer{.status = kept_any || outcome.rejected == 0 ? 200 : 400};
     append_ingest_answer(answer.body, stream, outcome, warnings);
     return answer;
+}
+
+// What the sender should know although the events are stored.
+void append_warnings(std::string& out, const replica::IngestOutcome& outcome,
+                     const std::vector<intake::Warning>& warnings) {
+    const auto warn = [&out](std::uint32_t count, std::string_view code, std::string_view message) {
+        if (count > 0) append_object(out, {{"code", code}, {"count", count}, {"message", message}});
+    };
+    if (outcome.unreadable_times == 0 && outcome.future_times == 0 && warnings.empty()) return;
+    out += ",\"warnings\":[";
+    for (const intake::Warning& w : warnings)
+        append_object(out,
+                      {{"code", w.code}, JsonMember("count", w.count).only_if(w.count > 0), {"message", w.message}});
+    warn(outcome.unreadable_times, "unreadable_time",
+         "the timestamp of these events cannot be read, so their time of arrival is used; declare the stream, with "
+         "FORMAT on its TIMESTAMP column");
+    warn(outcome.future_times, "future_time",
+         "the timestamp of these events is in the future, so their time of arrival is used; a local time needs an "
+         "offset, or a declared stream with ZONE on its TIMESTAMP column");
+    out += ']';
 }
 
 // What would become of each event, as far as a dry run's answer lists them.
@@ -36,27 +55,17 @@ void append_verdicts(std::string& out, const replica::IngestOutcome& outcome) {
     using Kind = replica::Verdict::Kind;
     out += ",\"dry_run\":true,\"verdicts\":[";
     for (const replica::Verdict& v : outcome.verdicts) {
-        append_comma(out);
-        out += '{';
-        append_member(out, "index", v.index);
-        append_member(out, "outcome",
-                      v.kind == Kind::accepted    ? "accepted"
-                      : v.kind == Kind::duplicate ? "duplicate"
-                                                  : "rejected");
-        if (v.kind == Kind::rejected) {
-            append_member(out, "reason", record::reject_name(v.reason));
-            append_member(out, "message", v.message);
+        if (v.kind == Kind::accepted) {
+            append_object(out, {{"index", v.index}, {"outcome", "accepted"}});
         } else if (v.kind == Kind::duplicate) {
-            out += ",\"of\":{";
-            if (v.of_log) {
-                append_member(out, "partition", v.of.partition);
-                append_member(out, "offset", v.of.offset);
-            } else {
-                append_member(out, "index", v.of_index);
-            }
-            out += '}';
+            const std::string of = v.of_log ? json_object({{"partition", v.of.partition}, {"offset", v.of.offset}})
+                                            : json_object({{"index", v.of_index}});
+            append_object(out, {{"index", v.index}, {"outcome", "duplicate"}, {"of", RawJson{of}}});
+        } else {
+            const std::string_view reason = record::reject_name(v.reason);
+            append_object(out,
+                          {{"index", v.index}, {"outcome", "rejected"}, {"reason", reason}, {"message", v.message}});
         }
-        out += '}';
     }
     out += ']';
     if (outcome.verdicts.size() < std::size_t{outcome.accepted} + outcome.duplicates + outcome.rejected)
@@ -67,25 +76,20 @@ void append_verdicts(std::string& out, const replica::IngestOutcome& outcome) {
 void add_table_columns(std::string& out, const record::Schema& schema) {
     out.resize(out.rfind('}'));
     out += ",\"columns\":[";
-    for (std::size_t c = 0; c < schema.columns.size() && !schema.lenient; ++c) {
-        append_comma(out);
-        out += '{';
-        append_member(out, "name", schema.columns[c].name);
-        append_member(out, "type", record::type_name(schema.columns[c].type));
-        append_member(out, "path", schema.columns[c].path_text);
-        out += '}';
-    }
+    if (!schema.lenient)
+        for (const record::Column& c : schema.columns)
+            append_object(out, {{"name", c.name}, {"type", record::type_name(c.type)}, {"path", c.path_text}});
     out += "]}\n";
 }
 
 Answer key_in_use() {
-    Problem p;
-    p.status = 409;
-    p.code = "idempotency_key_in_use";
-    p.detail = "a request with this Idempotency-Key is still in progress; send it again later to get its response";
-    p.retry_after_s = retry_after_s(1);
-    p.retryable = true;
-    return answer_of(p);
+    const char* detail =
+        "a request with this Idempotency-Key is still in progress; send it again later to get its response";
+    return answer_of({.status = 409,
+                      .code = "idempotency_key_in_use",
+                      .detail = detail,
+                      .retry_after_s = retry_after_s(1),
+                      .retryable = true});
 }
 
 }  // namespace
@@ -100,8 +104,7 @@ Answer ingest_answer(const intake::Receipt& receipt) {
     }
     const Error& error = outcome.status.error();
     if (error.code == Errc::timed_out) return unknown_outcome(error.detail);
-    if (receipt.plan.needs_serializer)
-        return answer_of({.status = 415, .code = "unsupported_media_type", .detail = error.detail});
+    if (receipt.plan.needs_serializer) return answer_of(unsupported_media(error.detail));
     if (error.code == Errc::unsupported && !receipt.plan.shape)
         return answer_of(unsupported_type(receipt.plan.content_type));
     return refused(error);
@@ -124,13 +127,9 @@ std::string encode_kept_answer(const Answer& answer, const record::Fingerprint& 
 }
 
 Answer replayed_answer(const Result<std::string>& kept, const record::Fingerprint& body_print) {
-    Error unreadable{Errc::overloaded,
-                     "the stored response for this Idempotency-Key cannot be read now; try again later"};
+    const std::string unreadable = "the stored response for this Idempotency-Key cannot be read now; try again later; ";
     if (!kept && kept.error().code == Errc::conflict) return refused(kept.error());  // DELETE has removed it
-    if (!kept) {
-        unreadable.detail += "; " + kept.error().detail;
-        return refused(unreadable);
-    }
+    if (!kept) return refused({Errc::overloaded, unreadable + kept.error().detail});
     WireReader in(kept.value());
     const auto version = in.u8();
     const auto status = in.u16();
@@ -138,112 +137,41 @@ Answer replayed_answer(const Result<std::string>& kept, const record::Fingerprin
     print.hi = in.u64();
     print.lo = in.u64();
     const std::string_view body = in.take(in.left());
-    if (!in.ok() || version != kept_answer_version) {
-        unreadable.detail += "; it was stored by another version";
-        return refused(unreadable);
-    }
-    if (print != body_print) {
-        Problem p;
-        p.status = 422;
-        p.code = "idempotency_key_reused";
-        p.detail =
-            "this Idempotency-Key was already used with another body; nothing was stored, use a new key for each "
-            "request";
-        return answer_of(p);
-    }
-    Answer answer;
-    answer.status = status;
-    answer.headers = "Idempotency-Replayed: true\r\n";
-    answer.body = body;
-    return answer;
+    if (!in.ok() || version != kept_answer_version)
+        return refused({Errc::overloaded, unreadable + "it was stored by another version"});
+    if (print == body_print)
+        return {.status = status, .headers = "Idempotency-Replayed: true\r\n", .body = std::string(body)};
+    return answer_of({.status = 422,
+                      .code = "idempotency_key_reused",
+                      .detail = "this Idempotency-Key was already used with another body; nothing was stored, use a "
+                                "new key for each request"});
 }
-
-namespace {
-
-// What the sender should know although the events are stored.
-void append_warnings(std::string& out, const replica::IngestOutcome& outcome,
-                     const std::vector<intake::Warning>& warnings) {
-    const auto warn = [&out](std::uint32_t count, std::string_view code, std::string_view message) {
-        if (count == 0) return;
-        append_comma(out);
-        out += '{';
-        append_member(out, "code", code);
-        append_member(out, "count", count);
-        append_member(out, "message", message);
-        out += '}';
-    };
-    if (outcome.unreadable_times == 0 && outcome.future_times == 0 && warnings.empty()) return;
-    out += ",\"warnings\":[";
-    for (const intake::Warning& warning : warnings) {
-        append_comma(out);
-        out += '{';
-        append_member(out, "code", warning.code);
-        if (warning.count > 0) append_member(out, "count", warning.count);
-        append_member(out, "message", warning.message);
-        out += '}';
-    }
-    warn(outcome.unreadable_times, "unreadable_time",
-         "the timestamp of these events cannot be read, so their time of arrival is used; declare the stream, with "
-         "FORMAT on its TIMESTAMP column");
-    warn(outcome.future_times, "future_time",
-         "the timestamp of these events is in the future, so their time of arrival is used; a local time needs an "
-         "offset, or a declared stream with ZONE on its TIMESTAMP column");
-    out += ']';
-}
-
-}  // namespace
 
 void append_ingest_answer(std::string& out, std::string_view stream, const replica::IngestOutcome& outcome,
                           const std::vector<intake::Warning>& warnings) {
     out += '{';
-    append_member(out, "stream", stream);
-    append_member(out, "accepted", outcome.accepted);
-    append_member(out, "duplicates", outcome.duplicates);
+    append_members(out, {{"stream", stream}, {"accepted", outcome.accepted}, {"duplicates", outcome.duplicates}});
     append_member(out, "rejected", outcome.rejected);
     out += ",\"errors\":[";
     const std::size_t errors = std::min(outcome.errors.size(), limits::answer_list_max);
-    for (std::size_t i = 0; i < errors; ++i) {
-        const replica::IngestError& e = outcome.errors[i];
-        append_comma(out);
-        out += '{';
-        append_member(out, "index", e.index);
-        append_member(out, "code", record::reject_name(e.reason));
-        append_member(out, "message", e.message);
-        out += '}';
-    }
+    for (const replica::IngestError& e : std::span(outcome.errors).first(errors))
+        append_object(out, {{"index", e.index}, {"code", record::reject_name(e.reason)}, {"message", e.message}});
     out += ']';
     if (outcome.errors_truncated || errors < outcome.errors.size()) out += ",\"errors_truncated\":true";
     out += ",\"duplicate_of\":[";
     const std::size_t duplicates = std::min(outcome.duplicate_of.size(), limits::answer_list_max);
-    for (std::size_t i = 0; i < duplicates; ++i) {
-        const replica::DuplicateOf& d = outcome.duplicate_of[i];
-        append_comma(out);
-        out += '{';
-        append_member(out, "index", d.index);
-        append_member(out, "partition", d.partition);
-        append_member(out, "offset", d.offset);
-        out += '}';
-    }
+    for (const replica::DuplicateOf& d : std::span(outcome.duplicate_of).first(duplicates))
+        append_object(out, {{"index", d.index}, {"partition", d.partition}, {"offset", d.offset}});
     out += ']';
     if (outcome.duplicate_of_truncated || duplicates < outcome.duplicate_of.size())
         out += ",\"duplicate_of_truncated\":true";
     out += ",\"partitions\":[";
-    for (const replica::PartitionRange& p : outcome.partitions) {
-        append_comma(out);
-        out += '{';
-        append_member(out, "partition", p.partition);
-        append_member(out, "base_offset", p.base_offset);
-        append_member(out, "count", p.count);
-        out += '}';
-    }
+    for (const replica::PartitionRange& p : outcome.partitions)
+        append_object(out, {{"partition", p.partition}, {"base_offset", p.base_offset}, {"count", p.count}});
     out += ']';
     append_warnings(out, outcome, warnings);
     if (outcome.dry_run) append_verdicts(out, outcome);
-    out += ",\"applied_index\":\"";
-    append_integer(out, outcome.shard.value);
-    out += ':';
-    out += std::to_string(outcome.applied_index.value);
-    out += "\"}\n";
+    append_all(out, ",\"applied_index\":\"", outcome.shard.value, ':', outcome.applied_index.value, "\"}\n");
 }
 
 }  // namespace weir::http

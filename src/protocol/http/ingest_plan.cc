@@ -2,7 +2,8 @@
 
 #include "base/ascii.h"
 #include "dialect/envelope.h"
-#include "http/detail/call.h"
+#include "http/detail/cloud_event.h"
+#include "http/detail/routes.h"
 
 #include <algorithm>
 #include <array>
@@ -38,26 +39,16 @@ constexpr std::array<KnownType, 12> known_types{{
 
 constexpr std::string_view table_type = "text/csv";
 
-constexpr std::string_view accept_lines =
+constexpr const char* accept_lines =
     "Accept: application/json, application/x-ndjson, text/csv, application/cloudevents+json, "
     "application/cloudevents-batch+json\r\n";
-
-Problem unsupported_media(std::string detail) {
-    Problem p;
-    p.status = 415;
-    p.code = "unsupported_media_type";
-    p.detail = std::move(detail);
-    return p;
-}
 
 constexpr std::size_t key_bytes_max = 256;
 
 // The key itself: a quoted string of structured fields (RFC 8941, 3.3.3), or the bare text that most clients send.
 // Errors: invalid_argument.
 Result<std::string> key_of(const RequestHead& head) {
-    const auto bad = [](const char* why) {
-        return Error{Errc::invalid_argument, std::string("Idempotency-Key ") + why};
-    };
+    const auto bad = [](const char* why) { return make_error(Errc::invalid_argument, "Idempotency-Key ", why); };
     if (head.idempotency_key_twice) return bad("appears twice");
     std::string_view text = trimmed(head.idempotency_key);
     std::string key;
@@ -74,7 +65,7 @@ Result<std::string> key_of(const RequestHead& head) {
     }
     if (key.empty()) return bad("is empty");
     if (key.size() > key_bytes_max) return bad("is longer than 256 bytes");
-    if (std::any_of(key.begin(), key.end(), [](char c) { return c < 0x20 || c > 0x7e; }))
+    if (std::ranges::any_of(key, [](char c) { return c < 0x20 || c > 0x7e; }))
         return bad("contains characters other than printable ASCII");
     return key;
 }
@@ -90,7 +81,7 @@ Result<bool> wants_dry_run(const Parameters& parameters) {
         if (letters != "dryrun") continue;
         const bool yes = value == "true" || value == "1", no = value == "false" || value == "0";
         if (name != "dry_run" || !(yes || no) || wanted)
-            return Error{Errc::invalid_argument, "for a dry run, write dry_run=true exactly once; nothing was stored"};
+            return bad_input("for a dry run, write dry_run=true exactly once; nothing was stored");
         wanted = yes;
     }
     return wanted.value_or(false);
@@ -116,45 +107,17 @@ intake::MadeEvent event_of_binary_mode(std::string_view front, std::string_view 
     return make_cloud_event(front, json && !said.kind ? std::string_view() : trimmed(content_type), kind, body);
 }
 
-}  // namespace
-
-Answer webhook_consent(std::string_view allow) {
-    Answer a;
-    a.content_type = {};
-    a.headers = "WebHook-Allowed-Origin: *\r\nWebHook-Allowed-Rate: *\r\nAllow: " + std::string(allow) + "\r\n";
-    return a;
+std::optional<Problem> check_json_charset(const MediaType& type) {
+    if (is_utf8_charset(type.charset)) return std::nullopt;
+    return unsupported_media("JSON must be UTF-8, but the charset is " + type.charset.substr(0, 50));
 }
-
-Problem unsupported_type(std::string_view type) {
-    Problem p = unsupported_media(
-        "Content-Type " + (type.empty() ? "is missing" : "is " + std::string(type.substr(0, 100))) +
-        "; this route takes application/json and other types of JSON (an object or an array of objects), "
-        "application/x-ndjson, application/ndjson, application/jsonl or application/stream+json (an object a line), "
-        "text/csv (a table with a header), "
-        "application/cloudevents+json and application/cloudevents-batch+json, and any type with the fields of a "
-        "CloudEvent (ce-specversion, ce-id, ce-source, ce-type); a body without a type, or of text/plain, must begin "
-        "with { or [");
-    p.headers = accept_lines;
-    return p;
-}
-
-Problem unsupported_coding(std::string_view coding) {
-    Problem p =
-        unsupported_media("Content-Encoding " + std::string(coding.substr(0, 100)) + " is not supported; use one of " +
-                          std::string(codings_taken) + ", applied once, or identity");
-    p.headers = "Accept-Encoding: " + std::string(codings_taken) + "\r\n";
-    return p;
-}
-
-namespace {
 
 std::optional<Problem> plan_type(const RequestHead& head, intake::Plan& plan) {
     const MediaType type = media_type_of(head.content_type);
     const bool structured = starts_with_text(type.name, "application/cloudevents");
     if (!structured && means_cloud_event(head.cloud_fields)) {
         auto front = cloud_event_front(head.cloud_fields);
-        Problem p;
-        p.code = record::reject_name(record::Reject::bad_cloudevent);
+        Problem p{.code = std::string(record::reject_name(record::Reject::bad_cloudevent))};
         if (!front) p.detail = front.error().detail;
         if (!record::is_utf8(head.content_type)) p.detail = "Content-Type is not UTF-8";
         if (head.content_type.size() > content_type_bytes_max) p.detail = "Content-Type is longer than 200 bytes";
@@ -162,10 +125,7 @@ std::optional<Problem> plan_type(const RequestHead& head, intake::Plan& plan) {
         plan.shape = record::BodyShape::cloudevents;
         plan.make_event = [attributes = std::move(front).value(), sent_type = plan.content_type](
                               std::string_view body) { return event_of_binary_mode(attributes, sent_type, body); };
-        const auto kind = cloud_data_of(head.content_type).kind;
-        if (kind == CloudData::json && !is_utf8_charset(type.charset))
-            return unsupported_media("JSON must be UTF-8, but the charset is " + type.charset.substr(0, 50));
-        return std::nullopt;
+        return cloud_data_of(head.content_type).kind == CloudData::json ? check_json_charset(type) : std::nullopt;
     }
     if (same_text(type.name, table_type)) {
         plan.shape = record::BodyShape::ndjson;
@@ -177,25 +137,51 @@ std::optional<Problem> plan_type(const RequestHead& head, intake::Plan& plan) {
         if (type.charset.empty()) return std::nullopt;
         table.encoding = record::parse_text_encoding(type.charset);
         if (table.encoding) return std::nullopt;
-        return unsupported_media("the charset of a table must be one of " + std::string(record::text_encodings_read) +
-                                 ", but it is " + type.charset.substr(0, 50));
+        return unsupported_media(concat("the charset of a table must be one of ", record::text_encodings_read,
+                                        ", but it is ", type.charset.substr(0, 50)));
     }
-    const auto known = std::find_if(known_types.begin(), known_types.end(),
-                                    [&](const KnownType& k) { return same_text(k.name, type.name); });
+    const auto known =
+        std::ranges::find_if(known_types, [&](const KnownType& k) { return same_text(k.name, type.name); });
     const bool is_other_json = known == known_types.end() && !structured && is_json_type(type.name);
     if (known == known_types.end() && !is_other_json) return unsupported_type(head.content_type);
     plan.shape = is_other_json ? record::BodyShape::json : known->shape;
-    if (!is_utf8_charset(type.charset))
-        return unsupported_media("JSON must be UTF-8, but the charset is " + type.charset.substr(0, 50));
-    return std::nullopt;
+    return check_json_charset(type);
 }
 
 }  // namespace
 
+Answer webhook_consent(std::string_view allow) {
+    return {.content_type = {},
+            .headers = concat("WebHook-Allowed-Origin: *\r\nWebHook-Allowed-Rate: *\r\nAllow: ", allow, "\r\n")};
+}
+
+Problem unsupported_media(std::string detail, std::string headers) {
+    return {
+        .status = 415, .code = "unsupported_media_type", .detail = std::move(detail), .headers = std::move(headers)};
+}
+
+Problem unsupported_type(std::string_view type) {
+    const char* taken =
+        "; this route takes application/json and other types of JSON (an object or an array of objects), "
+        "application/x-ndjson, application/ndjson, application/jsonl or application/stream+json (an object a line), "
+        "text/csv (a table with a header), "
+        "application/cloudevents+json and application/cloudevents-batch+json, and any type with the fields of a "
+        "CloudEvent (ce-specversion, ce-id, ce-source, ce-type); a body without a type, or of text/plain, must begin "
+        "with { or [";
+    return unsupported_media(concat("Content-Type is ", type.empty() ? "missing" : type.substr(0, 100), taken),
+                             accept_lines);
+}
+
+Problem unsupported_coding(std::string_view coding) {
+    return unsupported_media(concat("Content-Encoding ", coding.substr(0, 100), " is not supported; use one of ",
+                                    codings_taken, ", applied once, or identity"),
+                             concat("Accept-Encoding: ", codings_taken, "\r\n"));
+}
+
 std::optional<Problem> plan_ingest(const RequestHead& head, std::string stream, intake::Plan& plan) {
     plan.stream = std::move(stream);
     plan.content_type = head.content_type.substr(0, content_type_bytes_max);
-    const auto parameters = parameters_of(head.target);
+    const auto parameters = parse_query(query_of(head.target));
     if (!parameters) return problem_of(parameters.error());
     const auto dry_run = wants_dry_run(parameters.value());
     if (!dry_run) return problem_of(dry_run.error());

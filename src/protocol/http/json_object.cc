@@ -1,5 +1,6 @@
 #include "http/detail/json_object.h"
 
+#include "http/detail/problem.h"
 #include "record/json.h"
 
 #include <set>
@@ -32,8 +33,7 @@ class ObjectReader : public nlohmann::detail::json_sax_dom_parser<Json> {
     }
     bool parse_error(std::size_t, const std::string&, const Json::exception& error) {
         const std::string_view said = error.what();  // "[json.exception.out_of_range.406] number overflow ..."
-        fault = "the JSON cannot be read: ";
-        fault += said.substr(said.find("] ") + 2, fault_bytes_max);
+        fault = concat("the JSON cannot be read: ", said.substr(said.find("] ") + 2, fault_bytes_max));
         return false;
     }
 
@@ -47,13 +47,13 @@ class ObjectReader : public nlohmann::detail::json_sax_dom_parser<Json> {
 
 Result<Json> read_json_object(std::string_view text, std::string_view wanted) {
     // The library reads no further than to a zero byte, whatever comes behind it.
-    if (text.find('\0') != std::string_view::npos) return Error{Errc::invalid_argument, "JSON holds no zero byte"};
-    if (!record::is_shallow_json(text)) return Error{Errc::invalid_argument, "the JSON is nested deeper than 64"};
+    if (text.find('\0') != std::string_view::npos) return bad_input("JSON holds no zero byte");
+    if (!record::is_shallow_json(text)) return bad_input("the JSON is nested deeper than 64");
     Json out;
     ObjectReader reader(out);
     (void)Json::sax_parse(text, &reader);
-    if (!out.is_object()) return Error{Errc::invalid_argument, std::string(wanted)};
-    if (!reader.fault.empty()) return Error{Errc::invalid_argument, std::move(reader.fault)};
+    if (!out.is_object()) return bad_input(std::string(wanted));
+    if (!reader.fault.empty()) return bad_input(std::move(reader.fault));
     return out;
 }
 

@@ -5,7 +5,6 @@
 #include "base/limits.h"
 #include "http/detail/bearer.h"
 #include "http/detail/body_pace.h"
-#include "http/detail/cookies.h"
 #include "http/live/ws_handshake.h"
 #include "tls/session.h"
 
@@ -36,7 +35,7 @@ constexpr unsigned vanished_ms_max = 120'000;  // a peer that acknowledges nothi
 
 std::string too_slow(const BodyPace& pace) {
     const std::int64_t bytes_a_second = static_cast<std::int64_t>(pace.bytes) * 1'000'000 / pace.window_us;
-    std::string text = "the body arrived more slowly than " + std::to_string(bytes_a_second / 1024) + " KiB per second";
+    std::string text = concat("the body arrived more slowly than ", bytes_a_second / 1024, " KiB per second");
     if (pace.window_us != body_pace(0, false).window_us)
         text += ", the minimum for its size while memory is short; nothing was stored, send it again later";
     return text;
@@ -65,7 +64,15 @@ Result<net::Bound> bind_or_share(const ServerOptions& options) {
         : number == EADDRNOTAVAIL ? "address not available"
         : number == EACCES        ? "permission denied"
                                   : std::strerror(number);
-    return Error{Errc::io, "cannot listen on " + options.listen + ": " + why, number};
+    return Error{Errc::io, concat("cannot listen on ", options.listen, ": ", why), number};
+}
+
+// The key of a client that cannot send the field Authorization.
+std::optional<std::string> key_elsewhere(RouteId route, const RequestHead& head) {
+    if (route == RouteId::socket) return key_of_protocols(head.ws_protocols);
+    if (route != RouteId::influx) return std::nullopt;
+    const auto query = parse_query(query_of(head.target));  // version 1 has ?u=NAME&p=PASSWORD
+    return query ? std::optional<std::string>(parameter(query.value(), "p")) : std::nullopt;
 }
 
 // A body, a query or a tail may take hours. What is being stored is over in a moment, and whoever asked for other rules
@@ -113,14 +120,12 @@ Loop::Loop(const ServerOptions& options, ServerParts parts, auth::Authenticator&
       rules_(std::make_shared<const AccessRules>(options.rules)),
       auth_(auth),
       live_(live),
-      browsers_(rules_->hosts, rules_->origins),
       budget_(options.memory, parts.ledger != nullptr ? *parts.ledger : own_ledger_, parts.catalog, parts.clock),
       intake_({options.undeclared_streams, kept_answer, true},
               {parts.catalog, parts.metrics, parts.clock, options.shards}, budget_),
       short_sql_(parts),
       metrics_(parts.metrics),
-      metering_(options, parts.clock),
-      passes_({*this, options, parts.catalog, parts.clock, budget_, mailbox_}, metrics_, metering_),
+      passes_({*this, options, parts.catalog, parts.clock, budget_, mailbox_}, metrics_),
       guests_({*this, options, parts.catalog, parts.clock, budget_, mailbox_}, auth, live) {
     if (rules_->tls) metrics_.certificate_expires(rules_->tls->certificate().valid_until_ms);
 }
@@ -133,10 +138,6 @@ void Loop::run(Workers& workers) {
     net_->run();
     guests_.dismiss();
     owned_.release();
-}
-
-void Loop::stop(std::int64_t drain_ms) {
-    net_->stop(std::max<std::int64_t>(drain_ms, 0));
 }
 
 Connection& Loop::add_connection(net::Connection& link) {
@@ -364,11 +365,9 @@ void Loop::check_deadlines(Connection& c, std::int64_t now_us) {
     }
     switch (c.state) {
         case ConnectionState::idle:
-            if (since > idle_us_max) {
-                metrics_.refused(Refusal::idle_time);
-                close(c);
-            }
-            return;
+            if (since <= idle_us_max) return;
+            metrics_.refused(Refusal::idle_time);
+            return close(c);
         case ConnectionState::head: {
             if (since <= head_us_max) return;
             Problem p{.status = 408,
@@ -380,15 +379,10 @@ void Loop::check_deadlines(Connection& c, std::int64_t now_us) {
         case ConnectionState::body:
         case ConnectionState::discarding: {
             const bool is_short = now_us < short_until_us_;
-            if (is_short && c.mark_us < short_since_us_) {  // what came before went by the usual pace
-                c.mark_us = now_us;
-                c.mark_bytes = c.parser->body_bytes();
-                return;
-            }
             const BodyPace pace = body_pace(c.body.bytes(), is_short);
-            if (since < pace.window_us) return;
-            const std::size_t moved = c.parser->body_bytes() - c.mark_bytes;
-            if (moved >= pace.bytes) {
+            const bool is_new_pace = is_short && c.mark_us < short_since_us_;  // what came before went by the usual one
+            if (!is_new_pace && since < pace.window_us) return;
+            if (is_new_pace || c.parser->body_bytes() - c.mark_bytes >= pace.bytes) {
                 c.mark_us = now_us;
                 c.mark_bytes = c.parser->body_bytes();
                 return;
@@ -420,21 +414,11 @@ bool Loop::authenticate(Connection& c) {
     const Permission needs = c.route != nullptr ? c.route->needs : Permission::read;
     const std::string_view route = c.route != nullptr ? c.route->pattern : "an unknown address";
     RequestHead head = c.parser->head();
-    std::string offered;  // by a page, which cannot send the field
-    if (c.route != nullptr && c.route->id == RouteId::socket && head.authorizations == 0) {
-        if (const auto key = key_of_protocols(head.ws_protocols)) {
-            offered = "Bearer " + *key;
-            head.authorization = offered;
-            head.authorizations = 1;
-        }
-    }
-    if (c.route != nullptr && c.route->id == RouteId::influx && head.authorizations == 0) {
-        const auto query = parameters_of(head.target);  // version 1 has ?u=NAME&p=PASSWORD
-        if (const auto key = query ? parameter(query.value(), "p") : std::nullopt) {
-            offered = "Bearer " + std::string(*key);
-            head.authorization = offered;
-            head.authorizations = 1;
-        }
+    const auto key = c.route != nullptr && head.authorizations == 0 ? key_elsewhere(c.route->id, head) : std::nullopt;
+    const std::string offered = key ? "Bearer " + *key : "";
+    if (key) {
+        head.authorization = offered;
+        head.authorizations = 1;
     }
     const bool has_cookie = !head.cookie.empty() && head.authorizations == 0 && is_own_page(head, *rules_);
     const auto logins = logins_in(has_cookie ? head.cookie : "", *rules_);
@@ -484,10 +468,6 @@ void Loop::on(QueryFound&& mail) {
     resume(*c);
 }
 
-void Loop::on(WorkerFree&& mail) {
-    workers_->on_free(mail.worker);
-}
-
 void Loop::on(TailsWait&& mail) {
     const std::int64_t now_us = parts_.clock.monotonic_us();
     const bool goes_on = now_us < tails_short_us_;
@@ -500,11 +480,10 @@ void Loop::on(RulesChanged&& mail) {
     auth_.change(rules_->keys);
     if (rules_->tls) net_->set_certificate(rules_->tls);
     if (rules_->tls) metrics_.certificate_expires(rules_->tls->certificate().valid_until_ms);
-    browsers_ = BrowserRules(rules_->hosts, rules_->origins);
     for (auto& [id, connection] : connections_) {
         Connection& c = *connection;
         if (c.guest != nullptr || !may_last(c)) continue;
-        const bool has_good_origin = c.origin.empty() || browsers_.allows_origin(c.origin);
+        const bool has_good_origin = c.origin.empty() || allows_origin(*rules_, c.origin);
         const bool is_open = c.route != nullptr && c.route->needs == Permission::open;
         const bool has_rights = c.caller.login
                                     ? auth::find_login(rules_->logins, *c.caller.login) != nullptr

@@ -37,10 +37,15 @@ bool starts_with_text(std::string_view text, std::string_view prefix) {
     return same_text(text.substr(0, prefix.size()), prefix);
 }
 
+std::string_view take_item(std::string_view& list, char separator) {
+    const std::string_view item = list.substr(0, list.find(separator));
+    list.remove_prefix(std::min(item.size() + 1, list.size()));
+    return item;
+}
+
 bool is_accepted(std::string_view list, std::string_view name) {
     while (!list.empty()) {
-        const std::string_view element = list.substr(0, list.find(','));
-        list.remove_prefix(std::min(element.size() + 1, list.size()));
+        const std::string_view element = take_item(list, ',');
         const std::size_t q = element.find("q=");
         const bool refused =
             q != std::string_view::npos && element.find_first_not_of("0. \t", q + 2) == std::string_view::npos;
@@ -66,8 +71,7 @@ MediaType media_type_of(std::string_view field) {
         rest = trimmed(rest.substr(end + 1));
         std::string value = take_value(rest);
         if (type.charset.empty() && same_text(parameter, "charset")) type.charset = value;
-        std::string& known_as = type.parameters.emplace_back(parameter, std::move(value)).first;
-        std::ranges::transform(known_as, known_as.begin(), lower_letter);
+        type.parameters.emplace_back(lower_ascii(parameter), std::move(value));
     }
     return type;
 }
@@ -90,15 +94,13 @@ bool is_text_type(std::string_view name) {
         "application/sql",
     };
     return starts_with_text(name, "text/") || ends_with_text(name, "+xml") ||
-           std::any_of(others.begin(), others.end(), [name](std::string_view other) { return same_text(name, other); });
+           std::ranges::any_of(others, [name](std::string_view other) { return same_text(name, other); });
 }
 
 std::optional<Coding> coding_of(std::string_view field) {
     Coding coding = Coding::identity;
     while (!field.empty()) {
-        const std::size_t comma = std::min(field.find(','), field.size());
-        const std::string_view element = trimmed(field.substr(0, comma));
-        field.remove_prefix(std::min(comma + 1, field.size()));
+        const std::string_view element = trimmed(take_item(field, ','));
         if (element.empty() || same_text(element, "identity")) continue;
         if (coding != Coding::identity) return std::nullopt;
         if (same_text(element, "gzip") || same_text(element, "x-gzip"))

@@ -1,6 +1,4 @@
 // What the loop measures of a request with events: its key's rate limit and usage, and its trace.
-#include "http/detail/metering.h"
-
 #include "auth/meter.h"
 #include "base/text.h"
 #include "http/detail/loop.h"
@@ -26,8 +24,8 @@ Problem rate_problem(const auth::Caller& caller, std::int64_t wait_us) {
     const auto wait_s = static_cast<int>((wait_us + 999'999) / 1'000'000);
     return {.status = 429,
             .code = "rate_limited",
-            .detail = "this key (" + caller.name + ") may send " + rates +
-                      " per second; nothing was stored, send it again in " + std::to_string(wait_s) + " s",
+            .detail = concat("this key (", caller.name, ") may send ", rates,
+                             " per second; nothing was stored, send it again in ", wait_s, " s"),
             .retry_after_s = wait_s,
             .retryable = true};
 }
@@ -60,17 +58,17 @@ bool Loop::is_held_back(Connection& c) {
     return c.is_held_back;
 }
 
-void Metering::count_body(Connection& c, std::size_t bytes) {
+void Loop::count_body(Connection& c, std::size_t bytes) {
     if (c.caller.meter != nullptr && !c.plan.dry_run) c.caller.meter->charge(0, bytes, c.mark_us);
     if (!c.trace) return;
-    c.trace->received_us = clock_.monotonic_us();
+    c.trace->received_us = parts_.clock.monotonic_us();
     c.trace->bytes = static_cast<std::int64_t>(bytes);
 }
 
-void Metering::count_receipt(Connection& c, const intake::Receipt& receipt) {
+void Loop::count_receipt(Connection& c, const intake::Receipt& receipt) {
     const replica::IngestOutcome& outcome = receipt.outcome;
     const std::uint32_t events = outcome.accepted + outcome.duplicates + outcome.rejected;
-    if (c.caller.meter != nullptr && !outcome.dry_run) c.caller.meter->charge(events, 0, clock_.monotonic_us());
+    if (c.caller.meter != nullptr && !outcome.dry_run) c.caller.meter->charge(events, 0, parts_.clock.monotonic_us());
     if (!c.trace) return;
     c.trace->stream = receipt.plan.stream;
     c.trace->events += events;
@@ -81,7 +79,7 @@ void Metering::count_receipt(Connection& c, const intake::Receipt& receipt) {
 }
 
 // The client decides if it sends a `traceparent`.
-void Metering::begin_trace(Connection& c) {
+void Loop::begin_trace(Connection& c) {
     if (!options_.on_trace) return;
     std::optional<obs::TraceParent> parent = obs::parse_traceparent(c.parser->head().traceparent);
     const std::uint32_t one_in = options_.trace_one_in;
@@ -94,11 +92,11 @@ void Metering::begin_trace(Connection& c) {
     c.trace->began_us = c.began_us;
 }
 
-void Metering::end_trace(Connection& c, int status) {
+void Loop::end_trace(Connection& c, int status) {
     if (!c.trace) return;
     const std::unique_ptr<IngestTrace> trace = std::move(c.trace);
     trace->status = status;
-    trace->answered_us = clock_.monotonic_us();
+    trace->answered_us = parts_.clock.monotonic_us();
     options_.on_trace(std::move(*trace));
 }
 

@@ -7,7 +7,6 @@
 #include "http/detail/result_writer.h"
 #include "query/row_source.h"
 #include "record/json_syntax.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <set>
@@ -58,7 +57,7 @@ void ParquetResult::write_first_rows() {
         std::string name;
         append_utf8(name, columns_[c].name);
         while (!taken.insert(lower_ascii(name)).second)
-            name += "_" + std::to_string(c + 1);
+            name += concat("_", c + 1);
         types_.push_back(type_of(c));
         fields.push_back({name, types_.back()});
     }
@@ -106,9 +105,8 @@ Status ParquetResult::row(const std::vector<store::Value>& values, std::string& 
     }
     for (std::size_t c = 0; c < values.size(); ++c)
         if (!write(c, values[c]))
-            return Error{Errc::invalid_argument, "column " + columns_[c].name + " changes its type in row " +
-                                                     std::to_string(writer_->rows() + 1) +
-                                                     ", which Parquet cannot store; CAST it to REAL or TEXT"};
+            return make_error(Errc::invalid_argument, "column ", columns_[c].name, " changes its type in row ",
+                              writer_->rows() + 1, ", which Parquet cannot store; CAST it to REAL or TEXT");
     writer_->end_row();
     out += writer_->take();
     return {};

@@ -105,26 +105,37 @@ void append_list(std::string& list, std::string_view value) {
     list += value;
 }
 
+// The fields that are kept as they are. The last one of a name counts.
+constexpr std::pair<bhttp::field, std::string_view RequestHead::*> plain_fields[] = {
+    {bhttp::field::expect, &RequestHead::expect},
+    {bhttp::field::sec_websocket_key, &RequestHead::ws_key},
+    {bhttp::field::sec_websocket_version, &RequestHead::ws_version},
+    {bhttp::field::cookie, &RequestHead::cookie},
+    {bhttp::field::origin, &RequestHead::origin},
+    {bhttp::field::access_control_request_headers, &RequestHead::requested_fields},
+    {bhttp::field::accept, &RequestHead::accept},
+    {bhttp::field::accept_encoding, &RequestHead::accept_encoding},
+    {bhttp::field::if_none_match, &RequestHead::if_none_match}};
+// The same for those that Beast has no number for.
+constexpr std::pair<std::string_view, std::string_view RequestHead::*> plain_extensions[] = {
+    {"weir-stream", &RequestHead::stream},
+    {"webhook-request-origin", &RequestHead::webhook_request_origin},
+    {"x-forwarded-prefix", &RequestHead::forwarded_prefix},
+    {"sec-fetch-site", &RequestHead::sec_fetch_site},
+    {"sec-fetch-mode", &RequestHead::sec_fetch_mode},
+    {"traceparent", &RequestHead::traceparent},
+    {"last-event-id", &RequestHead::last_event_id}};
+
 Problem bad_request(std::string detail) {
-    Problem p;
-    p.status = 400;
-    p.code = "bad_request";
-    p.detail = std::move(detail);
-    return p;
+    return {400, "bad_request", std::move(detail)};
 }
 
 Problem problem_of_beast(const beast::error_code& ec) {
-    Problem p = bad_request("not a valid HTTP/1.1 request: " + ec.message());
-    if (ec == bhttp::error::header_limit) {
-        p.status = 431;
-        p.code = "header_too_large";
-        p.detail = "the request's headers are larger than 64 KiB";
-    } else if (ec == bhttp::error::body_limit || ec == bhttp::error::buffer_overflow) {
-        p.status = 413;
-        p.code = errc_name(Errc::too_large);
-        p.detail = "the request's body is too large for this route; split it";
-    }
-    return p;
+    if (ec == bhttp::error::header_limit)
+        return {431, "header_too_large", "the request's headers are larger than 64 KiB"};
+    if (ec == bhttp::error::body_limit || ec == bhttp::error::buffer_overflow)
+        return {413, errc_name(Errc::too_large), "the request's body is too large for this route; split it"};
+    return bad_request("not a valid HTTP/1.1 request: " + ec.message());
 }
 
 }  // namespace
@@ -143,7 +154,6 @@ struct RequestParser::State {
     Problem failure;
     bool head_done = false, failed = false, any = false;
     bool blank = false;  // the empty line in front was there
-    std::size_t fields = 0;
 
     void fail(Problem problem) {
         failure = std::move(problem);
@@ -156,7 +166,7 @@ struct RequestParser::State {
         if (bytes.empty()) return true;
         auto folds = [&](std::size_t at) { return at < bytes.size() && (bytes[at] == ' ' || bytes[at] == '\t'); };
         if (folds(0) || bytes.find('\0') != std::string_view::npos) return false;
-        if (std::count(bytes.begin(), bytes.end(), '\r') != std::count(bytes.begin(), bytes.end(), '\n')) return false;
+        if (std::ranges::count(bytes, '\r') != std::ranges::count(bytes, '\n')) return false;
         for (std::size_t at = bytes.find('\n'); at != std::string_view::npos; at = bytes.find('\n', at + 1))
             if (at == 0 || bytes[at - 1] != '\r' || folds(at + 1)) return false;
         return true;
@@ -164,7 +174,6 @@ struct RequestParser::State {
 
     void read_head();
     void read_extension(std::string_view name, std::string_view value);
-    bool check_head(std::size_t hosts, std::size_t lengths, std::size_t encodings, std::string_view encoding);
 };
 
 void RequestParser::State::read_head() {
@@ -174,7 +183,7 @@ void RequestParser::State::read_head() {
     head.http10 = message.version() == 10;
     head.keep_alive = beast->keep_alive();
     head.chunked = beast->chunked();
-    std::size_t hosts = 0, lengths = 0, encodings = 0, content_types = 0;
+    std::size_t fields = 0, hosts = 0, lengths = 0, encodings = 0, content_types = 0;
     std::string_view encoding, length;
     for (const auto& field : message) {
         ++fields;
@@ -199,9 +208,6 @@ void RequestParser::State::read_head() {
                 encoding = value;
                 ++encodings;
                 break;
-            case bhttp::field::expect:
-                head.expect = value;
-                break;
             case bhttp::field::authorization:
                 head.authorization = value;
                 ++head.authorizations;
@@ -212,49 +218,28 @@ void RequestParser::State::read_head() {
             case bhttp::field::connection:
                 append_list(head.connection, value);
                 break;
-            case bhttp::field::sec_websocket_key:
-                head.ws_key = value;
-                break;
-            case bhttp::field::sec_websocket_version:
-                head.ws_version = value;
-                break;
             case bhttp::field::sec_websocket_protocol:
                 append_list(head.ws_protocols, value);
                 break;
             case bhttp::field::user_agent:
                 head.has_user_agent = true;
                 break;
-            case bhttp::field::cookie:
-                head.cookie = value;
+            case bhttp::field::unknown:
+                read_extension(view(field.name_string()), value);
                 break;
-            case bhttp::field::origin:
-                head.origin = value;
-                break;
-            case bhttp::field::access_control_request_headers:
-                head.requested_fields = value;
-                break;
-            case bhttp::field::accept:
-                head.accept = value;
-                break;
-            case bhttp::field::accept_encoding:
-                head.accept_encoding = value;
-                break;
-            case bhttp::field::if_none_match:
-                head.if_none_match = value;
-                break;
-            case bhttp::field::unknown: {
-                const auto name = field.name_string();
-                read_extension({name.data(), name.size()}, value);
-                break;
-            }
             default:
-                break;
+                for (const auto& [name, member] : plain_fields)
+                    if (name == field.name()) head.*member = value;
         }
     }
     if (lengths > 0 && (lengths > 1 || !is_digits(length)))
         return fail(bad_request("Content-Length must be one number"));
     if (lengths > 0) head.content_length = beast->content_length() ? *beast->content_length() : 0;
-    if (!check_head(hosts, lengths, encodings, encoding)) return;
+    if (fields > fields_max) return fail({431, "header_too_large", "more than 100 header fields"});
+    if (hosts > 1 || (hosts == 0 && !head.http10)) return fail(bad_request("a request needs exactly one Host field"));
+    if (encodings > 0 && lengths > 0) return fail(bad_request("Content-Length beside Transfer-Encoding"));
+    if (encodings > 0 && (encodings > 1 || head.http10 || !head.chunked || !same_text(encoding, "chunked")))
+        return fail(bad_request("Transfer-Encoding may only be `chunked`, in HTTP/1.1"));
     // An absolute target names the host itself (RFC 9112, 3.2.2).
     for (const std::string_view scheme : {"http://", "https://"}) {
         if (!head.target.starts_with(scheme)) continue;
@@ -265,59 +250,19 @@ void RequestParser::State::read_head() {
         if (head.target.empty() || head.target[0] != '/') return fail(bad_request("the target has no path"));
         break;
     }
-    if (head.target.size() > target_bytes_max) {
-        Problem p = bad_request("the target is longer than 8 KiB");
-        p.status = 414;
-        p.code = "target_too_long";
-        fail(std::move(p));
-    }
+    if (head.target.size() > target_bytes_max) fail({414, "target_too_long", "the target is longer than 8 KiB"});
 }
 
 // Fields that Beast has no number for.
 void RequestParser::State::read_extension(std::string_view name, std::string_view value) {
     if (same_text(name, "weir-page")) head.has_page_mark = true;
-    const auto is = [name](std::string_view other) {
-        return name.size() == other.size() && beast::iequals(beast::string_view(name.data(), name.size()),
-                                                             beast::string_view(other.data(), other.size()));
-    };
-    if (name.size() > 3 && beast::iequals(beast::string_view(name.data(), 3), "ce-")) {
-        head.cloud_fields.emplace_back(name.substr(3), value);
-    } else if (is("idempotency-key")) {
+    if (name.size() > 3 && same_text(name.substr(0, 3), "ce-")) head.cloud_fields.emplace_back(name.substr(3), value);
+    if (same_text(name, "idempotency-key")) {
         head.idempotency_key_twice = head.idempotency_key.data() != nullptr;
         head.idempotency_key = value;
-    } else if (is("weir-stream")) {
-        head.stream = value;
-    } else if (is("webhook-request-origin")) {
-        head.webhook_request_origin = value;
-    } else if (is("x-forwarded-prefix")) {
-        head.forwarded_prefix = value;
-    } else if (is("sec-fetch-site")) {
-        head.sec_fetch_site = value;
-    } else if (is("sec-fetch-mode")) {
-        head.sec_fetch_mode = value;
-    } else if (is("traceparent")) {
-        head.traceparent = value;
-    } else if (is("last-event-id")) {
-        head.last_event_id = value;
     }
-}
-
-bool RequestParser::State::check_head(std::size_t hosts, std::size_t lengths, std::size_t encodings,
-                                      std::string_view encoding) {
-    if (fields > fields_max) {
-        Problem p = bad_request("more than 100 header fields");
-        p.status = 431;
-        p.code = "header_too_large";
-        fail(std::move(p));
-    } else if (hosts > 1 || (hosts == 0 && !head.http10)) {
-        fail(bad_request("a request needs exactly one Host field"));
-    } else if (encodings > 0 && lengths > 0) {
-        fail(bad_request("Content-Length beside Transfer-Encoding"));
-    } else if (encodings > 0 && (encodings > 1 || head.http10 || !head.chunked ||
-                                 !beast::iequals(beast::string_view(encoding.data(), encoding.size()), "chunked"))) {
-        fail(bad_request("Transfer-Encoding may only be `chunked`, in HTTP/1.1"));
-    }
-    return !failed;
+    for (const auto& [known, member] : plain_extensions)
+        if (same_text(name, known)) head.*member = value;
 }
 
 RequestParser::RequestParser() : state_(std::make_unique<State>()) {
@@ -336,7 +281,6 @@ void RequestParser::reset() {
     s.head = {};
     s.failure = {};
     s.head_done = s.failed = s.any = s.blank = false;
-    s.fields = 0;
 }
 
 RequestParser::Put RequestParser::put(std::string_view bytes) {
@@ -407,8 +351,7 @@ const RequestHead& RequestParser::head() const {
 }
 std::string RequestParser::head_text(std::size_t body_size, bool keeps_coding) const {
     const RequestHead& read = state_->head;
-    std::string text(read.method);
-    text.append(" ").append(read.target).append(read.http10 ? " HTTP/1.0\r\n" : " HTTP/1.1\r\n");
+    std::string text = concat(read.method, ' ', read.target, read.http10 ? " HTTP/1.0\r\n" : " HTTP/1.1\r\n");
     for (const auto& field : state_->beast->get()) {
         const bhttp::field name = field.name();
         if (name == bhttp::field::authorization || name == bhttp::field::cookie ||

@@ -1,6 +1,7 @@
 #include "http/detail/read_wait.h"
 
 #include "base/number_text.h"
+#include "base/text.h"
 #include "record/time.h"
 
 #include <algorithm>
@@ -60,20 +61,19 @@ Result<query::Cursor> check_place(query::Cursor place, shard::Handle& shard, boo
     const Result<LogIndex> confirmed = shard.read_index(tail_wait_max);
     if (confirmed && is_within(confirmed.value())) return place;
     if (!confirmed) {
-        return Error{Errc::recovering, "this node knows the log up to " + index_text(shard.id(), end) + ", not up to " +
-                                           index_text(place.shard, place.index) +
-                                           ": try again. If this lasts, the cursor is from before a restore"};
+        return make_error(Errc::recovering, "this node knows the log up to ", index_text(shard.id(), end),
+                          ", not up to ", index_text(place.shard, place.index),
+                          ": try again. If this lasts, the cursor is from before a restore");
     }
-    return Error{Errc::invalid_argument, "the place " + index_text(place.shard, place.index) +
-                                             " lies behind the end of the log, which is at " +
-                                             index_text(shard.id(), end) +
-                                             ": it is of another log, one before the data was made anew or restored; "
-                                             "let `from` be beginning, end or a time"};
+    return make_error(Errc::invalid_argument, "the place ", index_text(place.shard, place.index),
+                      " lies behind the end of the log, which is at ", index_text(shard.id(), end),
+                      ": it is of another log, one before the data was made anew or restored; "
+                      "let `from` be beginning, end or a time");
 }
 
 std::string freshness_fields(const statement::Freshness& freshness) {
     std::string fields = freshness.is_behind ? "X-Behind: true\r\n" : "";
-    if (freshness.stale_ms) fields += "Weir-Stale-Ms: " + std::to_string(*freshness.stale_ms) + "\r\n";
+    if (freshness.stale_ms) fields += concat("Weir-Stale-Ms: ", *freshness.stale_ms, "\r\n");
     return fields;
 }
 
@@ -86,8 +86,13 @@ Result<std::unique_ptr<store::Reader>> open_tables(const RouteContext& context, 
                                [&clock = context.parts.clock] { return clock.monotonic_us(); });
 }
 
-Problem bad_parameter(std::string detail) {
-    return problem_of({Errc::invalid_argument, std::move(detail)});
+Result<CalledStream> called_stream(const RouteContext& context, const Call& call) {
+    // Before the name: a node that is still reading its log does not know its streams.
+    TRY(statement::check_ready(context.statements));
+    const auto snapshot = catalog::within(context.parts.catalog.snapshot(), call.caller.streams);
+    const record::StreamPtr stream = snapshot->stream(snapshot->declared_name(call.parameter));
+    if (!stream) return catalog::no_stream(*snapshot, call.parameter);
+    return CalledStream{snapshot, stream, context.parts.catalog.shard_of(*stream)};
 }
 
 std::optional<std::int64_t> parse_time(std::string_view text, std::int64_t now_ms) {
@@ -97,20 +102,30 @@ std::optional<std::int64_t> parse_time(std::string_view text, std::int64_t now_m
     return std::nullopt;
 }
 
-std::optional<Problem> check_known(const Parameters& parameters, std::initializer_list<std::string_view> known) {
+Status check_known(const Parameters& parameters, std::initializer_list<std::string_view> known) {
     for (const auto& [name, value] : parameters) {
-        if (std::find(known.begin(), known.end(), name) != known.end()) continue;
-        std::string detail = "unknown parameter " + name + "; this route takes";
-        const char* separator = " ";
-        for (const std::string_view k : known) {
-            detail += separator;
-            detail += k;
-            separator = ", ";
-        }
-        if (known.size() == 0) detail += " none";
-        return bad_parameter(std::move(detail));
+        if (std::ranges::count(known, name) > 0) continue;
+        const std::string taken = known.size() == 0 ? "none" : join_with({known.begin(), known.end()}, ", ");
+        return bad_input("unknown parameter " + name + "; this route takes " + taken);
     }
-    return std::nullopt;
+    return {};
+}
+
+Result<bool> flag_parameter(const Parameters& parameters, std::string_view name) {
+    const std::string_view text = parameter(parameters, name).value_or("false");
+    if (text != "true" && text != "false") return bad_input(concat(name, " is true or false"));
+    return text == "true";
+}
+
+Result<std::int64_t> parse_count(std::string_view name, std::string_view text, std::int64_t max) {
+    const std::int64_t count = parse_unsigned(text, max).value_or(0);
+    if (count == 0) return bad_input(concat(name, " is a number from 1 to ", max));
+    return count;
+}
+
+std::optional<std::string_view> filled_parameter(const Parameters& parameters, std::string_view name) {
+    const auto text = parameter(parameters, name);
+    return text == "" ? std::nullopt : text;
 }
 
 }  // namespace weir::http

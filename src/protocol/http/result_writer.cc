@@ -80,19 +80,15 @@ void append_in_a_line(std::string& out, std::string_view json) {
 void append_scalar(std::string& out, std::string_view type, const store::Value& value, std::string_view quote) {
     switch (value.type) {
         case store::ValueType::integer:
-            if (type == "TIMESTAMP") {
-                out += quote;
-                out += record::format_rfc3339(value.integer);
-                out += quote;
-            } else if (type == "BOOLEAN" && (value.integer == 0 || value.integer == 1)) {
+            if (type == "TIMESTAMP")
+                out.append(quote).append(record::format_rfc3339(value.integer)).append(quote);
+            else if (type == "BOOLEAN" && (value.integer == 0 || value.integer == 1))
                 out += value.integer != 0 ? "true" : "false";
-            } else {
+            else
                 append_integer(out, value.integer);
-            }
             return;
         case store::ValueType::real:
-            append_json_real(out, value.real);
-            return;
+            return append_json_real(out, value.real);
         case store::ValueType::blob:
             out += quote;
             append_base64(out, value.text);
@@ -104,12 +100,10 @@ void append_scalar(std::string& out, std::string_view type, const store::Value& 
     }
 }
 
-void append_csv_value(std::string& out, std::string_view type, const store::Value& value, ResultFormat format) {
-    if (value.type == store::ValueType::null) return;
-    if (value.type == store::ValueType::text)
-        append_csv_text(out, value.text, format);
-    else
-        append_scalar(out, type, value, "");
+void append_value(std::string& out, std::string_view type, const store::Value& value, ResultFormat format) {
+    if (!is_table(format)) return append_json_value(out, type, value);
+    if (value.type == store::ValueType::text) return append_csv_text(out, value.text, format);
+    if (value.type != store::ValueType::null) append_scalar(out, type, value, "");
 }
 
 void append_ms(std::string& out, double ms) {
@@ -131,19 +125,9 @@ std::optional<ResultFormat> result_format(std::string_view name) {
 }
 
 std::string_view content_type_of(ResultFormat format) {
-    switch (format) {
-        case ResultFormat::rows:
-        case ResultFormat::json_objects:
-            return "application/json";
-        case ResultFormat::ndjson:
-            return "application/x-ndjson";
-        case ResultFormat::csv:
-        case ResultFormat::excel:
-            return "text/csv; charset=utf-8; header=present";
-        case ResultFormat::parquet:
-            return "application/vnd.apache.parquet";
-    }
-    return "application/json";
+    if (!has_only_rows(format)) return "application/json";
+    if (is_table(format)) return "text/csv; charset=utf-8; header=present";
+    return format == ResultFormat::ndjson ? "application/x-ndjson" : "application/vnd.apache.parquet";
 }
 
 void append_json_value(std::string& out, std::string_view type, const store::Value& value) {
@@ -160,13 +144,8 @@ void append_json_value(std::string& out, std::string_view type, const store::Val
 
 void append_columns(std::string& out, const std::vector<query::QueryColumn>& columns) {
     out += '[';
-    for (const query::QueryColumn& column : columns) {
-        append_comma(out);
-        out += '{';
-        append_member(out, "name", column.name);
-        append_member(out, "type", column.type);
-        out += '}';
-    }
+    for (const query::QueryColumn& column : columns)
+        append_object(out, {{"name", column.name}, {"type", column.type}});
     out += ']';
 }
 
@@ -179,29 +158,17 @@ void ResultWriter::columns(const std::vector<query::QueryColumn>& columns, std::
         append_json_string(key, column.name);
         keys_.push_back(key + ':');
     }
-    switch (format_) {
-        case ResultFormat::rows:
-            out += "{\"columns\":";
-            append_columns(out, columns);
-            out += ",\"rows\":[";
-            break;
-        case ResultFormat::json_objects:
-            out += "{\"meta\":";
-            append_columns(out, columns);
-            out += ",\"data\":[";
-            break;
-        case ResultFormat::csv:
-        case ResultFormat::excel:
-            if (format_ == ResultFormat::excel && !columns.empty()) out += "\xEF\xBB\xBF";
-            for (std::size_t i = 0; i < columns.size(); ++i) {
-                if (i > 0) out += ',';
-                append_csv_text(out, columns[i].name, format_);
-            }
-            if (!columns.empty()) out += '\n';
-            break;
-        case ResultFormat::ndjson:
-        case ResultFormat::parquet:
-            break;
+    if (!has_only_rows(format_)) {
+        out += format_ == ResultFormat::rows ? "{\"columns\":" : "{\"meta\":";
+        append_columns(out, columns);
+        out += format_ == ResultFormat::rows ? ",\"rows\":[" : ",\"data\":[";
+    } else if (is_table(format_) && !columns.empty()) {
+        if (format_ == ResultFormat::excel) out += "\xEF\xBB\xBF";
+        for (std::size_t i = 0; i < columns.size(); ++i) {
+            if (i > 0) out += ',';
+            append_csv_text(out, columns[i].name, format_);
+        }
+        out += '\n';
     }
 }
 
@@ -228,10 +195,7 @@ void ResultWriter::row(const std::vector<store::Value>& values, std::string& out
     CHECK(values.size() == types_.size());
     for (std::size_t i = 0; i < values.size(); ++i) {
         begin_value(i, out);
-        if (is_table(format_))
-            append_csv_value(out, types_[i], values[i], format_);
-        else
-            append_json_value(out, types_[i], values[i]);
+        append_value(out, types_[i], values[i], format_);
     }
     // A row of one NULL would be an empty line, which readers skip.
     if (is_table(format_) && values.size() == 1 && values[0].type == store::ValueType::null) out += "\"\"";
@@ -242,13 +206,9 @@ void ResultWriter::part(const query::RowPart& part, std::string& out) {
     CHECK(part.column < types_.size());
     const bool is_csv = is_table(format_);
     const bool is_blob = part.value.type == store::ValueType::blob;
-    const bool is_whole = part.begins && part.ends;
     if (part.begins) begin_value(part.column, out);
-    if (is_whole) {
-        if (is_csv)
-            append_csv_value(out, types_[part.column], part.value, format_);
-        else
-            append_json_value(out, types_[part.column], part.value);
+    if (part.begins && part.ends) {
+        append_value(out, types_[part.column], part.value, format_);
     } else {
         const bool is_bare = is_csv ? is_blob : part.is_json;
         if (part.begins && !is_bare) out += '"';
@@ -271,11 +231,7 @@ void ResultWriter::end(const ResultEnd& end, std::string& out) {
     if (has_only_rows(format_)) return;
     out += ']';
     if (format_ == ResultFormat::json_objects) append_member(out, "rows", rows_);
-    for (std::size_t i = 0; i < end.warnings.size(); ++i) {
-        out += i == 0 ? ",\"warnings\":[" : ",";
-        append_json_string(out, end.warnings[i]);
-    }
-    if (!end.warnings.empty()) out += ']';
+    if (!end.warnings.empty()) out += ",\"warnings\":" + json_strings(end.warnings);
     append_flag(out, "truncated", end.truncated);
     if (end.behind) append_flag(out, "behind", true);
     append_member(out, "applied_index", end.applied_index);
@@ -297,7 +253,7 @@ std::string_view end_field_names(ResultFormat format) {
 std::string end_fields(ResultFormat format, const ResultEnd& end) {
     if (end_field_names(format).empty()) return {};
     std::string fields =
-        "X-Applied-Index: " + end.applied_index + "\r\nX-Truncated: " + (end.truncated ? "true" : "false") + "\r\n";
+        concat("X-Applied-Index: ", end.applied_index, "\r\nX-Truncated: ", end.truncated ? "true" : "false", "\r\n");
     for (const std::string& warning : end.warnings) {
         fields += "X-Warning: ";
         for (const char c : warning)  // it quotes events
@@ -309,10 +265,7 @@ std::string end_fields(ResultFormat format, const ResultEnd& end) {
 
 Answer whole_answer(ResultFormat format, ResultWriter& writer, const ResultEnd& end, std::string text) {
     writer.end(end, text);
-    return {.status = 200,
-            .content_type = content_type_of(format),
-            .headers = end_fields(format, end),
-            .body = std::move(text)};
+    return {.content_type = content_type_of(format), .headers = end_fields(format, end), .body = std::move(text)};
 }
 
 }  // namespace weir::http

@@ -1,6 +1,7 @@
 #include "http/detail/routes.h"
 
-#include "base/ascii.h"
+#include "base/encodings.h"
+#include "http/detail/media_type.h"
 
 #include <algorithm>
 
@@ -24,18 +25,11 @@ bool fits(std::string_view pattern, std::string_view path, std::string_view& raw
 }  // namespace
 
 bool percent_decode(std::string_view text, std::string& out) {
-    out.clear();
-    for (std::size_t i = 0; i < text.size(); ++i) {
-        if (text[i] != '%') {
-            out += text[i];
-            continue;
-        }
-        if (text.size() - i < 3) return false;
-        const int hi = hex_value(text[i + 1]), lo = hex_value(text[i + 2]);
-        if (hi < 0 || lo < 0 || (hi == 0 && lo == 0)) return false;
-        out += static_cast<char>(hi << 4 | lo);
-        i += 2;
+    for (std::size_t at = text.find('%'); at != text.npos; at = text.find('%', at + 1)) {
+        const std::string_view digits = text.substr(at + 1, 2);
+        if (digits.size() < 2 || digits == "00" || !from_hex(digits)) return false;
     }
+    out = percent_decoded(text);
     return true;
 }
 
@@ -56,6 +50,15 @@ Match match_route(std::string_view method, std::string_view path) {
     return m;
 }
 
+std::optional<std::vector<std::string>> path_segments(std::string_view path) {
+    std::vector<std::string> segments;
+    while (!path.empty()) {
+        const std::string_view segment = take_item(path, '/');
+        if (!segment.empty() && !percent_decode(segment, segments.emplace_back())) return std::nullopt;
+    }
+    return segments;
+}
+
 std::optional<std::string_view> parameter(const Parameters& all, std::string_view name) {
     for (const auto& [key, value] : all)
         if (key == name) return value;
@@ -65,25 +68,20 @@ std::optional<std::string_view> parameter(const Parameters& all, std::string_vie
 Result<Parameters> parse_query(std::string_view text) {
     Parameters out;
     while (!text.empty()) {
-        const std::string_view pair = text.substr(0, text.find('&'));
-        text.remove_prefix(std::min(pair.size() + 1, text.size()));
+        std::string pair(take_item(text, '&'));
         if (pair.empty()) continue;
-        std::string spaced(pair);
-        std::ranges::replace(spaced, '+', ' ');
-        const std::size_t equals = std::min(spaced.find('='), spaced.size());
-        std::string name, value;
-        if (!percent_decode(std::string_view(spaced).substr(0, equals), name) ||
-            !percent_decode(std::string_view(spaced).substr(std::min(equals + 1, spaced.size())), value))
+        std::ranges::replace(pair, '+', ' ');
+        std::string_view rest = pair;
+        auto& [name, value] = out.emplace_back();
+        if (!percent_decode(take_item(rest, '='), name) || !percent_decode(rest, value))
             return Error{Errc::invalid_argument, "a '%' in the query must be followed by two hex digits other than 00"};
-        out.emplace_back(std::move(name), std::move(value));
     }
     return out;
 }
 
-Result<Parameters> parameters_of(std::string_view target) {
+std::string_view query_of(std::string_view target) {
     const std::size_t question = target.find('?');
-    if (question == std::string_view::npos) return Parameters();
-    return parse_query(target.substr(question + 1, target.find('#') - question - 1));
+    return question == std::string_view::npos ? "" : target.substr(question + 1, target.find('#') - question - 1);
 }
 
 }  // namespace weir::http

@@ -26,7 +26,7 @@ class HttpServer : public Server {
 
     Status listen() {
         mailbox_ = TRY(Mailbox::make());
-        live_ = std::make_unique<LiveServer>(options_, parts_, mailbox_);
+        live_ = std::make_unique<LiveServer>(options_, parts_, *mailbox_);
         loop_ = TRY(Loop::open(options_, parts_, context_.statements.auth, *live_, mailbox_));
         context_.address = loop_->address();
         return {};

@@ -17,21 +17,6 @@ constexpr std::size_t body_bytes_max = 4 * limits::kib;
 constexpr std::int64_t earned_each_us = 2;  // a microsecond of credit
 constexpr std::int64_t in_vain_factor = 50;
 
-class TextSink final : public query::ResultSink {
-  public:
-    explicit TextSink(ResultFormat format) : writer(format) {}
-    bool columns(const std::vector<query::QueryColumn>& columns) override {
-        writer.columns(columns, text);
-        return true;
-    }
-    bool row(const std::vector<store::Value>& values) override {
-        writer.row(values, text);
-        return true;
-    }
-    ResultWriter writer;
-    std::string text;
-};
-
 // What the caller asked to see, or what was committed when it came. A worker's thread can wait for it.
 bool is_visible(const Call& call, const SqlRequest& request, const shard::Handle& shard) {
     const LogIndex visible = shard.visible();
@@ -83,10 +68,8 @@ Result<Answer> ShortSql::read(const Call& call) {
     query.append_ms = shard.append_clock_ms();
     TextSink sink(request.format);
     const query::QuerySummary summary = TRY(parts_.short_reads->read(query, sink));
-    ResultEnd end;
-    end.truncated = summary.truncated;
-    end.applied_index = index_text(shard.id(), summary.applied_index);
-    end.elapsed_ms = static_cast<double>(parts_.clock.monotonic_us() - call.arrived_us) / 1000;
+    const ResultEnd end{summary.truncated, index_text(shard.id(), summary.applied_index),
+                        static_cast<double>(parts_.clock.monotonic_us() - call.arrived_us) / 1000};
     Answer answer = whole_answer(request.format, sink.writer, end, std::move(sink.text));
     answer.headers += interface_lines;
     return answer;

@@ -56,10 +56,9 @@ class StartingProtocol final : public StartingServer, private net::Protocol {
     }
 
     Answer answer_to(const RequestHead& head) const {
-        const std::string_view path = head.target.substr(0, head.target.find('?'));
-        if (path == "/livez") return {.content_type = "text/plain; charset=utf-8", .body = "ok\n"};
+        if (head.path() == "/livez") return {.content_type = "text/plain; charset=utf-8", .body = "ok\n"};
         const Problem problem = problem_of({Errc::recovering, reason_});
-        const auto foreign = ForeignRequest::of(match_route(head.method, path).route, head);
+        const auto foreign = ForeignRequest::of(match_route(head.method, head.path()).route, head);
         return foreign ? foreign->refusal(problem) : answer_of(problem);
     }
 

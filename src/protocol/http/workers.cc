@@ -35,12 +35,8 @@ Workers::Workers(const RouteContext& context, std::shared_ptr<Mailbox> mailbox, 
         workers_.push_back(std::make_unique<Worker>());
     for (std::size_t i = 0; i < n; ++i) {
         (is_for_queries(i) ? free_queries_ : free_control_).push_back(i);
-        workers_[i]->thread = os::start_thread("weir-http-" + std::to_string(i), [this, i] { run(i); });
+        workers_[i]->thread = os::start_thread(concat("weir-http-", i), [this, i] { run(i); });
     }
-}
-
-Workers::~Workers() {
-    stop();
 }
 
 bool Workers::submit(Job&& job) {
@@ -56,19 +52,15 @@ bool Workers::submit(Job&& job) {
 }
 
 void Workers::control(Job&& job) {
-    if (free_control_.empty()) {
-        control_.push_back(std::move(job));
-        return;
-    }
+    if (free_control_.empty()) return control_.push_back(std::move(job));
     workers_[free_control_.back()]->inbox.post(std::move(job));
     free_control_.pop_back();
 }
 
 bool Workers::submit_query(std::shared_ptr<Call>&& call) {
     if (may_start(call->who, free_queries_.size())) {
-        const std::size_t worker = free_queries_.back();
+        start_query(free_queries_.back(), std::move(call));
         free_queries_.pop_back();
-        start_query(worker, std::move(call));
         return true;
     }
     const auto waiting = std::ranges::count(queries_, call->who, &Call::who);
@@ -113,10 +105,8 @@ void Workers::start_next_query(std::size_t worker) {
         return std::pair(running_of(call->who), taken_.of(call->who, now_us));
     };
     const auto next = std::ranges::min_element(queries_, {}, claim);
-    if (next == queries_.end() || !may_start((*next)->who, free_queries_.size() + 1)) {
-        free_queries_.push_back(worker);
-        return;
-    }
+    if (next == queries_.end() || !may_start((*next)->who, free_queries_.size() + 1))
+        return free_queries_.push_back(worker);
     std::shared_ptr<Call> call = std::move(*next);
     queries_.erase(next);
     start_query(worker, std::move(call));
@@ -143,13 +133,11 @@ std::vector<std::shared_ptr<Call>> Workers::take_waiting(const std::string& who,
     return out;
 }
 
-void Workers::stop() {
+Workers::~Workers() {
     for (auto& worker : workers_)
         worker->inbox.close();
     for (auto& worker : workers_)
         if (worker->thread.joinable()) worker->thread.join();
-    control_.clear();
-    queries_.clear();
 }
 
 void Workers::run(std::size_t index) {

@@ -1,5 +1,5 @@
 // The one table of requests: which there are, in which versions, and what reads each. ApiVersions, the encodings and
-// the metrics all come from it. A new request is a Key, a row, and a file in requests/.
+// the metrics all come from it. A new request is a row and a function in requests/.
 //
 //   request:    size i32 | key i16 | version i16 | correlation id i32 | client id, a classic string | tags | body
 //   response:   size i32 | correlation id i32 | tags, except for ApiVersions | body
@@ -16,48 +16,14 @@
 
 namespace weir::kafka {
 
+// The number of a request. Only those that other code asks about have a name; the table has all of them.
 enum class Key : std::int16_t {
     produce = 0,
-    fetch = 1,
-    list_offsets = 2,
-    metadata = 3,
-    offset_commit = 8,
-    offset_fetch = 9,
-    find_coordinator = 10,
-    join_group = 11,
-    heartbeat = 12,
-    leave_group = 13,
-    sync_group = 14,
-    describe_groups = 15,
-    list_groups = 16,
     sasl_handshake = 17,
     api_versions = 18,
-    create_topics = 19,
-    delete_topics = 20,
-    delete_records = 21,
-    init_producer_id = 22,
-    offset_for_leader_epoch = 23,
-    add_partitions_to_txn = 24,
-    add_offsets_to_txn = 25,
-    end_txn = 26,
     txn_offset_commit = 28,
-    describe_acls = 29,
-    create_acls = 30,
-    delete_acls = 31,
-    describe_configs = 32,
-    alter_configs = 33,
-    describe_log_dirs = 35,
     sasl_authenticate = 36,
-    create_partitions = 37,
-    delete_groups = 42,
     incremental_alter_configs = 44,
-    list_partition_reassignments = 46,
-    offset_delete = 47,
-    describe_cluster = 60,
-    describe_producers = 61,
-    describe_transactions = 65,
-    list_transactions = 66,
-    consumer_group_heartbeat = 68,
 };
 
 class Call;
@@ -73,6 +39,7 @@ struct Api {
     std::int16_t version_min, version_max;
     std::int16_t flexible_from;
     ReadRequest* read;
+    bool needs_survey = false;  // it can name a topic of another shard (detail/survey.h)
 };
 std::span<const Api> apis();
 

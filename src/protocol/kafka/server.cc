@@ -16,7 +16,7 @@ Server::~Server() {
 
 Result<std::unique_ptr<Server>> Server::open(Options options, const Parts& parts) {
     Result<net::Bound> bound = net::bind_port(options.listener.address.value(), false);
-    if (!bound) return Error{bound.error().code, "kafka.listen: " + bound.error().detail};
+    if (!bound) return make_error(bound.error().code, "kafka.listen: ", bound.error().detail);
     os::HostPort real_address = bound.value().address;
     auto connections = std::make_unique<Connections>(parts);
     TRY(connections->listen(std::move(options), std::move(bound).value()));

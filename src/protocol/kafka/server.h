@@ -1,7 +1,7 @@
 // The Kafka port. A topic is a stream, and the leader of its shard leads all its partitions. The leader of shard 0
 // coordinates all groups.
 //
-//   net/ --> connections --> the table of requests --> requests/NAME.cc --> broker --> catalog, shard, files
+//   net/ --> connections --> the table of requests --> requests/ --> broker --> catalog, shard, files
 //
 // Owner: the thread weir-kafka. open(), start() and stop() are for the main thread.
 #pragma once

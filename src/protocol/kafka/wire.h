@@ -138,9 +138,9 @@ class Writer {
             tags();
         }
     }
-    template <class Partition, class Write>
-    void topics(const std::vector<Topic<Partition>>& all, const Write& write_partition) {
-        structs(all, [&](const Topic<Partition>& topic) {
+    template <class Topics, class Write>
+    void topics(Topics&& all, const Write& write_partition) {
+        structs(all, [&](auto& topic) {
             string(topic.name);
             structs(topic.partitions, write_partition);
         });

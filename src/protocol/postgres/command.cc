@@ -52,9 +52,7 @@ class Words {
     }
 
   private:
-    static bool is_letter(char c) {
-        return (lower_letter(c) >= 'a' && lower_letter(c) <= 'z') || c == '_' || (c & 0x80) != 0;
-    }
+    static bool is_letter(char c) { return is_ascii_letter(c) || c == '_' || (c & 0x80) != 0; }
     char ahead(std::size_t by = 0) const { return at_ + by < text_.size() ? text_[at_ + by] : '\0'; }
     bool skip_blanks();  // false: a comment has no end
     void read_quoted(Sort sort, bool has_escapes);
@@ -364,7 +362,7 @@ class CommandParser {
                 TRY(in_.name());
             const std::string table(text_.substr(begin, in_.position() - begin));
             command_.text_position = -1;
-            command_.text = "SELECT " + (in_.take("(") ? TRY(in_parentheses()) : "*") + " FROM " + table;
+            command_.text = concat("SELECT ", in_.take("(") ? TRY(in_parentheses()) : "*", " FROM ", table);
         }
         if (in_.is("from")) return not_for_writing();
         TRY(in_.expect("to"));
@@ -478,12 +476,12 @@ Checked<std::string> with_literals(std::string_view statement, std::span<const p
     for (auto at = sql::next_token(statement, 0); !at.text.empty(); at = sql::next_token(statement, at.end())) {
         const std::size_t number = parameter_number(at);
         if (number == 0) continue;
-        if (number > parameters.size()) return Problem{"42P02", "there is no parameter " + std::string(at.text)};
+        if (number > parameters.size()) return Problem{"42P02", concat("there is no parameter ", at.text)};
         text.append(statement.substr(copied, at.position - copied)).append(literal_of(parameters[number - 1]));
         copied = at.end();
         if (text.size() > limits::sql_bytes_max)
-            return Problem{"54000", "with its parameters, the statement has more than " +
-                                        std::to_string(limits::sql_bytes_max) + " bytes; send fewer rows at once"};
+            return Problem{"54000", concat("with its parameters, the statement has more than ", limits::sql_bytes_max,
+                                           " bytes; send fewer rows at once")};
     }
     return text.append(statement.substr(copied));
 }

@@ -83,7 +83,7 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
     if (command.has_query()) {
         translation = TRY(translate(*prepared, parameters));
         if (translation.parameters.size() > parameters.size())
-            return Problem{"42P02", "there is no parameter $" + std::to_string(translation.parameters.size())};
+            return Problem{"42P02", concat("there is no parameter $", translation.parameters.size())};
         if (columns && !have_same_types(*columns, translation.columns)) return changed_columns();
         if (command.kind == Verb::query) columns = translation.columns;
     } else if (command.kind == Verb::own_change) {
@@ -101,12 +101,12 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
 
 Checked<std::shared_ptr<Session::Portal>> Session::find_portal(std::string_view name) {
     if (const auto found = portals_.find(name); found != portals_.end()) return found->second;
-    return Problem{"34000", "cursor \"" + std::string(name) + "\" does not exist"};
+    return Problem{"34000", concat("cursor \"", name, "\" does not exist")};
 }
 
 Checked<std::shared_ptr<const Session::Prepared>> Session::find_prepared(std::string_view name) {
     if (const auto found = prepared_.find(name); found != prepared_.end()) return found->second;
-    return Problem{"26000", "prepared statement \"" + std::string(name) + "\" does not exist"};
+    return Problem{"26000", concat("prepared statement \"", name, "\" does not exist")};
 }
 
 Checked<> Session::execute(const std::shared_ptr<Portal>& portal, std::int64_t rows_max) {
@@ -230,7 +230,7 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
         notify("NOTICE", "00000", "the SELECT in this statement has Weirhouse's meaning, not PostgreSQL's");
     for (std::string& warning : answer.warnings)
         notify("NOTICE", "00000", std::move(warning));
-    if (tag.starts_with("INSERT") || tag == "DELETE") tag += ' ' + std::to_string(answer.changed);
+    if (tag.starts_with("INSERT") || tag == "DELETE") tag += concat(' ', answer.changed);
     if (command.kind != Verb::own_read) return {};
     if (portal.columns && !have_same_types(*portal.columns, answer.columns)) return changed_columns();
     portal.columns = std::move(answer.columns);

@@ -50,42 +50,304 @@ struct Client {
 
 class Port final : public Server, private net::Protocol {
   public:
-    Port(Options options, const statement::Context& statements, obs::Metrics& metrics, os::Disk& disk);
+    Port(Options options, const statement::Context& statements, obs::Metrics& metrics, os::Disk& disk)
+        : options_(std::move(options)),
+          requires_tls_(options_.listener.uses_tls && options_.certificate != nullptr),
+          clock_(statements.clock),
+          auth_(options_.keys, metrics, clock_, &statements.auth.activity()),
+          space_{disk, options_.spool_folder, {options_.listener.spool_bytes}, {options_.files_max / 5}},
+          commons_{clock_, space_, options_.listener.timeout_ms},
+          refused_(
+              metrics.counter("weir_postgres_refused_total", "Connections that ended without a login, by an error.")),
+          session_count_(metrics.gauge("weir_postgres_sessions", "Open sessions on the PostgreSQL port.")),
+          spool_bytes_(
+              metrics.gauge("weir_postgres_spool_bytes", "Results that wait in files for PostgreSQL clients.")) {
+        commons_.statements =
+            metrics.counter("weir_postgres_statements_total", "Statements run on the PostgreSQL port.");
+        commons_.errors =
+            metrics.counter("weir_postgres_errors_total", "Statements that failed on the PostgreSQL port.");
+        commons_.rows = metrics.counter("weir_postgres_rows_total", "Rows sent to PostgreSQL clients.");
+        for (std::size_t i = 0; i < query_threads; ++i)
+            engines_.emplace_back(statements, space_);
+    }
     ~Port() override { stop(0); }
 
-    Status listen();
+    Status listen() {
+        Result<net::Bound> bound = net::bind_port(options_.listener.address.value_or(os::HostPort()), false);
+        if (!bound) return make_error(bound.error().code, "postgres.listen: ", bound.error().detail);
+        address_ = bound.value().address;
+        loop_ = TRY(net::Loop::open({options_.files_max / 5 * 4, options_.certificate}, *this, clock_));
+        loop_->serve(std::move(bound).value(), {});
+        return {};
+    }
+
     void start() override {
         thread_ = os::start_thread("weir-postgres", [this] { loop_->run(); });
     }
     const os::HostPort& address() const override { return address_; }
-    void change(std::vector<auth::ApiKey> keys, tls::ContextPtr certificate) override;
-    void stop(std::int64_t drain_ms) override;
+
+    void change(std::vector<auth::ApiKey> keys, tls::ContextPtr certificate) override {
+        if (certificate != nullptr) loop_->set_certificate(std::move(certificate));
+        loop_->post([this, now = std::move(keys)] {
+            for (auto& [id, client] : clients_)
+                if (client.session && !auth::is_still_valid(client.session->caller().name, options_.keys, now))
+                    end(client, {"57P01", "terminating connection because its key was revoked or changed"});
+            options_.keys = now;
+            auth_.change(now);
+        });
+    }
+
+    void stop(std::int64_t drain_ms) override {
+        if (!thread_.joinable()) return;
+        loop_->stop(drain_ms);
+        thread_.join();
+        for (auto& [id, client] : clients_)
+            if (client.session) client.session->has_left = true;
+        queries_.stop();
+        others_.stop();
+    }
+
     query::OwnedRows sessions() const override { return *shown_.get(); }
 
   private:
-    void on_open(net::Connection& connection) override;
+    void on_open(net::Connection& connection) override {
+        Client& client = clients_.try_emplace(connection.id(), commons_.memory).first->second;
+        client.connection = &connection;
+        client.id = connection.id();
+        client.pid = static_cast<std::int32_t>(connection.id() % INT32_MAX);
+        client.secret = static_cast<std::int32_t>(os::random_u64());
+        client.started_at_ms = clock_.wall_ms();
+        client.since_us = clock_.monotonic_us();
+    }
+
     void on_bytes(net::Connection& connection, std::string_view bytes) override {
         clients_.at(connection.id()).input += bytes;
     }
-    void on_end(net::Connection& connection, bool is_cut) override;
+
+    void on_end(net::Connection& connection, bool /*is_cut*/) override {
+        Client& client = clients_.at(connection.id());
+        client.has_ended = true;
+        if (client.session) client.session->has_left = true;
+    }
+
     void on_progress(net::Connection& connection) override { step(clients_.at(connection.id())); }
     void on_refused(net::Connection& /*connection*/, net::Refusal /*reason*/, const std::string& /*why*/) override {
         refused_.add();
     }
-    void on_closed(net::Connection& connection) override;
-    void on_tick() override;
-    void on_drain() override;
 
-    void step(Client& client);
-    Checked<> log_in(Client& client);
-    Checked<> on_startup(Client& client, const Startup& startup);
-    Checked<> begin_session(Client& client, const Login& login, std::string_view password);
-    void cancel(const Startup& request);
-    void start_queries();
-    void lend(Client& client, bool has_engine);
-    void on_returned(std::uint64_t id, Session::Need need, bool had_engine);
-    void end(Client& client, const Problem& problem);
-    void show_sessions();
+    void on_closed(net::Connection& connection) override {
+        const auto found = clients_.find(connection.id());
+        if (found == clients_.end()) return;
+        Client& client = found->second;
+        has_changed_ = true;
+        client.connection = nullptr;
+        std::erase(queue_, &client);
+        if (client.place == Client::Place::thread)
+            client.session->has_left = true;
+        else
+            clients_.erase(found);
+    }
+
+    void on_tick() override {
+        const std::int64_t now_us = clock_.monotonic_us();
+        for (auto& [id, client] : clients_) {
+            if (client.connection == nullptr) continue;
+            if (client.session && client.connection->unsent_bytes() == 0) client.since_us = now_us;
+            if (now_us - client.since_us > (client.session ? stall_us_max : login_us_max)) client.connection->close();
+            if (client.place != Client::Place::queue) continue;
+            if (!client.session->is_cancelled && now_us < client.session->deadline_us()) continue;
+            std::erase(queue_, &client);
+            lend(client, false);  // the session reports it
+        }
+        spool_bytes_.set(static_cast<double>(space_.file_bytes.used));
+        if (has_changed_) show_sessions();
+    }
+
+    void on_drain() override {
+        is_draining_ = true;
+        for (auto& [id, client] : clients_) {
+            if (client.connection != nullptr && !client.session) client.connection->close();
+            step(client);
+        }
+    }
+
+    void step(Client& client) {
+        if (client.connection == nullptr || !client.connection->is_open()) return;
+        net::Connection& connection = *client.connection;
+        if (!client.session) {
+            if (auto done = log_in(client); !done) {
+                refused_.add();
+                return end(client, done.error());
+            }
+            if (!client.session) return client.has_ended ? connection.finish() : connection.set_reading(true);
+        }
+        const bool is_here = client.place == Client::Place::loop;
+        if (is_here && client.need == Session::Need::input) client.session->input += std::exchange(client.input, {});
+        const std::size_t held = (is_here ? client.session->input.size() : 0) + connection.unsent_bytes();
+        if (is_here && !client.buffers.resize(held > free_buffer_bytes ? held : 0))
+            return end(client, {"53200", "large messages of all sessions take too much memory; try again later"});
+        if (is_here && client.need == Session::Need::input) {
+            auto size = message_size(client.session->input, true, message_bytes_max);
+            if (size && size.value() == 0) {
+                if (is_draining_ && connection.unsent_bytes() == 0)
+                    return end(client, {"57P01", "terminating connection because the server is stopping"});
+                return client.has_ended ? connection.finish() : connection.set_reading(true);
+            }
+        }
+        const bool waits_for_client = is_here && connection.unsent_bytes() > 0;
+        connection.set_reading(!waits_for_client && client.input.size() < read_ahead_bytes);
+        if (!is_here || waits_for_client) return;
+        client.since_us = clock_.monotonic_us();
+        if (client.need == Session::Need::end) return connection.finish();
+        if (client.need != Session::Need::engine) return lend(client, false);
+        client.place = Client::Place::queue;
+        queue_.push_back(&client);
+        start_queries();
+    }
+
+    Checked<> log_in(Client& client) {
+        while (!client.session && client.connection->is_open()) {
+            const std::size_t size = TRY(message_size(client.input, client.login.has_value(), login_bytes_max));
+            if (size == 0) break;
+            const std::string bytes = client.input.substr(0, size);
+            client.input.erase(0, size);
+            if (!client.login) {
+                TRY(on_startup(client, TRY(parse_startup(bytes))));
+                continue;
+            }
+            const Message message = TRY(parse_message(bytes));
+            if (message.type != 'p') return Problem{"08P01", "expected a password"};
+            TRY(begin_session(client, *client.login, message.text));
+            client.login.reset();
+        }
+        return {};
+    }
+
+    Checked<> on_startup(Client& client, const Startup& startup) {
+        net::Connection& connection = *client.connection;
+        if (startup.kind == Startup::Kind::cancel) {
+            cancel(startup);
+            connection.finish();
+        } else if (startup.kind != Startup::Kind::session) {
+            if (client.uses_tls || ++client.negotiations > 2)
+                return Problem{"08P01", "encryption was negotiated already"};
+            client.uses_tls = startup.kind == Startup::Kind::tls && requires_tls_;
+            if (!client.uses_tls)
+                connection.write("N");
+            else if (!client.input.empty() || !connection.start_tls("S"))
+                return Problem{"08P01", "received unencrypted data after SSL request"};
+        } else {
+            if (requires_tls_ && !client.uses_tls)
+                return Problem{"28000",
+                               "this server requires TLS; connect with sslmode=verify-full or sslmode=require"};
+            std::string out;
+            Login login = TRY(read_login(startup, out));
+            if (auth_.has_keys()) put_message(out, 'R', std::string_view("\0\0\0\3", 4));  // send the password as it is
+            connection.write(out);
+            if (!auth_.has_keys()) return begin_session(client, login, {});
+            client.login = std::move(login);
+        }
+        return {};
+    }
+
+    Checked<> begin_session(Client& client, const Login& login, std::string_view password) {
+        auth::Caller caller = TRY(identify(auth_, login, password, client.connection->peer().host_port().text()));
+        client.session =
+            std::make_unique<Session>(commons_, std::move(caller), login.database, client.pid, login.variables);
+        std::string& out = client.session->output;
+        put_message(out, 'R', std::string_view("\0\0\0\0", 4));
+        std::string key;
+        put32(key, client.pid);
+        put32(key, client.secret);
+        put_message(out, 'K', key);
+        client.session->put_ready();
+        client.application = client.session->application();
+        has_changed_ = true;
+        client.connection->write_owned(std::exchange(out, {}));
+        return {};
+    }
+
+    void cancel(const Startup& request) {
+        for (auto& [id, client] : clients_) {
+            if (!client.session || client.pid != request.pid || client.secret != request.secret) continue;
+            if (client.place != Client::Place::loop || client.need != Session::Need::input)
+                client.session->is_cancelled = true;
+        }
+    }
+
+    // The key with the fewest running statements goes first, and no key gets the last thread if it has one already.
+    void start_queries() {
+        while (!queue_.empty() && running_.size() < query_threads) {
+            const auto running_of = [this](const Client* one) { return running_.count(one->session->caller().name); };
+            const auto next = std::ranges::min_element(queue_, {}, running_of);
+            if (running_.size() + 1 == query_threads && running_of(*next) > 0) return;
+            Client& client = **next;
+            queue_.erase(next);
+            running_.insert(client.session->caller().name);
+            lend(client, true);
+        }
+    }
+
+    void lend(Client& client, bool has_engine) {
+        client.place = Client::Place::thread;
+        has_changed_ = true;
+        (has_engine ? queries_ : others_).post([this, session = client.session.get(), id = client.id, has_engine] {
+            Engine* engine = has_engine ? &engines_[os::TaskPool::thread_index()] : nullptr;
+            if (engine != nullptr) engine->begin_turn();
+            const Session::Need need = session->advance(engine);
+            loop_->post([this, id, need, has_engine] { on_returned(id, need, has_engine); });
+        });
+    }
+
+    void on_returned(std::uint64_t id, Session::Need need, bool had_engine) {
+        Client& client = clients_.at(id);
+        Session& session = *client.session;
+        if (had_engine) running_.erase(running_.find(session.caller().name));
+        has_changed_ = true;
+        client.place = Client::Place::loop;
+        client.need = need;
+        client.application = session.application();
+        client.state = session.state();
+        client.portals = session.portal_count();
+        if (need == Session::Need::input && client.input.empty()) session.is_cancelled = false;
+        if (client.connection == nullptr) {
+            clients_.erase(id);
+        } else {
+            if (!session.output.empty()) client.connection->write_owned(std::exchange(session.output, {}));
+            step(client);
+        }
+        start_queries();
+    }
+
+    void end(Client& client, const Problem& problem) {
+        if (client.session) client.session->has_left = true;
+        if (client.connection == nullptr) return;
+        if (std::erase(queue_, &client) > 0) client.place = Client::Place::loop;
+        std::string out;
+        put_problem(out, "FATAL", problem);
+        client.connection->write(out);
+        client.connection->finish();
+    }
+
+    void show_sessions() {
+        const auto text = query::text_or_null;
+        const auto number = query::number_or_null;
+        auto rows = std::make_shared<query::OwnedRows>();
+        for (const auto& [id, client] : clients_) {
+            if (!client.session || client.connection == nullptr) continue;
+            const bool is_idle = client.place == Client::Place::loop && client.need == Session::Need::input;
+            const auth::Caller& caller = client.session->caller();
+            rows->push_back({number(client.pid), text(caller.name), text(caller.peer), text(client.application),
+                             number(client.uses_tls ? 1 : 0), number(client.started_at_ms),
+                             text(is_idle                                ? client.state
+                                  : client.place == Client::Place::queue ? "waiting"
+                                                                         : "active"),
+                             number(static_cast<std::int64_t>(client.portals))});
+        }
+        session_count_.set(static_cast<double>(rows->size()));
+        shown_.set(std::move(rows));
+        has_changed_ = false;
+    }
 
     Options options_;
     const bool requires_tls_;
@@ -107,281 +369,6 @@ class Port final : public Server, private net::Protocol {
     os::TaskPool others_{"weir-pg-session", {.threads = session_threads, .starts_on_demand = true}};
     std::jthread thread_;
 };
-
-Port::Port(Options options, const statement::Context& statements, obs::Metrics& metrics, os::Disk& disk)
-    : options_(std::move(options)),
-      requires_tls_(options_.listener.uses_tls && options_.certificate != nullptr),
-      clock_(statements.clock),
-      auth_(options_.keys, metrics, clock_, &statements.auth.activity()),
-      space_{disk, options_.spool_folder, {options_.listener.spool_bytes}, {options_.files_max / 5}},
-      commons_{clock_, space_, options_.listener.timeout_ms},
-      refused_(metrics.counter("weir_postgres_refused_total", "Connections that ended without a login, by an error.")),
-      session_count_(metrics.gauge("weir_postgres_sessions", "Open sessions on the PostgreSQL port.")),
-      spool_bytes_(metrics.gauge("weir_postgres_spool_bytes", "Results that wait in files for PostgreSQL clients.")) {
-    commons_.statements = metrics.counter("weir_postgres_statements_total", "Statements run on the PostgreSQL port.");
-    commons_.errors = metrics.counter("weir_postgres_errors_total", "Statements that failed on the PostgreSQL port.");
-    commons_.rows = metrics.counter("weir_postgres_rows_total", "Rows sent to PostgreSQL clients.");
-    for (std::size_t i = 0; i < query_threads; ++i)
-        engines_.emplace_back(statements, space_);
-}
-
-Status Port::listen() {
-    Result<net::Bound> bound = net::bind_port(options_.listener.address.value_or(os::HostPort()), false);
-    if (!bound) return Error{bound.error().code, "postgres.listen: " + bound.error().detail};
-    address_ = bound.value().address;
-    loop_ = TRY(net::Loop::open({options_.files_max / 5 * 4, options_.certificate}, *this, clock_));
-    loop_->serve(std::move(bound).value(), {});
-    return {};
-}
-
-void Port::change(std::vector<auth::ApiKey> keys, tls::ContextPtr certificate) {
-    if (certificate != nullptr) loop_->set_certificate(std::move(certificate));
-    loop_->post([this, now = std::move(keys)] {
-        for (auto& [id, client] : clients_)
-            if (client.session && !auth::is_still_valid(client.session->caller().name, options_.keys, now))
-                end(client, {"57P01", "terminating connection because its key was revoked or changed"});
-        options_.keys = now;
-        auth_.change(now);
-    });
-}
-
-void Port::stop(std::int64_t drain_ms) {
-    if (!thread_.joinable()) return;
-    loop_->stop(drain_ms);
-    thread_.join();
-    for (auto& [id, client] : clients_)
-        if (client.session) client.session->has_left = true;
-    queries_.stop();
-    others_.stop();
-}
-
-void Port::on_open(net::Connection& connection) {
-    Client& client = clients_.try_emplace(connection.id(), commons_.memory).first->second;
-    client.connection = &connection;
-    client.id = connection.id();
-    client.pid = static_cast<std::int32_t>(connection.id() % INT32_MAX);
-    client.secret = static_cast<std::int32_t>(os::random_u64());
-    client.started_at_ms = clock_.wall_ms();
-    client.since_us = clock_.monotonic_us();
-}
-
-void Port::on_end(net::Connection& connection, bool /*is_cut*/) {
-    Client& client = clients_.at(connection.id());
-    client.has_ended = true;
-    if (client.session) client.session->has_left = true;
-}
-
-void Port::on_closed(net::Connection& connection) {
-    const auto found = clients_.find(connection.id());
-    if (found == clients_.end()) return;
-    Client& client = found->second;
-    has_changed_ = true;
-    client.connection = nullptr;
-    std::erase(queue_, &client);
-    if (client.place == Client::Place::thread)
-        client.session->has_left = true;
-    else
-        clients_.erase(found);
-}
-
-void Port::on_tick() {
-    const std::int64_t now_us = clock_.monotonic_us();
-    for (auto& [id, client] : clients_) {
-        if (client.connection == nullptr) continue;
-        if (client.session && client.connection->unsent_bytes() == 0) client.since_us = now_us;
-        if (now_us - client.since_us > (client.session ? stall_us_max : login_us_max)) client.connection->close();
-        if (client.place != Client::Place::queue) continue;
-        if (!client.session->is_cancelled && now_us < client.session->deadline_us()) continue;
-        std::erase(queue_, &client);
-        lend(client, false);  // the session reports it
-    }
-    spool_bytes_.set(static_cast<double>(space_.file_bytes.used));
-    if (has_changed_) show_sessions();
-}
-
-void Port::on_drain() {
-    is_draining_ = true;
-    for (auto& [id, client] : clients_) {
-        if (client.connection != nullptr && !client.session) client.connection->close();
-        step(client);
-    }
-}
-
-void Port::step(Client& client) {
-    if (client.connection == nullptr || !client.connection->is_open()) return;
-    net::Connection& connection = *client.connection;
-    if (!client.session) {
-        if (auto done = log_in(client); !done) {
-            refused_.add();
-            return end(client, done.error());
-        }
-        if (!client.session) return client.has_ended ? connection.finish() : connection.set_reading(true);
-    }
-    const bool is_here = client.place == Client::Place::loop;
-    if (is_here && client.need == Session::Need::input) client.session->input += std::exchange(client.input, {});
-    const std::size_t held = (is_here ? client.session->input.size() : 0) + connection.unsent_bytes();
-    if (is_here && !client.buffers.resize(held > free_buffer_bytes ? held : 0))
-        return end(client, {"53200", "large messages of all sessions take too much memory; try again later"});
-    if (is_here && client.need == Session::Need::input) {
-        auto size = message_size(client.session->input, true, message_bytes_max);
-        if (size && size.value() == 0) {
-            if (is_draining_ && connection.unsent_bytes() == 0)
-                return end(client, {"57P01", "terminating connection because the server is stopping"});
-            return client.has_ended ? connection.finish() : connection.set_reading(true);
-        }
-    }
-    const bool waits_for_client = is_here && connection.unsent_bytes() > 0;
-    connection.set_reading(!waits_for_client && client.input.size() < read_ahead_bytes);
-    if (!is_here || waits_for_client) return;
-    client.since_us = clock_.monotonic_us();
-    if (client.need == Session::Need::end) return connection.finish();
-    if (client.need != Session::Need::engine) return lend(client, false);
-    client.place = Client::Place::queue;
-    queue_.push_back(&client);
-    start_queries();
-}
-
-Checked<> Port::log_in(Client& client) {
-    while (!client.session && client.connection->is_open()) {
-        const std::size_t size = TRY(message_size(client.input, client.login.has_value(), login_bytes_max));
-        if (size == 0) break;
-        const std::string bytes = client.input.substr(0, size);
-        client.input.erase(0, size);
-        if (!client.login) {
-            TRY(on_startup(client, TRY(parse_startup(bytes))));
-            continue;
-        }
-        const Message message = TRY(parse_message(bytes));
-        if (message.type != 'p') return Problem{"08P01", "expected a password"};
-        TRY(begin_session(client, *client.login, message.text));
-        client.login.reset();
-    }
-    return {};
-}
-
-Checked<> Port::on_startup(Client& client, const Startup& startup) {
-    net::Connection& connection = *client.connection;
-    if (startup.kind == Startup::Kind::cancel) {
-        cancel(startup);
-        connection.finish();
-    } else if (startup.kind != Startup::Kind::session) {
-        if (client.uses_tls || ++client.negotiations > 2) return Problem{"08P01", "encryption was negotiated already"};
-        client.uses_tls = startup.kind == Startup::Kind::tls && requires_tls_;
-        if (!client.uses_tls)
-            connection.write("N");
-        else if (!client.input.empty() || !connection.start_tls("S"))
-            return Problem{"08P01", "received unencrypted data after SSL request"};
-    } else {
-        if (requires_tls_ && !client.uses_tls)
-            return Problem{"28000", "this server requires TLS; connect with sslmode=verify-full or sslmode=require"};
-        std::string out;
-        Login login = TRY(read_login(startup, out));
-        if (auth_.has_keys()) put_message(out, 'R', std::string_view("\0\0\0\3", 4));  // send the password as it is
-        connection.write(out);
-        if (!auth_.has_keys()) return begin_session(client, login, {});
-        client.login = std::move(login);
-    }
-    return {};
-}
-
-Checked<> Port::begin_session(Client& client, const Login& login, std::string_view password) {
-    auth::Caller caller = TRY(identify(auth_, login, password, client.connection->peer().host_port().text()));
-    client.session =
-        std::make_unique<Session>(commons_, std::move(caller), login.database, client.pid, login.variables);
-    std::string& out = client.session->output;
-    put_message(out, 'R', std::string_view("\0\0\0\0", 4));
-    std::string key;
-    put32(key, client.pid);
-    put32(key, client.secret);
-    put_message(out, 'K', key);
-    client.session->put_ready();
-    client.application = client.session->application();
-    has_changed_ = true;
-    client.connection->write_owned(std::exchange(out, {}));
-    return {};
-}
-
-void Port::cancel(const Startup& request) {
-    for (auto& [id, client] : clients_) {
-        if (!client.session || client.pid != request.pid || client.secret != request.secret) continue;
-        if (client.place != Client::Place::loop || client.need != Session::Need::input)
-            client.session->is_cancelled = true;
-    }
-}
-
-// The key with the fewest running statements goes first, and no key gets the last thread if it has one already.
-void Port::start_queries() {
-    while (!queue_.empty() && running_.size() < query_threads) {
-        const auto running_of = [this](const Client* one) { return running_.count(one->session->caller().name); };
-        const auto next = std::ranges::min_element(queue_, {}, running_of);
-        if (running_.size() + 1 == query_threads && running_of(*next) > 0) return;
-        Client& client = **next;
-        queue_.erase(next);
-        running_.insert(client.session->caller().name);
-        lend(client, true);
-    }
-}
-
-void Port::lend(Client& client, bool has_engine) {
-    client.place = Client::Place::thread;
-    has_changed_ = true;
-    (has_engine ? queries_ : others_).post([this, session = client.session.get(), id = client.id, has_engine] {
-        Engine* engine = has_engine ? &engines_[os::TaskPool::thread_index()] : nullptr;
-        if (engine != nullptr) engine->begin_turn();
-        const Session::Need need = session->advance(engine);
-        loop_->post([this, id, need, has_engine] { on_returned(id, need, has_engine); });
-    });
-}
-
-void Port::on_returned(std::uint64_t id, Session::Need need, bool had_engine) {
-    Client& client = clients_.at(id);
-    Session& session = *client.session;
-    if (had_engine) running_.erase(running_.find(session.caller().name));
-    has_changed_ = true;
-    client.place = Client::Place::loop;
-    client.need = need;
-    client.application = session.application();
-    client.state = session.state();
-    client.portals = session.portal_count();
-    if (need == Session::Need::input && client.input.empty()) session.is_cancelled = false;
-    if (client.connection == nullptr) {
-        clients_.erase(id);
-    } else {
-        if (!session.output.empty()) client.connection->write_owned(std::exchange(session.output, {}));
-        step(client);
-    }
-    start_queries();
-}
-
-void Port::end(Client& client, const Problem& problem) {
-    if (client.session) client.session->has_left = true;
-    if (client.connection == nullptr) return;
-    if (std::erase(queue_, &client) > 0) client.place = Client::Place::loop;
-    std::string out;
-    put_problem(out, "FATAL", problem);
-    client.connection->write(out);
-    client.connection->finish();
-}
-
-void Port::show_sessions() {
-    const auto text = query::text_or_null;
-    const auto number = query::number_or_null;
-    auto rows = std::make_shared<query::OwnedRows>();
-    for (const auto& [id, client] : clients_) {
-        if (!client.session || client.connection == nullptr) continue;
-        const bool is_idle = client.place == Client::Place::loop && client.need == Session::Need::input;
-        const auth::Caller& caller = client.session->caller();
-        rows->push_back({number(client.pid), text(caller.name), text(caller.peer), text(client.application),
-                         number(client.uses_tls ? 1 : 0), number(client.started_at_ms),
-                         text(is_idle                                ? client.state
-                              : client.place == Client::Place::queue ? "waiting"
-                                                                     : "active"),
-                         number(static_cast<std::int64_t>(client.portals))});
-    }
-    session_count_.set(static_cast<double>(rows->size()));
-    shown_.set(std::move(rows));
-    has_changed_ = false;
-}
 
 }  // namespace
 

@@ -1,6 +1,6 @@
 // The PostgreSQL port: clients read streams and views with PostgreSQL's protocol and PostgreSQL's meaning of SQL.
 //
-//   net/ --> login --> session --> engine --> pgsql/ translates, statement/ runs --> spool --> rows --> net/
+//   net/ --> login --> session --> engine --> pgsql/ translates, statement/ runs --> spool --> wire --> net/
 //
 // The loop has the sockets and the logins. It lends each session to a thread that may block: to weir-pg-query for a
 // statement, and to weir-pg-session for everything else, so that BEGIN and FETCH do not wait behind scans.

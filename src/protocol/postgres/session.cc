@@ -1,6 +1,5 @@
 #include "postgres/session.h"
 
-#include "postgres/rows.h"
 #include "record/json.h"
 
 #include <algorithm>
@@ -128,7 +127,7 @@ Checked<> Session::on_parse(const Message& message) {
     TRY(check_encoding(message.text));
     if (message.statement.empty()) prepared_.erase("");
     if (prepared_.contains(message.statement))
-        return Problem{"42P05", "prepared statement \"" + std::string(message.statement) + "\" already exists"};
+        return Problem{"42P05", concat("prepared statement \"", message.statement, "\" already exists")};
     const std::size_t size = statement_size(message.text);
     if (!is_blank(message.text.substr(size)))
         return Problem{"42601", "cannot insert multiple commands into a prepared statement"};
@@ -161,19 +160,19 @@ Checked<> Session::on_bind(const Message& message) {
     const std::shared_ptr<const Prepared> prepared = TRY(find_prepared(message.statement));
     TRY(check_not_failed(prepared->command));
     if (message.values.size() != prepared->parameters.size())
-        return Problem{"08P01", "bind message supplies " + std::to_string(message.values.size()) +
-                                    " parameters, but the prepared statement requires " +
-                                    std::to_string(prepared->parameters.size())};
+        return Problem{"08P01",
+                       concat("bind message supplies ", message.values.size(),
+                              " parameters, but the prepared statement requires ", prepared->parameters.size())};
     if (message.portal.empty()) portals_.erase("");
     if (portals_.contains(message.portal))
-        return Problem{"42P03", "cursor \"" + std::string(message.portal) + "\" already exists"};
+        return Problem{"42P03", concat("cursor \"", message.portal, "\" already exists")};
     std::vector<pgsql::Parameter> parameters;
     for (std::size_t i = 0; i < message.values.size(); ++i) {
-        parameters.push_back({prepared->parameters[i], true});
+        parameters.push_back({prepared->parameters[i]});
         const std::optional<std::string_view>& bytes = message.values[i];
         if (!bytes) continue;
         auto text = parameter_text(prepared->parameters[i], *bytes, is_binary(message.binary_values, i));
-        if (!text) return Problem{text.error().state, text.error().message + " in parameter $" + std::to_string(i + 1)};
+        if (!text) return Problem{text.error().state, concat(text.error().message, " in parameter $", i + 1)};
         parameters.back().value = std::move(text.value());
     }
     const std::shared_ptr<Portal> portal = TRY(bind(prepared, parameters));
@@ -232,7 +231,7 @@ Checked<> Session::send_rows(Sending& sending) {
         writer.end_copy(output, sending.sent == 0);
         const std::string tag = portal.is_cursor ? "SELECT" : command.tag;
         const bool has_count = command.kind != Command::Kind::show && command.kind != Command::Kind::own_read;
-        put_texts(output, 'C', {has_count ? tag + ' ' + std::to_string(sending.sent) : tag});
+        put_texts(output, 'C', {has_count ? concat(tag, ' ', sending.sent) : tag});
         if (!portal.is_cursor) portal.rows = std::make_shared<Spool>(commons_.space, memory_, 0);  // frees the rows
     } else if (sending.sent == sending.rows_max) {
         put_message(output, 's');

@@ -63,7 +63,7 @@ Checked<> Spool::write_to_file() {
     if (const auto free = space_.disk.free_bytes(space_.folder); free && free.value() < disk_reserve_bytes)
         return spool_failure({Errc::disk_full, "less than 512 MiB are free; select fewer rows"});
     if (file_ == nullptr) {
-        const std::string path = space_.folder + "/spool-" + std::to_string(++space_.last_name) + ".tmp";
+        const std::string path = concat(space_.folder, "/spool-", ++space_.last_name, ".tmp");
         auto opened = space_.disk.open(path, os::OpenMode::create);
         if (!opened) return spool_failure(opened.error());
         if (const Status removed = space_.disk.remove(path); !removed) return spool_failure(removed.error());
@@ -105,11 +105,6 @@ Checked<bool> Spool::next(std::vector<store::Value>& row) {
     }
     unread_.remove_prefix(unread_.size() - in.left());
     return true;
-}
-
-void Spool::rewind() {
-    next_block_ = 0;
-    unread_ = {};
 }
 
 }  // namespace weir::postgres

@@ -43,7 +43,10 @@ class Spool {
 
     // False: there are no more. The values are valid until the next call.
     Checked<bool> next(std::vector<store::Value>& row);
-    void rewind();
+    void rewind() {
+        next_block_ = 0;
+        unread_ = {};
+    }
 
   private:
     struct Block {

@@ -61,7 +61,7 @@ std::optional<std::int64_t> as_microseconds(Type type, const Value& value) {
     else if (value.type == ValueType::real && std::abs(value.real) < 1e15)
         ms = std::llround(value.real);
     else if (value.type == ValueType::text && type != Type::interval)
-        ms = record::parse_time_literal((type == Type::time ? "1970-01-01 " : "") + std::string(value.text));
+        ms = record::parse_time_literal(concat(type == Type::time ? "1970-01-01 " : "", value.text));
     if (!ms || *ms < -(std::int64_t{1} << 52) || *ms > std::int64_t{1} << 52) return std::nullopt;
     if (type != Type::interval && !record::is_calendar_time(*ms)) return std::nullopt;
     return *ms * 1000;
@@ -125,7 +125,7 @@ void put_time(std::string& out, Type type, std::int64_t us, const TimeZone& zone
 
 void put_interval(std::string& out, std::int64_t us) {
     if (const std::int64_t days = us / day_us; days != 0) {
-        out += std::to_string(days) + (days == 1 ? " day" : " days");
+        out += concat(days, days == 1 ? " day" : " days");
         if (us % day_us == 0) return;
         out += ' ';
     }
@@ -281,14 +281,6 @@ bool read_time(Type type, Reader& in, std::string& out) {
     return true;
 }
 
-bool read_interval(Reader& in, std::string& out) {
-    const std::int64_t us = in.integer(8), days = in.integer(4), months = in.integer(4);
-    out += std::to_string(months) + " months " + std::to_string(days) + " days ";
-    put_real(out, static_cast<double>(us) / 1e6, std::nullopt);
-    out += " seconds";
-    return true;
-}
-
 // False: `bytes` are no value of this type, which is not an array.
 bool read_binary(Type type, std::string_view bytes, std::string& out) {
     Reader in(bytes);
@@ -323,9 +315,13 @@ bool read_binary(Type type, std::string_view bytes, std::string& out) {
         case Type::timestamptz:
             is_valid = read_time(type, in, out);
             break;
-        case Type::interval:
-            is_valid = read_interval(in, out);
+        case Type::interval: {
+            const std::int64_t us = in.integer(8), days = in.integer(4), months = in.integer(4);
+            append_all(out, months, " months ", days, " days ");
+            put_real(out, static_cast<double>(us) / 1e6, std::nullopt);
+            out += " seconds";
             break;
+        }
         case Type::bytea:
             append_hex(out += "\\x", in.take(bytes.size()));
             break;

@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "record/time.h"
+#include "sql/tokens.h"
 
 #include <algorithm>
 #include <array>
@@ -64,13 +65,11 @@ constexpr std::array known_variables{
 };
 
 const Variable* find_variable(std::string_view name) {
-    const auto* found =
-        std::ranges::find_if(known_variables, [name](const Variable& one) { return same_text(one.name, name); });
-    return found == known_variables.end() ? nullptr : found;
+    return sql::find_named(known_variables, name, &Variable::name);
 }
 
 Problem unknown_variable(std::string_view name) {
-    return {"42704", "unrecognized configuration parameter \"" + std::string(name) + '"'};
+    return {"42704", concat("unrecognized configuration parameter \"", name, '"')};
 }
 
 bool is_among(std::string_view word, std::initializer_list<std::string_view> words) {
@@ -131,9 +130,10 @@ Checked<> Variables::set(std::string_view name, const std::optional<std::string>
     const Rule rule = known != nullptr ? known->rule : Rule::any;
     const std::optional<std::string> settled = value ? settled_value(rule, *value, initial) : initial;
     if (!settled && rule == Rule::fixed)
-        return Problem{"55P02", "parameter \"" + key + "\" cannot be changed: it is always " + initial};
+        return Problem{"55P02", concat("parameter \"", key, "\" cannot be changed: it is always ", initial)};
     if (!settled)
-        return Problem{"22023", "invalid or unsupported value for parameter \"" + key + "\": " + value.value_or("")};
+        return Problem{"22023",
+                       concat("invalid or unsupported value for parameter \"", key, "\": ", value.value_or(""))};
     if (bytes() + key.size() + settled->size() > variables_bytes_max)
         return Problem{"54000", "a session's parameters can take at most 16 KiB; run RESET ALL"};
     local_.erase(key);

@@ -16,10 +16,35 @@ Checked<std::vector<bool>> read_formats(Reader& in) {
     std::vector<bool> binary;
     for (std::size_t left = in.count(); left > 0 && in.ok(); --left) {
         const std::size_t code = in.count();
-        if (code > 1) return Problem{"22023", "unsupported format code: " + std::to_string(code)};
+        if (code > 1) return Problem{"22023", concat("unsupported format code: ", code)};
         binary.push_back(code == 1);
     }
     return binary;
+}
+
+using CopyFormat = CopyOptions::Format;
+
+// The signature, no flags and no extension. ADBC expects it in one message with the first row, as PostgreSQL sends it.
+constexpr std::string_view binary_copy_header("PGCOPY\n\377\r\n\0\0\0\0\0\0\0\0\0", 19);
+
+void put_field(std::string& out, std::string_view text, const CopyOptions& copy, bool forces_quotes) {
+    if (copy.format == CopyFormat::text) {
+        for (const char c : text) {
+            const bool is_control = c >= '\b' && c <= '\r';
+            if (is_control || c == '\\' || c == copy.delimiter) out += '\\';
+            out += is_control ? "btnvfr"[c - '\b'] : c;
+        }
+        return;
+    }
+    const bool has_quotes =
+        forces_quotes || text == copy.null || text == "\\." ||
+        text.find_first_of(std::string{copy.delimiter, copy.quote, '\n', '\r'}) != std::string::npos;
+    if (has_quotes) out += copy.quote;
+    for (const char c : text) {
+        if (has_quotes && (c == copy.quote || c == copy.escape)) out += copy.escape;
+        out += c;
+    }
+    if (has_quotes) out += copy.quote;
 }
 
 }  // namespace
@@ -58,9 +83,7 @@ Checked<std::size_t> message_size(std::string_view bytes, bool has_type, std::si
     if (!in.ok()) return std::size_t{0};
     if (length < 4) return Problem{"08P01", "invalid message length"};
     const std::size_t size = before + static_cast<std::size_t>(length);
-    if (size > bytes_max)
-        return Problem{"54000",
-                       "a message has " + std::to_string(size) + " bytes; the limit is " + std::to_string(bytes_max)};
+    if (size > bytes_max) return Problem{"54000", concat("a message has ", size, " bytes; the limit is ", bytes_max)};
     return size <= bytes.size() ? size : 0;
 }
 
@@ -131,7 +154,7 @@ Checked<Message> parse_message(std::string_view bytes) {
         case 'F':  // a function call, which the session refuses
             return message;
         default:
-            return Problem{"08P01", "invalid frontend message type " + std::to_string(message.type & 0xff)};
+            return Problem{"08P01", concat("invalid frontend message type ", message.type & 0xff)};
     }
     if (!in.ok() || !in.at_end()) return malformed_message();
     return message;
@@ -184,10 +207,10 @@ void put_texts(std::string& out, char type, std::initializer_list<std::string_vi
 
 void put_problem(std::string& out, std::string_view severity, const Problem& problem) {
     const char type = severity == "FATAL" || severity == "ERROR" ? 'E' : 'N';
-    const std::string shown = "S" + std::string(severity), plain = "V" + std::string(severity);
+    const std::string shown = concat("S", severity), plain = concat("V", severity);
     const std::string state = "C" + problem.state, message = "M" + problem.message;
     if (problem.position < 0) return put_texts(out, type, {shown, plain, state, message, ""});
-    put_texts(out, type, {shown, plain, state, message, "P" + std::to_string(problem.position + 1), ""});
+    put_texts(out, type, {shown, plain, state, message, concat("P", problem.position + 1), ""});
 }
 
 void put_columns(std::string& out, std::span<const pgsql::Column> columns, const std::vector<bool>& binary) {
@@ -202,6 +225,65 @@ void put_columns(std::string& out, std::span<const pgsql::Column> columns, const
         put16(body, is_binary(binary, i) ? 1 : 0);
     }
     put_message(out, 'T', body);
+}
+
+void RowWriter::begin_copy(std::string& out) const {
+    if (!copy) return;
+    const bool is_binary_copy = copy->format == CopyFormat::binary;
+    std::string body(1, is_binary_copy ? '\1' : '\0'), header;
+    put16(body, static_cast<std::int64_t>(columns.size()));
+    for (const pgsql::Column& column : columns) {
+        put16(body, is_binary_copy ? 1 : 0);
+        if (&column != columns.data()) header += copy->delimiter;
+        put_field(header, column.name, *copy, false);
+    }
+    put_message(out, 'H', body);
+    if (copy->has_header && !is_binary_copy) put_message(out, 'd', header + '\n');
+}
+
+Checked<> RowWriter::put_row(std::string& out, std::span<const store::Value> values, bool is_first) const {
+    const CopyOptions* line = copy && copy->format != CopyFormat::binary ? &*copy : nullptr;
+    const std::size_t begin = out.size();
+    put_message(out, copy ? 'd' : 'D');
+    if (copy && line == nullptr && is_first) out += binary_copy_header;
+    if (line == nullptr) put16(out, static_cast<std::int64_t>(columns.size()));
+    std::string field;
+    for (std::size_t i = 0; i < columns.size(); ++i) {
+        const pgsql::Type type = columns[i].type;
+        const bool is_null = values[i].type == store::ValueType::null;
+        bool fits = true;
+        if (line != nullptr) {
+            if (i > 0) out += line->delimiter;
+            field.clear();
+            fits = is_null || put_text_value(field, type, values[i], zone);
+            if (is_null)
+                out += line->null;
+            else
+                put_field(out, field, *line, line->quotes_all);
+        } else {
+            const std::size_t at = out.size();
+            put32(out, -1);
+            if (is_null) continue;
+            fits = copy || is_binary(binary, i) ? put_binary_value(out, type, values[i])
+                                                : put_text_value(out, type, values[i], zone);
+            set_length(out, at);
+        }
+        if (fits) continue;
+        out.resize(begin);
+        const pgsql::TypeRow* row = pgsql::find_type(type);
+        return Problem{"22003", concat("a value of column \"", columns[i].name, "\" does not fit its type ",
+                                       row != nullptr ? row->sql_name : "", "; cast the column to text")};
+    }
+    if (line != nullptr) out += '\n';
+    set_length(out, begin + 1, 4);
+    return {};
+}
+
+void RowWriter::end_copy(std::string& out, bool is_empty) const {
+    if (!copy) return;
+    if (copy->format == CopyFormat::binary)
+        put_message(out, 'd', concat(is_empty ? binary_copy_header : "", "\377\377"));
+    put_message(out, 'c');
 }
 
 }  // namespace weir::postgres

@@ -4,7 +4,9 @@
 //   all others                  type:1 | length:4 | body
 #pragma once
 
+#include "postgres/command.h"
 #include "postgres/problem.h"
+#include "postgres/values.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -79,5 +81,18 @@ void put_texts(std::string& out, char type, std::initializer_list<std::string_vi
 // `severity`: FATAL, ERROR, WARNING or NOTICE. The problem's position counts characters from 0.
 void put_problem(std::string& out, std::string_view severity, const Problem& problem);
 void put_columns(std::string& out, std::span<const pgsql::Column> columns, const std::vector<bool>& binary);
+
+// Rows as DataRow, or as the CopyData of COPY TO. Borrows what it is made of.
+struct RowWriter {
+    std::span<const pgsql::Column> columns;
+    const std::vector<bool>& binary;
+    const std::optional<CopyOptions>& copy;
+    TimeZone zone;
+
+    void begin_copy(std::string& out) const;
+    // Errors: a value does not fit its column's type. Nothing is appended then.
+    Checked<> put_row(std::string& out, std::span<const store::Value> values, bool is_first) const;
+    void end_copy(std::string& out, bool is_empty) const;
+};
 
 }  // namespace weir::postgres

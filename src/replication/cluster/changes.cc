@@ -62,19 +62,18 @@ Result<Roster> roster_with(const ClusterView& view, const std::string& name, Rol
     }
     const auto stranger = std::ranges::find(view.strangers, name, &SeenNode::name);
     if (stranger == view.strangers.end() || !stranger->is_reachable || !stranger->address) {
-        return Error{Errc::not_found,
-                     "no node named " + name +
-                         " is waiting to join: start it with an empty data directory, cluster.advertise "
-                         "and this cluster's cluster.nodes, and read what it prints"};
+        return make_error(Errc::not_found, "no node named ", name,
+                          " is waiting to join: start it with an empty data directory, cluster.advertise "
+                          "and this cluster's cluster.nodes, and read what it prints");
     }
     if (!stranger->is_new)
-        return Error{Errc::conflict, name + " has data of its own: start it with an empty data directory"};
+        return make_error(Errc::conflict, name, " has data of its own: start it with an empty data directory");
     return with_node(view.roster, {name, *stranger->address}, role);
 }
 
 Result<Roster> roster_without(const ClusterView& view, const std::string& name) {
     if (find_node(view.roster, name) == nullptr)
-        return Error{Errc::not_found, "there is no node " + name + " in this cluster: see `weir node ls`"};
+        return make_error(Errc::not_found, "there is no node ", name, " in this cluster: see `weir node ls`");
     Roster roster = TRY(with_node(view.roster, {name, {}}, Role::leaving));
     if (find_node(view.roster, name)->role != Role::voter) return roster;
     for (const SeenNode& one : view.nodes)
@@ -82,17 +81,17 @@ Result<Roster> roster_without(const ClusterView& view, const std::string& name) 
             roster = TRY(with_node(roster, {one.name, {}}, Role::voter));
     const std::size_t voters = count_of(roster, Role::voter);
     if (voters < voters_min) {
-        return Error{Errc::conflict, "a cluster needs three voters, and without " + name + " it would have " +
-                                         std::to_string(voters) + ": add another node with `weir node add` first"};
+        return make_error(Errc::conflict, "a cluster needs three voters, and without ", name, " it would have ", voters,
+                          ": add another node with `weir node add` first");
     }
     const auto is_up = [&](const consensus::RosterNode& node) {
         const SeenNode& seen = *view.node(node.name);
         return node.role == Role::voter && seen.is_reachable && !view.has_other_directory(seen);
     };
     if (static_cast<std::size_t>(std::ranges::count_if(roster.nodes, is_up)) <= voters / 2) {
-        return Error{Errc::conflict, "without " + name +
-                                         " no majority of the voters would be up: bring the missing nodes back, or "
-                                         "remove those first"};
+        return make_error(Errc::conflict, "without ", name,
+                          " no majority of the voters would be up: bring the missing nodes back, or "
+                          "remove those first");
     }
     return roster;
 }

@@ -1,5 +1,7 @@
 #include "cluster/cluster_view.h"
 
+#include "base/text.h"
+
 #include <algorithm>
 #include <array>
 #include <cstdlib>
@@ -53,14 +55,14 @@ std::string change_of(const ClusterView& view, const SeenNode& node) {
 std::string rough_duration(std::int64_t ms) {
     const std::int64_t seconds = (ms + 500) / 1000;
     for (const auto& [unit, name] : {std::pair{86'400, " days"}, {3'600, " hours"}, {60, " minutes"}})
-        if (seconds >= unit * std::int64_t{19} / 10) return std::to_string((seconds + unit / 2) / unit) + name;
-    return std::to_string(seconds) + " seconds";
+        if (seconds >= unit * std::int64_t{19} / 10) return concat((seconds + unit / 2) / unit, name);
+    return concat(seconds, " seconds");
 }
 
 std::string warning_of(const SeenNode& node) {
     if (!node.is_reachable || std::abs(node.clock_offset_ms) < clock_offset_ms_max) return {};
-    return "the clock of " + node.name + " is " + rough_duration(std::abs(node.clock_offset_ms)) +
-           (node.clock_offset_ms > 0 ? " ahead of" : " behind") + " the cluster's: check its time service (NTP)";
+    return concat("the clock of ", node.name, " is ", rough_duration(std::abs(node.clock_offset_ms)),
+                  node.clock_offset_ms > 0 ? " ahead of" : " behind", " the cluster's: check its time service (NTP)");
 }
 
 // A node that listens on all its addresses is shown with the host by which the other nodes reach it.
@@ -71,8 +73,9 @@ std::string client_address_of(const SeenNode& node, const std::string& reported)
 }
 
 std::string away_text(const std::string& node) {
-    return node + " is away. If its data is lost, start it with an empty data directory and run `weir node replace " +
-           node + "`";
+    return concat(node,
+                  " is away. If its data is lost, start it with an empty data directory and run `weir node replace ",
+                  node, "`");
 }
 
 // "two of the three nodes"
@@ -80,15 +83,14 @@ std::string majority_text(const ClusterView& view) {
     constexpr std::array words = {"none", "one", "two", "three", "four", "five", "six", "seven", "eight"};
     const auto word = [&words](std::size_t n) { return n < words.size() ? words[n] : std::to_string(n); };
     const std::size_t voters = view.members.voters.empty() ? view.nodes.size() : view.members.voters.size();
-    return word(voters / 2 + 1) + " of the " + word(voters) + (voters == view.nodes.size() ? " nodes" : " voters");
+    return concat(word(voters / 2 + 1), " of the ", word(voters), voters == view.nodes.size() ? " nodes" : " voters");
 }
 
 std::string outlook_of(const ClusterView& view, std::uint32_t spare_voters) {
     const Status writes = view.may_write();
     if (spare_voters == 1) return "Any one node can fail: reads and writes continue.";
     if (spare_voters > 1)
-        return std::string("Any ") + (spare_voters == 2 ? "two" : "three") +
-               " nodes can fail: reads and writes continue.";
+        return concat("Any ", spare_voters == 2 ? "two" : "three", " nodes can fail: reads and writes continue.");
     if (!writes && writes.error().code == Errc::disk_full)
         return "Writes have stopped: they need room on " + majority_text(view) + ". Queries continue.";
     if (!writes)
@@ -105,7 +107,7 @@ std::string problems_of(const ClusterView& view, Predicate is_named) {
     std::string text;
     for (const SeenNode& node : view.nodes)
         if (is_named(node) && node.role != Role::replica)
-            text += (text.empty() ? "" : ", ") + node.name + " (" + problem_of(view, node) + ")";
+            text += concat(text.empty() ? "" : ", ", node.name, " (", problem_of(view, node), ")");
     return text;
 }
 
@@ -122,10 +124,9 @@ const SeenNode* choose_sender(const std::vector<SeenNode>& others, const std::st
     };
     const SeenNode* best = nullptr;
     for (const SeenNode& node : others) {
-        const auto has = [&address](const auto& members) {
-            return std::ranges::count(members, address, &consensus::Membership::Member::address) > 0;
-        };
-        if (!is_serving(node) || !(has(node.report.members.voters) || has(node.report.members.learners))) continue;
+        if (!is_serving(node) ||
+            std::ranges::count(node.report.members.all(), address, &consensus::Membership::Member::address) == 0)
+            continue;
         if (best == nullptr || drawbacks(node) < drawbacks(*best)) best = &node;
     }
     return best;
@@ -138,19 +139,18 @@ bool all_need_copies(const std::vector<SeenNode>& others) {
 
 std::string odd_history(const std::string& self, const std::vector<SeenNode>& others,
                         const consensus::Membership& members) {
-    std::string names;
-    std::size_t count = 0;
+    std::vector<std::string> names;
     for (const SeenNode& node : others) {
         const auto is_it = [&node](const auto& voter) { return member_name(voter.address) == node.name; };
-        if (!node.has_other_history || !std::ranges::any_of(members.voters, is_it)) continue;
-        names += (count++ == 0 ? "" : " and ") + node.name;
+        if (node.has_other_history && std::ranges::any_of(members.voters, is_it)) names.push_back(node.name);
     }
-    if (count <= members.voters.size() / 2) return {};
-    return "the log of this node has other events than that of " + names +
-           ", because a data directory was put back to an older copy. Its own files are intact, and may be the only "
-           "ones with those events. To continue from them, run `weir node force-reconfigure` on this directory. To "
-           "give them up, move it away, start the node with an empty one, and run `weir node replace " +
-           self + "`";
+    if (names.size() <= members.voters.size() / 2) return {};
+    return concat(
+        "the log of this node has other events than that of ", join_with(names, " and "),
+        ", because a data directory was put back to an older copy. Its own files are intact, and may be the only "
+        "ones with those events. To continue from them, run `weir node force-reconfigure` on this directory. To "
+        "give them up, move it away, start the node with an empty one, and run `weir node replace ",
+        self, "`");
 }
 
 ClusterView ClusterView::of(SeenNode own, std::vector<SeenNode> others, consensus::Membership latest,
@@ -226,14 +226,14 @@ Status ClusterView::may_write() const {
     const auto has_room = [this](const SeenNode& one) { return is_working(one) && !one.report.is_disk_full; };
     const auto majority = static_cast<std::ptrdiff_t>(members.voters.size() / 2 + 1);
     if (std::ranges::count_if(nodes, works) < majority) {
-        return Error{Errc::not_leader, "writes need " + majority_text(*this) + ", and " + self + " is missing " +
-                                           problems_of(*this, std::not_fn(works)) +
-                                           "; nothing was stored. Bring a missing node back, then send it again"};
+        return make_error(Errc::not_leader, "writes need ", majority_text(*this), ", and ", self, " is missing ",
+                          problems_of(*this, std::not_fn(works)),
+                          "; nothing was stored. Bring a missing node back, then send it again");
     }
     if (std::ranges::count_if(nodes, has_room) >= majority) return {};
-    return Error{Errc::disk_full, "writes need room on " + majority_text(*this) + ": " +
-                                      problems_of(*this, std::not_fn(has_room)) +
-                                      "; nothing was stored. Free some space, then send it again"};
+    return make_error(Errc::disk_full, "writes need room on ", majority_text(*this), ": ",
+                      problems_of(*this, std::not_fn(has_room)),
+                      "; nothing was stored. Free some space, then send it again");
 }
 
 std::string ClusterView::cut_off_from() const {
@@ -291,19 +291,17 @@ LogIndex ClusterView::others_applied() const {
 std::vector<ObjectId> ClusterView::views_to_go_live() const {
     std::vector<ObjectId> views = node(self)->report.built_views;
     for (const SeenNode& one : nodes) {
-        if (one.name == self || !is_working(one) || !one.report.trouble.empty()) continue;
-        if (!is_caught_up(one)) continue;
+        if (one.name == self || !is_working(one) || !one.report.trouble.empty() || !is_caught_up(one)) continue;
         std::erase_if(views, [&](ObjectId view) { return std::ranges::count(one.report.built_views, view) == 0; });
     }
     return views;
 }
 
 std::string ClusterView::format_waits_for() const {
-    for (const auto* list : {&members.voters, &members.learners}) {
-        for (const auto& one : *list) {
-            const std::string name = member_name(one.address);
-            if (node(name) == nullptr && member(self) != &one) return name + " is not in this node's list";
-        }
+    for (const auto& one : members.all()) {
+        const std::string name = member_name(one.address);
+        const bool is_own = member(self) != nullptr && *member(self) == one;
+        if (node(name) == nullptr && !is_own) return name + " is not in this node's list";
     }
     for (const SeenNode& one : nodes) {
         if (!one.is_reachable || has_other_directory(one)) return away_text(one.name);
@@ -312,7 +310,7 @@ std::string ClusterView::format_waits_for() const {
     }
     for (const ShardState& other : shards) {
         if (other.id == shard) continue;
-        if (other.cluster.nodes.empty()) return "shard " + std::to_string(other.id.value) + " is away";
+        if (other.cluster.nodes.empty()) return concat("shard ", other.id.value, " is away");
         for (const NodeState& one : other.cluster.nodes) {
             if (one.version.empty() || one.role == "away") return away_text(one.name);
             if (one.format_max < format_newest) return one.name + " runs an older version";

@@ -30,7 +30,7 @@ Result<std::string> Controller::run(const Command& command, const ReadState& oth
     const ReadState read = other_shard ? other_shard : ReadState([this] { return *state(); });
     const auto may_write = [&] { return other_shard ? Status() : write_health()->may_write; };
     if (!is_add(command) && state_of(read(), command.node).name.empty())
-        return Error{Errc::not_found, "there is no node " + command.node + " in this cluster: see `weir node ls`"};
+        return make_error(Errc::not_found, "there is no node ", command.node, " in this cluster: see `weir node ls`");
     Status sent;
     (void)wait_until(
         [&] {
@@ -83,12 +83,13 @@ Result<std::string> Controller::wait_for_effect(const Command& command, const Re
     }
     if (command.kind == Command::Kind::lead) {
         if (wait_until([&] { return read().leader == name; }, command_max)) return name + " is the leader";
-        return Error{Errc::timed_out, name + " has not become the leader: see its lag in `weir status`, and try again"};
+        return make_error(Errc::timed_out, name,
+                          " has not become the leader: see its lag in `weir status`, and try again");
     }
     if (state_of(read(), name).last_contact_ms >= 0 &&
         wait_until([&] { return state_of(read(), name).role != "away"; }, hand_over_max))
         return name + " gets a copy of the data and then votes again; `weir status` shows its progress";
-    return "the old data directory of " + name + " is no longer a member: start " + name + " with an empty one";
+    return concat("the old data directory of ", name, " is no longer a member: start ", name, " with an empty one");
 }
 
 Status Controller::send_to_leader(const Command& command, const std::string& leader, Format format) {
@@ -143,29 +144,30 @@ void Controller::carry_out(const Command& command, const std::function<void(Stat
     if (is_add(command) || command.kind == Command::Kind::remove) return change_roster(cluster_view, command, done);
     const std::string& name = command.node;
     const SeenNode* node = cluster_view.node(name);
-    if (node == nullptr) return done(Error{Errc::not_found, "the leader does not know a node " + name});
+    if (node == nullptr) return done(make_error(Errc::not_found, "the leader does not know a node ", name));
     const auto* member = cluster_view.member(name);
     if (command.kind == Command::Kind::lead) {
         if (name == cluster_view.self) return done({});
         const std::string problem = state_of(cluster_view.state(), name).problem;
         if (node->role != Role::voter)
-            return done(Error{Errc::conflict, name + " cannot lead, because it is a replica or is leaving"});
+            return done(make_error(Errc::conflict, name, " cannot lead, because it is a replica or is leaving"));
         if (!cluster_view.is_working(*node) || !problem.empty())
-            return done(Error{Errc::conflict, name + " cannot lead now: " + problem});
+            return done(make_error(Errc::conflict, name, " cannot lead now: ", problem));
         return hand_over(member->id, "an operator asked for it", done);
     }
     if (member == nullptr || !cluster_view.members.is_voter(member->id))
         return done({});  // an empty node may join already
     if (node->is_reachable && cluster_view.is_voter(*node) && node->lost_up_to.value == 0) {
-        return done(Error{Errc::conflict, name + " is running and has its data, so there is nothing to replace. To "
-                                                 "replace its machine or disk, stop it first"});
+        return done(make_error(Errc::conflict, name,
+                               " is running and has its data, so there is nothing to replace. To "
+                               "replace its machine or disk, stop it first"));
     }
     // The one voter that was left would hold the only copy of what it acknowledges.
     if (cluster_view.members.voters.size() < voters_min) {
-        return done(Error{Errc::conflict,
-                          "another node is still being added or replaced, and the cluster cannot do "
-                          "without " +
-                              name + " until that one votes: start " + name + " with its data"});
+        return done(make_error(Errc::conflict,
+                               "another node is still being added or replaced, and the cluster cannot do "
+                               "without ",
+                               name, " until that one votes: start ", name, " with its data"));
     }
     obs::log(obs::Level::warning, "node_replaced", {{"node", name}});
     shard->tell(replica::message::Change{replica::message::Change::Kind::remove, *member, done});

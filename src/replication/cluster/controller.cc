@@ -20,18 +20,6 @@ constexpr std::int64_t cut_off_after_us = 2 * second_us;  // two nodes do not mi
 constexpr std::size_t commits_max = 4'096;
 constexpr std::size_t elections_max = 20;
 
-std::vector<KnownMember> known_members(const consensus::Membership& members) {
-    std::vector<KnownMember> known;
-    for (const auto* list : {&members.voters, &members.learners}) {
-        for (const auto& member : *list) {
-            const std::size_t gap = member.address.find(' ');  // none: a founder that has admitted nobody yet
-            if (gap != std::string::npos)
-                known.push_back({member.id, member.address.substr(0, gap), member.address.substr(gap + 1)});
-        }
-    }
-    return known;
-}
-
 void propose(shard::LocalShard& shard, const log::Section& section) {
     (void)shard.propose({log::encode_section(section), [](LogIndex, const Status&) {}, /*gives_id=*/true});
 }
@@ -44,11 +32,7 @@ void add_roster(const Roster& roster, std::vector<Member>& peers) {
 }  // namespace
 
 Controller::Controller(ControllerOptions options, Peers& peers)
-    : options_(std::move(options)),
-      peers_(peers),
-      clock_(peers.agreed_clock()),
-      write_health_(nullptr),
-      state_(nullptr) {
+    : options_(std::move(options)), peers_(peers), clock_(peers.agreed_clock()) {
     report_.version = options_.version;
     report_.sqlite = options_.sqlite;
     report_.started_at_ms = clock_.wall_ms();
@@ -61,12 +45,9 @@ Controller::Controller(ControllerOptions options, Peers& peers)
     write_health_.set(std::make_shared<WriteHealth>(std::move(first)));
     tick();
     thread_ = os::start_thread("weir-controller", [this] {
-        std::vector<std::function<void()>> work;
         while (!stopping_) {
             inbox_.wait_for(clock_.monotonic_us() < busy_until_us_ ? report_every : quiet_report_every);
-            work.clear();
-            inbox_.drain(work);
-            for (const auto& one : work)
+            for (const auto& one : inbox_.drain())
                 one();
             tick();
         }
@@ -103,18 +84,6 @@ void Controller::attach(shard::LocalShard& shard, const ClusterIdentity& identit
         peers_.set_shard(shard.id(), true);
         waits_for_voters_ = is_new;
     });
-}
-
-void Controller::set_http(std::string address) {
-    post([this, http = std::move(address)] { report_.http = http; });
-}
-
-void Controller::set_kafka(std::string address) {
-    post([this, kafka = std::move(address)] { report_.kafka = kafka; });
-}
-
-void Controller::view_built(ObjectId view) {
-    post([this, view] { built_views_.insert(view); });
 }
 
 std::string Controller::leader_name() const {
@@ -196,17 +165,17 @@ ClusterView Controller::take_view() const {
 void Controller::stop_if_removed(const ClusterView& cluster_view) const {
     const std::string advice = "move it away and start the node with an empty one";
     if (const std::string forced = cluster_view.newer_log_at(); !forced.empty()) {
-        options_.removed(forced +
-                         " has a newer log of this cluster, since `weir node force-reconfigure`, so this data " +
-                         "directory cannot be used any more: " + advice);
+        options_.removed(concat(forced,
+                                " has a newer log of this cluster, since `weir node force-reconfigure`, so this data ",
+                                "directory cannot be used any more: ", advice));
     } else if (std::string odd = odd_history(cluster_view.self, cluster_view.nodes, cluster_view.members);
                !odd.empty()) {
         options_.removed(std::move(odd));
     } else if (cluster_view.has_been_removed(shard_.load()->raft().self())) {
         options_.removed(
-            "`weir node rm` or `weir node replace` has removed this data directory from the cluster. To "
-            "use " +
-            cluster_view.self + " again, " + advice);
+            concat("`weir node rm` or `weir node replace` has removed this data directory from the cluster. To "
+                   "use ",
+                   cluster_view.self, " again, ", advice));
     }
 }
 
@@ -268,7 +237,11 @@ void Controller::lead(const ClusterView& cluster_view) {
         if (node.is_reachable && node.lost_up_to.value != 0 && shard.ready())
             peers_.tell_behind(node.name, std::max(node.lost_up_to, report_.log_end));
     // Before any change of membership, so that a new cluster has the newest format when it becomes ready.
-    if (const Format wanted = cluster_view.format_wanted(); report_.format < wanted) return raise_format(wanted);
+    if (const Format wanted = cluster_view.format_wanted(); report_.format < wanted) {
+        if (!shard.ready() || now_us < next_raise_us_) return;
+        next_raise_us_ = now_us + second_us;
+        return propose(shard, log::RaiseFormat{wanted});
+    }
     if (auto change = cluster_view.next_change()) {
         change->proposed = [kind = change->kind, name = member_name(change->member.address)](const Status& proposed) {
             constexpr const char* events[] = {"node_admitted", "node_votes", "node_removed"};
@@ -294,14 +267,6 @@ void Controller::lead(const ClusterView& cluster_view) {
                node.report.log_end > report_.log_end;
     };
     if (std::ranges::any_of(cluster_view.nodes, needs_entry)) propose(shard, log::CatalogDrop{});
-}
-
-void Controller::raise_format(Format to) {
-    shard::LocalShard& shard = *shard_;
-    const std::int64_t now_us = clock_.monotonic_us();
-    if (!shard.ready() || now_us < next_raise_us_) return;
-    next_raise_us_ = now_us + second_us;
-    propose(shard, log::RaiseFormat{to});
 }
 
 void Controller::hand_over(consensus::NodeId to, std::string reason, std::function<void(Status)> begun) {
@@ -369,19 +334,14 @@ void Controller::publish(const ClusterView& cluster_view) {
     state->elections = elections_;
     state->election_count = election_count_;
     state->replication_sent_bytes = peers_.sent_bytes();
-    log_warnings(*state);
-    for (NodeState& node : state->nodes)
+    for (NodeState& node : state->nodes) {
         node.lag_ms = lag_ms(node, now_us);
-    state_.set(std::move(state));
-}
-
-void Controller::log_warnings(const ClusterState& state) {
-    for (const NodeState& node : state.nodes) {
         if (node.warning.empty())
             warned_.erase(node.name);
         else if (warned_.insert(node.name).second)
             obs::log(obs::Level::warning, "clock_differs", {{"node", node.name}, {"what", node.warning}});
     }
+    state_.set(std::move(state));
 }
 
 // UINT64_MAX if nothing was known then.

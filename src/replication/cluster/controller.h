@@ -43,6 +43,8 @@ struct WriteHealth {
     bool has_joined = false;            // this node has its role, and a cluster that began without data has all voters
     bool has_caught_up = false;         // with the leader, once since its start
     LogIndex known_end;
+
+    bool fails_with(Errc code) const { return !may_write && may_write.error().code == code; }
 };
 
 struct ControllerOptions {
@@ -76,11 +78,17 @@ class Controller {
     void expect_copy(LogIndex log_end, LogIndex from);
     // `shard` must outlive stop(). `is_new`: this node has just founded a cluster without data.
     void attach(shard::LocalShard& shard, const ClusterIdentity& identity, bool is_new);
-    void set_http(std::string address);
-    void set_kafka(std::string address);
+    void set_http(const std::string& address) {
+        post([this, address] { report_.http = address; });
+    }
+    void set_kafka(const std::string& address) {
+        post([this, address] { report_.kafka = address; });
+    }
 
     void wake() { inbox_.interrupt(); }
-    void view_built(ObjectId view);
+    void view_built(ObjectId view) {
+        post([this, view] { built_views_.insert(view); });
+    }
     // Hands leadership over, and waits up to a second for that. The node does not lead again while another one can.
     void step_down();
 
@@ -100,9 +108,7 @@ class Controller {
     void update_peers(const ClusterView& cluster_view);
     void follow_scrubs(const ClusterView& cluster_view);
     void stop_if_removed(const ClusterView& cluster_view) const;
-    void log_warnings(const ClusterState& state);
     void lead(const ClusterView& cluster_view);
-    void raise_format(Format to);
     void hand_over(consensus::NodeId to, std::string reason, std::function<void(Status)> begun);
     void carry_out(const Command& command, const std::function<void(Status)>& done);
     void change_roster(const ClusterView& cluster_view, const Command& command,
@@ -121,8 +127,8 @@ class Controller {
     std::atomic<shard::LocalShard*> shard_{nullptr};
     os::Inbox<std::function<void()>> inbox_{SIZE_MAX};
     os::Progress ticks_;
-    os::Snapshot<WriteHealth> write_health_;
-    os::Snapshot<ClusterState> state_;
+    os::Snapshot<WriteHealth> write_health_{nullptr};
+    os::Snapshot<ClusterState> state_{nullptr};
     std::atomic<bool> stopping_{false};
 
     Report report_;

@@ -67,9 +67,8 @@ ShardRecords shards_in(const apply::ObjectMap& objects) {
     ShardRecords shards;
     for (const auto& named : apply::objects_of(objects, *apply::find_catalog_kind(apply::shard_kind_name))) {
         const apply::ObjectBody& body = named.second->body;
-        const ShardPhase phase = body[1] == apply::shard_forming ? ShardPhase::forming
-                                 : body[1] == apply::shard_ready ? ShardPhase::ready
-                                                                 : ShardPhase::removed;
+        const auto word = std::find(phase_words.begin(), phase_words.end() - 1, body[1]);  // any other: removed
+        const auto phase = static_cast<ShardPhase>(word - phase_words.begin());
         shards.push_back({ShardId(leading_number<std::uint16_t>(named.first)), phase,
                           leading_number<std::uint64_t>(body[0]), body[2], nodes_or_none(body[3])});
     }
@@ -148,21 +147,20 @@ std::vector<apply::Claim> Directory::claims() const {
 Result<ShardId> Directory::place(std::string_view name, const Wish& wish, bool spreads,
                                  const std::vector<ShardId>& usable) const {
     if (const Owner* present = owner(name)) return present->shard;
-    const std::string number = std::to_string(wish.shard);
     if (!wish.beside.empty()) {
         const Owner* other = owner(wish.beside);
-        if (other == nullptr) return Error{Errc::not_found, "there is no stream named " + wish.beside};
+        if (other == nullptr) return make_error(Errc::not_found, "there is no stream named ", wish.beside);
         if (wish.shard < 0 || wish.shard == other->shard.value) return other->shard;
-        return Error{Errc::conflict, wish.beside + " is in shard " + std::to_string(other->shard.value) + ", so " +
-                                         std::string(name) + " cannot be in shard " + number};
+        return make_error(Errc::conflict, wish.beside, " is in shard ", other->shard.value, ", so ", name,
+                          " cannot be in shard ", wish.shard);
     }
     if (wish.shard < 0) return spreads ? emptiest_shard(*this, name, usable) : ShardId();
     const ShardId wished(static_cast<std::uint16_t>(wish.shard));
     const ShardRecord* record = find_shard(shards, wished);
     if (wished == ShardId() || (record != nullptr && record->phase == ShardPhase::ready)) return wished;
     if (record == nullptr || record->phase == ShardPhase::removed)
-        return Error{Errc::not_found, "there is no shard " + number + ": see `weir shard ls`"};
-    return Error{Errc::recovering, "shard " + number + " is still forming: see `weir shard ls`, then try again"};
+        return make_error(Errc::not_found, "there is no shard ", wish.shard, ": see `weir shard ls`");
+    return make_error(Errc::recovering, "shard ", wish.shard, " is still forming: see `weir shard ls`, then try again");
 }
 
 std::string Directory::encode() const {

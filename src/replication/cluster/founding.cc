@@ -1,5 +1,7 @@
 #include "cluster/founding.h"
 
+#include "base/text.h"
+
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -11,14 +13,7 @@ constexpr const char* start_empty = "stop the node, move its data directory away
 
 // A node that has lost its data has forgotten its votes and what it acknowledged, so an operator has to readmit it.
 std::string readmit(std::string_view name) {
-    return "run `weir node replace " + std::string(name) + "` against one of the other nodes";
-}
-
-std::string joined(const std::vector<std::string>& names) {
-    std::string text;
-    for (std::size_t i = 0; i < names.size(); ++i)
-        text += (i == 0 ? "" : i + 1 == names.size() ? " and " : ", ") + names[i];
-    return text;
+    return concat("run `weir node replace ", name, "` against one of the other nodes");
 }
 
 // The latest entry for this name in any node's log: raft ids are never reused and only grow. Null: there is none.
@@ -49,8 +44,8 @@ Decision decide_as_member(const Hello& own, const std::vector<PeerStatus>& peers
     const std::string& name = own.node;
     for (const KnownMember& entry : own.membership) {
         if (entry.directory_id == own.directory_id && entry.name != name)
-            return refuse("this data directory belongs to " + entry.name + ", but the node was started as " + name +
-                          ": start it with --node-id " + entry.name + ", or give " + name + " its own directory");
+            return refuse(concat("this data directory belongs to ", entry.name, ", but the node was started as ", name,
+                                 ": start it with --node-id ", entry.name, ", or give ", name, " its own directory"));
     }
     const KnownMember* entry = newest(name, own.cluster_id, own, peers);
     if (entry != nullptr && entry->directory_id != own.directory_id)
@@ -65,23 +60,23 @@ Decision decide_to_join(const Hello& own, const std::vector<PeerStatus>& peers, 
     const std::string& cluster_id = member.hello->cluster_id;
     for (const PeerStatus& peer : peers) {
         if (peer.hello == nullptr || peer.hello->cluster_id.empty() || peer.hello->cluster_id == cluster_id) continue;
-        return wait_for(
-            member.name + " and " + peer.name +
-            " belong to different clusters: check the list of nodes, or choose one cluster and for the other node, " +
-            start_empty);
+        return wait_for(concat(
+            member.name, " and ", peer.name,
+            " belong to different clusters: check the list of nodes, or choose one cluster and for the other node, ",
+            start_empty));
     }
     if (!own.is_empty)
-        return refuse(own.node + " has data of its own, and " + member.name +
-                      " is already in a cluster. To let this node join, " + start_empty +
-                      ". Its data is not added to the cluster");
+        return refuse(concat(own.node, " has data of its own, and ", member.name,
+                             " is already in a cluster. To let this node join, ", start_empty,
+                             ". Its data is not added to the cluster"));
     std::vector<PeerStatus> current = peers;  // a node that is gone may have missed the removal of the old directory
     if (member.is_connected) std::erase_if(current, [](const PeerStatus& peer) { return !peer.is_connected; });
     const KnownMember* entry = newest(own.node, cluster_id, own, current);
     if (entry != nullptr && entry->directory_id != own.directory_id)
         return wait_for(
-            "the data directory of this node is new, but " + own.node +
-            " is a member of the cluster with another one. Start it with the old directory. If that is lost, " +
-            readmit(own.node));
+            concat("the data directory of this node is new, but ", own.node,
+                   " is a member of the cluster with another one. Start it with the old directory. If that is lost, ",
+                   readmit(own.node)));
     if (!member.is_connected) return wait_for(member.name + " is in the cluster: " + member.last_error);
     return {Decision::Act::join, member.name};
 }
@@ -89,10 +84,7 @@ Decision decide_to_join(const Hello& own, const std::vector<PeerStatus>& peers, 
 }  // namespace
 
 std::string Decision::text() const {
-    std::string text;
-    for (const std::string& reason : reasons)
-        text += (text.empty() ? "" : "\n") + reason;
-    return text;
+    return join_with(reasons, "\n");
 }
 
 Decision decide_founding(const Hello& own, const std::vector<PeerStatus>& peers) {
@@ -126,11 +118,10 @@ Decision decide_founding(const Hello& own, const std::vector<PeerStatus>& peers)
         return wait_for("no node of the list is in a cluster yet, and a new cluster lists its 3 or 5 nodes");
     std::ranges::sort(with_data);
     if (with_data.size() > 1)
-        decision.reasons.push_back(
-            joined(with_data) +
-            " have data, and a cluster can start with the data of only one: choose it, and for each "
-            "other node, " +
-            start_empty);
+        decision.reasons.push_back(concat(
+            join_with({with_data.begin(), with_data.end() - 1}, ", "), " and ", with_data.back(),
+            " have data, and a cluster can start with the data of only one: choose it, and for each other node, ",
+            start_empty));
     if (!decision.reasons.empty()) return decision;
     const std::string& founder = with_data.empty() ? first : with_data.front();
     if (founder != own.node) return wait_for(founder + " has not founded the cluster yet");
@@ -152,8 +143,8 @@ Decision decide_in_shard(Hello own, std::vector<PeerStatus> peers, ShardId shard
     const bool is_listed = record != nullptr && record->nodes.find(own.node) != nullptr;
     const bool has_record = shard != ShardId();
     if (has_record && (!is_listed || (!own.is_empty && !is_forming)))
-        return wait_for("this node holds a restored shard " + number + ": run `weir shard add` with " + own.node +
-                        " and the other nodes of that shard, against a node of the cluster");
+        return wait_for(concat("this node holds a restored shard ", number, ": run `weir shard add` with ", own.node,
+                               " and the other nodes of that shard, against a node of the cluster"));
     if (has_record) {
         own.members = record->nodes;
         for (const Member& member : own.members.all())
@@ -175,9 +166,9 @@ Decision decide_in_shard(Hello own, std::vector<PeerStatus> peers, ShardId shard
     }
     Decision decision = decide_founding(own, peers);
     if (decision.act != Decision::Act::found || !own.is_empty || record == nullptr || is_forming) return decision;
-    return wait_for("all nodes of shard " + number +
-                    " are empty, and the cluster has other shards: restore its backup" +
-                    (has_record ? ", or give its streams up with `weir shard rm " + number + " --force`" : ""));
+    return wait_for(concat("all nodes of shard ", number,
+                           " are empty, and the cluster has other shards: restore its backup",
+                           has_record ? ", or give its streams up with `weir shard rm " + number + " --force`" : ""));
 }
 
 Status check_promises(std::string_view name, std::string_view id_in_identity, std::string_view id_in_log,
@@ -189,10 +180,9 @@ Status check_promises(std::string_view name, std::string_view id_in_identity, st
                              : id_in_identity.empty()
                                  ? "its weir.identity is older than its write-ahead log"
                                  : "its weir.identity and its write-ahead log come from different directories";
-    return Error{Errc::conflict, "the data directory of " + std::string(name) +
-                                     " is incomplete, so the node may have forgotten how it voted: " + what +
-                                     ". Restore the missing part. If it is lost, " + start_empty + ", then " +
-                                     readmit(name)};
+    return make_error(Errc::conflict, "the data directory of ", name,
+                      " is incomplete, so the node may have forgotten how it voted: ", what,
+                      ". Restore the missing part. If it is lost, ", start_empty, ", then ", readmit(name));
 }
 
 }  // namespace weir::cluster

@@ -1,18 +1,18 @@
 #include "cluster/hello.h"
 
-#include "base/wire.h"
-#include "os/clock.h"
+#include "base/message.h"
+#include "os/digest.h"
 
 namespace weir::cluster {
 namespace {
 
 std::string mebibytes(std::uint64_t bytes) {
-    return std::to_string(bytes >> 20) + " MiB";
+    return concat(bytes >> 20, " MiB");
 }
 
 std::string versions_differ(const char* of_what, std::uint32_t own, const std::string& them, std::uint32_t theirs) {
-    return them + " has " + of_what + " version " + std::to_string(theirs) + " and this node has version " +
-           std::to_string(own) + ": run the same release of Weirhouse on all nodes";
+    return concat(them, " has ", of_what, " version ", theirs, " and this node has version ", own,
+                  ": run the same release of Weirhouse on all nodes");
 }
 
 std::string architecture_name(Architecture architecture) {
@@ -20,9 +20,15 @@ std::string architecture_name(Architecture architecture) {
     return architecture == Architecture::arm64 ? "arm64" : "another architecture";
 }
 
+// Up to the membership. `members`: as text.
+void hello_fields(auto& wire, auto& hello, auto& members) {
+    wire(hello.node, members, hello.cluster_id, hello.directory_id, hello.start, hello.entry_version);
+    wire(hello.expression_version, hello.architecture, hello.dedup_memory_bytes, hello.is_empty);
+}
+
 std::string too_old(const Hello& node, Format in_force) {
-    return "the cluster uses data " + format_text(in_force) + ", and " + node.node + " reads only up to " +
-           format_text(node.format_max) + ": upgrade Weirhouse on " + node.node;
+    return concat("the cluster uses data ", format_text(in_force), ", and ", node.node, " reads only up to ",
+                  format_text(node.format_max), ": upgrade Weirhouse on ", node.node);
 }
 
 }  // namespace
@@ -32,10 +38,7 @@ bool is_random_id(std::string_view id) {
 }
 
 std::string new_random_id() {
-    std::string id(32, '0');
-    for (char& digit : id)
-        digit = "0123456789abcdef"[os::random_u64() % 16];
-    return id;
+    return os::random_secret().substr(0, 32);
 }
 
 std::optional<os::HostPort> Hello::address() const {
@@ -45,66 +48,33 @@ std::optional<os::HostPort> Hello::address() const {
 
 std::string Hello::encode() const {
     std::string out;
-    WireWriter wire(out);
-    wire.bytes(node);
-    wire.bytes(members.text());
-    wire.bytes(cluster_id);
-    wire.bytes(directory_id);
-    wire.u64(start);
-    wire.u32(entry_version);
-    wire.u16(expression_version);
-    wire.u16(static_cast<std::uint16_t>(architecture));
-    wire.u64(dedup_memory_bytes);
-    wire.u8(is_empty ? 1 : 0);
-    wire.u32(static_cast<std::uint32_t>(membership.size()));
-    for (const KnownMember& entry : membership) {
-        wire.u64(entry.raft_id);
-        wire.bytes(entry.name);
-        wire.bytes(entry.directory_id);
-    }
-    wire.u32(static_cast<std::uint32_t>(format));
-    wire.u32(static_cast<std::uint32_t>(format_max));
-    wire.bytes(advertise ? advertise->text() : "");
-    wire.u16(shard.value);
-    wire.bytes(home_id);
+    MessageWriter wire(out);
+    const std::string list = members.text();
+    hello_fields(wire, *this, list);
+    wire.list(membership, [&](const KnownMember& entry) { wire(entry.raft_id, entry.name, entry.directory_id); });
+    wire(format, format_max, advertise ? advertise->text() : "", shard, home_id);
     return out;
 }
 
 Result<Hello> Hello::decode(std::string_view bytes) {
-    const auto wrong = [](const char* what) { return Error{Errc::corrupt, std::string("a hello with a bad ") + what}; };
+    const auto wrong = [](const char* what) { return make_error(Errc::corrupt, "a hello with a bad ", what); };
     if (bytes.size() > hello_bytes_max) return wrong("length");
-    WireReader wire(bytes);
+    MessageReader wire(bytes);
     Hello hello;
-    hello.node = wire.bytes();
-    const std::string_view members = wire.bytes();
-    hello.cluster_id = wire.bytes();
-    hello.directory_id = wire.bytes();
-    hello.start = wire.u64();
-    hello.entry_version = wire.u32();
-    hello.expression_version = wire.u16();
-    hello.architecture = static_cast<Architecture>(wire.u16());
-    hello.dedup_memory_bytes = wire.u64();
-    hello.is_empty = wire.u8() != 0;
+    std::string members, advertised;
+    hello_fields(wire, hello, members);
     const std::uint32_t count = wire.u32();
     if (!wire.ok() || count > membership_max) return wrong("length");
     for (std::uint32_t i = 0; i < count; ++i) {
-        KnownMember entry;
-        entry.raft_id = wire.u64();
-        entry.name = wire.bytes();
-        entry.directory_id = wire.bytes();
+        KnownMember& entry = hello.membership.emplace_back();
+        wire(entry.raft_id, entry.name, entry.directory_id);
         if (!is_node_name(entry.name) || !is_random_id(entry.directory_id)) return wrong("membership");
-        hello.membership.push_back(std::move(entry));
     }
-    if (wire.ok() && !wire.at_end()) {
-        hello.format = static_cast<Format>(wire.u32());
-        hello.format_max = static_cast<Format>(wire.u32());
-        if (const std::string_view advertised = wire.bytes(); !advertised.empty()) {
-            const Result<Members> self = Members::parse("node@" + std::string(advertised));
-            if (!self) return wrong("address");
-            hello.advertise = self.value().all().front().address;
-        }
-        hello.shard = ShardId(wire.u16());
-        hello.home_id = wire.bytes();
+    if (wire.goes_on()) wire(hello.format, hello.format_max, advertised, hello.shard, hello.home_id);
+    if (!advertised.empty()) {
+        const Result<Members> self = Members::parse("node@" + advertised);
+        if (!self) return wrong("address");
+        hello.advertise = self.value().all().front().address;
     }
     if (!wire.ok()) return wrong("length");
     if (!hello.home_id.empty() && !is_random_id(hello.home_id)) return wrong("home id");
@@ -121,21 +91,21 @@ std::string conflict(const Hello& own, const Hello& theirs) {
     const std::string& them = theirs.node;
     if (them == own.node) return "another node is also named " + them + ": give each node its own --node-id";
     if (theirs.directory_id == own.directory_id)
-        return them + " uses a copy of this node's data directory, and a copy must not vote: stop " + them +
-               ", move its data directory away and start it with an empty one";
+        return concat(them, " uses a copy of this node's data directory, and a copy must not vote: stop ", them,
+                      ", move its data directory away and start it with an empty one");
     const auto common_id = [is_home = own.shard != theirs.shard](const Hello& hello) {
         return is_home && !hello.home_id.empty() ? hello.home_id : hello.cluster_id;
     };
     if (!own.cluster_id.empty() && !theirs.cluster_id.empty() && common_id(own) != common_id(theirs))
-        return them + " belongs to another cluster (" + common_id(theirs).substr(0, 8) + ", this node to " +
-               common_id(own).substr(0, 8) +
-               "): check the addresses; to move a node to this cluster, stop it, move its data directory away and "
-               "start "
-               "it with an empty one";
+        return concat(
+            them, " belongs to another cluster (", common_id(theirs).substr(0, 8), ", this node to ",
+            common_id(own).substr(0, 8),
+            "): check the addresses; to move a node to this cluster, stop it, move its data directory away and "
+            "start it with an empty one");
     if (theirs.architecture != own.architecture)
-        return them + " runs on " + architecture_name(theirs.architecture) + " and this node on " +
-               architecture_name(own.architecture) +
-               ", so their floating-point results could differ: run all nodes on the same architecture";
+        return concat(them, " runs on ", architecture_name(theirs.architecture), " and this node on ",
+                      architecture_name(own.architecture),
+                      ", so their floating-point results could differ: run all nodes on the same architecture");
     if (theirs.format_max < own.format) return too_old(theirs, own.format);
     if (own.format_max < theirs.format) return too_old(own, theirs.format);
     if (theirs.entry_version != own.entry_version)
@@ -143,8 +113,8 @@ std::string conflict(const Hello& own, const Hello& theirs) {
     if (theirs.expression_version != own.expression_version)
         return versions_differ("SQL expression", own.expression_version, them, theirs.expression_version);
     if (theirs.dedup_memory_bytes != own.dedup_memory_bytes)
-        return "limits.dedup_memory is " + mebibytes(theirs.dedup_memory_bytes) + " on " + them + " and " +
-               mebibytes(own.dedup_memory_bytes) + " here: set the same value on all nodes";
+        return concat("limits.dedup_memory is ", mebibytes(theirs.dedup_memory_bytes), " on ", them, " and ",
+                      mebibytes(own.dedup_memory_bytes), " here: set the same value on all nodes");
     return {};
 }
 

@@ -1,6 +1,6 @@
 #include "cluster/leader_proxy.h"
 
-#include "base/wire.h"
+#include "base/message.h"
 #include "os/free_memory.h"
 #include "os/inbox.h"
 #include "os/progress.h"
@@ -60,10 +60,7 @@ struct Applied {
     LogIndex index;
     Status status;
 };
-struct TermBegan {
-    Term term;
-};
-using RelayMessage = std::variant<Begin, Answered, Applied, TermBegan>;
+using RelayMessage = std::variant<Begin, Answered, Applied, Term>;  // a term that has begun
 
 struct Fence {
     std::uint64_t number = 0;  // of its call; 0: there is none
@@ -114,7 +111,7 @@ class Relaying final : public LeaderProxy {
     record::FingerprintKey fingerprint_key() const override { return shard_->fingerprint_key(); }
     std::size_t backlog_bytes() const override { return shard_->backlog_bytes(); }
     bool ready() const override { return shard_->can_read() && controller_.write_health()->has_joined; }
-    bool disk_full() const override;
+    bool disk_full() const override { return controller_.write_health()->fails_with(Errc::disk_full); }
     Error not_ready() const override;
     Status serves_writes() const override;
     LogIndex committed() const override { return shard_->committed(); }
@@ -137,7 +134,7 @@ class Relaying final : public LeaderProxy {
     void on_relayed(const log::Relayed& relayed, LogIndex index, const Status& status) override {
         (void)inbox_.post(Applied{relayed, index, status});
     }
-    void on_term(Term term) override { (void)inbox_.post(TermBegan{term}); }
+    void on_term(Term term) override { (void)inbox_.post(term); }
     void called(IncomingCall call) override;
 
   private:
@@ -174,11 +171,6 @@ class Relaying final : public LeaderProxy {
     std::jthread thread_;
 };
 
-bool Relaying::disk_full() const {
-    const auto health = controller_.write_health();
-    return !health->may_write && health->may_write.error().code == Errc::disk_full;
-}
-
 std::int64_t Relaying::stale_ms() const {
     const auto health = controller_.write_health();
     const std::int64_t unled_ms = (clock_.monotonic_us() - health->led_at_us) / 1000;
@@ -196,7 +188,8 @@ Status Relaying::serves_writes() const {
     const auto health = controller_.write_health();
     TRY(health->may_write);
     if (const std::string trouble = shard_->trouble(); !trouble.empty())
-        return Error{shard_->disk_full() ? Errc::disk_full : Errc::recovering, "use another node, because " + trouble};
+        return make_error(shard_->disk_full() ? Errc::disk_full : Errc::recovering, "use another node, because ",
+                          trouble);
     if (!health->has_caught_up) return Error{Errc::recovering, "this node is catching up with the leader"};
     if (stale_ms() < unready_after_ms) return {};
     return Error{Errc::not_leader, "this node cannot reach a leader: use another node, and see `weir status`"};
@@ -220,9 +213,8 @@ std::function<void(replica::IngestOutcome&&)> Relaying::answer_or_retry(const Op
 bool Relaying::take(replica::IngestRequest&& request) {
     if (request.batch) {  // a Kafka client finds the leader, and retries, by itself
         if (shard_->raft().leads() && controller_.write_health()->may_write) return shard_->take(std::move(request));
-        replica::IngestOutcome refused;
-        refused.status = Error{Errc::not_leader, "this node is not the leader; nothing was stored"};
-        request.done(std::move(refused));
+        request.done(
+            replica::outcome_of({}, Error{Errc::not_leader, "this node is not the leader; nothing was stored"}));
         return true;
     }
     OpenPtr open = make_open(replica::encode_request(request));
@@ -287,7 +279,7 @@ void Relaying::on_message(RelayMessage&& message, std::vector<OpenPtr>& due) {
     }
     fence_ = {};
     // What was meant for an earlier term and is not in the log by now will never be.
-    std::erase_if(sent_, [&due, term = std::get<TermBegan>(message).term](const auto& item) {
+    std::erase_if(sent_, [&due, term = std::get<Term>(message)](const auto& item) {
         if (item.second->sent_in >= term) return false;
         due.push_back(item.second);
         return true;
@@ -296,8 +288,7 @@ void Relaying::on_message(RelayMessage&& message, std::vector<OpenPtr>& due) {
 
 void Relaying::give_up_sent(const WriteHealth& health) {
     const std::int64_t now_us = clock_.monotonic_us();
-    const bool is_alone = !health.may_write && health.may_write.error().code == Errc::not_leader &&
-                          now_us - health.failing_since_us >= give_up_after_us;
+    const bool is_alone = health.fails_with(Errc::not_leader) && now_us - health.failing_since_us >= give_up_after_us;
     if (is_alone) shard_->tell(replica::message::GiveUp{});
     std::erase_if(sent_, [&](const auto& item) {
         if (!is_alone && now_us < item.second->until_us) return false;
@@ -317,7 +308,7 @@ void Relaying::begin(const OpenPtr& open, const WriteHealth& health) {
     }
     if (now_us >= open->until_us) {
         const std::string why = open->not_before_us > 0 ? "the leader is overloaded" : "the nodes have no leader";
-        return finish(open, {}, Error{Errc::not_leader, why + "; nothing was stored: send it again"});
+        return finish(open, {}, make_error(Errc::not_leader, why, "; nothing was stored: send it again"));
     }
     if (now_us < open->not_before_us) return waiting_.push_back(open);
     if (shard_->raft().leads()) return submit_here(open);
@@ -363,12 +354,8 @@ Status Relaying::call(std::string_view leader, LinkKind kind, CallFlag flag, con
     Message message = link_message(kind, {});
     message.shard = id();
     message.bytes.reserve(open.bytes.size() + 40);
-    WireWriter out(message.bytes);
-    out.u64(options_.start);
-    out.u64(number);
-    out.u64(open.sent_in.value);
-    out.u64(open.seen.value);
-    out.u8(static_cast<std::uint8_t>(flag));
+    MessageWriter out(message.bytes);
+    out(options_.start, number, open.sent_in, open.seen, flag);
     out.raw(open.bytes);
     const std::int64_t left_ms = std::max<std::int64_t>((open.until_us - clock_.monotonic_us()) / 1000, 1);
     return peers_.links().call(leader, std::move(message), left_ms, [this, number](Result<std::string> answer) {
@@ -433,10 +420,7 @@ void Relaying::answer_events(const OpenPtr& open, std::string_view bytes) {
 
 void Relaying::finish(const OpenPtr& open, LogIndex index, Status status) const {
     if (!open->is_events()) return open->applied(index, std::move(status));
-    replica::IngestOutcome outcome;
-    outcome.shard = id();
-    outcome.status = std::move(status);
-    open->answered(std::move(outcome));
+    open->answered(replica::outcome_of(id(), std::move(status)));
 }
 
 // During an election it waits for the new leader, because a stale answer would hide the client's own writes. It also
@@ -446,8 +430,7 @@ Result<LogIndex> Relaying::read_index(std::chrono::milliseconds timeout) {
     for (os::Progress never;; (void)never.wait_for(1, try_again)) {
         const auto health = controller_.write_health();
         const std::int64_t now_us = clock_.monotonic_us();
-        if (!health->may_write && health->may_write.error().code == Errc::not_leader &&
-            now_us - health->failing_since_us >= stale_after_us)
+        if (health->fails_with(Errc::not_leader) && now_us - health->failing_since_us >= stale_after_us)
             return health->may_write.error();
         const std::chrono::milliseconds left((until_us - now_us) / 1000);
         auto index = ask_read_index(std::min(left, confirm_max));

@@ -9,14 +9,13 @@
 #include <cstring>
 #include <netinet/in.h>
 #include <sys/socket.h>
-#include <unistd.h>
 #include <utility>
 
 namespace weir::cluster {
 namespace {
 
-constexpr std::size_t frame_overhead_bytes =
-    512;  // counted for each frame, so that the queues also limit the number of frames
+// Counted for each frame, so that the queues also limit the number of frames.
+constexpr std::size_t frame_overhead_bytes = 512;
 constexpr int backlog = 64;
 
 std::size_t weight_of(const Frame& frame) {
@@ -24,7 +23,7 @@ std::size_t weight_of(const Frame& frame) {
 }
 
 Error cannot_listen(const std::string& address, int number) {
-    std::string why = "cannot listen for other nodes on " + address + ": " + std::strerror(number);
+    std::string why = concat("cannot listen for other nodes on ", address, ": ", std::strerror(number));
     if (number == EADDRINUSE) why += "; another process has the port: choose another with --peer";
     if (number == EADDRNOTAVAIL) {
         why += "; this machine does not have the address: choose one with --peer, such as 0.0.0.0 and the port";
@@ -40,24 +39,15 @@ Result<Listener> Listener::open(const std::string& host_port) {
     const os::SocketAddress& address = found.front();
     const int socket = ::socket(address.bytes.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (socket < 0) return cannot_listen(host_port, errno);
-    Listener listener(socket, {});
+    Listener listener(socket);
     const int on = 1;
-    os::SocketAddress bound;
-    bound.size = sizeof bound.bytes;
+    os::SocketAddress bound{.size = sizeof(sockaddr_storage)};
     if (::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
         ::bind(socket, address.get(), address.size) != 0 || ::listen(socket, backlog) != 0 ||
         ::getsockname(socket, reinterpret_cast<sockaddr*>(&bound.bytes), &bound.size) != 0)
         return cannot_listen(host_port, errno);
     listener.address_ = bound.host_port().text();
     return listener;
-}
-Listener::Listener(Listener&& other) noexcept
-    : socket_(std::exchange(other.socket_, -1)), address_(std::move(other.address_)) {}
-Listener::~Listener() {
-    if (socket_ >= 0) ::close(socket_);
-}
-int Listener::release() {
-    return std::exchange(socket_, -1);
 }
 
 Links::Links(std::unique_ptr<LinkLoop> loop) : loop_(std::move(loop)) {}
@@ -66,8 +56,8 @@ Links::~Links() = default;
 Result<std::unique_ptr<Links>> Links::open(LinksOptions options, Listener listener, LinkEvents events, Clock& clock) {
     const Members& members = options.hello.members;
     if (!options.hello.address())
-        return Error{Errc::invalid_argument, "this node is called " + options.hello.node +
-                                                 ", and the list of the cluster has no such node: " + members.text()};
+        return make_error(Errc::invalid_argument, "this node is called ", options.hello.node,
+                          ", and the list of the cluster has no such node: ", members.text());
     bool is_reachable = !os::is_loopback(TRY(os::parse_host_port(listener.address())).host);
     for (const Member& member : members.all())
         is_reachable = is_reachable || !os::is_loopback(member.address.host);
@@ -87,10 +77,9 @@ bool Links::send(const Link& link, Message message) {
     CHECK(message.bytes.size() <= link_bytes_max);
     Outlet* outlet = loop_->outlet(link.peer);
     if (outlet == nullptr || link.session == 0 || outlet->session != link.session) return false;
-    Outlet::MessagePost post{
-        link.session, {FrameType::message, message.kind, message.shard, 0, std::move(message.bytes)}, 0};
-    const std::size_t weight = post.weight = weight_of(post.frame);
-    if (!outlet->messages.post(std::move(post), weight)) return false;
+    Frame frame{FrameType::message, message.kind, message.shard, 0, std::move(message.bytes)};
+    const std::size_t weight = weight_of(frame);
+    if (!outlet->messages.post({link.session, std::move(frame), weight}, weight)) return false;
     loop_->wake();
     return true;
 }
@@ -102,18 +91,14 @@ std::size_t Links::queued_bytes(std::string_view peer) const {
 
 Status Links::call(std::string_view peer, Message request, std::int64_t timeout_ms, AnswerCallback done) {
     Outlet* outlet = loop_->outlet(peer);
-    if (outlet == nullptr) return Error{Errc::not_found, "no other node is called " + std::string(peer)};
+    if (outlet == nullptr) return make_error(Errc::not_found, "no other node is called ", peer);
     if (request.bytes.size() > link_bytes_max)
-        return Error{Errc::too_large, "a request to " + std::string(peer) + " of " +
-                                          std::to_string(request.bytes.size()) + " bytes; at most " +
-                                          std::to_string(link_bytes_max) + " fit"};
-    Outlet::CallPost post{{FrameType::call, request.kind, request.shard, loop_->next_call(), std::move(request.bytes)},
-                          0,
-                          loop_->now_us() + timeout_ms * 1000,
-                          std::move(done)};
-    const std::size_t weight = post.weight = weight_of(post.frame);
-    if (!outlet->calls.post(std::move(post), weight))
-        return Error{Errc::overloaded, "too many requests wait for an answer from " + std::string(peer)};
+        return make_error(Errc::too_large, "a request to ", peer, " of ", request.bytes.size(), " bytes; at most ",
+                          link_bytes_max, " fit");
+    Frame frame{FrameType::call, request.kind, request.shard, loop_->next_call(), std::move(request.bytes)};
+    const std::size_t weight = weight_of(frame);
+    if (!outlet->calls.post({std::move(frame), weight, loop_->now_us() + timeout_ms * 1000, std::move(done)}, weight))
+        return make_error(Errc::overloaded, "too many requests wait for an answer from ", peer);
     loop_->wake();
     return {};
 }
@@ -130,7 +115,7 @@ void Links::answer(const IncomingCall& call, Result<std::string> result, bool mu
     if (!result) {
         post.frame = failure(result.error().code, std::string(cut_utf8(result.error().detail, short_frame_bytes_max)));
     } else if (result.value().size() > link_bytes_max) {
-        post.frame = failure(Errc::too_large, "an answer of " + std::to_string(result.value().size()) + " bytes");
+        post.frame = failure(Errc::too_large, concat("an answer of ", result.value().size(), " bytes"));
     } else {
         post.frame = {FrameType::answer, 0, call.request.shard, call.number, std::move(result).value()};
     }
@@ -148,10 +133,12 @@ void Links::answer(const IncomingCall& call, Result<std::string> result, bool mu
 
 void Links::set_hello(Hello hello) {
     loop_->set_hello(std::move(hello));
+    loop_->wake();
 }
 
 void Links::set_peers(std::vector<Member> peers) {
     loop_->set_peers(std::move(peers));
+    loop_->wake();
 }
 
 std::int64_t Links::silent_ms(std::string_view peer) const {
@@ -163,11 +150,10 @@ std::int64_t Links::silent_ms(std::string_view peer) const {
 std::vector<PeerStatus> Links::status() const {
     std::vector<PeerStatus> all;
     for (const std::unique_ptr<Outlet>& outlet : loop_->outlets()) {
-        PeerStatus status = *outlet->status.get();
+        PeerStatus& status = all.emplace_back(*outlet->status.get());
         const std::int64_t heard_us = outlet->heard_us;
         if (heard_us >= 0) status.last_contact_ms = std::max<std::int64_t>((loop_->now_us() - heard_us) / 1000, 0);
         status.clock_ahead_ms = outlet->clock_ahead_ms;
-        all.push_back(std::move(status));
     }
     return all;
 }

@@ -22,6 +22,7 @@
 #include "base/limits.h"
 #include "base/result.h"
 #include "cluster/hello.h"
+#include "os/descriptor.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -29,6 +30,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::cluster {
@@ -98,15 +100,12 @@ class Listener {
     // Errors: invalid_argument (not an address), not_found (unknown host), io (port in use, or not an address of this
     // machine).
     static Result<Listener> open(const std::string& host_port);
-    Listener(Listener&& other) noexcept;
-    Listener& operator=(Listener&&) = delete;
-    ~Listener();
     const std::string& address() const { return address_; }  // with the real port if port 0 was asked for
-    int release();                                           // returns the socket; the caller closes it
+    int release() { return socket_.release(); }              // returns the socket; the caller closes it
 
   private:
-    Listener(int socket, std::string address) : socket_(socket), address_(std::move(address)) {}
-    int socket_;
+    explicit Listener(int socket) : socket_(socket) {}
+    os::Descriptor socket_;
     std::string address_;
 };
 

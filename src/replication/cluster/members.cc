@@ -41,7 +41,7 @@ Result<Member> parse_member(std::string_view item) {
         return wrong("needs an address such as 10.0.0.1:7400, db1.example:7400 or [fd00::1]:7400 after the @");
     }
     if (parsed.value().host.size() > host_bytes_max)
-        return wrong("has a host name longer than " + std::to_string(host_bytes_max) + " letters");
+        return wrong(concat("has a host name longer than ", host_bytes_max, " letters"));
     if (parsed.value().port == 0) return wrong("has port 0: the other nodes must know the port");
     if (parsed.value().host == "0.0.0.0" || parsed.value().host == "::")
         return wrong("has an address that stands for all of a machine's: name one that the other nodes can reach");
@@ -62,15 +62,14 @@ Result<Members> Members::parse(const std::vector<std::string>& items) {
         Result<Member> member = parse_member(item);
         if (!member) return Error{Errc::invalid_argument, member.error().detail, 0, at};
         for (const Member& other : parsed.members_) {
-            const char* twice = other.name == member.value().name         ? " has the same name as "
-                                : other.address == member.value().address ? " has the same address as "
-                                                                          : nullptr;
-            if (twice != nullptr)
-                return Error{Errc::invalid_argument, in_quotes(item) + twice + in_quotes(other.text()), 0, at};
+            if (other.name != member.value().name && other.address != member.value().address) continue;
+            const char* same =
+                other.name == member.value().name ? " has the same name as " : " has the same address as ";
+            return Error{Errc::invalid_argument, in_quotes(item) + same + in_quotes(other.text()), 0, at};
         }
         parsed.members_.push_back(std::move(member).value());
         if (parsed.size() > nodes_max)
-            return Error{Errc::invalid_argument, "lists more than " + std::to_string(nodes_max) + " nodes"};
+            return make_error(Errc::invalid_argument, "lists more than ", nodes_max, " nodes");
     }
     if (parsed.size() == 0) return Error{Errc::invalid_argument, "lists no node"};
     std::ranges::sort(parsed.members_, {}, &Member::name);
@@ -101,19 +100,18 @@ std::string Members::text() const {
 
 std::vector<std::string> differences(const Members& ours, const Members& theirs, std::string_view them) {
     std::vector<std::string> found;
-    const std::string who(them);
     for (const Member& member : ours.all()) {
         const Member* other = theirs.find(member.name);
         if (other == nullptr) {
-            found.push_back(who + " does not list " + member.text());
+            found.push_back(concat(them, " does not list ", member.text()));
         } else if (other->address != member.address) {
-            found.push_back(who + " lists " + member.name + " at " + other->address.text() + ", and this node at " +
-                            member.address.text());
+            found.push_back(concat(them, " lists ", member.name, " at ", other->address.text(), ", and this node at ",
+                                   member.address.text()));
         }
     }
     for (const Member& member : theirs.all()) {
         if (ours.find(member.name) == nullptr)
-            found.push_back(who + " lists " + member.text() + ", and this node does not");
+            found.push_back(concat(them, " lists ", member.text(), ", and this node does not"));
     }
     return found;
 }

@@ -35,12 +35,6 @@ void AgreedClock::agree(std::vector<std::int64_t> ahead_ms) {
     has_agreed_ = true;
 }
 
-Peers::Peers(Events events, Clock& clock)
-    : events_(std::move(events)),
-      agreed_clock_(clock),
-      peers_(std::make_shared<ByName>()),
-      names_(std::make_shared<std::map<consensus::NodeId, std::string>>()) {}
-
 Result<std::unique_ptr<Peers>> Peers::open(LinksOptions options, Listener listener, Events events, Clock& clock) {
     auto peers = std::unique_ptr<Peers>(new Peers(std::move(events), clock));
     Peers* raw = peers.get();
@@ -57,16 +51,7 @@ Result<std::unique_ptr<Peers>> Peers::open(LinksOptions options, Listener listen
                 raw->events_.changed();
             },
         .changed = [raw](const Link& link, const Hello& hello) { raw->on_hello(link, hello); },
-        .disconnected =
-            [raw](const Link& link, const std::string&) {
-                raw->change(link.peer, [&](Peer& peer) {
-                    if (peer.link != link) return;
-                    peer.link = {};
-                    peer.has_reported = false;
-                });
-                if (raw->events_.shard_status) raw->events_.shard_status(link, {});
-                raw->events_.changed();
-            },
+        .disconnected = [raw](const Link& link, const std::string&) { raw->on_disconnected(link); },
         .received = [raw](const Link& link, Message message) { raw->on_message(link, std::move(message)); },
         .called = raw->events_.called};
     peers->owned_links_ = TRY(Links::open(std::move(options), std::move(listener), std::move(link_events), clock));
@@ -89,6 +74,16 @@ void Peers::on_hello(const Link& link, const Hello& hello) {
         peer.is_local = address && os::is_loopback(address->host);
         peer.member_of = hello.cluster_id.empty() ? std::nullopt : std::optional(hello.shard);
     });
+}
+
+void Peers::on_disconnected(const Link& link) {
+    change(link.peer, [&](Peer& peer) {
+        if (peer.link != link) return;
+        peer.link = {};
+        peer.has_reported = false;
+    });
+    if (events_.shard_status) events_.shard_status(link, {});
+    events_.changed();
 }
 
 void Peers::set_shard(ShardId id, bool is_member) {
@@ -156,7 +151,7 @@ void Peers::on_raft(const Link& link, Message message) {
     }
     if (message.bytes.size() >= busy_bytes_min) busy_until_us_ = agreed_clock_.monotonic_us() + busy_for_us;
     if (const auto names = names_.get(); !names->contains(from)) {
-        auto next = std::make_shared<std::map<consensus::NodeId, std::string>>(*names);
+        auto next = std::make_shared<Names>(*names);
         std::erase_if(*next, [&](const auto& known) { return known.second == link.peer; });
         next->emplace(from, link.peer);
         names_.set(std::move(next));
@@ -210,10 +205,6 @@ std::string Peers::name_of(consensus::NodeId id) const {
 const Peers::Peer* Peers::peer_of(const ByName& peers, const Member& member) const {
     const auto peer = peers.find(member.address.empty() ? name_of(member.id) : member_name(member.address));
     return peer != peers.end() && peer->second.takes_part() ? &peer->second : nullptr;
-}
-
-bool Peers::reaches(const Member& to) const {
-    return peer_of(*peers_.get(), to) != nullptr;
 }
 
 bool Peers::is_congested(const Member& to) const {

@@ -96,7 +96,7 @@ class Peers {
     std::vector<Link> outsiders() const;              // connected, and not members of this shard
     std::string name_of(consensus::NodeId id) const;  // of a member that has sent a consensus message; else ""
 
-    bool reaches(const Member& to) const;
+    bool reaches(const Member& to) const { return peer_of(*peers_.get(), to) != nullptr; }
     bool is_congested(const Member& to) const;
     // One thread at a time.
     void send_raft(consensus::NodeId from, const Member& to, std::string&& bytes);
@@ -130,10 +130,12 @@ class Peers {
         std::string bytes;
     };
     using ByName = std::map<std::string, Peer, std::less<>>;
+    using Names = std::map<consensus::NodeId, std::string>;
 
-    Peers(Events events, Clock& clock);
+    Peers(Events events, Clock& clock) : events_(std::move(events)), agreed_clock_(clock) {}
     void change(const std::string& name, const std::function<void(Peer&)>& how);
     void on_hello(const Link& link, const Hello& hello);
+    void on_disconnected(const Link& link);
     void on_message(const Link& link, Message message);
     void on_report(const Link& link, Report report);
     void on_raft(const Link& link, Message message);
@@ -149,8 +151,8 @@ class Peers {
     std::atomic<std::int64_t> busy_until_us_{0};
     os::Snapshot<std::vector<std::string>> voters_{nullptr};
     AgreedClock agreed_clock_;
-    os::Snapshot<ByName> peers_;
-    os::Snapshot<std::map<consensus::NodeId, std::string>> names_;
+    os::Snapshot<ByName> peers_{std::make_shared<ByName>()};
+    os::Snapshot<Names> names_{std::make_shared<Names>()};
     Links* links_ = nullptr;              // also for the events that run while it is destroyed
     std::unique_ptr<Links> owned_links_;  // last: its events use the rest
 };

@@ -26,7 +26,7 @@ std::string Report::encode() const {
     MessageWriter out(bytes);
     report_fields(out, *this);
     if (scrub == shard::ScrubState() && history == log::History()) return bytes;
-    scrub.encode(out);
+    shard::scrub_fields(out, scrub);
     history.encode(out);
     return bytes;
 }
@@ -35,7 +35,7 @@ Result<Report> Report::decode(std::string_view bytes) {
     MessageReader in(bytes);
     Report report;
     report_fields(in, report);
-    report.scrub = shard::ScrubState::decode(in);
+    if (in.goes_on()) shard::scrub_fields(in, report.scrub);
     report.history = log::History::decode(in);
     TRY(Status(in.status()));
     if (!in.ok() || report.phase > Phase::serving) return Error{Errc::corrupt, "a node's report cannot be read"};

@@ -7,12 +7,14 @@
 #pragma once
 
 #include "base/result.h"
+#include "cluster/hello.h"
 #include "cluster/members.h"
 #include "consensus/group.h"
 
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir::cluster {
 
@@ -23,11 +25,13 @@ constexpr std::size_t voters_min = 3, voters_max = 7;
 
 // How the log names a member: the node and its data directory. A node with another directory is another member.
 inline std::string member_address(std::string_view name, std::string_view directory_id) {
-    return std::string(name) + ' ' + std::string(directory_id);
+    return concat(name, ' ', directory_id);
 }
 inline std::string member_name(std::string_view address) {
     return std::string(address.substr(0, address.find(' ')));
 }
+// Without a founder that has admitted nobody yet: the log has no name for it.
+std::vector<KnownMember> known_members(const consensus::Membership& members);
 
 const consensus::RosterNode* find_node(const Roster& roster, std::string_view name);  // null: it has none
 

@@ -27,7 +27,7 @@ Error failed_in(ShardId shard, Error error) {
     if (code != Errc::timed_out && code != Errc::not_leader && code != Errc::overloaded && code != Errc::recovering &&
         code != Errc::shutting_down)
         return error;
-    const std::string name = "shard " + std::to_string(shard.value);
+    const std::string name = concat("shard ", shard.value);
     if (error.detail.find(name) == std::string::npos) error.detail = name + " is unavailable: " + error.detail;
     return {Errc::not_leader, std::move(error.detail)};
 }

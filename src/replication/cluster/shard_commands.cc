@@ -36,7 +36,7 @@ const ShardState* shard_with_id(const std::vector<ShardState>& shards, ShardId i
 }
 
 std::string shard_words(ShardId id) {
-    return "shard " + std::to_string(id.value);
+    return concat("shard ", id.value);
 }
 
 Error no_such_shard(ShardId id) {
@@ -50,14 +50,10 @@ Error not_waiting(const std::string& node) {
 }
 
 Error in_other_shard(const std::string& node, ShardId id) {
-    return {Errc::conflict, node + " is a node of " + shard_words(id) + ", and a node holds only one shard"};
+    return {Errc::conflict, concat(node, " is a node of ", shard_words(id), ", and a node holds only one shard")};
 }
 
 }  // namespace
-
-bool ShardSet::is_running(ShardId id) const {
-    return id == own() || node_of(id).has_value();
-}
 
 bool ShardSet::wait_until(const std::function<bool()>& condition, std::chrono::milliseconds timeout) {
     const std::int64_t until_us = clock_.monotonic_us() + timeout.count() * 1000;
@@ -104,7 +100,7 @@ Result<ShardRecord> ShardSet::record_for(const std::string& names) const {
         const auto hello = hello_of(name);
         if (hello == nullptr || !hello->cluster_id.empty() || hello->is_empty) continue;
         if (hello->shard == ShardId() || std::exchange(is_restored, true))
-            return Error{Errc::conflict, name + " has data of its own: start it with an empty data directory"};
+            return make_error(Errc::conflict, name, " has data of its own: start it with an empty data directory");
         record.id = hello->shard;
     }
     for (const ShardRecord& other : known) {
@@ -117,10 +113,10 @@ Result<ShardRecord> ShardSet::record_for(const std::string& names) const {
     for (const std::string& name : wanted)
         if (name != options_.node && hello_of(name) == nullptr) return not_waiting(name);
     if (is_restored && is_running(record.id))
-        return Error{Errc::conflict, "nodes of the old " + shard_words(record.id) + " are running: stop them first"};
+        return make_error(Errc::conflict, "nodes of the old ", shard_words(record.id), " are running: stop them first");
     const auto all = states();
     if (shard_with_id(*all, record.id) == nullptr && all->size() >= shards_max)
-        return Error{Errc::conflict, "a cluster has at most " + std::to_string(shards_max) + " shards"};
+        return make_error(Errc::conflict, "a cluster has at most ", shards_max, " shards");
     std::vector<std::string> items;
     for (const std::string& name : wanted) {
         const ShardState* other = shard_with_node(*all, name);
@@ -158,9 +154,10 @@ Result<std::string> ShardSet::add_shard(const std::string& names) {
     };
     if (!wait_until(is_ready, shard_forms_max))
         return shard_words(record.id) + " is not ready yet; `weir shard ls` shows what it waits for";
-    return shard_words(record.id) + " is ready. Streams that exist stay where they are; new ones go there with SHARD " +
-           std::to_string(record.id.value) + ", or with streams.spread" +
-           (wanted.size() == 1 ? ". It has one node: if that fails, its streams stop." : ".");
+    return concat(shard_words(record.id),
+                  " is ready. Streams that exist stay where they are; new ones go there with SHARD ", record.id.value,
+                  ", or with streams.spread",
+                  wanted.size() == 1 ? ". It has one node: if that fails, its streams stop." : ".");
 }
 
 Result<std::string> ShardSet::remove_shard(ShardId id, bool is_lost) {
@@ -171,13 +168,15 @@ Result<std::string> ShardSet::remove_shard(ShardId id, bool is_lost) {
     if (present == nullptr || present->phase == ShardRecord::Phase::removed) return no_such_shard(id);
     const bool runs = is_running(id);
     if (is_lost && runs) {
-        return Error{Errc::conflict, shard_words(id) + " is running, and --force is for one that is lost: drop its " +
-                                         "streams, then remove it without --force"};
+        return make_error(Errc::conflict, shard_words(id),
+                          " is running, and --force is for one that is lost: drop its ",
+                          "streams, then remove it without --force");
     }
     // After a restore of shard 0, only the shard itself knows what it has.
     if (!is_lost && !runs && (present->phase == ShardRecord::Phase::ready || present->revision > 1)) {
-        return Error{Errc::conflict, node_of(id).error().detail + ", so nobody can tell whether it is empty. If it " +
-                                         "is lost for good, --force gives up its streams"};
+        return make_error(Errc::conflict, node_of(id).error().detail,
+                          ", so nobody can tell whether it is empty. If it ",
+                          "is lost for good, --force gives up its streams");
     }
     if (runs) {
         const Directory theirs =

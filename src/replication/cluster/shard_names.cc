@@ -1,5 +1,5 @@
 // The part of ShardSet that changes the directory in shard 0: claims, and the record of this node's shard.
-#include "base/wire.h"
+#include "base/message.h"
 #include "cluster/shard_set.h"
 #include "obs/log.h"
 
@@ -30,8 +30,7 @@ void ShardSet::propose(const log::ObjectPut& put, const Done& done) {
     };
     shard::Handle& port = *attached_.get()->port;
     if (!port.ready()) return done(port.not_ready());
-    if (!port.propose({log::encode_section(put), applied}))
-        done(Error{Errc::shutting_down, options_.node + " is stopping"});
+    if (!port.propose({log::encode_section(put), applied})) done(stopping());
 }
 
 Status ShardSet::put_here(const log::ObjectPut& put) {
@@ -39,7 +38,7 @@ Status ShardSet::put_here(const log::ObjectPut& put) {
     auto future = applied->get_future();
     propose(put, [applied](Result<std::string> outcome) { applied->set_value(std::move(outcome)); });
     if (future.wait_for(directory_call_max) != std::future_status::ready)
-        return Error{Errc::timed_out, "shard " + std::to_string(own().value) + " has not confirmed the change in time"};
+        return make_error(Errc::timed_out, "shard ", own().value, " has not confirmed the change in time");
     TRY(future.get());
     return {};
 }
@@ -48,9 +47,8 @@ Status ShardSet::put_here(const log::ObjectPut& put) {
 Status ShardSet::put_at_home(const log::ObjectPut& put) {
     if (own() == ShardId()) return put_here(put);
     std::string bytes;
-    WireWriter out(bytes);
-    out.bytes(put.kind);
-    out.bytes(put.name);
+    MessageWriter out(bytes);
+    out(put.kind, put.name);
     for (const std::string& member : put.body)
         out.bytes(member);
     TRY(ask(ShardId(), ShardCall::change, std::move(bytes), directory_call_max));
@@ -66,7 +64,7 @@ void ShardSet::answer_change(const std::string& bytes, const Done& reply) {
     const bool is_known = put.kind == apply::claim_kind_name || put.kind == apply::shard_kind_name;
     if (!in.ok() || own() != ShardId() || !is_known ||
         put.body.size() != apply::find_catalog_kind(put.kind)->members.size())
-        return reply(Error{Errc::unsupported, options_.node + " cannot make this change to the directory"});
+        return reply(make_error(Errc::unsupported, options_.node, " cannot make this change to the directory"));
     propose(put, reply);
 }
 
@@ -78,8 +76,8 @@ Status ShardSet::claim(const apply::Claim& wanted) {
         code == Errc::invalid_argument)
         return taken;
     // A claim alone changes nothing, so even one whose outcome is unknown may be tried again.
-    return Error{Errc::not_leader, "new names need shard 0, which is not available (" + taken.error().detail + "); " +
-                                       wanted.name + " was not created: try again later"};
+    return make_error(Errc::not_leader, "new names need shard 0, which is not available (", taken.error().detail, "); ",
+                      wanted.name, " was not created: try again later");
 }
 
 Status ShardSet::release(const std::vector<apply::Claim>& dropped) {

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <iterator>
 #include <tuple>
 #include <utility>
 
@@ -20,15 +21,11 @@ constexpr std::int64_t settle_every_us = 1'000'000;
 constexpr std::chrono::milliseconds directory_look_every{250}, home_catch_up_max{3'000};
 constexpr std::size_t directory_bytes_max = 64 * limits::mib;
 
-bool is_other_shard(const ShardRecord& record) {
-    return record.id != ShardId() && record.phase != ShardRecord::Phase::removed;
-}
-
 std::string not_reached(ShardId shard, const ShardRecord* record) {
     std::string names;
     for (const Member& node : record == nullptr ? std::vector<Member>() : record->nodes.all())
         names += (names.empty() ? " (" : ", ") + node.name;
-    return "no node of shard " + std::to_string(shard.value) + names + (names.empty() ? "" : ")") + " can be reached";
+    return concat("no node of shard ", shard.value, names, names.empty() ? "" : ")", " can be reached");
 }
 
 ShardState absent_shard(const ShardRecord& record) {
@@ -60,15 +57,7 @@ Members roster_members(const Roster& roster) {
 }  // namespace
 
 ShardSet::ShardSet(ShardSetOptions options, Peers& peers, os::Disk& disk, bool is_member)
-    : options_(std::move(options)),
-      peers_(peers),
-      disk_(disk),
-      clock_(peers.agreed_clock()),
-      links_(std::make_shared<Lent<Links*>>()),
-      definitions_(std::make_shared<apply::Definitions>()),
-      directory_(std::make_shared<Directory>()),
-      heard_(std::make_shared<HeardByNode>()),
-      roster_nodes_(std::make_shared<Members>()) {
+    : options_(std::move(options)), peers_(peers), disk_(disk), clock_(peers.agreed_clock()) {
     links_->lend(&peers.links());
     if (!is_member || peers.shard() == ShardId()) return;
     is_sharded_ = was_sharded_ = true;
@@ -87,8 +76,7 @@ void ShardSet::attach(shard::Handle& port, Controller& controller, ClusterIdenti
     handle(ShardCall::change,
            [this](const std::string&, const std::string& bytes, const Done& reply) { answer_change(bytes, reply); });
     handle(ShardCall::copy, [this](const std::string&, const std::string& bytes, const Done& reply) {
-        if (!tasks_.post([this, bytes, reply] { answer_copy(bytes, reply); }))
-            reply(Error{Errc::shutting_down, options_.node + " is stopping"});
+        if (!tasks_.post([this, bytes, reply] { answer_copy(bytes, reply); })) reply(stopping());
         refreshes_.interrupt();
     });
     thread_ = os::start_thread("weir-shards", [this] { work(); });
@@ -101,14 +89,8 @@ void ShardSet::stop() {
     tasks_.close();
     refreshes_.close();
     if (thread_.joinable()) thread_.join();
-    std::vector<std::function<void(Status)>> waiting;
-    refreshes_.drain(waiting);
-    for (const auto& done : waiting)
-        done(Error{Errc::shutting_down, options_.node + " is stopping"});
-}
-
-void ShardSet::close() {
-    links_->revoke();
+    for (const auto& done : refreshes_.drain())
+        done(stopping());
 }
 
 std::string ShardSet::home_id() const {
@@ -121,7 +103,7 @@ std::string ShardSet::home_id() const {
 
 void ShardSet::call(std::string_view node, ShardCall kind, std::string request, std::chrono::milliseconds timeout,
                     Done done) {
-    Status sent = Error{Errc::overloaded, options_.node + " is stopping"};
+    Status sent = make_error(Errc::overloaded, options_.node, " is stopping");
     // The kind goes last, so that a large request is not copied to take it off.
     request += static_cast<char>(kind);
     const auto shared = std::make_shared<Done>(std::move(done));
@@ -151,7 +133,7 @@ void ShardSet::on_call(IncomingCall incoming) {
         if (const auto links = lent->borrow()) (*links)->answer(incoming, std::move(answer), must_arrive);
     };
     const auto handler = kind < handlers_.size() ? handlers_[kind].borrow() : nullptr;
-    if (handler == nullptr) return reply(Error{Errc::not_leader, options_.node + " is not serving"});
+    if (handler == nullptr) return reply(make_error(Errc::not_leader, options_.node, " is not serving"));
     request.pop_back();
     (*handler)(incoming.link.peer, std::move(request), reply);
 }
@@ -212,9 +194,9 @@ void ShardSet::on_tick(const Roster& roster) {
                        attached->identity.hash_seed,
                        options_.applied_events()};
     const std::vector<Link> listeners = peers_.outsiders();
-    std::string matters = status.state.cluster.leader + ' ' + status.state.state + std::to_string(directory_print_);
+    std::string matters = concat(status.state.cluster.leader, ' ', status.state.state, directory_print_);
     for (const Link& link : listeners)
-        matters += ' ' + std::to_string(link.session);
+        matters += concat(' ', link.session);
     const std::int64_t now_us = clock_.monotonic_us();
     if (matters == told_ && now_us < tell_at_us_) return;
     told_ = std::move(matters);
@@ -248,8 +230,8 @@ ShardState ShardSet::own_state() const {
     mine.cluster = *attached->controller->state();
     mine.count(*definitions_.get());
     if (const std::uint32_t count = contested_; count > 0) {
-        mine.problem = "another shard has " + std::to_string(count) + " of its names too, since a restore: see " +
-                       "name_has_two_owners in the log of " + options_.node;
+        mine.problem = concat("another shard has ", count, " of its names too, since a restore: see ",
+                              "name_has_two_owners in the log of ", options_.node);
     }
     const Status writes = attached->controller->write_health()->may_write;
     if (!writes || mine.cluster.leader.empty()) {
@@ -356,32 +338,30 @@ void ShardSet::on_definitions(std::shared_ptr<const apply::Definitions> definiti
     definitions_.set(std::move(definitions));
     if (others.empty()) return;
     was_sharded_ = true;
-    is_sharded_ = std::ranges::any_of(others, is_other_shard);
+    is_sharded_ = std::ranges::any_of(others, [](const ShardRecord& record) {
+        return record.id != ShardId() && record.phase != ShardRecord::Phase::removed;
+    });
     if (is_sharded_) peers_.agreed_clock().expect_others();
     refreshes_.interrupt();
 }
 
 void ShardSet::refresh(std::function<void(Status)> done) {
-    if (attached_.get() == nullptr) return done(Error{Errc::not_leader, options_.node + " is not serving"});
-    if (!refreshes_.post(std::function(done))) done(Error{Errc::shutting_down, options_.node + " is stopping"});
+    if (attached_.get() == nullptr) return done(make_error(Errc::not_leader, options_.node, " is not serving"));
+    if (!refreshes_.post(std::function(done))) done(stopping());
 }
 
 void ShardSet::work() {
-    std::vector<std::function<void(Status)>> waiting;
-    std::vector<std::function<void()>> tasks;
     while (!stopping_) {
         refreshes_.wait_for(was_sharded_ ? directory_look_every : std::chrono::hours(1));
-        waiting.clear();
-        refreshes_.drain(waiting);
+        const std::vector<std::function<void(Status)>> waiting = refreshes_.drain();
         const Status updated = update_directory(!waiting.empty());
         for (const auto& done : waiting)
             done(updated);
-        tasks.clear();
-        tasks_.drain(tasks);
-        for (const auto& task : tasks)
+        for (const auto& task : tasks_.drain())
             task();
         if (own() == ShardId()) continue;
-        save_directory();
+        // After a failure, such as a full disk, the older copy stays, and the next round tries again.
+        if (!is_saved_) is_saved_ = os::replace_file(disk_, options_.cache_path, encoded_).has_value();
         if (updated) stop_if_removed();
         const auto attached = attached_.get();
         const bool leads = attached->controller->leader_name() == options_.node && attached->port->ready();
@@ -412,7 +392,7 @@ Status ShardSet::update_directory(bool must_be_current) {
         if (must_be_current && !updated) borrow_names();
     }
     if (updated) return {};
-    return Error{Errc::not_leader, "shard 0, which keeps the names, is not available: " + updated.error().detail};
+    return make_error(Errc::not_leader, "shard 0, which keeps the names, is not available: ", updated.error().detail);
 }
 
 void ShardSet::build_directory() {
@@ -422,11 +402,8 @@ void ShardSet::build_directory() {
     if (definitions == built_from_ && known == directory()->shards) return;
     built_from_ = definitions;
     std::vector<apply::Claim> claims = apply::names_in(*definitions, ShardId());
-    for (apply::Claim& claim : apply::claims_in(*definitions->objects))
-        claims.push_back(std::move(claim));
-    Directory next = Directory::of(std::move(known), std::move(claims));
-    std::string encoded = next.encode();
-    set_directory(std::move(next), std::move(encoded));
+    std::ranges::move(apply::claims_in(*definitions->objects), std::back_inserter(claims));
+    set_directory(Directory::of(std::move(known), std::move(claims)));
 }
 
 // Request: the fingerprint of the caller's directory, u64. Answer: nothing if that is current, else the directory. A
@@ -435,7 +412,7 @@ void ShardSet::answer_directory(const std::string& known, const Done& reply) {
     if (own() != ShardId())
         return reply(Directory::of(directory()->shards, apply::names_in(*definitions_.get(), own())).encode());
     refresh([this, print = WireReader(known).u64(), reply](const Status& updated) {
-        if (!updated) return reply(Error{Errc::not_leader, options_.node + " has no leader, or is behind"});
+        if (!updated) return reply(make_error(Errc::not_leader, options_.node, " has no leader, or is behind"));
         reply(print == directory_print_ ? std::string() : encoded_);
     });
 }
@@ -465,27 +442,19 @@ void ShardSet::borrow_names() {
         for (const ShardRecord& record : theirs.value().shards)
             if (const auto* ours = find_shard(shards, record.id); ours == nullptr || ours->revision < record.revision)
                 put_shard(shards, record);
-        for (apply::Claim& claim : theirs.value().claims())
-            claims.push_back(std::move(claim));
+        std::ranges::move(theirs.value().claims(), std::back_inserter(claims));
     }
-    for (apply::Claim& claim : known->claims())
-        claims.push_back(std::move(claim));
-    Directory next = Directory::of(std::move(shards), std::move(claims));
-    std::string encoded = next.encode();
-    set_directory(std::move(next), std::move(encoded));
+    std::ranges::move(known->claims(), std::back_inserter(claims));
+    set_directory(Directory::of(std::move(shards), std::move(claims)));
 }
 
 void ShardSet::set_directory(Directory next, std::string encoded) {
+    if (encoded.empty()) encoded = next.encode();
     if (encoded == encoded_) return;
     encoded_ = std::move(encoded);
     is_saved_ = false;
     directory_.set(std::make_shared<Directory>(std::move(next)));
     directory_print_ = record::fingerprint({}, encoded_).hi;
-}
-
-// After a failure, such as a full disk, the older copy stays, and the next round tries again.
-void ShardSet::save_directory() {
-    if (!is_saved_) is_saved_ = os::replace_file(disk_, options_.cache_path, encoded_).has_value();
 }
 
 void ShardSet::stop_if_removed() const {
@@ -494,10 +463,10 @@ void ShardSet::stop_if_removed() const {
     if (record == nullptr) return;
     const bool is_removed = record->phase == ShardRecord::Phase::removed;
     if (!is_removed && record->cluster_id == attached_.get()->identity.cluster_id) return;
-    options_.removed("shard " + std::to_string(own().value) + " has been " +
-                     (is_removed ? "removed by `weir shard rm`" : "restored from a backup on other data directories") +
-                     ". To use " + options_.node +
-                     " again, move its data directory away and start it with an empty one");
+    options_.removed(
+        concat("shard ", own().value, " has been ",
+               is_removed ? "removed by `weir shard rm`" : "restored from a backup on other data directories",
+               ". To use ", options_.node, " again, move its data directory away and start it with an empty one"));
 }
 
 }  // namespace weir::cluster

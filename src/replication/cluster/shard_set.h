@@ -55,8 +55,8 @@ class ShardSet final : public Shards {
     ~ShardSet() override { stop(); }
     // Once the shard is open. Both outlive stop().
     void attach(shard::Handle& port, Controller& controller, ClusterIdentity identity);
-    void stop();   // before the shard stops
-    void close();  // before the links close
+    void stop();                        // before the shard stops
+    void close() { links_->revoke(); }  // before the links close
 
     ShardId own() const override { return peers_.shard(); }
     bool is_sharded() const override { return is_sharded_; }
@@ -137,8 +137,8 @@ class ShardSet final : public Shards {
     void build_directory();
     Status pull_directory();
     void borrow_names();
-    void set_directory(Directory next, std::string encoded);
-    void save_directory();
+    void set_directory(Directory next, std::string encoded = {});  // "": it is encoded here
+    Error stopping() const { return make_error(Errc::shutting_down, options_.node, " is stopping"); }
     void stop_if_removed() const;
     void answer_directory(const std::string& known, const Done& reply);
     void answer_copy(const std::string& bytes, const Done& reply);
@@ -159,23 +159,23 @@ class ShardSet final : public Shards {
     Result<ShardRecord> record_for(const std::string& names) const;
     Result<std::string> add_shard(const std::string& names);
     Result<std::string> remove_shard(ShardId id, bool is_lost);
-    bool is_running(ShardId id) const;  // one of its nodes serves
+    bool is_running(ShardId id) const { return id == own() || node_of(id).has_value(); }  // one of its nodes serves
     bool wait_until(const std::function<bool()>& condition, std::chrono::milliseconds timeout);
 
     const ShardSetOptions options_;
     Peers& peers_;
     os::Disk& disk_;
     Clock& clock_;
-    const std::shared_ptr<Lent<Links*>> links_;  // replies may outlive this object
-    std::array<Lent<Handler>, 16> handlers_;     // by ShardCall
+    const std::shared_ptr<Lent<Links*>> links_ = std::make_shared<Lent<Links*>>();  // replies may outlive this object
+    std::array<Lent<Handler>, 16> handlers_;                                        // by ShardCall
     os::Snapshot<Attached> attached_{nullptr};
     std::atomic<bool> is_sharded_{false}, was_sharded_{false}, stopping_{false};
-    os::Snapshot<apply::Definitions> definitions_;
-    os::Snapshot<Directory> directory_;
+    os::Snapshot<apply::Definitions> definitions_{std::make_shared<apply::Definitions>()};
+    os::Snapshot<Directory> directory_{std::make_shared<Directory>()};
     std::atomic<std::uint64_t> directory_print_{0};
-    os::Snapshot<HeardByNode> heard_;
+    os::Snapshot<HeardByNode> heard_{std::make_shared<HeardByNode>()};
     os::Snapshot<shard::EventCounts> others_events_{std::make_shared<shard::EventCounts>()};
-    os::Snapshot<Members> roster_nodes_;
+    os::Snapshot<Members> roster_nodes_{std::make_shared<Members>()};
     std::atomic<std::uint32_t> contested_{0};  // names that another shard has too
     os::Inbox<std::function<void(Status)>> refreshes_{SIZE_MAX};
     os::Inbox<std::function<void()>> tasks_{SIZE_MAX};

@@ -17,7 +17,7 @@ std::string encode_node_state(const NodeState& node) {
     std::string bytes;
     MessageWriter out(bytes);
     node_state_fields(out, node);
-    if (node.scrub != shard::ScrubState()) node.scrub.encode(out);
+    if (node.scrub != shard::ScrubState()) shard::scrub_fields(out, node.scrub);
     return bytes;
 }
 
@@ -25,7 +25,7 @@ Result<NodeState> decode_node_state(std::string_view bytes) {
     MessageReader in(bytes);
     NodeState node;
     node_state_fields(in, node);
-    node.scrub = shard::ScrubState::decode(in);
+    if (in.goes_on()) shard::scrub_fields(in, node.scrub);
     if (!in.ok() || !is_node_name(node.name)) return Error{Errc::corrupt, "the state of a node cannot be read"};
     return node;
 }

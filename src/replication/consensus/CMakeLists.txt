@@ -1,3 +1,3 @@
 room(consensus LEVEL 3 SOURCES
-  core_values.cc group.cc leadership.cc members.cc membership.cc message.cc receive.cc trail.cc raft_core.c
+  group.cc leadership.cc members.cc membership.cc message.cc receive.cc trail.cc raft_core.c
   USES base LIBS raft)

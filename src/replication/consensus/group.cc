@@ -6,7 +6,7 @@
 //   G3  a vote's result is for candidates only                            receive()
 //   G4  a refused pre-vote tells the voter's term, not the asker's        send()
 //   G5  a change entry travels alone                                      receive_append()
-//   G6  one change of membership at a time, a majority caught up          check_change()
+//   G6  one change of membership at a time, a majority caught up          change()
 //   G7  only what is still in the log counts as persisted                 persisted()
 //   G8  a failed write or fsync ends the process                          the caller's
 //   G9  a node that is no voter votes, and forgets a dead leader          raft_core.c
@@ -27,10 +27,8 @@
 #include "consensus/core_values.h"
 #include "consensus/message.h"
 #include "consensus/raft_core.h"
-#include "consensus/raft_group.h"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 namespace weir::consensus {
@@ -38,23 +36,22 @@ namespace {
 
 constexpr std::uint32_t inflight_entries_max = 1024;
 static_assert(inflight_entries_max <= message_entries_max);
-constexpr std::uint64_t never_ms = std::numeric_limits<std::uint64_t>::max();
+constexpr std::uint64_t never_ms = UINT64_MAX;
 
 // What the log says, as one list. Errors: corrupt.
 Result<std::vector<WireEntry>> checked_entries(const Restored& restored) {
-    const auto corrupt = [](const std::string& what) { return Error{Errc::corrupt, "restored raft log: " + what}; };
+    const auto corrupt = [](const std::string& what) { return make_error(Errc::corrupt, "restored raft log: ", what); };
     std::vector<WireEntry> entries;
     entries.reserve(restored.entries.size());
     std::uint64_t index = restored.checkpoint_index.value;
     std::uint64_t term = restored.checkpoint_term.value;
     if ((index == 0) != (term == 0)) return corrupt("a checkpoint without index or term");
     for (const Restored::Entry& e : restored.entries) {
-        if (e.index.value != ++index)
-            return corrupt("entry " + std::to_string(index) + " is missing, found " + std::to_string(e.index.value));
-        if (e.term.value == 0 || e.term.value < term) return corrupt("terms go back at " + std::to_string(index));
+        if (e.index.value != ++index) return corrupt(concat("entry ", index, " is missing, found ", e.index.value));
+        if (e.term.value == 0 || e.term.value < term) return corrupt(concat("terms go back at ", index));
         term = e.term.value;
         if (e.type == EntryType::change && !Membership::decode(e.payload))
-            return corrupt("the membership at " + std::to_string(index) + " is not readable");
+            return corrupt(concat("the membership at ", index, " is not readable"));
         entries.push_back({e.term.value, e.type, e.type == EntryType::change ? e.payload : std::string()});
     }
     if (term > restored.term.value) return corrupt("an entry's term is above the hard state's");
@@ -65,16 +62,12 @@ Result<std::vector<WireEntry>> checked_entries(const Restored& restored) {
 
 }  // namespace
 
-void check_step(int rv) {
-    CHECK(rv == RAFT_CORE_OK);
-}
-
 // ---------------------------------------------------------------------------------------------------------- start
 
-RaftGroup::RaftGroup(const GroupOptions& options, std::unique_ptr<raft_core, FreeCore> core, const Restored& restored,
-                     const Membership& membership, bool is_new)
+Group::Group(const GroupOptions& options, raft_core* core, const Restored& restored, const Membership& membership,
+             bool is_new)
     : options_(options),
-      core_(std::move(core)),
+      core_(core, raft_core_free),
       trail_(restored.checkpoint_index.value, restored.checkpoint_term.value),
       membership_(membership),
       checkpoint_membership_(membership),
@@ -84,8 +77,8 @@ RaftGroup::RaftGroup(const GroupOptions& options, std::unique_ptr<raft_core, Fre
       lost_end_(restored.lost_term.value, restored.lost_index.value),
       is_founding_(is_new) {}
 
-Status RaftGroup::begin(const Restored& restored, const std::vector<WireEntry>& entries, std::uint64_t now_ms,
-                        Effects& effects) {
+Status Group::begin(const Restored& restored, const std::vector<WireEntry>& entries, std::uint64_t now_ms,
+                    Effects& effects) {
     const CoreEntries raw(entries);
     const CoreMembership at_checkpoint(membership_);
     const raft_core_snapshot snapshot{restored.checkpoint_index.value, restored.checkpoint_term.value,
@@ -96,25 +89,17 @@ Status RaftGroup::begin(const Restored& restored, const std::vector<WireEntry>& 
 
     const std::uint64_t first_term = std::max<std::uint64_t>(restored.term.value, 1);
     if (first_term != restored.term.value) effects.hard_state_changed = true;
-    raft_core_update update;
     const int rv = raft_core_start(core_.get(), now_ms, first_term, restored.vote, &snapshot, snapshot.index + 1,
-                                   raw.data(), raw.size(), &update);
+                                   raw.data(), raw.size());
     if (rv != RAFT_CORE_OK)
-        return Error{Errc::corrupt,
-                     std::string("raft refuses what was restored: ") + raft_core_last_error(core_.get())};
-    take(update, nullptr, effects);
+        return make_error(Errc::corrupt, "raft refuses what was restored: ", raft_core_last_error(core_.get()));
+    take(rv, effects);
     finish(now_ms, effects);
     return {};
 }
 
 Restored Restored::from_copy(Term own_term, NodeId own_vote, LogIndex index, Term term, Membership membership) {
-    Restored restored;
-    restored.term = std::max(own_term, term);
-    restored.vote = restored.term == own_term ? own_vote : 0;
-    restored.checkpoint_index = index;
-    restored.checkpoint_term = term;
-    restored.membership = std::move(membership);
-    return restored;
+    return {std::max(own_term, term), own_term >= term ? own_vote : 0, index, term, std::move(membership), {}};
 }
 
 Result<std::unique_ptr<Group>> Group::start(const GroupOptions& options, const Restored& restored, std::uint64_t now_ms,
@@ -133,7 +118,7 @@ Result<std::unique_ptr<Group>> Group::start(const GroupOptions& options, const R
         entries.push_back({1, EntryType::change, membership.encode()});
     } else if (restored.checkpoint_index.value > 0) {
         const Status status = membership.check();
-        if (!status) return Error{Errc::corrupt, "checkpoint: " + status.error().detail};
+        if (!status) return make_error(Errc::corrupt, "checkpoint: ", status.error().detail);
     }
     const raft_core_options core_options{options.self,
                                          options.address.c_str(),
@@ -142,16 +127,26 @@ Result<std::unique_ptr<Group>> Group::start(const GroupOptions& options, const R
                                          options.heartbeat_ms,
                                          inflight_entries_max};
     if (options.self == 0) return Error{Errc::invalid_argument, "node ids begin with 1"};
-    std::unique_ptr<raft_core, FreeCore> core(raft_core_new(&core_options));
-    if (!core) return Error{Errc::overloaded, "no memory for a raft group"};
-    auto group = std::make_unique<RaftGroup>(options, std::move(core), restored, membership, is_new);
+    raft_core* const core = raft_core_new(&core_options);
+    if (core == nullptr) return Error{Errc::overloaded, "no memory for a raft group"};
+    std::unique_ptr<Group> group(new Group(options, core, restored, membership, is_new));
     TRY(group->begin(restored, entries, now_ms, effects));
-    return std::unique_ptr<Group>(std::move(group));
+    return group;
+}
+
+bool Group::is_leader() const {
+    return raft_core_is_leader(core_.get());
+}
+NodeId Group::leader() const {
+    return raft_core_leader(core_.get());
+}
+Term Group::term() const {
+    return Term(raft_core_term(core_.get()));
 }
 
 // ---------------------------------------------------------------------------------------------------------- effects
 
-void RaftGroup::remember(std::uint64_t term, EntryType type, std::string_view payload) {
+void Group::remember(std::uint64_t term, EntryType type, std::string_view payload) {
     trail_.append(term);
     if (type == EntryType::command) return;
     Special special{type, {}};
@@ -163,9 +158,11 @@ void RaftGroup::remember(std::uint64_t term, EntryType type, std::string_view pa
     specials_.emplace(trail_.last(), std::move(special));
 }
 
-// `given`: the entries that this step passed to the engine; their payloads are moved out. nullptr: the engine made the
-// entry, or it is a command, whose payload the caller has.
-void RaftGroup::take(const raft_core_update& update, std::vector<WireEntry>* given, Effects& effects) {
+// Takes what a step of the engine has returned. `given`: the entries that the step passed to the engine; their payloads
+// are moved out. nullptr: the engine made the entry, or it is a command, whose payload the caller has.
+void Group::take(int result, Effects& effects, std::vector<WireEntry>* given) {
+    CHECK(result == RAFT_CORE_OK);  // the engine fails a step only if memory runs out or if it was driven wrongly
+    const raft_core_update& update = *raft_core_last_update(core_.get());
     effects.hard_state_changed |= update.hard_state_changed;
     if (update.n_entries > 0) {
         const std::uint64_t first = update.first_index;
@@ -191,46 +188,29 @@ void RaftGroup::take(const raft_core_update& update, std::vector<WireEntry>* giv
         send(update.messages[i], effects);
 }
 
-void RaftGroup::send(const raft_core_message& from, Effects& effects) {
-    WireMessage m;
-    m.term = from.term;
-    Message to;
-    to.to = from.peer;
-    switch (from.type) {
-        case RAFT_CORE_APPEND:
-            m.type = MessageType::append;
-            m.prev_index = from.append.prev_index;
-            m.prev_term = from.append.prev_term;
-            m.commit_index = std::min(from.append.commit_index, commit_);
-            to.first_entry = LogIndex(from.append.prev_index + 1);
-            to.entry_count = from.append.n;
-            peers_[from.peer].told_commit = std::min(m.commit_index, m.prev_index + from.append.n);
-            break;
-        case RAFT_CORE_APPEND_RESULT:
-            m.type = MessageType::append_result;
-            m.rejected = from.append_result.rejected;
-            m.last_index = from.append_result.last_index;
-            break;
-        case RAFT_CORE_VOTE:
-            m.type = MessageType::vote;
-            m.last_index = from.vote.last_index;
-            m.last_term = from.vote.last_term;
-            m.disrupt_leader = from.vote.disrupt_leader;
-            m.pre_vote = from.vote.pre_vote;
-            break;
-        case RAFT_CORE_VOTE_RESULT:
-            m.type = MessageType::vote_result;
-            m.granted = from.vote_result.granted;
-            m.pre_vote = from.vote_result.pre_vote;
-            // G4. Otherwise, with a bare majority alive, (low term, long log) and (high term, short log) wait for ever.
-            if (m.pre_vote && !m.granted) m.term = std::max(m.term, raft_core_term(core_.get()));
-            break;
-        case RAFT_CORE_TAKE_OVER:  // continue_transfer() makes it
-            return;
-        case RAFT_CORE_INSTALL:
-            effects.behind.push_back({from.peer, LogIndex(peers_[from.peer].last_index)});
-            return;
+void Group::send(const raft_core_message& from, Effects& effects) {
+    if (from.type == RAFT_CORE_TAKE_OVER) return;  // continue_transfer() makes it
+    if (from.type == RAFT_CORE_INSTALL)
+        return effects.behind.push_back({from.peer, LogIndex(peers_[from.peer].last_index)});
+    WireMessage m{.type = static_cast<MessageType>(from.type),
+                  .term = from.term,
+                  .prev_index = from.prev_index,
+                  .prev_term = from.prev_term,
+                  .commit_index = from.commit_index,
+                  .rejected = from.rejected,
+                  .last_index = from.last_index,
+                  .last_term = from.last_term,
+                  .pre_vote = from.pre_vote,
+                  .disrupt_leader = from.disrupt_leader,
+                  .granted = from.granted};
+    Message to{from.peer, {}, {}, from.n};
+    if (m.type == MessageType::append) {
+        m.commit_index = std::min(m.commit_index, commit_);
+        to.first_entry = LogIndex(m.prev_index + 1);
+        peers_[from.peer].told_commit = std::min(m.commit_index, m.prev_index + from.n);
     }
+    // G4. Otherwise, with a bare majority alive, (low term, long log) and (high term, short log) wait for ever.
+    if (m.type == MessageType::vote_result && m.pre_vote && !m.granted) m.term = std::max(m.term, term().value);
     if (options_.abstains == Abstains::from_all && abstains()) return;  // an acknowledgement
     to.bytes = encode_message(m);
     effects.messages.push_back(std::move(to));
@@ -238,7 +218,7 @@ void RaftGroup::send(const raft_core_message& from, Effects& effects) {
 
 // Tells the engine which changes of membership are committed, which may have effects of its own. A commit is not shown
 // before our own entry 1 is durable: the engine takes that for granted.
-void RaftGroup::report_changes(std::uint64_t now_ms, Effects& effects) {
+void Group::report_changes(std::uint64_t now_ms, Effects& effects) {
     for (;;) {
         const std::uint64_t commit = is_founding_ ? 0 : std::min(raft_core_commit_index(core_.get()), trail_.last());
         if (commit > commit_) commit_ = commit;
@@ -250,19 +230,14 @@ void RaftGroup::report_changes(std::uint64_t now_ms, Effects& effects) {
         membership_ = it->second.membership;
         const CoreMembership borrowed(membership_);
         const raft_core_membership membership = borrowed.get();
-        raft_core_update update;
-        check_step(raft_core_membership_committed(core_.get(), now_ms, changes_done_up_to_, &membership, &update));
-        take(update, nullptr, effects);
+        take(raft_core_membership_committed(core_.get(), now_ms, changes_done_up_to_, &membership), effects);
     }
 }
 
 // Ends every call: fills in what callers see.
-void RaftGroup::finish(std::uint64_t now_ms, Effects& effects) {
-    if (abstains() && (is_leader() || raft_core_is_candidate(core_.get()))) {
-        raft_core_update update;
-        check_step(raft_core_step_down(core_.get(), now_ms, &update));
-        take(update, nullptr, effects);
-    }
+void Group::finish(std::uint64_t now_ms, Effects& effects) {
+    if (abstains() && (is_leader() || raft_core_is_candidate(core_.get())))
+        take(raft_core_step_down(core_.get(), now_ms), effects);
     report_changes(now_ms, effects);
     if (is_leader() && !was_leader_) begin_leading(now_ms, effects);
     // Kept for the rest of the term: who is alone stops being so while it serves.
@@ -286,22 +261,20 @@ void RaftGroup::finish(std::uint64_t now_ms, Effects& effects) {
 // ---------------------------------------------------------------------------------------------------------- local
 // events
 
-Result<LogIndex> RaftGroup::propose(std::size_t bytes, std::uint64_t now_ms, Effects& effects) {
+Result<LogIndex> Group::propose(std::size_t bytes, std::uint64_t now_ms, Effects& effects) {
     if (bytes > limits::entry_bytes_max) return Error{Errc::too_large, "one entry beyond entry_bytes_max"};
     if (!is_leader()) return Error{Errc::not_leader, "this node does not lead the group"};
     if (!serves()) return Error{Errc::not_leader, "this node's term of leadership has only begun"};
     if (transferee_ != 0) return Error{Errc::not_leader, "leadership is being handed over"};
-    raft_core_update update;
-    check_step(raft_core_submit(core_.get(), now_ms, RAFT_CORE_COMMAND, nullptr, &update));
     effects = Effects{};
-    take(update, nullptr, effects);
+    take(raft_core_submit(core_.get(), now_ms, RAFT_CORE_COMMAND, nullptr), effects);
     const LogIndex index = last_index();
     CHECK(effects.append.size() == 1 && effects.append[0].index == index);
     finish(now_ms, effects);
     return index;
 }
 
-Effects RaftGroup::persisted(LogIndex index, Term written, std::uint64_t now_ms) {
+Effects Group::persisted(LogIndex index, Term written, std::uint64_t now_ms) {
     Effects effects;
     // G7. Equal index and term mean the same entry, and the same entries before it (the log matching property).
     const bool is_in_log = index.value > trail_.base_index() && index.value <= trail_.last() &&
@@ -309,37 +282,31 @@ Effects RaftGroup::persisted(LogIndex index, Term written, std::uint64_t now_ms)
     if (is_in_log) {
         is_founding_ = false;
         if (!is_before_lost_end(written.value, index.value)) lost_end_ = {};
-        if (index.value > raft_core_stored(core_.get())) {
-            raft_core_update update;
-            check_step(raft_core_persisted(core_.get(), now_ms, index.value, &update));
-            take(update, nullptr, effects);
-        }
+        if (index.value > raft_core_stored(core_.get()))
+            take(raft_core_persisted(core_.get(), now_ms, index.value), effects);
     }
     finish(now_ms, effects);
     return effects;
 }
 
-Effects RaftGroup::timeout(std::uint64_t now_ms) {
+Effects Group::timeout(std::uint64_t now_ms) {
     Effects effects;
     note_leader_heard(now_ms);
     // Not earlier: the engine would take every follower that has not answered since its last look for unreachable.
-    if (now_ms >= engine_deadline_ms()) {
-        raft_core_update update;
-        check_step(raft_core_timeout(core_.get(), now_ms, !abstains(), waits_for_busy_majority(now_ms), &update));
-        take(update, nullptr, effects);
-    }
+    if (now_ms >= engine_deadline_ms())
+        take(raft_core_timeout(core_.get(), now_ms, !abstains(), waits_for_busy_majority(now_ms)), effects);
     if (is_leader() && round_ > confirmed_round_ && now_ms >= ask_again_ms_) ask_to_confirm(now_ms, effects);
     finish(now_ms, effects);
     return effects;
 }
 
 // never_ms while the engine has nothing to do, because it leads alone.
-std::uint64_t RaftGroup::engine_deadline_ms() const {
+std::uint64_t Group::engine_deadline_ms() const {
     if (is_leader() && is_alone()) return never_ms;
     return raft_core_deadline_ms(core_.get());
 }
 
-std::uint64_t RaftGroup::deadline_ms() const {
+std::uint64_t Group::deadline_ms() const {
     std::uint64_t deadline = engine_deadline_ms();
     if (is_leader() && round_ > confirmed_round_) deadline = std::min(deadline, ask_again_ms_);
     if (notice_due_ms_ != 0) deadline = std::min(deadline, notice_due_ms_);
@@ -347,7 +314,7 @@ std::uint64_t RaftGroup::deadline_ms() const {
     return deadline;
 }
 
-Effects RaftGroup::checkpointed(LogIndex index, Term term, std::uint64_t now_ms) {
+Effects Group::checkpointed(LogIndex index, Term term, std::uint64_t now_ms) {
     Effects effects;
     if (index.value > trail_.base_index()) {
         CHECK(index.value <= commit_);
@@ -361,11 +328,10 @@ Effects RaftGroup::checkpointed(LogIndex index, Term term, std::uint64_t now_ms)
         }
         const CoreMembership borrowed(checkpoint_membership_);
         const raft_core_snapshot snapshot{index.value, term.value, checkpoint_membership_index_, borrowed.get()};
-        raft_core_update update;
-        check_step(raft_core_snapshot_taken(core_.get(), now_ms, &snapshot, &update));
+        const int result = raft_core_snapshot_taken(core_.get(), now_ms, &snapshot);
         trail_.cut_up_to(index.value);
         specials_.erase(specials_.begin(), specials_.upper_bound(index.value));
-        take(update, nullptr, effects);
+        take(result, effects);
     }
     finish(now_ms, effects);
     return effects;

@@ -14,13 +14,19 @@
 #include "base/ids.h"
 #include "base/logs.h"
 #include "base/result.h"
+#include "consensus/trail.h"
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
+
+struct raft_core;
+struct raft_core_message;
 
 namespace weir::consensus {
 
@@ -99,6 +105,7 @@ struct Membership {
     // Consensus only carries these two, so that they reach every log, checkpoint and copy. Both need format 3.
     Roster roster = {};
     Logs logs = {};
+    std::vector<Member> all() const;  // the voters, then the learners
     std::string encode() const;
     // Errors: corrupt (any bytes may come; what decodes also passes check()).
     static Result<Membership> decode(std::string_view bytes);
@@ -177,6 +184,9 @@ struct PeerProgress {
     bool is_caught_up = false;          // reachable, and has what was committed a heartbeat ago
 };
 
+struct WireEntry;
+struct WireMessage;
+
 class Group {
   public:
     // Time is milliseconds of the monotonic clock, never going back. Errors: corrupt (the restored log has a hole, a
@@ -185,54 +195,53 @@ class Group {
     // all that was restored is committed.
     static Result<std::unique_ptr<Group>> start(const GroupOptions& options, const Restored& restored,
                                                 std::uint64_t now_ms, Effects& effects);
-    virtual ~Group() = default;
 
     // Proposes one command entry of `bytes` payload. Returns its index (its term is term()); the caller appends its
     // payload when effects.append names that index, which it does in these effects. Errors, with no effects:
     // not_leader (also while serves() is false), too_large (limits::entry_bytes_max).
-    virtual Result<LogIndex> propose(std::size_t bytes, std::uint64_t now_ms, Effects& effects) = 0;
+    Result<LogIndex> propose(std::size_t bytes, std::uint64_t now_ms, Effects& effects);
 
     // The log up to `index` is durable, and the entry at `index` was written with `term` (writes complete in order).
     // Where that entry has been truncated meanwhile the call does nothing. Repeats and older indices do nothing
     // either.
-    virtual Effects persisted(LogIndex index, Term term, std::uint64_t now_ms) = 0;
+    Effects persisted(LogIndex index, Term term, std::uint64_t now_ms);
     // The same for a caller whose log cannot have been truncated since it began to write: a group with one voter.
-    virtual Effects persisted(LogIndex index, std::uint64_t now_ms) = 0;
+    Effects persisted(LogIndex index, std::uint64_t now_ms) { return persisted(index, term_at(index), now_ms); }
 
     // Call when now >= deadline_ms(). Earlier calls do no harm.
-    virtual Effects timeout(std::uint64_t now_ms) = 0;
+    Effects timeout(std::uint64_t now_ms);
     // UINT64_MAX while this node leads as the only voter. Ask again after every call.
-    virtual std::uint64_t deadline_ms() const = 0;
+    std::uint64_t deadline_ms() const;
 
     // The log up to and including `index` is gone; a durable checkpoint stands in for it. CHECKed: index is committed
     // and reported as persisted, and `term` is its term. An index at or below the present checkpoint does nothing.
     // Call this when the log is cut, not at each checkpoint: a follower that needs an older entry needs a copy.
-    virtual Effects checkpointed(LogIndex index, Term term, std::uint64_t now_ms) = 0;
+    Effects checkpointed(LogIndex index, Term term, std::uint64_t now_ms);
 
     // A message from a peer, whose connection is FIFO: after a reconnect nothing of the old connection may arrive (both
     // ways). Bytes that are not a message, or that no correct peer sends, are dropped.
-    virtual Effects receive(NodeId from, std::string_view message, std::uint64_t now_ms) = 0;
+    Effects receive(NodeId from, std::string_view message, std::uint64_t now_ms);
     // The bytes of a message, with its entries as they stand in the caller's log now; at most about 16 MiB unless one
     // entry is larger (the rest is then asked for again). Errors: not_leader (the message is of a former term: drop
     // it), not_found (entries are gone), and those of options.payload. Dropping a message is always safe.
-    virtual Result<std::string> complete(const Message& message) const = 0;
+    Result<std::string> complete(const Message& message) const;
 
     // Asks the other voters whether this node still leads, and returns the number of the round. Once
     // Effects::confirmed_round has reached it, commit_index covers everything that any leader had committed when the
     // question was asked: a read that has seen it is linearizable. A leader that was suspended and has a successor is
     // never confirmed: give up after a while. One round may serve many reads. With one voter it is confirmed at once.
     // Errors, with no effects: not_leader.
-    virtual Result<std::uint64_t> confirm(std::uint64_t now_ms, Effects& effects) = 0;
+    Result<std::uint64_t> confirm(std::uint64_t now_ms, Effects& effects);
 
     // Hands leadership over to the voter `to`; 0: the reachable one with the longest log. Until that one leads,
     // proposals and changes are refused with not_leader. If it does not within an election timeout, this node goes on.
     // Errors, with no effects: not_leader, conflict (a transfer is running), invalid_argument (not another voter),
     // not_found (to = 0, and no other voter is reachable).
-    virtual Status transfer(NodeId to, std::uint64_t now_ms, Effects& effects) = 0;
-    virtual NodeId transferee() const = 0;  // 0: no transfer is running
+    Status transfer(NodeId to, std::uint64_t now_ms, Effects& effects);
+    NodeId transferee() const { return transferee_; }  // 0: no transfer is running
     // May be changed at any time. A leader that must not lead steps down at once; transfer() first is faster for
     // clients. The only voter goes on whatever is asked, because nobody could take its place.
-    virtual Effects abstain(Abstains from, std::uint64_t now_ms) = 0;
+    Effects abstain(Abstains from, std::uint64_t now_ms);
 
     // Changes of membership, one at a time. Each is an entry like a proposal, and is done when membership() shows it. A
     // new member may start then: until then its id is not final. From one voter to three: for each of the two others
@@ -241,29 +250,108 @@ class Group {
     // Errors, with no effects: not_leader, not_found (no such member), invalid_argument, already_exists (the address is
     // taken), conflict (the last change is not committed yet, or after this one no majority would be reachable and
     // caught up; the detail tells).
-    virtual Result<NodeId> add_learner(const std::string& address, std::uint64_t now_ms, Effects& effects) = 0;
-    virtual Status promote(NodeId learner, std::uint64_t now_ms, Effects& effects) = 0;
+    Result<NodeId> add_learner(const std::string& address, std::uint64_t now_ms, Effects& effects);
+    Status promote(NodeId learner, std::uint64_t now_ms, Effects& effects);
     // A leader cannot remove itself: transfer() first. A removed node does not hear of it from the group.
-    virtual Status remove(NodeId member, std::uint64_t now_ms, Effects& effects) = 0;
-    virtual Status set_roster(Roster roster, std::uint64_t now_ms, Effects& effects) = 0;
+    Status remove(NodeId member, std::uint64_t now_ms, Effects& effects);
+    Status set_roster(Roster roster, std::uint64_t now_ms, Effects& effects);
 
-    virtual bool is_leader() const = 0;
+    bool is_leader() const;
     // Leads, and knows what former leaders have committed: commit_index is current, and proposals are accepted. Each
     // term begins with a barrier entry of the new leader, and this is true once it is committed. A node that is the
     // only voter needs neither: it serves at once, and its restart adds nothing to the log.
-    virtual bool serves() const = 0;
-    virtual NodeId leader() const = 0;  // 0: not known
-    virtual Term term() const = 0;
-    virtual LogIndex commit_index() const = 0;
-    virtual LogIndex last_index() const = 0;
+    bool serves() const;
+    NodeId leader() const;  // 0: not known
+    Term term() const;
+    LogIndex commit_index() const { return LogIndex(commit_); }
+    LogIndex last_index() const { return LogIndex(trail_.last()); }
     // The term of an entry of the log or of the checkpoint; 0 elsewhere. O(log terms).
-    virtual Term term_at(LogIndex index) const = 0;
+    Term term_at(LogIndex index) const { return Term(trail_.term_at(index.value)); }
     // As of the last committed change entry.
-    virtual const Membership& membership() const = 0;
+    const Membership& membership() const { return membership_; }
     // As of an entry of the log or the checkpoint: what belongs to a copy of the data up to there. CHECKed: it is one.
-    virtual const Membership& membership_at(LogIndex index) const = 0;
+    const Membership& membership_at(LogIndex index) const;
     // Of all other members, by id; empty unless this node leads.
-    virtual std::vector<PeerProgress> progress(std::uint64_t now_ms) const = 0;
+    std::vector<PeerProgress> progress(std::uint64_t now_ms) const;
+
+  private:
+    // An entry that is not a command: what the engine's messages and steps need of it.
+    struct Special {
+        EntryType type;
+        Membership membership;  // of a change
+    };
+    // What a leader knows of another member; forgotten when a term of leadership begins.
+    struct Peer {
+        std::uint64_t answered_round = 0;
+        std::uint64_t last_contact_ms = 0;
+        std::uint64_t last_index = 0;   // as its last answer said
+        std::uint64_t told_commit = 0;  // the commit index that it was sent last
+    };
+
+    // group.cc: start, local events, effects
+    Group(const GroupOptions& options, raft_core* core, const Restored& restored, const Membership& membership,
+          bool is_new);
+    Status begin(const Restored& restored, const std::vector<WireEntry>& entries, std::uint64_t now_ms,
+                 Effects& effects);
+    void remember(std::uint64_t term, EntryType type, std::string_view payload);
+    void take(int result, Effects& effects, std::vector<WireEntry>* given = nullptr);
+    void send(const raft_core_message& message, Effects& effects);
+    void report_changes(std::uint64_t now_ms, Effects& effects);
+    void finish(std::uint64_t now_ms, Effects& effects);
+    std::uint64_t engine_deadline_ms() const;
+
+    // receive.cc: messages from peers, and the bytes of those to peers
+    void reanchor(WireMessage& m) const;
+    bool contradicts_committed(const WireMessage& m) const;
+    void receive_append(NodeId from, WireMessage m, std::uint64_t now_ms, Effects& effects);
+    bool takes_result(NodeId from, const WireMessage& m, std::uint64_t now_ms, Effects& effects);
+    void deliver(NodeId from, WireMessage& m, std::uint64_t now_ms, Effects& effects);
+
+    // leadership.cc: who leads, since when, whether still, and who next
+    const Membership& latest_membership() const;
+    bool is_only_voter() const;
+    bool is_alone() const;
+    bool is_in_contact(NodeId id, std::uint64_t now_ms) const;
+    void note_leader_heard(std::uint64_t now_ms);
+    bool waits_for_busy_majority(std::uint64_t now_ms) const;
+    void begin_leading(std::uint64_t now_ms, Effects& effects);
+    void ask_to_confirm(std::uint64_t now_ms, Effects& effects);
+    void answer_confirm(NodeId from, const WireMessage& m, Effects& effects) const;
+    void count_confirmed();
+    void continue_transfer(std::uint64_t now_ms, Effects& effects);
+    void notify_commit(std::uint64_t now_ms, Effects& effects);
+    bool abstains() const;
+    bool is_before_lost_end(std::uint64_t last_term, std::uint64_t last_index) const;
+
+    // members.cc: changes of membership, and how far each member is
+    bool is_caught_up(NodeId id, std::uint64_t now_ms) const;
+    Status change(const Membership& next, std::uint64_t now_ms, Effects& effects);
+    void note_committed(std::uint64_t now_ms);
+
+    GroupOptions options_;
+    std::unique_ptr<raft_core, void (*)(raft_core*)> core_;
+    Trail trail_;
+    std::map<std::uint64_t, Special> specials_;  // above the checkpoint; a handful per term
+    Membership membership_;                      // of the last committed change
+    Membership checkpoint_membership_;           // of the last change up to the checkpoint
+    std::uint64_t checkpoint_membership_index_;  // its index, or (after a restart) the checkpoint's
+    std::uint64_t changes_done_up_to_;           // changes up to here were reported to the engine as committed
+    std::uint64_t commit_;
+    std::pair<std::uint64_t, std::uint64_t> lost_end_;  // term and index, see Restored; zeros once it is reached
+    bool was_leader_ = false;
+    bool is_founding_;  // entry 1 was made by us and is not durable yet
+
+    std::uint64_t serving_term_ = 0;  // the last term in which serves() became true
+    // As a leader: the commit index a heartbeat ago or a little earlier, and the sample that will replace it.
+    std::uint64_t committed_before_ = 0, committed_sample_ = 0, sampled_ms_ = 0;
+    std::map<NodeId, Peer> peers_;
+    std::uint64_t round_ = 0;            // the last one that confirm() began
+    std::uint64_t confirmed_round_ = 0;  // a majority has answered this one
+    std::uint64_t ask_again_ms_ = 0;     // while round_ is not confirmed
+    std::uint64_t notice_due_ms_ = 0;    // 0: all peers were sent the commit index
+    NodeId transferee_ = 0;              // 0: no transfer is running
+    std::uint64_t transfer_ends_ms_ = 0;
+    std::uint64_t ask_transferee_ms_ = 0;  // not before
 };
 
 }  // namespace weir::consensus

@@ -1,6 +1,6 @@
 // Who leads: since when, whether still, and who next.
 #include "consensus/message.h"
-#include "consensus/raft_group.h"
+#include "consensus/raft_core.h"
 
 #include <algorithm>
 #include <functional>
@@ -9,37 +9,35 @@
 namespace weir::consensus {
 
 // As of the log's last change entry, committed or not: the one that counts for elections and majorities.
-const Membership& RaftGroup::latest_membership() const {
-    for (auto it = specials_.rbegin(); it != specials_.rend(); ++it)
-        if (it->second.type == EntryType::change) return it->second.membership;
-    return checkpoint_membership_;
+const Membership& Group::latest_membership() const {
+    return membership_at(last_index());
 }
 
-bool RaftGroup::is_only_voter() const {
+bool Group::is_only_voter() const {
     const Membership& latest = latest_membership();
     return latest.voters.size() == 1 && latest.voters[0].id == options_.self;
 }
 
-bool RaftGroup::is_alone() const {
+bool Group::is_alone() const {
     return is_only_voter() && latest_membership().learners.empty();
 }
 
 // Whether a peer has answered this leader within the last election timeout.
-bool RaftGroup::is_in_contact(NodeId id, std::uint64_t now_ms) const {
+bool Group::is_in_contact(NodeId id, std::uint64_t now_ms) const {
     const auto peer = peers_.find(id);
     return peer != peers_.end() && peer->second.last_contact_ms != 0 &&
            now_ms - peer->second.last_contact_ms < options_.election_timeout_ms;
 }
 
 // G14, for a follower.
-void RaftGroup::note_leader_heard(std::uint64_t now_ms) {
+void Group::note_leader_heard(std::uint64_t now_ms) {
     if (!options_.silent_ms || is_leader() || leader() == 0) return;
     const std::uint64_t silent_ms = options_.silent_ms(leader(), true);
     if (silent_ms <= now_ms) raft_core_leader_heard(core_.get(), now_ms - silent_ms);
 }
 
 // G14, for a leader: a majority is alive, but some member that is has not answered for an election timeout.
-bool RaftGroup::waits_for_busy_majority(std::uint64_t now_ms) const {
+bool Group::waits_for_busy_majority(std::uint64_t now_ms) const {
     if (!options_.silent_ms || !is_leader()) return false;
     const Membership& latest = latest_membership();
     std::size_t alive_voters = 0;
@@ -57,22 +55,20 @@ bool RaftGroup::waits_for_busy_majority(std::uint64_t now_ms) const {
 
 // G11. An elected leader has made its barrier already. The only voter makes one here if there are learners, because
 // they learn from an entry of the new term what became of the former one.
-void RaftGroup::begin_leading(std::uint64_t now_ms, Effects& effects) {
+void Group::begin_leading(std::uint64_t now_ms, Effects& effects) {
     peers_.clear();
     committed_before_ = committed_sample_ = trail_.last();  // whatever is committed is in this log
     if (is_alone() || trail_.last_term() == raft_core_term(core_.get())) return;
     std::vector<WireEntry> barrier{{raft_core_term(core_.get()), EntryType::barrier, {}}};
-    raft_core_update update;
-    check_step(raft_core_submit(core_.get(), now_ms, RAFT_CORE_BARRIER, nullptr, &update));
-    take(update, &barrier, effects);
+    take(raft_core_submit(core_.get(), now_ms, RAFT_CORE_BARRIER, nullptr), effects, &barrier);
 }
 
-bool RaftGroup::serves() const {
+bool Group::serves() const {
     return is_leader() && serving_term_ == raft_core_term(core_.get());
 }
 
 // Reads and tails on a follower wait for this. Under load the next append comes first, and nothing is sent here.
-void RaftGroup::notify_commit(std::uint64_t now_ms, Effects& effects) {
+void Group::notify_commit(std::uint64_t now_ms, Effects& effects) {
     const std::uint64_t due_ms = std::exchange(notice_due_ms_, 0);
     if (!is_leader() || options_.commit_notice_ms == 0) return;
     for (auto& [id, peer] : peers_) {
@@ -82,11 +78,12 @@ void RaftGroup::notify_commit(std::uint64_t now_ms, Effects& effects) {
             notice_due_ms_ = due_ms == 0 ? now_ms + options_.commit_notice_ms : due_ms;
             return;
         }
-        WireMessage m;
-        m.type = MessageType::append;
-        m.term = raft_core_term(core_.get());
-        m.prev_index = m.commit_index = peer.told_commit = index;
-        m.prev_term = trail_.term_at(index);
+        peer.told_commit = index;
+        const WireMessage m{.type = MessageType::append,
+                            .term = term().value,
+                            .prev_index = index,
+                            .prev_term = trail_.term_at(index),
+                            .commit_index = index};
         effects.messages.push_back({id, encode_message(m), {}, 0});
     }
 }
@@ -95,7 +92,7 @@ void RaftGroup::notify_commit(std::uint64_t now_ms, Effects& effects) {
 
 // Why a majority's answers are enough: who answers has not voted in a later term yet, and a later leader needs the vote
 // of one of them. So it was elected after that answer, and what it commits was acknowledged after the question.
-Result<std::uint64_t> RaftGroup::confirm(std::uint64_t now_ms, Effects& effects) {
+Result<std::uint64_t> Group::confirm(std::uint64_t now_ms, Effects& effects) {
     if (!is_leader()) return Error{Errc::not_leader, "this node does not lead the group"};
     effects = Effects{};
     round_++;
@@ -104,11 +101,8 @@ Result<std::uint64_t> RaftGroup::confirm(std::uint64_t now_ms, Effects& effects)
     return round_;
 }
 
-void RaftGroup::ask_to_confirm(std::uint64_t now_ms, Effects& effects) {
-    WireMessage m;
-    m.type = MessageType::confirm;
-    m.term = raft_core_term(core_.get());
-    m.round = round_;
+void Group::ask_to_confirm(std::uint64_t now_ms, Effects& effects) {
+    const WireMessage m{.type = MessageType::confirm, .term = term().value, .round = round_};
     for (const Membership::Member& voter : latest_membership().voters) {
         if (voter.id == options_.self || peers_[voter.id].answered_round >= round_) continue;
         effects.messages.push_back({voter.id, encode_message(m), {}, 0});
@@ -118,16 +112,13 @@ void RaftGroup::ask_to_confirm(std::uint64_t now_ms, Effects& effects) {
 
 // A node of another term stays silent: of a later one, because the asker leads no more; of an earlier one, because the
 // next append will bring it here, and the question comes again.
-void RaftGroup::answer_confirm(NodeId from, const WireMessage& m, Effects& effects) const {
+void Group::answer_confirm(NodeId from, const WireMessage& m, Effects& effects) const {
     if (m.term != raft_core_term(core_.get()) || is_leader()) return;
-    WireMessage answer;
-    answer.type = MessageType::confirm_result;
-    answer.term = m.term;
-    answer.round = m.round;
+    const WireMessage answer{.type = MessageType::confirm_result, .term = m.term, .round = m.round};
     effects.messages.push_back({from, encode_message(answer), {}, 0});
 }
 
-void RaftGroup::count_confirmed() {
+void Group::count_confirmed() {
     if (!serves() || round_ == confirmed_round_) return;
     std::vector<std::uint64_t> answered;
     for (const Membership::Member& voter : latest_membership().voters)
@@ -140,7 +131,7 @@ void RaftGroup::count_confirmed() {
 
 // The engine has a transfer of its own. It asks the follower to take over at the first sign of progress, when it may
 // lack entries still, and never again; under load most of its transfers fail.
-Status RaftGroup::transfer(NodeId to, std::uint64_t now_ms, Effects& effects) {
+Status Group::transfer(NodeId to, std::uint64_t now_ms, Effects& effects) {
     if (!serves()) return Error{Errc::not_leader, "this node does not lead the group"};
     if (transferee_ != 0) return Error{Errc::conflict, "leadership is being handed over already"};
     if (to == 0) {
@@ -154,7 +145,7 @@ Status RaftGroup::transfer(NodeId to, std::uint64_t now_ms, Effects& effects) {
         if (to == 0) return Error{Errc::not_found, "no other voter is reachable"};
     }
     if (to == options_.self || !latest_membership().is_voter(to))
-        return Error{Errc::invalid_argument, "node " + std::to_string(to) + " is not another voter"};
+        return make_error(Errc::invalid_argument, "node ", to, " is not another voter");
     effects = Effects{};
     transferee_ = to;
     transfer_ends_ms_ = now_ms + options_.election_timeout_ms;
@@ -164,31 +155,30 @@ Status RaftGroup::transfer(NodeId to, std::uint64_t now_ms, Effects& effects) {
 }
 
 // Asks the transferee as soon as it has the whole log, and again with each heartbeat until it leads.
-void RaftGroup::continue_transfer(std::uint64_t now_ms, Effects& effects) {
+void Group::continue_transfer(std::uint64_t now_ms, Effects& effects) {
     if (!is_leader() || now_ms >= transfer_ends_ms_) transferee_ = 0;
     if (transferee_ == 0 || now_ms < ask_transferee_ms_) return;
     if (raft_core_match_index(core_.get(), transferee_) < trail_.last()) return;
-    WireMessage m;
-    m.type = MessageType::take_over;
-    m.term = raft_core_term(core_.get());
-    m.last_index = trail_.last();
-    m.last_term = trail_.last_term();
+    const WireMessage m{.type = MessageType::take_over,
+                        .term = term().value,
+                        .last_index = trail_.last(),
+                        .last_term = trail_.last_term()};
     effects.messages.push_back({transferee_, encode_message(m), {}, 0});
     ask_transferee_ms_ = now_ms + options_.heartbeat_ms;
 }
 
 // ---------------------------------------------------------------------------------------------------------- abstain
 
-bool RaftGroup::abstains() const {
+bool Group::abstains() const {
     const bool lacks_entries = is_before_lost_end(trail_.last_term(), trail_.last());
     return (options_.abstains != Abstains::from_nothing || lacks_entries) && !is_only_voter();
 }
 
-bool RaftGroup::is_before_lost_end(std::uint64_t last_term, std::uint64_t last_index) const {
+bool Group::is_before_lost_end(std::uint64_t last_term, std::uint64_t last_index) const {
     return std::pair(last_term, last_index) < lost_end_;
 }
 
-Effects RaftGroup::abstain(Abstains from, std::uint64_t now_ms) {
+Effects Group::abstain(Abstains from, std::uint64_t now_ms) {
     Effects effects;
     options_.abstains = from;
     finish(now_ms, effects);  // steps down where that is needed

@@ -1,7 +1,6 @@
 // Changes of membership, and how far each member is.
 #include "base/check.h"
 #include "consensus/core_values.h"
-#include "consensus/raft_group.h"
 
 #include <algorithm>
 #include <utility>
@@ -11,19 +10,19 @@ namespace weir::consensus {
 // ---------------------------------------------------------------------------------------------------------- progress
 
 // Under load a follower is always an entry or two behind, so it is compared with the recent past.
-void RaftGroup::note_committed(std::uint64_t now_ms) {
+void Group::note_committed(std::uint64_t now_ms) {
     if (now_ms - sampled_ms_ < options_.heartbeat_ms) return;
     committed_before_ = committed_sample_;
     committed_sample_ = std::max(committed_sample_, commit_);
     sampled_ms_ = now_ms;
 }
 
-bool RaftGroup::is_caught_up(NodeId id, std::uint64_t now_ms) const {
+bool Group::is_caught_up(NodeId id, std::uint64_t now_ms) const {
     if (id == options_.self) return true;
     return is_in_contact(id, now_ms) && raft_core_match_index(core_.get(), id) >= committed_before_;
 }
 
-std::vector<PeerProgress> RaftGroup::progress(std::uint64_t now_ms) const {
+std::vector<PeerProgress> Group::progress(std::uint64_t now_ms) const {
     std::vector<PeerProgress> all;
     if (!is_leader()) return all;
     const Membership& latest = latest_membership();
@@ -34,13 +33,13 @@ std::vector<PeerProgress> RaftGroup::progress(std::uint64_t now_ms) const {
             all.push_back({m.id, members == &latest.voters, LogIndex(raft_core_match_index(core_.get(), m.id)),
                            peer == peers_.end() ? 0 : peer->second.last_contact_ms, is_caught_up(m.id, now_ms)});
         }
-    std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
+    std::ranges::sort(all, {}, &PeerProgress::id);
     return all;
 }
 
 // ---------------------------------------------------------------------------------------------------------- changes
 
-const Membership& RaftGroup::membership_at(LogIndex index) const {
+const Membership& Group::membership_at(LogIndex index) const {
     CHECK(index.value >= trail_.base_index() && index.value <= trail_.last());
     for (auto it = specials_.upper_bound(index.value); it != specials_.begin();)
         if ((--it)->second.type == EntryType::change) return it->second.membership;
@@ -50,7 +49,7 @@ const Membership& RaftGroup::membership_at(LogIndex index) const {
 // G6. Two changes that are under way at once may have majorities without a common member. So may this one and one that
 // a former leader began, unless an entry of this term is committed (serves()). And a change after which no majority can
 // commit anything cannot be taken back.
-Status RaftGroup::check_change(const Membership& next, std::uint64_t now_ms) const {
+Status Group::change(const Membership& next, std::uint64_t now_ms, Effects& effects) {
     if (!serves() || transferee_ != 0) return Error{Errc::not_leader, "this node does not lead the group"};
     TRY(next.check());
     if (latest_membership() != membership_)
@@ -59,29 +58,21 @@ Status RaftGroup::check_change(const Membership& next, std::uint64_t now_ms) con
     for (const Membership::Member& voter : next.voters)
         ready += is_caught_up(voter.id, now_ms) ? 1 : 0;
     if (ready <= next.voters.size() / 2)
-        return Error{Errc::conflict, "only " + std::to_string(ready) + " of " + std::to_string(next.voters.size()) +
-                                         " voters would be reachable and caught up"};
-    return {};
-}
-
-Status RaftGroup::change(const Membership& next, std::uint64_t now_ms, Effects& effects) {
-    TRY(check_change(next, now_ms));
+        return make_error(Errc::conflict, "only ", ready, " of ", next.voters.size(),
+                          " voters would be reachable and caught up");
     effects = Effects{};
     std::vector<WireEntry> entries{{raft_core_term(core_.get()), EntryType::change, next.encode()}};
     const CoreMembership borrowed(next);
     const raft_core_membership membership = borrowed.get();
-    raft_core_update update;
-    check_step(raft_core_submit(core_.get(), now_ms, RAFT_CORE_CHANGE, &membership, &update));
-    take(update, &entries, effects);
+    take(raft_core_submit(core_.get(), now_ms, RAFT_CORE_CHANGE, &membership), effects, &entries);
     finish(now_ms, effects);
     return {};
 }
 
-Result<NodeId> RaftGroup::add_learner(const std::string& address, std::uint64_t now_ms, Effects& effects) {
+Result<NodeId> Group::add_learner(const std::string& address, std::uint64_t now_ms, Effects& effects) {
     Membership next = latest_membership();
-    for (const auto* members : {&next.voters, &next.learners})
-        for (const Membership::Member& m : *members)
-            if (m.address == address) return Error{Errc::already_exists, address + " is a member already"};
+    if (std::ranges::count(next.all(), address, &Membership::Member::address) > 0)
+        return make_error(Errc::already_exists, address, " is a member already");
     for (Membership::Member& voter : next.voters)
         if (voter.id == options_.self) voter.address = options_.address;
     const NodeId id = next.next_id();
@@ -90,22 +81,21 @@ Result<NodeId> RaftGroup::add_learner(const std::string& address, std::uint64_t 
     return id;
 }
 
-Status RaftGroup::promote(NodeId learner, std::uint64_t now_ms, Effects& effects) {
+Status Group::promote(NodeId learner, std::uint64_t now_ms, Effects& effects) {
     Membership next = latest_membership();
-    const auto it = std::find_if(next.learners.begin(), next.learners.end(),
-                                 [learner](const Membership::Member& m) { return m.id == learner; });
-    if (it == next.learners.end()) return Error{Errc::not_found, "no learner " + std::to_string(learner)};
+    const auto it = std::ranges::find(next.learners, learner, &Membership::Member::id);
+    if (it == next.learners.end()) return make_error(Errc::not_found, "no learner ", learner);
     if (is_leader() && !is_caught_up(learner, now_ms))
-        return Error{Errc::conflict, it->address + " has not caught up yet"};
+        return make_error(Errc::conflict, it->address, " has not caught up yet");
     next.voters.push_back(std::move(*it));
     next.learners.erase(it);
     return change(next, now_ms, effects);
 }
 
-Status RaftGroup::remove(NodeId member, std::uint64_t now_ms, Effects& effects) {
+Status Group::remove(NodeId member, std::uint64_t now_ms, Effects& effects) {
     if (member == options_.self) return Error{Errc::invalid_argument, "a node cannot remove itself from its group"};
     Membership next = latest_membership();
-    if (!next.contains(member)) return Error{Errc::not_found, "no member " + std::to_string(member)};
+    if (!next.contains(member)) return make_error(Errc::not_found, "no member ", member);
     const auto is_it = [member](const Membership::Member& m) { return m.id == member; };
     std::erase_if(next.voters, is_it);
     std::erase_if(next.learners, is_it);
@@ -113,7 +103,7 @@ Status RaftGroup::remove(NodeId member, std::uint64_t now_ms, Effects& effects) 
     return change(next, now_ms, effects);
 }
 
-Status RaftGroup::set_roster(Roster roster, std::uint64_t now_ms, Effects& effects) {
+Status Group::set_roster(Roster roster, std::uint64_t now_ms, Effects& effects) {
     Membership next = latest_membership();
     next.roster = std::move(roster);
     return change(next, now_ms, effects);

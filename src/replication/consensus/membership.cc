@@ -8,7 +8,7 @@
 //   member: u64 id | u32 size, address
 //
 // The lowest version that can say everything is written, so that older programs read as much as they can.
-#include "base/wire.h"
+#include "base/message.h"
 #include "consensus/group.h"
 
 #include <algorithm>
@@ -22,81 +22,56 @@ constexpr std::uint8_t roster_version = 3;
 constexpr std::size_t members_max = 16;
 constexpr std::size_t address_bytes_max = 255;
 
-void write_members(WireWriter& w, const std::vector<Membership::Member>& members) {
-    w.u16(static_cast<std::uint16_t>(members.size()));
-    for (const Membership::Member& m : members) {
-        w.u64(m.id);
-        w.bytes(m.address);
-    }
+// As list() of base/message.h, with a count of 16 bits.
+void short_list(MessageWriter& out, const auto& items, const auto& item_fields) {
+    out.u16(static_cast<std::uint16_t>(items.size()));
+    std::ranges::for_each(items, item_fields);
+}
+void short_list(MessageReader& in, auto& items, const auto& item_fields) {
+    for (std::uint16_t left = in.u16(); left > 0 && in.ok(); left--)
+        item_fields(items.emplace_back());
 }
 
-// Stops at the first count that cannot be: check() refuses what is left.
-std::vector<Membership::Member> read_members(WireReader& r) {
-    std::vector<Membership::Member> members;
-    const std::uint16_t count = r.u16();
-    for (std::uint16_t i = 0; i < count && r.ok(); i++) {
-        const NodeId id = r.u64();
-        members.push_back({id, std::string(r.bytes())});
-    }
-    return members;
-}
-
-void write_roster_and_logs(WireWriter& w, const Membership& membership) {
-    w.u16(static_cast<std::uint16_t>(membership.roster.nodes.size()));
-    for (const RosterNode& node : membership.roster.nodes) {
-        w.bytes(node.name);
-        w.bytes(node.address);
-        w.u32(node.number);
-        w.u8(static_cast<std::uint8_t>(node.role));
-    }
-    w.u32(membership.roster.last_number);
-    w.u32(static_cast<std::uint32_t>(membership.logs.size()));
-    for (const LogStart& start : membership.logs) {
-        w.u32(start.number);
-        w.u64(start.after.value);
-    }
-}
-
-void read_roster_and_logs(WireReader& r, Membership& membership) {
-    for (std::uint16_t left = r.u16(); left > 0 && r.ok(); left--) {
-        membership.roster.nodes.push_back(
-            {std::string(r.bytes()), std::string(r.bytes()), r.u32(), static_cast<RosterNode::Role>(r.u8())});
-    }
-    membership.roster.last_number = r.u32();
-    for (std::uint32_t left = r.u32(); left > 0 && r.ok(); left--)
-        membership.logs.push_back({r.u32(), LogIndex(r.u64())});
+void membership_fields(auto& wire, auto& membership, std::uint8_t version) {
+    const auto member_fields = [&](auto& member) { wire(member.id, member.address); };
+    short_list(wire, membership.voters, member_fields);
+    if (version < learners_version) return;
+    short_list(wire, membership.learners, member_fields);
+    wire(membership.removed_id);
+    if (version < roster_version) return;
+    short_list(wire, membership.roster.nodes,
+               [&](auto& node) { wire(node.name, node.address, node.number, node.role); });
+    wire(membership.roster.last_number);
+    wire.list(membership.logs, [&](auto& start) { wire(start.number, start.after); });
 }
 
 }  // namespace
 
+std::vector<Membership::Member> Membership::all() const {
+    std::vector<Member> members = voters;
+    members.insert(members.end(), learners.begin(), learners.end());
+    return members;
+}
+
 std::string Membership::encode() const {
     std::string out;
-    WireWriter w(out);
+    MessageWriter w(out);
     const std::uint8_t version = roster != Roster() || !logs.empty()    ? roster_version
                                  : !learners.empty() || removed_id != 0 ? learners_version
                                                                         : voters_only_version;
     w.u8(version);
-    write_members(w, voters);
-    if (version == voters_only_version) return out;
-    write_members(w, learners);
-    w.u64(removed_id);
-    if (version == roster_version) write_roster_and_logs(w, *this);
+    membership_fields(w, *this, version);
     return out;
 }
 
 Result<Membership> Membership::decode(std::string_view bytes) {
-    WireReader r(bytes);
+    MessageReader r(bytes);
     const std::uint8_t version = r.u8();
     if (version < voters_only_version || version > roster_version)
         return Error{Errc::corrupt, "membership: unknown version"};
     Membership membership;
-    membership.voters = read_members(r);
-    if (version >= learners_version) {
-        membership.learners = read_members(r);
-        membership.removed_id = r.u64();
-    }
-    if (version >= roster_version) read_roster_and_logs(r, membership);
-    if (!r.ok() || !r.at_end()) return Error{Errc::corrupt, "membership: wrong length"};
+    membership_fields(r, membership, version);
+    if (!r.is_whole()) return Error{Errc::corrupt, "membership: wrong length"};
     const Status status = membership.check();
     if (!status) return Error{Errc::corrupt, status.error().detail};
     return membership;
@@ -104,15 +79,14 @@ Result<Membership> Membership::decode(std::string_view bytes) {
 
 Status Membership::check() const {
     if (voters.empty()) return Error{Errc::invalid_argument, "membership: no voter"};
-    std::vector<Member> all = voters;
-    all.insert(all.end(), learners.begin(), learners.end());
-    if (all.size() > members_max)
-        return Error{Errc::invalid_argument, "membership: 1 to 16 members, not " + std::to_string(all.size())};
-    for (const Member& m : all) {
+    const std::vector<Member> members = all();
+    if (members.size() > members_max)
+        return make_error(Errc::invalid_argument, "membership: 1 to 16 members, not ", members.size());
+    for (const Member& m : members) {
         if (m.id == 0) return Error{Errc::invalid_argument, "membership: a member's id is 0"};
         if (m.address.empty() || m.address.size() > address_bytes_max || m.address.find('\0') != std::string::npos)
             return Error{Errc::invalid_argument, "membership: an address is empty, too long or not text"};
-        for (const Member& other : all)
+        for (const Member& other : members)
             if (&other != &m && (other.id == m.id || other.address == m.address))
                 return Error{Errc::invalid_argument, "membership: two members share an id or an address"};
     }
@@ -124,18 +98,17 @@ Status Membership::check() const {
 }
 
 bool Membership::is_voter(NodeId id) const {
-    return std::any_of(voters.begin(), voters.end(), [id](const Member& m) { return m.id == id; });
+    return std::ranges::count(voters, id, &Member::id) > 0;
 }
 
 bool Membership::contains(NodeId id) const {
-    return is_voter(id) || std::any_of(learners.begin(), learners.end(), [id](const Member& m) { return m.id == id; });
+    return is_voter(id) || std::ranges::count(learners, id, &Member::id) > 0;
 }
 
 NodeId Membership::next_id() const {
     NodeId highest = removed_id;
-    for (const auto* members : {&voters, &learners})
-        for (const Member& m : *members)
-            highest = std::max(highest, m.id);
+    for (const Member& m : all())
+        highest = std::max(highest, m.id);
     return highest + 1;
 }
 

@@ -44,12 +44,12 @@ struct WireMessage {
     MessageType type = MessageType::append;
     std::uint64_t term = 0;
     std::uint64_t prev_index = 0, prev_term = 0, commit_index = 0;  // append
-    std::vector<WireEntry> entries;                                 // append
     std::uint64_t rejected = 0;                                     // append_result
     std::uint64_t last_index = 0;                                   // append_result, vote, take_over
     std::uint64_t last_term = 0;                                    // vote, take_over
-    std::uint64_t round = 0;                                        // confirm, confirm_result
     bool pre_vote = false, disrupt_leader = false, granted = false;
+    std::uint64_t round = 0;              // confirm, confirm_result
+    std::vector<WireEntry> entries = {};  // append
 };
 
 // Most entries that one message may hold.

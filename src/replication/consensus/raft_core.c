@@ -14,6 +14,7 @@ _Static_assert(RAFT_VERSION_NUMBER == 2201, "memory ownership of raft_step's eve
 struct raft_core {
     struct raft r;
     uint64_t leads_since_ms;
+    struct raft_core_update update;
     struct raft_core_message* messages; /* of the last update */
     unsigned messages_capacity;
 };
@@ -109,30 +110,30 @@ static int copy_messages(struct raft_core* core, const struct raft_message* from
             case RAFT_APPEND_ENTRIES:
                 to->type = RAFT_CORE_APPEND;
                 to->term = from[i].append_entries.term;
-                to->append.prev_index = from[i].append_entries.prev_log_index;
-                to->append.prev_term = from[i].append_entries.prev_log_term;
-                to->append.commit_index = from[i].append_entries.leader_commit;
-                to->append.n = from[i].append_entries.n_entries;
+                to->prev_index = from[i].append_entries.prev_log_index;
+                to->prev_term = from[i].append_entries.prev_log_term;
+                to->commit_index = from[i].append_entries.leader_commit;
+                to->n = from[i].append_entries.n_entries;
                 break;
             case RAFT_APPEND_ENTRIES_RESULT:
                 to->type = RAFT_CORE_APPEND_RESULT;
                 to->term = from[i].append_entries_result.term;
-                to->append_result.rejected = from[i].append_entries_result.rejected;
-                to->append_result.last_index = from[i].append_entries_result.last_log_index;
+                to->rejected = from[i].append_entries_result.rejected;
+                to->last_index = from[i].append_entries_result.last_log_index;
                 break;
             case RAFT_REQUEST_VOTE:
                 to->type = RAFT_CORE_VOTE;
                 to->term = from[i].request_vote.term;
-                to->vote.last_index = from[i].request_vote.last_log_index;
-                to->vote.last_term = from[i].request_vote.last_log_term;
-                to->vote.disrupt_leader = from[i].request_vote.disrupt_leader;
-                to->vote.pre_vote = from[i].request_vote.pre_vote;
+                to->last_index = from[i].request_vote.last_log_index;
+                to->last_term = from[i].request_vote.last_log_term;
+                to->disrupt_leader = from[i].request_vote.disrupt_leader;
+                to->pre_vote = from[i].request_vote.pre_vote;
                 break;
             case RAFT_REQUEST_VOTE_RESULT:
                 to->type = RAFT_CORE_VOTE_RESULT;
                 to->term = from[i].request_vote_result.term;
-                to->vote_result.granted = from[i].request_vote_result.vote_granted;
-                to->vote_result.pre_vote = from[i].request_vote_result.pre_vote;
+                to->granted = from[i].request_vote_result.vote_granted;
+                to->pre_vote = from[i].request_vote_result.pre_vote;
                 break;
             case RAFT_INSTALL_SNAPSHOT:
             case RAFT_TIMEOUT_NOW: /* answers RAFT_TRANSFER, which is not used: see leadership.cc */
@@ -143,21 +144,22 @@ static int copy_messages(struct raft_core* core, const struct raft_message* from
     return 0;
 }
 
-static int step(struct raft_core* core, struct raft_event* event, uint64_t now_ms, struct raft_update* raw,
-                struct raft_core_update* update) {
+static int step(struct raft_core* core, struct raft_event* event, uint64_t now_ms) {
+    struct raft_core_update* const update = &core->update;
+    struct raft_update raw;
     memset(update, 0, sizeof *update);
-    memset(raw, 0, sizeof *raw);
+    memset(&raw, 0, sizeof raw);
     event->time = now_ms;
     event->capacity = 0;
     const enum raft_state state = raft_state(&core->r);
-    int rv = raft_step(&core->r, event, raw);
+    int rv = raft_step(&core->r, event, &raw);
     const bool became_leader = state != RAFT_LEADER && raft_state(&core->r) == RAFT_LEADER;
     if (became_leader) core->leads_since_ms = now_ms;
-    if (rv == 0 && (raw->flags & (RAFT_UPDATE_MESSAGES)) != 0)
-        rv = copy_messages(core, raw->messages.batch, raw->messages.n);
+    if (rv == 0 && (raw.flags & (RAFT_UPDATE_MESSAGES)) != 0)
+        rv = copy_messages(core, raw.messages.batch, raw.messages.n);
     if (rv != 0) return rv == RAFT_NOTLEADER ? RAFT_CORE_NOT_LEADER : RAFT_CORE_FAILED;
     update->hard_state_changed =
-        (raw->flags & (RAFT_UPDATE_CURRENT_TERM)) != 0 || (raw->flags & (RAFT_UPDATE_VOTED_FOR)) != 0;
+        (raw.flags & (RAFT_UPDATE_CURRENT_TERM)) != 0 || (raw.flags & (RAFT_UPDATE_VOTED_FOR)) != 0;
     /* Guard G10: the only voter becomes leader without an election, in the term that it has. Another node may have led
      * in that term; and after a crash, entries that the disk lost would get successors of the same index and term. The
      * step made no entries, so only its messages have to learn of the new term. */
@@ -165,30 +167,29 @@ static int step(struct raft_core* core, struct raft_event* event, uint64_t now_m
         core->r.current_term++;
         core->r.voted_for = core->r.id;
         update->hard_state_changed = true;
-        for (unsigned i = 0; i < raw->messages.n; i++)
+        for (unsigned i = 0; i < raw.messages.n; i++)
             core->messages[i].term = core->r.current_term;
     }
-    if ((raw->flags & (RAFT_UPDATE_ENTRIES)) != 0) {
-        update->first_index = raw->entries.index;
-        update->n_entries = raw->entries.n;
-        if (raw->entries.batch == &core->r.barrier) { /* the engine made it; its buffer is ours to free */
+    if ((raw.flags & (RAFT_UPDATE_ENTRIES)) != 0) {
+        update->first_index = raw.entries.index;
+        update->n_entries = raw.entries.n;
+        if (raw.entries.batch == &core->r.barrier) { /* the engine made it; its buffer is ours to free */
             update->is_barrier = true;
             raft_free(core->r.barrier.buf.base);
             core->r.barrier.buf.base = NULL;
         }
     }
-    if ((raw->flags & (RAFT_UPDATE_MESSAGES)) != 0) {
+    if ((raw.flags & (RAFT_UPDATE_MESSAGES)) != 0) {
         update->messages = core->messages;
-        update->n_messages = raw->messages.n;
+        update->n_messages = raw.messages.n;
     }
     return RAFT_CORE_OK;
 }
 
 int raft_core_start(struct raft_core* core, uint64_t now_ms, uint64_t term, uint64_t vote,
                     const struct raft_core_snapshot* snapshot, uint64_t start_index,
-                    const struct raft_core_entry* entries, unsigned n, struct raft_core_update* update) {
+                    const struct raft_core_entry* entries, unsigned n) {
     struct raft_event event = {.type = RAFT_START};
-    struct raft_update raw;
     struct raft_snapshot_metadata metadata = {0};
     event.start.term = term;
     event.start.voted_for = vote;
@@ -206,7 +207,7 @@ int raft_core_start(struct raft_core* core, uint64_t now_ms, uint64_t term, uint
         }
         event.start.metadata = &metadata; /* the configuration becomes the engine's */
     }
-    int rv = step(core, &event, now_ms, &raw, update);
+    int rv = step(core, &event, now_ms);
     free_entries(event.start.entries, n);
     return rv;
 }
@@ -219,10 +220,8 @@ static struct raft_server* own_server(struct raft* r, int role) {
     return NULL;
 }
 
-int raft_core_receive(struct raft_core* core, uint64_t now_ms, const struct raft_core_message* from,
-                      struct raft_core_update* update) {
+int raft_core_receive(struct raft_core* core, uint64_t now_ms, const struct raft_core_message* from) {
     struct raft_event event = {.type = RAFT_RECEIVE};
-    struct raft_update raw;
     struct raft_message message = {0};
     struct raft_entry* entries = NULL;
     void* batch = NULL;
@@ -237,50 +236,50 @@ int raft_core_receive(struct raft_core* core, uint64_t now_ms, const struct raft
             message.type = RAFT_APPEND_ENTRIES;
             message.append_entries.version = 1;
             message.append_entries.term = from->term;
-            message.append_entries.prev_log_index = from->append.prev_index;
-            message.append_entries.prev_log_term = from->append.prev_term;
-            message.append_entries.leader_commit = from->append.commit_index;
-            if (from->append.n > 0) {
+            message.append_entries.prev_log_index = from->prev_index;
+            message.append_entries.prev_log_term = from->prev_term;
+            message.append_entries.leader_commit = from->commit_index;
+            if (from->n > 0) {
                 batch = raft_malloc(sizeof no_payload);
-                entries = batch == NULL ? NULL : make_entries(from->append.entries, from->append.n, batch);
+                entries = batch == NULL ? NULL : make_entries(from->entries, from->n, batch);
                 if (entries == NULL) {
                     raft_free(batch);
                     return RAFT_CORE_FAILED;
                 }
                 message.append_entries.entries = entries;
-                message.append_entries.n_entries = from->append.n;
+                message.append_entries.n_entries = from->n;
             }
             break;
         case RAFT_CORE_APPEND_RESULT:
             message.type = RAFT_APPEND_ENTRIES_RESULT;
             message.append_entries_result.version = 2;
             message.append_entries_result.term = from->term;
-            message.append_entries_result.rejected = from->append_result.rejected;
-            message.append_entries_result.last_log_index = from->append_result.last_index;
+            message.append_entries_result.rejected = from->rejected;
+            message.append_entries_result.last_log_index = from->last_index;
             break;
         case RAFT_CORE_VOTE:
             message.type = RAFT_REQUEST_VOTE;
             message.request_vote.version = 2;
             message.request_vote.term = from->term;
             message.request_vote.candidate_id = from->peer;
-            message.request_vote.last_log_index = from->vote.last_index;
-            message.request_vote.last_log_term = from->vote.last_term;
-            message.request_vote.disrupt_leader = from->vote.disrupt_leader;
-            message.request_vote.pre_vote = from->vote.pre_vote;
+            message.request_vote.last_log_index = from->last_index;
+            message.request_vote.last_log_term = from->last_term;
+            message.request_vote.disrupt_leader = from->disrupt_leader;
+            message.request_vote.pre_vote = from->pre_vote;
             break;
         case RAFT_CORE_VOTE_RESULT:
             message.type = RAFT_REQUEST_VOTE_RESULT;
             message.request_vote_result.version = 2; /* below 2 a late pre-vote counts as a vote: two leaders */
             message.request_vote_result.term = from->term;
-            message.request_vote_result.vote_granted = from->vote_result.granted;
-            message.request_vote_result.pre_vote = from->vote_result.pre_vote;
+            message.request_vote_result.vote_granted = from->granted;
+            message.request_vote_result.pre_vote = from->pre_vote;
             break;
         case RAFT_CORE_TAKE_OVER:
             message.type = RAFT_TIMEOUT_NOW;
             message.timeout_now.version = 1;
             message.timeout_now.term = from->term;
-            message.timeout_now.last_log_index = from->take_over.last_index;
-            message.timeout_now.last_log_term = from->take_over.last_term;
+            message.timeout_now.last_log_index = from->last_index;
+            message.timeout_now.last_log_term = from->last_term;
             break;
         case RAFT_CORE_INSTALL:
             return RAFT_CORE_FAILED;
@@ -297,71 +296,63 @@ int raft_core_receive(struct raft_core* core, uint64_t now_ms, const struct raft
     const raft_index commit_index = core->r.commit_index;
     const bool hides_commit = message.type == RAFT_REQUEST_VOTE_RESULT && commit_index > 0;
     if (hides_commit) core->r.commit_index--;
-    int rv = step(core, &event, now_ms, &raw, update);
+    int rv = step(core, &event, now_ms);
     if (hides_commit) core->r.commit_index = commit_index; /* a vote's result never moves it */
     if (self != NULL) self->role = RAFT_STANDBY;           /* a vote request never replaces the configuration */
     /* 0.22.1 leaves this field as it was in memory when it refuses an append for its term. */
-    for (unsigned i = 0; rv == RAFT_CORE_OK && is_stale && i < update->n_messages; i++)
-        if (core->messages[i].type == RAFT_CORE_APPEND_RESULT) core->messages[i].append_result.last_index = 0;
+    for (unsigned i = 0; rv == RAFT_CORE_OK && is_stale && i < core->update.n_messages; i++)
+        if (core->messages[i].type == RAFT_CORE_APPEND_RESULT) core->messages[i].last_index = 0;
     if (entries != NULL) {
         /* The engine frees the batch, and nothing else, of entries that it does not hand back. */
-        if (rv == RAFT_CORE_OK && update->n_entries > 0) raft_free(batch);
-        free_entries(entries, from->append.n);
+        if (rv == RAFT_CORE_OK && core->update.n_entries > 0) raft_free(batch);
+        free_entries(entries, from->n);
     }
     return rv;
 }
 
 int raft_core_submit(struct raft_core* core, uint64_t now_ms, enum raft_core_entry_type type,
-                     const struct raft_core_membership* membership, struct raft_core_update* update) {
-    struct raft_event event = {.type = RAFT_SUBMIT};
-    struct raft_update raw;
+                     const struct raft_core_membership* membership) {
     struct raft_entry entry = {.term = raft_current_term(&core->r),
                                .type = (enum raft_entry_type)type,
                                .buf = {.base = no_payload, .len = sizeof no_payload},
                                .batch = no_payload};
     if (type == RAFT_CORE_CHANGE && encode_membership(membership, &entry.buf) != 0) return RAFT_CORE_FAILED;
-    event.submit.entries = &entry;
-    event.submit.n = 1;
-    int rv = step(core, &event, now_ms, &raw, update);
+    struct raft_event event = {.type = RAFT_SUBMIT, .submit = {.entries = &entry, .n = 1}};
+    int rv = step(core, &event, now_ms);
     if (type == RAFT_CORE_CHANGE) raft_free(entry.buf.base);
     return rv;
 }
 
-int raft_core_persisted(struct raft_core* core, uint64_t now_ms, uint64_t index, struct raft_core_update* update) {
-    struct raft_event event = {.type = RAFT_PERSISTED_ENTRIES};
-    struct raft_update raw;
-    event.persisted_entries.index = index;
-    return step(core, &event, now_ms, &raw, update);
+int raft_core_persisted(struct raft_core* core, uint64_t now_ms, uint64_t index) {
+    struct raft_event event = {.type = RAFT_PERSISTED_ENTRIES, .persisted_entries = {.index = index}};
+    return step(core, &event, now_ms);
 }
 
 int raft_core_membership_committed(struct raft_core* core, uint64_t now_ms, uint64_t index,
-                                   const struct raft_core_membership* membership, struct raft_core_update* update) {
+                                   const struct raft_core_membership* membership) {
     struct raft_event event = {.type = RAFT_CONFIGURATION};
-    struct raft_update raw;
     struct raft* r = &core->r;
     event.configuration.index = index;
     if (make_configuration(membership, &event.configuration.conf) != 0) return RAFT_CORE_FAILED;
     if (index > r->configuration_committed_index && index < r->configuration_uncommitted_index) {
         /* Guard G13: a follower may hear of this commit only when it has the next change already. The engine would then
          * ignore it, and go back to an older membership if the next change is truncated. */
-        memset(update, 0, sizeof *update);
+        memset(&core->update, 0, sizeof core->update);
         raft_configuration_close(&r->configuration_committed);
         r->configuration_committed = event.configuration.conf;
         r->configuration_committed_index = index;
         return RAFT_CORE_OK;
     }
-    return step(core, &event, now_ms, &raw, update);
+    return step(core, &event, now_ms);
 }
 
-int raft_core_snapshot_taken(struct raft_core* core, uint64_t now_ms, const struct raft_core_snapshot* snapshot,
-                             struct raft_core_update* update) {
+int raft_core_snapshot_taken(struct raft_core* core, uint64_t now_ms, const struct raft_core_snapshot* snapshot) {
     struct raft_event event = {.type = RAFT_SNAPSHOT};
-    struct raft_update raw;
     event.snapshot.metadata.index = snapshot->index;
     event.snapshot.metadata.term = snapshot->term;
     event.snapshot.metadata.configuration_index = snapshot->membership_index;
     if (make_configuration(&snapshot->membership, &event.snapshot.metadata.configuration) != 0) return RAFT_CORE_FAILED;
-    return step(core, &event, now_ms, &raw, update);
+    return step(core, &event, now_ms);
 }
 
 void raft_core_leader_heard(struct raft_core* core, uint64_t at_ms) {
@@ -369,10 +360,8 @@ void raft_core_leader_heard(struct raft_core* core, uint64_t at_ms) {
         core->r.election_timer_start = at_ms;
 }
 
-int raft_core_timeout(struct raft_core* core, uint64_t now_ms, bool may_stand, bool is_patient,
-                      struct raft_core_update* update) {
+int raft_core_timeout(struct raft_core* core, uint64_t now_ms, bool may_stand, bool is_patient) {
     struct raft_event event = {.type = RAFT_TIMEOUT};
-    struct raft_update raw;
     /* Guard G12: the engine takes each follower for unreachable that has not answered since the last timeout, even if
      * nothing was sent to it since, and then holds new entries back until the next heartbeat. Here one is unreachable
      * that has not answered for an election timeout. */
@@ -385,7 +374,7 @@ int raft_core_timeout(struct raft_core* core, uint64_t now_ms, bool may_stand, b
     }
     struct raft_server* self = may_stand ? NULL : own_server(&core->r, RAFT_VOTER);
     if (self != NULL) self->role = RAFT_STANDBY; /* a server that is no voter lets its timer run on */
-    int rv = step(core, &event, now_ms, &raw, update);
+    int rv = step(core, &event, now_ms);
     if (self != NULL) self->role = RAFT_VOTER; /* a timeout never replaces the configuration */
     /* Guard G9, second half: a server that never becomes a candidate would never forget a dead leader, and would refuse
      * every vote in its name. */
@@ -395,16 +384,18 @@ int raft_core_timeout(struct raft_core* core, uint64_t now_ms, bool may_stand, b
     return rv;
 }
 
-int raft_core_step_down(struct raft_core* core, uint64_t now_ms, struct raft_core_update* update) {
+int raft_core_step_down(struct raft_core* core, uint64_t now_ms) {
     /* The engine has no such event. A request for a vote in the next term does it, and an empty log gets no vote. */
-    struct raft_core_message request = {.type = RAFT_CORE_VOTE, .peer = UINT64_MAX};
-    request.term = raft_current_term(&core->r) + 1;
-    request.vote.disrupt_leader = true;
-    int rv = raft_core_receive(core, now_ms, &request, update);
-    update->n_messages = 0;
+    const struct raft_core_message request = {
+        .type = RAFT_CORE_VOTE, .peer = UINT64_MAX, .term = raft_current_term(&core->r) + 1, .disrupt_leader = true};
+    int rv = raft_core_receive(core, now_ms, &request);
+    core->update.n_messages = 0;
     return rv;
 }
 
+const struct raft_core_update* raft_core_last_update(const struct raft_core* core) {
+    return &core->update;
+}
 uint64_t raft_core_term(const struct raft_core* core) {
     return raft_current_term(&core->r);
 }

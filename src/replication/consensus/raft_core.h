@@ -1,6 +1,6 @@
 /* libraft 0.22.1's raft_step behind plain structs. raft_core.c is the only file that includes <raft.h>, which does not
  * compile as C++ and whose rules on who frees what differ by event; here everything passed in stays the caller's, and
- * everything handed out is valid until the next call on the same core. group.cc is the only user.
+ * everything handed out is valid until the next call on the same core. Group is the only user.
  *
  * Commands and barriers have no payload here: the engine wants only their term and type. Functions that return int give
  * 0 or one of raft_core_error. */
@@ -53,29 +53,18 @@ enum raft_core_message_type {
     RAFT_CORE_INSTALL,   /* only handed out, and then only named: the follower is behind the log's start */
 };
 
+/* Group::deliver() fills the fields by position, so their order matters. */
 struct raft_core_message {
     enum raft_core_message_type type;
     uint64_t peer; /* whom it goes to, or comes from */
     uint64_t term;
-    /* Of these the one that the type names. */
-    struct {
-        uint64_t prev_index, prev_term, commit_index;
-        const struct raft_core_entry* entries; /* NULL when handed out: they stand in the caller's log */
-        unsigned n;
-    } append;
-    struct {
-        uint64_t rejected, last_index;
-    } append_result;
-    struct {
-        uint64_t last_index, last_term;
-        bool disrupt_leader, pre_vote;
-    } vote;
-    struct {
-        bool granted, pre_vote;
-    } vote_result;
-    struct {
-        uint64_t last_index, last_term;
-    } take_over;
+    /* The fields that the type does not have are ignored when passed in, and zero when handed out. */
+    uint64_t prev_index, prev_term, commit_index; /* append */
+    uint64_t rejected;                            /* append result */
+    uint64_t last_index, last_term;               /* vote, take over; the index also of an append result */
+    bool pre_vote, disrupt_leader, granted;       /* vote and its result */
+    const struct raft_core_entry* entries;        /* append; NULL when handed out: they stand in the caller's log */
+    unsigned n;
 };
 
 /* What a step asks for. */
@@ -106,28 +95,27 @@ void raft_core_free(struct raft_core* core);
 /* Once, first. entries: all above the snapshot, the first one at start_index. */
 int raft_core_start(struct raft_core* core, uint64_t now_ms, uint64_t term, uint64_t vote,
                     const struct raft_core_snapshot* snapshot, uint64_t start_index,
-                    const struct raft_core_entry* entries, unsigned n, struct raft_core_update* update);
-int raft_core_receive(struct raft_core* core, uint64_t now_ms, const struct raft_core_message* message,
-                      struct raft_core_update* update);
+                    const struct raft_core_entry* entries, unsigned n);
+int raft_core_receive(struct raft_core* core, uint64_t now_ms, const struct raft_core_message* message);
 /* One new entry of the present term; `membership` of a change, else NULL. */
 int raft_core_submit(struct raft_core* core, uint64_t now_ms, enum raft_core_entry_type type,
-                     const struct raft_core_membership* membership, struct raft_core_update* update);
+                     const struct raft_core_membership* membership);
 /* index: above raft_core_stored(), at most raft_core_last_index(). */
-int raft_core_persisted(struct raft_core* core, uint64_t now_ms, uint64_t index, struct raft_core_update* update);
+int raft_core_persisted(struct raft_core* core, uint64_t now_ms, uint64_t index);
 /* A change entry is committed. */
 int raft_core_membership_committed(struct raft_core* core, uint64_t now_ms, uint64_t index,
-                                   const struct raft_core_membership* membership, struct raft_core_update* update);
+                                   const struct raft_core_membership* membership);
 /* The log up to snapshot->index is gone, which is committed and stored. Never twice with one index. */
-int raft_core_snapshot_taken(struct raft_core* core, uint64_t now_ms, const struct raft_core_snapshot* snapshot,
-                             struct raft_core_update* update);
+int raft_core_snapshot_taken(struct raft_core* core, uint64_t now_ms, const struct raft_core_snapshot* snapshot);
 /* may_stand: else this node does not begin an election. is_patient: a leader does not check who has answered. */
-int raft_core_timeout(struct raft_core* core, uint64_t now_ms, bool may_stand, bool is_patient,
-                      struct raft_core_update* update);
+int raft_core_timeout(struct raft_core* core, uint64_t now_ms, bool may_stand, bool is_patient);
 /* A follower's election timer runs from at_ms, unless it was started later. */
 void raft_core_leader_heard(struct raft_core* core, uint64_t at_ms);
 /* A leader or candidate becomes a follower in a new term, without a vote. */
-int raft_core_step_down(struct raft_core* core, uint64_t now_ms, struct raft_core_update* update);
+int raft_core_step_down(struct raft_core* core, uint64_t now_ms);
 
+/* Of the last of those steps, if that gave 0. */
+const struct raft_core_update* raft_core_last_update(const struct raft_core* core);
 uint64_t raft_core_term(const struct raft_core* core);
 uint64_t raft_core_vote(const struct raft_core* core);
 uint64_t raft_core_commit_index(const struct raft_core* core);

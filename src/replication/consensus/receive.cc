@@ -1,9 +1,7 @@
 // Messages from peers, and the bytes of those to peers. See group.cc for the guards.
-#include "base/check.h"
 #include "base/limits.h"
 #include "consensus/core_values.h"
 #include "consensus/message.h"
-#include "consensus/raft_group.h"
 
 #include <algorithm>
 #include <iterator>
@@ -16,17 +14,23 @@ constexpr std::size_t message_bytes_target = 2 * limits::entry_bytes_target;
 
 }  // namespace
 
-void RaftGroup::deliver(const raft_core_message& message, std::uint64_t now_ms, Effects& effects) {
-    raft_core_update update;
-    check_step(raft_core_receive(core_.get(), now_ms, &message, &update));
-    take(update, nullptr, effects);
+// Passes a message to the engine. The entries that it appends are moved out of `m`.
+void Group::deliver(NodeId from, WireMessage& m, std::uint64_t now_ms, Effects& effects) {
+    const CoreEntries raw(m.entries);
+    const auto type =
+        m.type == MessageType::take_over ? RAFT_CORE_TAKE_OVER : static_cast<raft_core_message_type>(m.type);
+    const raft_core_message message{
+        type,         from,        m.term,     m.prev_index,     m.prev_term, m.commit_index, m.rejected,
+        m.last_index, m.last_term, m.pre_vote, m.disrupt_leader, m.granted,   raw.data(),     raw.size()};
+    take(raft_core_receive(core_.get(), now_ms, &message), effects,
+         m.type == MessageType::append ? &m.entries : nullptr);
 }
 
 // ---------------------------------------------------------------------------------------------------------- append
 
 // G2. The engine rejects an append that begins below the log's start, and the leader then goes back too far; with prev
 // 0 it even appends at the wrong index. All entries up to the checkpoint are committed, so this leader's log has them.
-void RaftGroup::reanchor(WireMessage& m) const {
+void Group::reanchor(WireMessage& m) const {
     const std::uint64_t base = trail_.base_index();
     if (m.prev_index >= base) return;
     const std::uint64_t covered = std::min<std::uint64_t>(base - m.prev_index, m.entries.size());
@@ -36,7 +40,7 @@ void RaftGroup::reanchor(WireMessage& m) const {
 }
 
 // A leader has every committed entry, unless a node that elected it was put back to an older state.
-bool RaftGroup::contradicts_committed(const WireMessage& m) const {
+bool Group::contradicts_committed(const WireMessage& m) const {
     const std::uint64_t committed = std::min(std::max(commit_, options_.applied.value), trail_.last());
     const auto differs = [&](std::uint64_t index, std::uint64_t entry_term) {
         return index > 0 && index >= trail_.base_index() && index <= committed && trail_.term_at(index) != entry_term;
@@ -46,24 +50,7 @@ bool RaftGroup::contradicts_committed(const WireMessage& m) const {
            std::ranges::any_of(m.entries, [&](const WireEntry& e) { return differs(++index, e.term); });
 }
 
-void RaftGroup::deliver_append(NodeId from, const WireMessage& m, std::uint64_t commit_index,
-                               std::vector<WireEntry> entries, std::uint64_t now_ms, Effects& effects) {
-    const CoreEntries raw(entries);
-    raft_core_message message{};
-    message.type = RAFT_CORE_APPEND;
-    message.peer = from;
-    message.term = m.term;
-    message.append.prev_index = m.prev_index;
-    message.append.prev_term = m.prev_term;
-    message.append.commit_index = commit_index;
-    message.append.entries = raw.data();
-    message.append.n = raw.size();
-    raft_core_update update;
-    check_step(raft_core_receive(core_.get(), now_ms, &message, &update));
-    take(update, &entries, effects);
-}
-
-void RaftGroup::receive_append(NodeId from, WireMessage m, std::uint64_t now_ms, Effects& effects) {
+void Group::receive_append(NodeId from, WireMessage m, std::uint64_t now_ms, Effects& effects) {
     if (m.term >= raft_core_term(core_.get())) {
         if (is_leader() && m.term == raft_core_term(core_.get())) return;  // two leaders in a term: one is false
         const auto is_unreadable = [](const WireEntry& e) {
@@ -78,78 +65,55 @@ void RaftGroup::receive_append(NodeId from, WireMessage m, std::uint64_t now_ms,
     // G5. For a change anywhere in a batch, the engine notes the index of the batch's first entry.
     const auto is_change = [](const WireEntry& e) { return e.type == EntryType::change; };
     std::vector<WireEntry> rest = std::move(m.entries);
+    const std::uint64_t leader_commit = m.commit_index;
     while (true) {
-        auto end = rest.begin();
-        if (end != rest.end() && is_change(*end))
-            ++end;
-        else
-            end = std::find_if(rest.begin(), rest.end(), is_change);
-        std::vector<WireEntry> part(std::make_move_iterator(rest.begin()), std::make_move_iterator(end));
+        auto end = std::ranges::find_if(rest, is_change);
+        if (end == rest.begin() && end != rest.end()) ++end;
+        m.entries.assign(std::make_move_iterator(rest.begin()), std::make_move_iterator(end));
         rest.erase(rest.begin(), end);
-        const std::uint64_t last = m.prev_index + part.size();
-        const std::uint64_t last_term = part.empty() ? m.prev_term : part.back().term;
-        deliver_append(from, m, std::min(m.commit_index, last), std::move(part), now_ms, effects);
+        const std::uint64_t last = m.prev_index + m.entries.size();
+        const std::uint64_t last_term = m.entries.empty() ? m.prev_term : m.entries.back().term;
+        m.commit_index = std::min(leader_commit, last);
+        deliver(from, m, now_ms, effects);
         if (rest.empty()) return;
         m.prev_index = last;
         m.prev_term = last_term;
     }
 }
 
-void RaftGroup::receive_result(NodeId from, const WireMessage& m, std::uint64_t now_ms, Effects& effects) {
-    if (m.term == raft_core_term(core_.get()) && is_leader() && latest_membership().contains(from)) {
-        peers_[from].last_contact_ms = now_ms;
-        peers_[from].last_index = m.last_index;
-        // Below what the peer has acknowledged, or above what we have: stale, or false.
-        const std::uint64_t match = raft_core_match_index(core_.get(), from);
-        if (m.rejected > 0 && m.last_index < match)
-            effects.behind.push_back({from, LogIndex(m.last_index), LogIndex(match)});
-        const bool is_wanted = m.rejected > 0
-                                   ? m.rejected > match && m.last_index >= match && m.rejected <= trail_.last() + 1
-                                   : m.last_index <= trail_.last();
-        if (!is_wanted) return;
-    }
-    raft_core_message message{};
-    message.type = RAFT_CORE_APPEND_RESULT;
-    message.peer = from;
-    message.term = m.term;
-    message.append_result.rejected = m.rejected;
-    message.append_result.last_index = m.last_index;
-    deliver(message, now_ms, effects);
+// Notes what the result of an append says of the peer. False: the engine must not see it.
+bool Group::takes_result(NodeId from, const WireMessage& m, std::uint64_t now_ms, Effects& effects) {
+    if (m.term != term().value || !is_leader() || !latest_membership().contains(from)) return true;
+    peers_[from].last_contact_ms = now_ms;
+    peers_[from].last_index = m.last_index;
+    // Below what the peer has acknowledged, or above what we have: stale, or false.
+    if (m.rejected == 0) return m.last_index <= trail_.last();
+    const std::uint64_t match = raft_core_match_index(core_.get(), from);
+    if (m.last_index < match) effects.behind.push_back({from, LogIndex(m.last_index), LogIndex(match)});
+    return m.rejected > match && m.last_index >= match && m.rejected <= trail_.last() + 1;
 }
 
 // ---------------------------------------------------------------------------------------------------------- all
 
-Effects RaftGroup::receive(NodeId from, std::string_view bytes, std::uint64_t now_ms) {
+Effects Group::receive(NodeId from, std::string_view bytes, std::uint64_t now_ms) {
     Effects effects;
     Result<WireMessage> decoded = decode_message(bytes);
     const bool is_peer = from != 0 && from != options_.self;
     if (decoded && is_peer && !(options_.abstains == Abstains::from_all && abstains())) {
         WireMessage m = std::move(decoded).value();
-        raft_core_message message{};
-        message.peer = from;
-        message.term = m.term;
         switch (m.type) {
             case MessageType::append:
                 receive_append(from, std::move(m), now_ms, effects);
                 break;
             case MessageType::append_result:
-                receive_result(from, m, now_ms, effects);
+                if (takes_result(from, m, now_ms, effects)) deliver(from, m, now_ms, effects);
                 break;
             case MessageType::vote:
-                if (is_before_lost_end(m.last_term, m.last_index)) break;
-                message.type = RAFT_CORE_VOTE;
-                message.vote.last_index = m.last_index;
-                message.vote.last_term = m.last_term;
-                message.vote.disrupt_leader = m.disrupt_leader;
-                message.vote.pre_vote = m.pre_vote;
-                deliver(message, now_ms, effects);
+                if (!is_before_lost_end(m.last_term, m.last_index)) deliver(from, m, now_ms, effects);
                 break;
             case MessageType::vote_result:
-                if (!raft_core_is_candidate(core_.get())) break;  // G3: the engine would read another state's fields
-                message.type = RAFT_CORE_VOTE_RESULT;
-                message.vote_result.granted = m.granted;
-                message.vote_result.pre_vote = m.pre_vote;
-                deliver(message, now_ms, effects);
+                // G3: in any other state, the engine would read the wrong fields.
+                if (raft_core_is_candidate(core_.get())) deliver(from, m, now_ms, effects);
                 break;
             case MessageType::confirm:
                 answer_confirm(from, m, effects);
@@ -160,11 +124,7 @@ Effects RaftGroup::receive(NodeId from, std::string_view bytes, std::uint64_t no
                     peers_[from].answered_round = std::max(peers_[from].answered_round, m.round);
                 break;
             case MessageType::take_over:
-                if (abstains()) break;
-                message.type = RAFT_CORE_TAKE_OVER;
-                message.take_over.last_index = m.last_index;
-                message.take_over.last_term = m.last_term;
-                deliver(message, now_ms, effects);
+                if (!abstains()) deliver(from, m, now_ms, effects);
                 break;
         }
     }
@@ -172,7 +132,7 @@ Effects RaftGroup::receive(NodeId from, std::string_view bytes, std::uint64_t no
     return effects;
 }
 
-Result<std::string> RaftGroup::complete(const Message& message) const {
+Result<std::string> Group::complete(const Message& message) const {
     if (message.entry_count == 0) return message.bytes;
     const WireMessage m = TRY(decode_message(message.bytes));
     // Entries are read from the log as it is now. A message of a former term would claim that its leader had sent them.
@@ -183,7 +143,7 @@ Result<std::string> RaftGroup::complete(const Message& message) const {
     for (; count < message.entry_count && (count == 0 || out.size() < message_bytes_target); count++) {
         const LogIndex index(message.first_entry.value + count);
         if (index.value <= trail_.base_index() || index.value > trail_.last())
-            return Error{Errc::not_found, "entry " + std::to_string(index.value) + " is not in the log"};
+            return make_error(Errc::not_found, "entry ", index.value, " is not in the log");
         const auto special = specials_.find(index.value);
         std::string payload;
         if (special == specials_.end()) {

@@ -1,6 +1,4 @@
 // Which term each entry of the log has: one run per term, so it stays small however long the log is.
-//
-// Private to this room.
 #pragma once
 
 #include <cstdint>

@@ -7,7 +7,6 @@
 #include "replica/request_wire.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 namespace weir::replica {
@@ -66,32 +65,26 @@ std::size_t ids_kept(const IngestRequest& request) {
     return request.dry_run ? 0 : ids_of(request);
 }
 
-// The answers to requests with a key as they are before there was one.
-StreamAdmission no_answers(ShardId shard) {
-    auto stream = std::make_shared<record::Stream>();
-    stream->id = log::answers_stream(shard);
-    stream->name = "answers";
-    stream->schema.columns.resize(1);
-    stream->schema.dedup_key = {0};
-    stream->schema.dedup_within_ms = log::answers_within_ms;
-    stream->schema.partitions = 1;
-    stream->retain_ms = log::answers_retain_ms;
+// A stream that only the server writes, before it has a record.
+StreamAdmission hidden_stream(ObjectId id, std::int32_t partitions, std::int64_t retain_ms,
+                              record::Stream stream = {}) {
+    stream.id = id;
+    stream.schema.partitions = partitions;
+    stream.retain_ms = retain_ms;
     StreamAdmission admission;
-    admission.stream = std::move(stream);
-    admission.end_offsets = {0};
+    admission.stream = std::make_shared<record::Stream>(std::move(stream));
+    admission.end_offsets.resize(static_cast<std::size_t>(partitions));
     return admission;
 }
 
-// The hidden stream of transactions, before it has a record.
-StreamAdmission nothing_staged() {
-    auto stream = std::make_shared<record::Stream>();
-    stream->id = log::staging_stream;
-    stream->schema.partitions = log::staging_lanes;
-    stream->retain_ms = record::retain_forever_ms;
-    StreamAdmission admission;
-    admission.stream = std::move(stream);
-    admission.end_offsets.resize(log::staging_lanes);
-    return admission;
+// The hidden stream that stores the answers to requests with a key.
+StreamAdmission no_answers(ShardId shard) {
+    record::Stream stream;
+    stream.name = "answers";
+    stream.schema.columns.resize(1);
+    stream.schema.dedup_key = {0};
+    stream.schema.dedup_within_ms = log::answers_within_ms;
+    return hidden_stream(log::answers_stream(shard), 1, log::answers_retain_ms, std::move(stream));
 }
 
 // Moves the next `count` rows out of `carried`, beginning with its element `at`.
@@ -111,14 +104,17 @@ std::vector<log::CarriedRows> take_rows(std::vector<log::CarriedRows>& carried, 
 
 }  // namespace
 
-void Admission::Backlog::add(LogIndex index, std::uint64_t amount) {
-    entries_.emplace_back(index, amount);
-    sum_ += amount;
+void fail(Followed&& followed, const Error& error) {
+    for (auto& waiter : followed.waiters) {
+        waiter.outcome.status = error;
+        waiter.done(std::move(waiter.outcome));
+    }
+    for (auto& done : followed.controls)
+        done(LogIndex(0), error);
 }
 
-void Admission::Backlog::reach(LogIndex index) {
-    for (; !entries_.empty() && entries_.front().first <= index; entries_.pop_front())
-        sum_ -= entries_.front().second;
+message::Control control_of(const log::Section& section, bool alone) {
+    return {log::encode_section(section), [](LogIndex, const Status&) {}, alone};
 }
 
 Admission::Admission(AdmissionOptions options, Clock& clock, Outputs outputs)
@@ -127,10 +123,7 @@ Admission::Admission(AdmissionOptions options, Clock& clock, Outputs outputs)
       raw_clock_(clock),
       clock_(board_->append_clock),
       outputs_(std::move(outputs)),
-      counters_(board_->counters),
-      ready_(board_->ready),
-      idle_(board_->idle),
-      disk_full_(board_->disk_full) {}
+      counters_(board_->counters) {}
 
 Admission::~Admission() = default;
 
@@ -210,7 +203,7 @@ void Admission::on_message(AdmissionMessage&& any) {
         void operator()(message::Resigned&&) const { self.resign(); }
         void operator()(message::Recovered&& m) const {
             self.define(no_answers(self.options_.shard));
-            self.define(nothing_staged());
+            self.define(hidden_stream(log::staging_stream, log::staging_lanes, record::retain_forever_ms));
             for (auto& stream : m.streams)
                 self.define(std::move(stream));
             self.clock_.begin(m.last_append_ms, m.after_gap_ms, std::move(m.leaps));
@@ -266,18 +259,15 @@ void Admission::on_message(AdmissionMessage&& any) {
                 if (state->index) state->index->begin_generation();
             }
         }
-        void operator()(message::DiskState&& m) const { self.disk_full_ = m.full; }
+        void operator()(message::DiskState&& m) const { self.board_->disk_full = m.full; }
         void operator()(message::Stop&&) const { self.stopping_ = true; }
     };
     std::visit(Visitor{*this}, std::move(any));
 }
 
-void Admission::refuse(IngestRequest&& request, Errc code, std::string detail) {
-    IngestOutcome outcome;
-    outcome.shard = options_.shard;
-    outcome.status = Error{code, std::move(detail)};
+void Admission::refuse(IngestRequest&& request, Error error) {
     counters_.busy.fetch_add(1, std::memory_order_relaxed);
-    request.done(std::move(outcome));
+    request.done(outcome_of(options_.shard, std::move(error)));
 }
 
 // What a request is told whose ids cannot be looked up: neither may a duplicate come in, nor an event be lost. Whatever
@@ -292,22 +282,16 @@ Error Admission::without_ids(StreamState& state, const Error& why, bool was_begu
 }
 
 std::int64_t Admission::step() {
-    const bool was_ready = ready_.load(std::memory_order_relaxed);
-    ready_ = leading_ && recovered_ && !stopping_;
-    if (!was_ready && ready_)
+    const bool is_ready = leading_ && recovered_ && !stopping_;
+    if (!board_->ready.exchange(is_ready) && is_ready)
         obs::log(obs::Level::info, "shard_ready", {{"shard", std::to_string(options_.shard.value)}});
     const std::int64_t now_us = raw_clock_.monotonic_us();
 
-    if (stopping_ || disk_full_) {
-        for (; !requests_.empty(); requests_.pop_front()) {
-            if (stopping_) {
-                refuse(std::move(requests_.front()), Errc::shutting_down,
-                       "the server is stopping; nothing was stored: send again later");
-            } else {
-                refuse(std::move(requests_.front()), Errc::disk_full, disk_full_detail);
-            }
-        }
-    }
+    for (; stopping_ && !requests_.empty(); requests_.pop_front())
+        refuse(std::move(requests_.front()),
+               {Errc::shutting_down, "the server is stopping; nothing was stored: send again later"});
+    for (; board_->disk_full && !requests_.empty(); requests_.pop_front())
+        refuse(std::move(requests_.front()), {Errc::disk_full, disk_full_detail});
     if (!leading_ || !recovered_) return 100'000;
 
     // A quiet node has to say so, too, and one that stops: its next life begins at the wall clock.
@@ -321,15 +305,14 @@ std::int64_t Admission::step() {
         expire();
     }
     if (!stopping_ && next_tick_ms_ != INT64_MAX) tick();
-    while (!controls_.empty() && !(pending_ && pending_->closed)) {
-        if (is_of_another_term(controls_.front().relay)) {
-            controls_.front().applied(LogIndex(0), Error{Errc::not_leader, another_term});
-            controls_.pop_front();
+    for (; !controls_.empty() && !(pending_ && pending_->closed); controls_.pop_front()) {
+        message::Control& control = controls_.front();
+        if (is_of_another_term(control.relay)) {
+            control.applied(LogIndex(0), Error{Errc::not_leader, another_term});
             continue;
         }
-        if (controls_.front().alone && pending_) break;  // goes into an entry of its own, after this one
-        add_control(std::move(controls_.front()));
-        controls_.pop_front();
+        if (control.alone && pending_) break;  // goes into an entry of its own, after this one
+        add_control(std::move(control));
     }
     for (;;) {
         unfollowed_.reach(LogIndex(board_->others_applied.load(std::memory_order_relaxed)));
@@ -362,8 +345,8 @@ std::int64_t Admission::step() {
         next_share_us_ = now_us + share_every_us;
         share_dedup_memory();
     }
-    idle_ = !pending_ && counts_since_us_ < 0 && requests_.empty() && controls_.empty() &&
-            next_index_.value == committed_.value + 1;
+    board_->idle = !pending_ && counts_since_us_ < 0 && requests_.empty() && controls_.empty() &&
+                   next_index_.value == committed_.value + 1;
     std::int64_t wait_us = counts_since_us_ >= 0 ? 200'000 : 1'000'000;
     if (next_tick_ms_ != INT64_MAX && !pending_)  // what is pending goes with the next commit, and a tick after it
         wait_us = std::clamp<std::int64_t>(std::min<std::int64_t>(next_tick_ms_ - clock_.published_ms(), 1'000) * 1000,
@@ -373,20 +356,13 @@ std::int64_t Admission::step() {
 
 void Admission::resign() {
     const Error not_leader{Errc::not_leader, "this node is no longer the leader; nothing was stored"};
-    ready_ = leading_ = false;
+    board_->ready = leading_ = false;
     for (; !requests_.empty(); requests_.pop_front())
-        refuse(std::move(requests_.front()), not_leader.code, not_leader.detail);
+        refuse(std::move(requests_.front()), not_leader);
     for (; !controls_.empty(); controls_.pop_front())
         controls_.front().applied(LogIndex(0), not_leader);
-    if (const auto pending = std::exchange(pending_, nullptr)) {
-        for (auto& waiter : pending->waiters) {
-            waiter.outcome.status = not_leader;
-            waiter.done(std::move(waiter.outcome));
-        }
-        for (auto& applied : pending->controls)
-            applied(LogIndex(0), not_leader);
-    }
-    idle_ = true;
+    if (const auto pending = std::exchange(pending_, nullptr)) fail(std::move(pending->followed), not_leader);
+    board_->idle = true;
 }
 
 void Admission::open_pending() {
@@ -414,33 +390,14 @@ bool Admission::may_propose() const {
 void Admission::add_control(message::Control&& control) {
     open_pending();
     if (const auto step = log::staging_step_in(control.section)) (void)staging_.take(*step);  // apply gives the answer
-    pending_->bytes += control.section.size();
-    pending_->bytes_max += control.section.size();
-    pending_->control_sections.push_back(std::move(control.section));
-    pending_->controls.push_back(std::move(control.applied));
-    if (control.relay) note_relayed(*control.relay, {});
+    pending_->add_section(std::move(control.section));
+    pending_->followed.controls.push_back(std::move(control.applied));
+    if (control.relay) add_control(control_of(log::Relayed{control.relay->start, control.relay->number, {}}));
     if (control.alone) pending_->closed = true;
-}
-
-void Admission::note_relayed(const Relay& relay, std::string outcome) {
-    message::Control note = control_of(log::Relayed{relay.start, relay.number, std::move(outcome)});
-    pending_->bytes += note.section.size();
-    pending_->bytes_max += note.section.size();
-    pending_->control_sections.push_back(std::move(note.section));
-    pending_->controls.push_back(std::move(note.applied));
-}
-
-bool Admission::is_of_another_term(const std::optional<Relay>& relay) const {
-    return relay && relay->term != term_;
 }
 
 std::size_t Admission::ids_max() const {
     return options_.dedup_memory / table_bytes_an_id;
-}
-
-// A checkpoint begins when half of ids_max() are there, so whoever waits for room gets it.
-std::size_t Admission::request_ids_max() const {
-    return ids_max() / 2;
 }
 
 Readers Admission::readers_of(const IngestRequest& request) const {
@@ -459,49 +416,43 @@ bool Admission::waits_for_disk(const IngestRequest& request, std::int64_t now_us
 }
 
 void Admission::admit(IngestRequest&& request) {
-    if (is_of_another_term(request.relay)) return refuse(std::move(request), Errc::not_leader, another_term);
-    // Another leader may have moved the source's position since.
-    if (request.source && request.source->run < first_index_)
-        return refuse(std::move(request), Errc::not_leader, another_term);
+    // Another leader may have moved a source's position since.
+    if (is_of_another_term(request.relay) || (request.source && request.source->run < first_index_))
+        return refuse(std::move(request), {Errc::not_leader, another_term});
     auto* state = find(request.stream->id);
-    if (state == nullptr) {
-        refuse(std::move(request), Errc::not_found,
-               "stream " + request.stream->name + " was dropped; nothing was stored");
-        return;
-    }
+    if (state == nullptr)
+        return refuse(std::move(request),
+                      make_error(Errc::not_found, "stream ", request.stream->name, " was dropped; nothing was stored"));
     if (state->stream->is_derived)  // apply gives its offsets
-        return refuse(std::move(request), Errc::conflict, "events cannot be sent to a derived stream");
-    if (const std::size_t ids = ids_of(request); ids > request_ids_max()) {
-        refuse(std::move(request), Errc::too_large,
-               std::to_string(ids) +
-                   " events with an id in one request exceed what this server's limits.dedup_memory allows at once (" +
-                   std::to_string(request_ids_max()) + "); nothing was stored: send fewer per request");
-        return;
-    }
+        return refuse(std::move(request), {Errc::conflict, "events cannot be sent to a derived stream"});
+    if (const std::size_t ids = ids_of(request); ids > request_ids_max())
+        return refuse(
+            std::move(request),
+            make_error(
+                Errc::too_large, ids,
+                " events with an id in one request exceed what this server's limits.dedup_memory allows at once (",
+                request_ids_max(), "); nothing was stored: send fewer per request"));
     // Nobody could write or apply such an entry, and what it has of offsets and ids is taken from here on.
     const std::size_t entry_bytes = entry_bytes_of(request);
-    if (entry_bytes > limits::request_entry_bytes_max) {
-        refuse(std::move(request), Errc::too_large,
-               "the events and their keys take " + std::to_string(entry_bytes) + " bytes in the log, more than " +
-                   std::to_string(limits::request_entry_bytes_max) + "; nothing was stored: split the request");
-        return;
-    }
+    if (entry_bytes > limits::request_entry_bytes_max)
+        return refuse(std::move(request), make_error(Errc::too_large, "the events and their keys take ", entry_bytes,
+                                                     " bytes in the log, more than ", limits::request_entry_bytes_max,
+                                                     "; nothing was stored: split the request"));
     if (request.batch && static_cast<std::size_t>(request.batch->partition) >= state->partitions.size())
-        return refuse(std::move(request), Errc::recovering, "the partition is still being created; nothing was stored");
+        return refuse(std::move(request),
+                      {Errc::recovering, "the partition is still being created; nothing was stored"});
     if (request.dry_run) return try_out(*state, std::move(request));
     if (request.key && was_answered(request)) return;
     const Readers readers = readers_of(request);
     // Views mostly write far less than they might.
-    if (const std::uint64_t copies = writes_of(request, {.streams = readers.streams}); copies > disk_room_) {
+    if (const std::uint64_t copies = writes_of(request, {.streams = readers.streams}); copies > disk_room_)
         return refuse(
-            std::move(request), Errc::disk_full,
-            "the disk is nearly full, and these events may take " + std::to_string(copies / limits::mib + 1) +
-                " MiB in the log and in derived streams; nothing was stored: free space, or send fewer at once");
-    }
+            std::move(request),
+            make_error(
+                Errc::disk_full, "the disk is nearly full, and these events may take ", copies / limits::mib + 1,
+                " MiB in the log and in derived streams; nothing was stored: free space, or send fewer at once"));
     const std::uint64_t writes = writes_of(request, readers);
-    Waiter waiter;
-    waiter.leadership_id = leadership_id_;
-    waiter.outcome.shard = options_.shard;
+    Waiter waiter{nullptr, outcome_of(options_.shard), leadership_id_};
     LogIndex wait_on;  // 0: nothing to wait for
     if (request.batch) {
         admit_batch(*state, request, waiter.outcome, wait_on);
@@ -532,8 +483,10 @@ void Admission::admit(IngestRequest&& request) {
         counts_since_us_ = raw_clock_.monotonic_us();
     if (stored || (pending_ && wait_on == next_index_)) {
         waiter.outcome.applied_index = next_index_;
-        if (request.relay) note_relayed(*request.relay, encode_outcome(waiter.outcome));
-        pending_->waiters.push_back(std::move(waiter));
+        if (request.relay)
+            add_control(
+                control_of(log::Relayed{request.relay->start, request.relay->number, encode_outcome(waiter.outcome)}));
+        pending_->followed.waiters.push_back(std::move(waiter));
     } else if (wait_on > committed_) {
         // Only duplicates, and the first of one of them is still in flight: its fate is theirs.
         waiter.outcome.applied_index = wait_on;
@@ -551,12 +504,11 @@ void Admission::seal_and_propose() {
     buffer->carried_bytes = pending_->carried_bytes;
     buffer->owned.emplace_back();  // the entry's head, when the sections are counted
 
-    auto add_section = [&](std::string bytes) {
-        log::EntryBuffer::Part part;
-        part.head = static_cast<std::uint32_t>(buffer->owned.size());
+    const auto own = [&](std::string&& bytes) {  // returns their place
         buffer->owned.push_back(std::move(bytes));
-        buffer->parts.push_back(std::move(part));
+        return static_cast<std::uint32_t>(buffer->owned.size() - 1);
     };
+    auto add_section = [&](std::string bytes) { buffer->parts.emplace_back().head = own(std::move(bytes)); };
     auto add_batches = [&](StreamState& state, PartitionNo partition, PartitionTail& tail) {
         close_batch(state, tail);
         log::BatchSection section;
@@ -576,15 +528,12 @@ void Admission::seal_and_propose() {
                 section.fingerprints.assign(first, first + batch.count);
             }
             section.batch = batch.bytes;
-            log::EntryBuffer::Part part;
+            log::EntryBuffer::Part& part = buffer->parts.emplace_back();
             part.is_batch = true;
-            part.head = static_cast<std::uint32_t>(buffer->owned.size());
-            buffer->owned.push_back(log::encode_batch_head(section));
-            part.batch = static_cast<std::uint32_t>(buffer->owned.size());
-            buffer->owned.push_back(std::move(batch.bytes));
+            part.head = own(log::encode_batch_head(section));
+            part.batch = own(std::move(batch.bytes));
             if (!tail.is_read_again && !tail.carried.empty())
                 part.carried = take_rows(tail.carried, next_carried, batch.count);
-            buffer->parts.push_back(std::move(part));
         }
         tail.is_read_again = false;
         tail.closed.clear();
@@ -602,10 +551,8 @@ void Admission::seal_and_propose() {
         state->touched = false;
         state->follows = 0;
         state->version = UINT32_MAX;
-        if (state->batch_partition_chosen) {
-            state->batch_partition_chosen = false;
+        if (std::exchange(state->batch_partition_chosen, false))
             state->next_partition = (state->next_partition + 1) % state->stream->schema.partitions;
-        }
     }
     touched_.clear();
     for (const log::Produced& produced : pending_->produced)
@@ -631,12 +578,8 @@ void Admission::seal_and_propose() {
     if (pending_writes_ > 0) unwritten_.add(next_index_, std::exchange(pending_writes_, 0));
     if (pending_ids_ > 0) unsealed_ids_.add(next_index_, std::exchange(pending_ids_, 0));
 
-    Proposal proposal;
-    proposal.index = next_index_;
-    proposal.leadership_id = leadership_id_;
-    proposal.buffer = std::move(buffer);
-    proposal.waiters = std::move(pending_->waiters);
-    proposal.controls = std::move(pending_->controls);
+    Proposal proposal{next_index_, leadership_id_, std::move(buffer), std::move(pending_->followed.waiters),
+                      std::move(pending_->followed.controls)};
     pending_.reset();
     next_index_ = LogIndex(next_index_.value + 1);
     outputs_.propose(std::move(proposal));

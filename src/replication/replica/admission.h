@@ -43,6 +43,13 @@ struct Waiter {
     std::uint64_t leadership_id = 0;  // of message::Leading
 };
 
+// Who waits for an entry's fate.
+struct Followed {
+    std::vector<Waiter> waiters;
+    std::vector<log::ControlDone> controls;
+};
+void fail(Followed&& followed, const Error& error);
+
 // One entry to commit.
 struct Proposal {
     LogIndex index;                   // where it will stand
@@ -134,6 +141,9 @@ using AdmissionMessage =
                  message::AppliedUpTo, message::RunsAdopted, message::StreamNeeds, message::CheckpointBegan,
                  message::DiskState, message::Stop>;
 
+// What a node decides by itself: nobody waits for an answer.
+message::Control control_of(const log::Section& section, bool alone = false);
+
 struct AdmissionCounters {  // read by metrics, written here
     std::atomic<std::uint64_t> entries{0}, entry_bytes{0}, accepted{0}, duplicates{0}, dead_lettered{0}, refused{0},
         bad_times{0}, answered_again{0}, busy{0};
@@ -146,7 +156,9 @@ struct AdmissionBoard {
     explicit AdmissionBoard(Clock& clock) : append_clock(clock) {}
     AppendClock append_clock;  // each term begins it from the log
     AdmissionCounters counters;
-    std::atomic<bool> ready{false}, idle{true}, disk_full{false};
+    std::atomic<bool> ready{false}, disk_full{false};
+    // Nothing is being built or in flight: after Stop, everything that was taken has been answered.
+    std::atomic<bool> idle{true};
     // Written from outside: how far the most advanced other voter has applied the log. UINT64_MAX: none is in reach.
     std::atomic<std::uint64_t> others_applied{UINT64_MAX};
 };
@@ -188,10 +200,7 @@ class Admission {
 
     const AppendClock& append_clock() const { return clock_; }
     const AdmissionCounters& counters() const { return counters_; }
-    bool ready() const { return ready_; }
-    bool disk_full() const { return disk_full_; }
-    // Nothing is being built or in flight: after Stop, everything that was taken has been answered.
-    bool idle() const { return idle_; }
+    bool ready() const { return board_->ready; }
     // Requests that were taken and are in no entry yet: while there are any, the owner leaves the rest in queue 1,
     // whose bound in bytes then holds.
     bool has_backlog() const { return !requests_.empty(); }
@@ -203,8 +212,14 @@ class Admission {
     // An amount for each proposed entry, until something has reached that entry.
     class Backlog {
       public:
-        void add(LogIndex index, std::uint64_t amount);
-        void reach(LogIndex index);
+        void add(LogIndex index, std::uint64_t amount) {
+            entries_.emplace_back(index, amount);
+            sum_ += amount;
+        }
+        void reach(LogIndex index) {
+            for (; !entries_.empty() && entries_.front().first <= index; entries_.pop_front())
+                sum_ -= entries_.front().second;
+        }
         std::uint64_t sum() const { return sum_; }
 
       private:
@@ -242,18 +257,18 @@ class Admission {
     void keep_answer(const RequestKey& key, const IngestOutcome& outcome);
     void add_control(message::Control&& control);
     void open_pending();
-    void note_relayed(const Relay& relay, std::string outcome);
-    bool is_of_another_term(const std::optional<Relay>& relay) const;
+    bool is_of_another_term(const std::optional<Relay>& relay) const { return relay && relay->term != term_; }
     void begin_bucket(StreamState& state);
     bool may_propose() const;
     void seal_and_propose();
     void expire();
     void tick();
-    void refuse(IngestRequest&& request, Errc code, std::string detail);
+    void refuse(IngestRequest&& request, Error error);
     Error without_ids(StreamState& state, const Error& why, bool was_begun);
     Readers readers_of(const IngestRequest& request) const;
-    std::size_t ids_max() const;          // in tables, whatever the streams: what dedup_memory has room for
-    std::size_t request_ids_max() const;  // above: too_large
+    std::size_t ids_max() const;  // in tables, whatever the streams: what dedup_memory has room for
+    // Above: too_large. A checkpoint begins when half of ids_max() are there, so whoever waits for room gets it.
+    std::size_t request_ids_max() const { return ids_max() / 2; }
     void share_dedup_memory();
     void note_dedup_memory_needed(std::size_t wanted_bytes);
     StreamState* find(ObjectId id);
@@ -276,7 +291,6 @@ class Admission {
     log::Staging staging_;               // the same
 
     bool leading_ = false, recovered_ = false, stopping_ = false;
-    std::atomic<bool>&ready_, &idle_, &disk_full_;  // the board's
     Term term_;
     std::uint64_t leadership_id_ = 0;
     LogIndex next_index_;   // of the pending entry

@@ -5,7 +5,6 @@
 #include "replica/admission.h"
 #include "replica/detail/admission_state.h"
 #include "replica/dry_run.h"
-#include "replica/request_wire.h"
 
 #include <algorithm>
 #include <array>
@@ -68,8 +67,7 @@ Status Admission::look_up(StreamState& state, const record::DecodedEvents& event
 // is one, although that may still fail: nothing is promised of a dry run.
 void Admission::try_out(StreamState& state, IngestRequest&& request) {
     const record::DecodedEvents& events = *request.events;
-    IngestOutcome outcome;
-    outcome.shard = options_.shard;
+    IngestOutcome outcome = outcome_of(options_.shard);
     outcome.applied_index = committed_;
     DryRunJudge judge(events, *request.dry_run, outcome);
     const std::size_t rows = events.raw.size();
@@ -78,15 +76,13 @@ void Admission::try_out(StreamState& state, IngestRequest&& request) {
     for (std::size_t begin = 0; begin < rows; begin += look_up_block) {
         if (begin > 0) os::let_others_run();
         const std::size_t count = std::min(rows - begin, look_up_block);
-        if (state.index) {
-            if (const auto looked = look_up(state, events, begin, count, found); !looked) {
-                outcome.status = without_ids(state, looked.error(), false);
-                break;
-            }
-            known.clear();
-            for (const auto& hit : found)
-                known.push_back({hit.duplicate, hit.place.partition(), hit.place.offset()});
+        if (const Status looked = state.index ? look_up(state, events, begin, count, found) : Status(); !looked) {
+            outcome.status = without_ids(state, looked.error(), false);
+            break;
         }
+        known.clear();
+        for (const auto& hit : found)
+            known.push_back({hit.duplicate, hit.place.partition(), hit.place.offset()});
         judge.judge(begin, count, known);
     }
     judge.finish();
@@ -108,7 +104,6 @@ std::vector<Admission::Room> Admission::rooms_for(const StreamState& state, cons
 
 void Admission::admit_events(StreamState& state, IngestRequest& request, IngestOutcome& outcome, LogIndex& wait_on) {
     std::shared_ptr<const record::DecodedEvents> events = std::move(request.events);
-    request.events = nullptr;
     const std::size_t rows = events->raw.size();
     const std::string_view body = request.body;
     // As validated: by the definition of now or, where an ALTER came meanwhile, by the one before. Both know the
@@ -124,7 +119,6 @@ void Admission::admit_events(StreamState& state, IngestRequest& request, IngestO
     std::vector<Room> rooms;  // empty: it is not worth it
     if (body.size() >= reserve_bytes_min) rooms = rooms_for(state, *events);
     std::vector<dedup::Index::Found> found;
-    bool batch_partition_used = false;
     Status looked;
     for (std::size_t begin = 0; begin < rows; begin += look_up_block) {
         if (begin > 0) os::let_others_run();
@@ -134,11 +128,10 @@ void Admission::admit_events(StreamState& state, IngestRequest& request, IngestO
             if (!looked) break;  // what came before is stored
         }
         for (std::size_t row = begin; row < end; row++) {
-            const auto r = static_cast<std::uint32_t>(row);
             auto partition = events->partition[row];
             if (partition < 0) {
                 partition = state.next_partition;
-                batch_partition_used = true;
+                state.batch_partition_chosen = true;
             }
             CHECK(static_cast<std::size_t>(partition) < state.partitions.size());
             auto& tail = state.partitions[static_cast<std::size_t>(partition)];
@@ -174,11 +167,10 @@ void Admission::admit_events(StreamState& state, IngestRequest& request, IngestO
                 tail.fingerprints.push_back(id);
                 pending_ids_ += id.has_key() ? 1 : 0;
             }
-            rows_chosen.push_back(r);
+            rows_chosen.push_back(static_cast<std::uint32_t>(row));
             tail.next_offset++;
         }
     }
-    if (batch_partition_used) state.batch_partition_chosen = true;
 
     const std::size_t carried_bytes = events->memory_bytes();
     const bool is_carried = events->has_columns() && carried_bytes <= carried_bytes_max;
@@ -195,11 +187,8 @@ void Admission::admit_events(StreamState& state, IngestRequest& request, IngestO
         pending_->bytes += body.size() + std::size_t{outcome.accepted} * 40;
     }
     count_events(state, outcome);
-    if (!looked) {
-        outcome.status = without_ids(state, looked.error(), outcome.accepted > 0);
-        return;
-    }
-    keep_rejected(state, request, *events, outcome);
+    if (looked) return keep_rejected(state, request, *events, outcome);
+    outcome.status = without_ids(state, looked.error(), outcome.accepted > 0);
 }
 
 // `hit` comes from look_up(). An id that is new is taken, at `place`.
@@ -314,8 +303,8 @@ void Admission::admit_batch(StreamState& state, IngestRequest& request, IngestOu
     if (is_all_or_nothing(request) && !request.events->rejected.empty()) {
         keep_rejected(state, request, *request.events, outcome);
         outcome.fault = BatchFault::invalid_record;
-        outcome.status = Error{Errc::invalid_argument, "record " + std::to_string(outcome.errors[0].index) + ": " +
-                                                           outcome.errors[0].message + "; the batch was not stored"};
+        outcome.status = make_error(Errc::invalid_argument, "record ", outcome.errors[0].index, ": ",
+                                    outcome.errors[0].message, "; the batch was not stored");
         return;
     }
     outcome.status =
@@ -350,8 +339,8 @@ bool Admission::is_in_sequence(const log::Produced& produced, bool follows_unsto
             break;
         case Kind::out_of_order:
             outcome.fault = BatchFault::out_of_order;
-            outcome.status = Error{Errc::conflict, "expected sequence " + std::to_string(verdict.expected) + ", got " +
-                                                       std::to_string(produced.first_sequence)};
+            outcome.status =
+                make_error(Errc::conflict, "expected sequence ", verdict.expected, ", got ", produced.first_sequence);
             break;
         case Kind::old_epoch:
             outcome.fault = BatchFault::old_epoch;
@@ -438,13 +427,11 @@ bool Admission::was_answered(IngestRequest& request) {
     std::vector<dedup::Index::Found> found;
     const auto looked = answers->index->look_up({request.key->id}, found);
     if (!looked) {
-        const Error refusal = without_ids(*answers, looked.error(), false);
-        refuse(std::move(request), refusal.code, refusal.detail);
+        refuse(std::move(request), without_ids(*answers, looked.error(), false));
         return true;
     }
     if (!found[0].duplicate) return false;
-    IngestOutcome outcome;
-    outcome.shard = options_.shard;
+    IngestOutcome outcome = outcome_of(options_.shard);
     outcome.in_progress = found[0].in_flight > committed_;
     if (!outcome.in_progress) outcome.answered_at = found[0].place.offset();
     // An id in a run has no index, and the node that took the request may not have applied its entry yet.

@@ -5,9 +5,6 @@
 #include "replica/admission.h"
 #include "replica/detail/admission_state.h"
 
-#include <string>
-#include <utility>
-
 namespace weir::replica {
 
 // False: `outcome` says why the batch is refused.
@@ -42,8 +39,8 @@ Status Admission::stage_batch(const StreamState& state, const IngestRequest& req
     const log::StagedTransaction& open = *staging_.find(batch.producer);
     const std::int64_t bytes = std::ssize(request.body);
     const auto too_much = [](const char* who, std::int64_t limit, const char* setting) {
-        return Error{Errc::conflict, who + (" at most " + people_bytes(static_cast<double>(limit))) + " (" + setting +
-                                         "): abort the transaction, and commit more often or raise the limit"};
+        return make_error(Errc::conflict, who, " at most " + people_bytes(static_cast<double>(limit)), " (", setting,
+                          "): abort the transaction, and commit more often or raise the limit");
     };
     if (open.bytes + bytes > part.bytes_max)
         return too_much("a transaction holds", part.bytes_max, "kafka.transaction_bytes");
@@ -77,9 +74,7 @@ void Admission::add_step(const log::StagingStep& step) {
     const Status taken = staging_.take(step);
     CHECK(taken.has_value());
     open_pending();
-    const std::size_t bytes = pending_->control_sections.emplace_back(log::encode_section(step)).size();
-    pending_->bytes += bytes;
-    pending_->bytes_max += bytes;
+    pending_->add_section(log::encode_section(step));
 }
 
 }  // namespace weir::replica

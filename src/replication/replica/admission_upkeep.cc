@@ -1,5 +1,4 @@
 // What admission does by the clock: retention, ticks of quiet streams, and each stream's share of dedup memory.
-#include "base/check.h"
 #include "base/limits.h"
 #include "obs/log.h"
 #include "replica/admission.h"
@@ -17,8 +16,7 @@ void Admission::expire() {
     // else an event of the same entry could be stored again within WITHIN.
     const std::int64_t now_ms = pending_ ? pending_->append_ms : clock_ms;
     const bool paused = clock_.expiry_paused();
-    if (paused != expiry_paused_) {
-        expiry_paused_ = paused;
+    if (std::exchange(expiry_paused_, paused) != paused) {
         obs::log(
             obs::Level::warning, paused ? "expiry_paused" : "expiry_resumed",
             {{"why", "the wall clock is an hour ahead of the log's, or the last append was more than 30 days ago"}});
@@ -77,9 +75,7 @@ void Admission::note_dedup_memory_needed(std::size_t wanted_bytes) {
     counters_.dedup_memory_needed_bytes = needed;
     if (needed <= std::max(options_.dedup_memory, warned_dedup_memory_)) return;
     warned_dedup_memory_ = (needed + needed / 2 + limits::mib) / limits::mib * limits::mib;
-    const auto in_mib = [](std::size_t bytes) {
-        return std::to_string((bytes + limits::mib - 1) / limits::mib) + "MiB";
-    };
+    const auto in_mib = [](std::size_t bytes) { return concat((bytes + limits::mib - 1) / limits::mib, "MiB"); };
     obs::log(obs::Level::warning, "dedup_memory_too_small",
              {{"what",
                "the ids of DEDUP WITHIN no longer fit into memory: duplicates are still found, but ingest is slower"},

@@ -5,10 +5,6 @@
 
 namespace weir::replica {
 
-AppendClock::AppendClock(Clock& clock) : clock_(clock) {
-    begin(INT64_MIN);
-}
-
 void AppendClock::begin(std::int64_t last_append_ms, std::int64_t after_gap_ms, std::vector<log::Leap> leaps) {
     seen_us_ = clock_.elapsed_us();
     const bool is_unchecked = clock_.is_wall_unchecked();  // first: a check may correct the reading
@@ -81,14 +77,6 @@ void AppendClock::leap(std::int64_t away_us) {
     made_ = {value_us_ / 1000, away_us / 1000};
     if (made_->by_ms > gap_ms) paused_until_ms_ = made_->to_ms + pause_ms;  // as a restart would have it
     log::remember(leaps_, *made_);
-}
-
-std::int64_t AppendClock::older_than(std::int64_t age_ms, std::int64_t now_ms) const {
-    return log::older_than(leaps_, age_ms, now_ms);
-}
-
-std::int64_t AppendClock::published_ms() const {
-    return (clock_.elapsed_us() + offset_us_.load(std::memory_order_relaxed)) / 1000;
 }
 
 }  // namespace weir::replica

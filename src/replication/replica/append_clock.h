@@ -20,7 +20,7 @@ namespace weir::replica {
 
 class AppendClock {
   public:
-    explicit AppendClock(Clock& clock);
+    explicit AppendClock(Clock& clock) : clock_(clock) { begin(INT64_MIN); }
     // Once, when the log is known: `last_append_ms` of its last entry, INT64_MIN when there is none; `after_gap_ms` of
     // the last entry that came more than 30 days after the one before, so that a restart does not end the day early;
     // `leaps` of earlier lives, which the log has.
@@ -28,7 +28,9 @@ class AppendClock {
 
     std::int64_t now_ms();
     // What now_ms() would say, from any thread.
-    std::int64_t published_ms() const;
+    std::int64_t published_ms() const {
+        return (clock_.elapsed_us() + offset_us_.load(std::memory_order_relaxed)) / 1000;
+    }
 
     // The wall clock is an hour or more away, or the last append is more than 30 days back: somebody has to look.
     bool alert() const { return alert_; }
@@ -38,7 +40,9 @@ class AppendClock {
     bool expiry_paused() const { return expiry_paused_; }
     // What was appended before this is older than `age_ms` at `now_ms`. A leap is not counted as age: what came in just
     // before it, while the wall clock was ahead already, would be as old as the leap is long.
-    std::int64_t older_than(std::int64_t age_ms, std::int64_t now_ms) const;
+    std::int64_t older_than(std::int64_t age_ms, std::int64_t now_ms) const {
+        return log::older_than(leaps_, age_ms, now_ms);
+    }
 
     // A leap that was made since the last call, or is seen to come, or does not come after all, for the log: the next
     // life, which begins at the wall clock, must know of it, too.

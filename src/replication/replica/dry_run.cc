@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <span>
 #include <utility>
 
 namespace weir::replica {
@@ -29,28 +30,18 @@ DryRunJudge::DryRunJudge(const record::DecodedEvents& events, const DryRun& dry_
     outcome.dry_run = true;
 }
 
-void DryRunJudge::tell(Verdict&& verdict) {
-    if (outcome_.verdicts.size() < limits::answer_list_max) outcome_.verdicts.push_back(std::move(verdict));
-}
-
 void DryRunJudge::tell_rejected_before(std::uint32_t index) {
     for (; rejected_told_ < events_.rejected.size() && outcome_.verdicts.size() < limits::answer_list_max;
          ++rejected_told_) {
         const record::Rejection& rejection = events_.rejected[rejected_told_];
         if (rejection.index >= index) return;
-        Verdict verdict;
-        verdict.kind = Verdict::Kind::rejected;
-        verdict.index = rejection.index;
-        verdict.reason = rejection.reason;
-        verdict.message = rejection.message;
-        tell(std::move(verdict));
+        outcome_.verdicts.push_back({Verdict::Kind::rejected, rejection.index, rejection.reason, rejection.message});
     }
 }
 
 void DryRunJudge::judge(std::size_t begin, std::size_t rows, const std::vector<First>& first) {
     for (std::size_t row = begin; row < begin + rows; ++row) {
-        Verdict verdict;
-        verdict.index = events_.index[row];
+        Verdict verdict{.index = events_.index[row]};
         const std::uint32_t first_row = dry_run_.first_row[row];
         if (!first.empty() && first[row - begin].is_known) {
             verdict.kind = Verdict::Kind::duplicate;
@@ -67,7 +58,7 @@ void DryRunJudge::judge(std::size_t begin, std::size_t rows, const std::vector<F
         ++(verdict.kind == Verdict::Kind::duplicate ? outcome_.duplicates : outcome_.accepted);
         if (outcome_.verdicts.size() >= limits::answer_list_max) continue;
         tell_rejected_before(verdict.index);
-        tell(std::move(verdict));
+        if (outcome_.verdicts.size() < limits::answer_list_max) outcome_.verdicts.push_back(std::move(verdict));
     }
 }
 
@@ -78,13 +69,10 @@ void DryRunJudge::finish() {
 
 void list_rejected(const record::DecodedEvents& events, IngestOutcome& outcome) {
     outcome.rejected = static_cast<std::uint32_t>(events.rejected.size());
-    for (const auto& rejection : events.rejected) {
-        if (outcome.errors.size() >= limits::answer_list_max) {
-            outcome.errors_truncated = true;
-            break;
-        }
+    outcome.errors_truncated = events.rejected.size() > limits::answer_list_max;
+    const std::size_t listed = std::min(events.rejected.size(), limits::answer_list_max);
+    for (const auto& rejection : std::span(events.rejected).first(listed))
         outcome.errors.push_back({rejection.index, rejection.reason, rejection.message});
-    }
 }
 
 }  // namespace weir::replica

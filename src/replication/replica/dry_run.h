@@ -30,7 +30,6 @@ class DryRunJudge {
     void finish();
 
   private:
-    void tell(Verdict&& verdict);
     void tell_rejected_before(std::uint32_t index);
 
     const record::DecodedEvents& events_;

@@ -1,6 +1,5 @@
 #include "replica/flusher.h"
 
-#include "base/check.h"
 #include "log/entry.h"
 #include "obs/log.h"
 
@@ -28,10 +27,6 @@ Flusher::Flusher(std::unique_ptr<log::Wal> wal, os::Disk& disk, std::string data
       clock_(clock),
       outputs_(std::move(outputs)) {}
 
-void Flusher::on_job(FlushJob&& job) {
-    jobs_.push_back(std::move(job));
-}
-
 void Flusher::watch_disk() {
     const std::int64_t now_us = clock_.monotonic_us();
     if (now_us < next_watch_us_ && bytes_since_watch_ < watch_every_bytes && !is_checking_log()) return;
@@ -39,11 +34,9 @@ void Flusher::watch_disk() {
     bytes_since_watch_ = 0;
     // A file whose name is gone can still be written to and synced, for nobody who comes later.
     const std::string wal_dir = data_dir_ + "/wal";
-    if (const auto is_there = disk_.exists(wal_dir); is_there && !is_there.value()) {
-        outputs_.fatal(
+    if (const auto is_there = disk_.exists(wal_dir); is_there && !is_there.value())
+        return outputs_.fatal(
             {Errc::io, wal_dir + " is gone: the data directory was removed or replaced while the server was running"});
-        return;
-    }
     heal_log();
     if (const Status removed = remove_old_files(); !removed && removed.error().code != Errc::disk_full)
         return outputs_.fatal(removed.error());
@@ -51,9 +44,7 @@ void Flusher::watch_disk() {
     if (!free_bytes) return;
     const std::uint64_t reserve_bytes = std::max(disk_reserve_bytes_, disk_space_wanted_.load());
     const bool full = free_bytes.value() < reserve_bytes;
-    if (full == full_) return;
-    full_ = full;
-    counters_.disk_full = full;
+    if (counters_.disk_full.exchange(full) == full) return;
     obs::log(full ? obs::Level::error : obs::Level::info, full ? "disk_full" : "disk_has_room",
              {{"free_bytes", std::to_string(free_bytes.value())}, {"reserve_bytes", std::to_string(reserve_bytes)}});
     outputs_.disk_full(full);
@@ -144,9 +135,7 @@ std::int64_t Flusher::step() {
                 if (outputs_.before_format) TRY(announce_format(item));
                 log::WalEntry entry{job.shard, item.index, item.term, item.entry_type, {}};
                 if (item.buffer) {
-                    entry.payload.reserve(item.buffer->owned.size());
-                    for (const auto& piece : item.buffer->owned)
-                        entry.payload.push_back(piece);
+                    entry.payload.assign(item.buffer->owned.begin(), item.buffer->owned.end());
                     bytes += item.buffer->bytes;
                 } else {
                     entry.payload.push_back(item.own);
@@ -165,9 +154,7 @@ std::int64_t Flusher::step() {
         }
         // The reserve was not enough. Nothing of this is acknowledged; jobs stay and are tried again (a record that was
         // written already is superseded by its repetition), and admission turns away what comes.
-        if (!full_) {
-            full_ = true;
-            counters_.disk_full = true;
+        if (!counters_.disk_full.exchange(true)) {
             obs::log(obs::Level::error, "disk_full", {{"error", written.error().detail}});
             outputs_.disk_full(true);
         }
@@ -186,7 +173,6 @@ std::int64_t Flusher::step() {
 
     counters_.flushes.fetch_add(1, std::memory_order_relaxed);
     counters_.bytes.fetch_add(bytes, std::memory_order_relaxed);
-    counters_.flush_us.fetch_add(static_cast<std::uint64_t>(took_us), std::memory_order_relaxed);
     counters_.wal_bytes = wal_->bytes_in_use();
     bytes_since_watch_ += bytes;
     if (outputs_.flushed) outputs_.flushed(took_us);

@@ -18,12 +18,12 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <vector>
+#include <utility>
 
 namespace weir::replica {
 
 struct FlusherCounters {
-    std::atomic<std::uint64_t> flushes{0}, bytes{0}, flush_us{0}, wal_bytes{0};
+    std::atomic<std::uint64_t> flushes{0}, bytes{0}, wal_bytes{0};
     std::atomic<bool> disk_full{false};
     std::atomic<std::uint32_t> healed_files{0};
 };
@@ -48,7 +48,7 @@ class Flusher {
     Flusher(std::unique_ptr<log::Wal> wal, os::Disk& disk, std::string data_dir, std::uint64_t disk_reserve_bytes,
             Clock& clock, Outputs outputs);
 
-    void on_job(FlushJob&& job);
+    void on_job(FlushJob&& job) { jobs_.push_back(std::move(job)); }
     // Writes and syncs what is there. Returns microseconds until it wants to be called again without a job.
     std::int64_t step();
     bool has_jobs() const { return !jobs_.empty(); }  // after step(): the disk is full
@@ -84,7 +84,6 @@ class Flusher {
     std::atomic<std::uint64_t> disk_space_wanted_{0};
     std::atomic<std::uint64_t> clear_wanted_{0}, cleared_{0};
     std::uint64_t clearing_ = 0, clearing_sequence_ = 0;  // the deletion at hand, and the newest file that it removes
-    bool full_ = false;
     std::int64_t next_watch_us_ = 0;
     std::uint64_t bytes_since_watch_ = 0;
     std::int64_t next_full_check_us_ = 0;

@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::log {
@@ -44,10 +45,10 @@ struct Verdict {
     enum class Kind : std::uint8_t { accepted, duplicate, rejected } kind = Kind::accepted;
     std::uint32_t index = 0;  // of the event in the request
     record::Reject reason = record::Reject::none;
-    std::string message;
+    std::string message = {};
     // Of a duplicate: the place of the first one in the log or, where the first one came with it, its index.
     bool of_log = false;
-    DuplicateOf of;
+    DuplicateOf of = {};
     std::uint32_t of_index = 0;
 };
 
@@ -115,6 +116,13 @@ struct IngestOutcome {
     std::int64_t base_offset = no_base_offset;
     std::int64_t append_time_ms = -1;  // if its records have that instead of their own time
 };
+
+inline IngestOutcome outcome_of(ShardId shard, Status status = {}) {
+    IngestOutcome outcome;
+    outcome.shard = shard;
+    outcome.status = std::move(status);
+    return outcome;
+}
 
 // A record batch from a Kafka client. Only the leader takes it, and it is stored as it came unless records are removed
 // or get another time. The request's body is the batch, after record::adopt_batch().

@@ -4,31 +4,11 @@
 #include <variant>
 
 namespace weir::replica {
-namespace {
-
-constexpr std::int64_t idle_us = 1'000'000;
-
-// What only the leader may answer.
-void refuse(AdmissionMessage&& message, ShardId shard) {
-    const Error not_leader{Errc::not_leader, "this node is not the leader; nothing was stored"};
-    if (auto* request = std::get_if<IngestRequest>(&message)) {
-        IngestOutcome outcome;
-        outcome.shard = shard;
-        outcome.status = not_leader;
-        request->done(std::move(outcome));
-    } else if (auto* control = std::get_if<message::Control>(&message)) {
-        control->applied(LogIndex(0), not_leader);
-    }
-}
-
-}  // namespace
 
 Leadership::Leadership(AdmissionOptions options, Clock& clock, Outputs outputs)
     : options_(std::move(options)), clock_(clock), outputs_(std::move(outputs)) {
     if (!options_.board) options_.board = std::make_shared<AdmissionBoard>(clock);
 }
-
-Leadership::~Leadership() = default;
 
 void Leadership::on_message(AdmissionMessage&& message) {
     if (const auto* leading = std::get_if<message::Leading>(&message)) {
@@ -50,14 +30,10 @@ void Leadership::on_message(AdmissionMessage&& message) {
         return;
     if (const auto* disk = std::get_if<message::DiskState>(&message)) options_.board->disk_full = disk->full;
     stopping_ = stopping_ || std::holds_alternative<message::Stop>(message);
-    if (term_)
-        term_->on_message(std::move(message));
-    else
-        refuse(std::move(message), options_.shard);
-}
-
-std::int64_t Leadership::step() {
-    return term_ ? term_->step() : idle_us;
+    if (term_) return term_->on_message(std::move(message));
+    const Error not_leader{Errc::not_leader, "this node is not the leader; nothing was stored"};
+    if (auto* request = std::get_if<IngestRequest>(&message)) request->done(outcome_of(options_.shard, not_leader));
+    if (auto* control = std::get_if<message::Control>(&message)) control->applied(LogIndex(0), not_leader);
 }
 
 }  // namespace weir::replica

@@ -21,10 +21,9 @@ class Leadership {
         std::function<void(LogIndex after, std::uint64_t leadership_id)> recover;
     };
     Leadership(AdmissionOptions options, Clock& clock, Outputs outputs);
-    ~Leadership();
 
     void on_message(AdmissionMessage&& message);
-    std::int64_t step();  // as Admission::step()
+    std::int64_t step() { return term_ ? term_->step() : idle_us; }  // as Admission::step()
 
     const AdmissionBoard& board() const { return *options_.board; }
     void others_applied(LogIndex index) { options_.board->others_applied = index.value; }  // any thread
@@ -33,6 +32,8 @@ class Leadership {
     bool has_backlog() const { return term_ && term_->has_backlog(); }
 
   private:
+    static constexpr std::int64_t idle_us = 1'000'000;
+
     AdmissionOptions options_;
     Clock& clock_;
     Outputs outputs_;

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/text.h"
 #include "obs/log.h"
 
 #include <algorithm>
@@ -31,16 +32,14 @@ Result<consensus::NodeId> own_id(const consensus::Restored& restored, const std:
         if (entry.type == consensus::EntryType::change) members = TRY(consensus::Membership::decode(entry.payload));
     if (members.voters.empty()) return 1;  // it is new
     if (members.voters.size() == 1 && members.learners.empty()) return members.voters[0].id;
-    std::string names;
-    for (const auto* list : {&members.voters, &members.learners}) {
-        for (const auto& member : *list) {
-            if (member.address == address) return member.id;
-            names += (names.empty() ? "" : ", ") + member.address;
-        }
+    std::vector<std::string> names;
+    for (const auto& member : members.all()) {
+        if (member.address == address) return member.id;
+        names.push_back(member.address);
     }
-    return Error{Errc::conflict, "this node is " + (address.empty() ? "not in a cluster" : address) +
-                                     ", but its log belongs to a cluster of " + names +
-                                     ": start it with the --node-id and --cluster that it had before"};
+    return make_error(Errc::conflict, "this node is ", address.empty() ? "not in a cluster" : address,
+                      ", but its log belongs to a cluster of ", join_with(names, ", "),
+                      ": start it with the --node-id and --cluster that it had before");
 }
 
 }  // namespace
@@ -53,33 +52,21 @@ Result<std::unique_ptr<RaftLoop>> RaftLoop::start(Options options, Clock& clock,
                                                   const std::string& wal_dir, const log::RecoveredShard& recovered,
                                                   Outputs outputs) {
     auto loop = std::unique_ptr<RaftLoop>(new RaftLoop(std::move(options), clock, disk, wal_dir, std::move(outputs)));
-    consensus::Restored restored;
-    restored.term = recovered.start.term;
-    restored.vote = recovered.start.vote;
-    restored.checkpoint_index = recovered.start.checkpoint_index;
-    restored.checkpoint_term = recovered.start.checkpoint_term;
+    const log::ShardStart& start = recovered.start;
+    consensus::Restored restored{start.term, start.vote, start.checkpoint_index, start.checkpoint_term, {}, {}};
     restored.lost_term = recovered.lost_end.term;
     restored.lost_index = recovered.lost_end.index;
-    if (!recovered.start.membership.empty()) {
-        restored.membership = TRY(consensus::Membership::decode(recovered.start.membership));
-    }
-    loop->start_ = recovered.start;
+    if (!start.membership.empty()) restored.membership = TRY(consensus::Membership::decode(start.membership));
+    loop->start_ = start;
     // An incarnation is a shard's life, not a process's: another one would make the log forget its entries.
     if (loop->start_.incarnation == 0) loop->start_.incarnation = loop->options_.incarnation;
     for (const auto& entry : recovered.entries) {
         if (entry.index <= restored.checkpoint_index) continue;
-        consensus::Restored::Entry item{
-            entry.index, entry.term, static_cast<consensus::EntryType>(entry.entry_type), {}};
-        if (item.type == consensus::EntryType::change) item.payload = TRY(log::read_entry(disk, wal_dir, entry.place));
-        restored.entries.push_back(std::move(item));
-
-        InFlight flight;
-        flight.index = entry.index;
-        flight.term = entry.term;
-        flight.type = static_cast<consensus::EntryType>(entry.entry_type);
-        flight.is_persisted = true;
-        flight.place = entry.place;
-        loop->in_flight_.push_back(std::move(flight));
+        const auto type = static_cast<consensus::EntryType>(entry.entry_type);
+        restored.entries.push_back({entry.index, entry.term, type, {}});
+        if (type == consensus::EntryType::change)
+            restored.entries.back().payload = TRY(log::read_entry(disk, wal_dir, entry.place));
+        loop->in_flight_.push_back({entry.index, entry.term, type, /*is_persisted=*/true, nullptr, entry.place});
     }
     loop->committed_ = restored.checkpoint_index.value;
     loop->checkpointed_ = restored.checkpoint_index;
@@ -114,18 +101,23 @@ Result<std::unique_ptr<RaftLoop>> RaftLoop::start(Options options, Clock& clock,
 void RaftLoop::carry_out(consensus::Effects&& effects, const std::shared_ptr<const log::EntryBuffer>& command) {
     bool has_own_entry = false;
     if (effects.hard_state_changed || !effects.append.empty()) {
-        FlushJob job;
-        job.shard = options_.shard;
+        FlushJob job{options_.shard, effects.hard_state_changed, {}, {}};
         if (effects.hard_state_changed) {
             start_.term = effects.term;
             start_.vote = effects.vote;
-            job.hard_state = true;
             job.start = start_;
             hard_states_begun_++;
         }
-        has_own_entry = std::ranges::any_of(
-            effects.append, [](const auto& entry) { return entry.type != consensus::EntryType::command; });
-        append(std::move(effects.append), command, job);
+        for (consensus::NewEntry& entry : effects.append) {
+            const bool is_command = entry.type == consensus::EntryType::command;
+            has_own_entry = has_own_entry || !is_command;
+            truncate_from(entry.index);
+            // Only this node's proposals have a buffer. A leader's entries, and consensus' own, bring their payload.
+            const auto buffer = is_command ? command : nullptr;
+            job.items.push_back({entry.index, entry.term, static_cast<std::uint8_t>(entry.type), buffer,
+                                 buffer ? std::string() : std::move(entry.payload)});
+            in_flight_.push_back({entry.index, entry.term, entry.type, /*is_persisted=*/false, buffer});
+        }
         outputs_.flush(std::move(job));
     }
     for (const auto& peer : effects.behind)
@@ -157,29 +149,6 @@ void RaftLoop::answer_confirmed(std::uint64_t round) {
     }
 }
 
-void RaftLoop::append(std::vector<consensus::NewEntry>&& entries,
-                      const std::shared_ptr<const log::EntryBuffer>& command, FlushJob& job) {
-    for (auto& entry : entries) {
-        truncate_from(entry.index);
-        FlushJob::Item item;
-        item.index = entry.index;
-        item.term = entry.term;
-        item.entry_type = static_cast<std::uint8_t>(entry.type);
-        InFlight flight;
-        flight.index = entry.index;
-        flight.term = entry.term;
-        flight.type = entry.type;
-        if (entry.type == consensus::EntryType::command && command != nullptr) {
-            item.buffer = command;
-            flight.buffer = command;
-        } else {
-            item.own = std::move(entry.payload);  // a leader's, or consensus' own
-        }
-        job.items.push_back(std::move(item));
-        in_flight_.push_back(std::move(flight));
-    }
-}
-
 // Another leader's log goes another way from here on. Whether what stood here was stored is not known yet: another node
 // may have it, and lead next.
 void RaftLoop::truncate_from(LogIndex index) {
@@ -199,8 +168,8 @@ void RaftLoop::tell_role(bool has_own_entry) {
     if (did_lead && (!is_leader || has_own_entry)) outputs_.admission(message::Resigned{});
     leads_ = is_leader;
     if (is_leader && (!did_lead || has_own_entry)) {
-        outputs_.admission(message::Leading{LogIndex(group_->last_index().value + 1), group_->term(),
-                                            LogIndex(committed_.load()), ++leadership_id_});
+        outputs_.admission(
+            message::Leading{LogIndex(group_->last_index().value + 1), group_->term(), committed(), ++leadership_id_});
     }
 }
 
@@ -330,18 +299,9 @@ void RaftLoop::deliver_committed(LogIndex up_to) {
     }
     if (committed_.load() == before) return;
     // First admission: who has an answer and asks again at once hears that it is there.
-    outputs_.admission(message::CommittedUpTo{LogIndex(committed_.load())});
+    outputs_.admission(message::CommittedUpTo{committed()});
     for (auto& waiter : answered)
         waiter.done(std::move(waiter.outcome));
-}
-
-void RaftLoop::fail(Followed&& followed, const Error& error) {
-    for (auto& waiter : followed.waiters) {
-        waiter.outcome.status = error;
-        waiter.done(std::move(waiter.outcome));
-    }
-    for (auto& done : followed.controls)
-        done(LogIndex(0), error);
 }
 
 // Terms never go back in a log, so an entry of an earlier term cannot follow the one that is committed now.
@@ -364,14 +324,6 @@ void RaftLoop::decide_lost(LogIndex index, Term committed) {
         fail({{}, std::move(followed.controls)},
              {Errc::timed_out, "the leader changed while the statement was applied: look at its result"});
     }
-}
-
-void RaftLoop::give_up() {
-    const Error unknown{Errc::timed_out, "this node lost contact with the others before they confirmed the write"};
-    for (InFlight& flight : in_flight_)
-        fail(std::exchange(flight.followed, {}), unknown);
-    for (auto& [entry, followed] : std::exchange(lost_, {}))
-        fail(std::move(followed), unknown);
 }
 
 // The log goes back as far as peers may need it, and the checkpoint allows.
@@ -398,12 +350,8 @@ void RaftLoop::cut_log(Term checkpointed_term) {
     start_.checkpoint_index = to;
     start_.checkpoint_term = term;
     start_.membership = group_->membership_at(to).encode();
-    FlushJob job;
-    job.shard = options_.shard;
-    job.hard_state = true;
-    job.start = start_;
     hard_states_begun_++;
-    outputs_.flush(std::move(job));
+    outputs_.flush({options_.shard, /*hard_state=*/true, start_, {}});
 }
 
 void RaftLoop::on_message(RaftMessage&& any) {
@@ -428,12 +376,8 @@ void RaftLoop::on_message(RaftMessage&& any) {
             // The entry that a former leadership had in mind may never have been in the log, or have been truncated.
             if (!self.leads_ || m.waiter.leadership_id != self.leadership_id_)
                 return fail({{std::move(m.waiter)}, {}}, not_stored());
-            for (auto& flight : self.in_flight_) {
-                if (flight.index == m.index) {
-                    flight.followed.waiters.push_back(std::move(m.waiter));
-                    return;
-                }
-            }
+            const auto flight = std::ranges::find(self.in_flight_, m.index, &InFlight::index);
+            if (flight != self.in_flight_.end()) return flight->followed.waiters.push_back(std::move(m.waiter));
             m.waiter.done(std::move(m.waiter.outcome));  // committed in the meantime
         }
         void operator()(message::Persisted&& m) const {
@@ -450,10 +394,8 @@ void RaftLoop::on_message(RaftMessage&& any) {
                 last = written.index;
                 term = written.term;
             }
-            if (last.value == 0)
-                self.send_due();
-            else
-                self.carry_out(self.group_->persisted(last, term, self.now_ms()), nullptr);
+            if (last.value == 0) return self.send_due();
+            self.carry_out(self.group_->persisted(last, term, self.now_ms()), nullptr);
         }
         void operator()(message::Checkpointed&& m) const {
             CHECK(m.index.value <= self.committed_.load());
@@ -496,7 +438,14 @@ void RaftLoop::on_message(RaftMessage&& any) {
             self.dropped_up_to_ = std::max(self.dropped_up_to_, to);
             if (self.options_.keep_bytes > 0) self.cut_log({});
         }
-        void operator()(message::GiveUp&&) const { self.give_up(); }
+        void operator()(message::GiveUp&&) const {
+            const Error unknown{Errc::timed_out,
+                                "this node lost contact with the others before they confirmed the write"};
+            for (InFlight& flight : self.in_flight_)
+                fail(std::exchange(flight.followed, {}), unknown);
+            for (auto& [entry, followed] : std::exchange(self.lost_, {}))
+                fail(std::move(followed), unknown);
+        }
         void operator()(message::Abstain&& m) const {
             const auto from = m.from_leading ? consensus::Abstains::from_leading : consensus::Abstains::from_nothing;
             self.carry_out(self.group_->abstain(from, self.now_ms()), nullptr);

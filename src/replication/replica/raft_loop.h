@@ -184,12 +184,9 @@ class RaftLoop {
           outputs_(std::move(outputs)) {}
     std::uint64_t now_ms();
     void carry_out(consensus::Effects&& effects, const std::shared_ptr<const log::EntryBuffer>& command);
-    void append(std::vector<consensus::NewEntry>&& entries, const std::shared_ptr<const log::EntryBuffer>& command,
-                FlushJob& job);
     void truncate_from(LogIndex index);
     void tell_role(bool has_own_entry);
     void change_members(message::Change&& change);
-    void give_up();
     void publish_view();
     consensus::Membership::Member member(consensus::NodeId id) const;
     void deliver_committed(LogIndex up_to);
@@ -199,19 +196,14 @@ class RaftLoop {
     void cut_log(Term checkpointed_term);
     Result<std::string> payload_at(LogIndex index) const;
 
-    struct Followed {  // who waits for an entry's fate
-        std::vector<Waiter> waiters;
-        std::vector<log::ControlDone> controls;
-    };
-    static void fail(Followed&& followed, const Error& error);
     struct InFlight {
         LogIndex index;
         Term term;
         consensus::EntryType type = consensus::EntryType::command;
         bool is_persisted = false;
-        std::shared_ptr<const log::EntryBuffer> buffer;  // null: it stands in the write-ahead log
-        log::WalPlace place;
-        Followed followed;
+        std::shared_ptr<const log::EntryBuffer> buffer = nullptr;  // null: it stands in the write-ahead log
+        log::WalPlace place = {};
+        Followed followed = {};
     };
     struct Kept {  // committed, and still in the log for peers
         Term term;

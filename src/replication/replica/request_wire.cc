@@ -13,25 +13,12 @@ namespace {
 std::uint32_t masks_print(const record::Schema& schema) {
     std::uint32_t print = 0;
     for (const record::Mask& mask : schema.masks)
-        print = crc32c(print, mask.path_text + ' ' + static_cast<char>(mask.kind) + std::to_string(mask.characters));
+        print = crc32c(print, concat(mask.path_text, ' ', static_cast<char>(mask.kind), mask.characters));
     return print;
-}
-
-void write_print(WireWriter& out, const record::Fingerprint& print) {
-    out.u64(print.hi);
-    out.u64(print.lo);
 }
 
 record::Fingerprint read_print(WireReader& in) {
-    record::Fingerprint print;
-    print.hi = in.u64();
-    print.lo = in.u64();
-    return print;
-}
-
-void write_slice(WireWriter& out, record::Slice slice) {
-    out.u32(slice.offset);
-    out.u32(slice.size);
+    return {in.u64(), in.u64()};
 }
 
 // One that does not lie within `bytes` spoils the whole.
@@ -65,14 +52,11 @@ std::string encode_request(const IngestRequest& request) {
     const record::DecodedEvents& events = *request.events;
     std::string bytes;
     bytes.reserve(request.body.size() + events.raw.size() * (event_bytes + 16) + 256);
-    WireWriter out(bytes);
-    out.u64(request.stream->id.packed());
-    out.bytes(request.stream->name);
-    out.u32(request.stream->version);
-    out.bytes(request.body);
-    out.bytes(request.content_type);
-    write_print(out, request.key ? request.key->id : record::Fingerprint());
-    write_print(out, request.key ? request.key->body : record::Fingerprint());
+    MessageWriter out(bytes);
+    out(request.stream->id, request.stream->name, request.stream->version, request.body, request.content_type);
+    const record::Fingerprint id = request.key ? request.key->id : record::Fingerprint();
+    const record::Fingerprint body = request.key ? request.key->body : record::Fingerprint();
+    out(id.hi, id.lo, body.hi, body.lo);
     std::string keys;
     for (const record::Slice key : events.key)
         keys.append(std::string_view(events.columns.bytes).substr(key.offset, key.size));
@@ -80,24 +64,16 @@ std::string encode_request(const IngestRequest& request) {
     out.u32(static_cast<std::uint32_t>(events.raw.size()));
     std::uint32_t key_offset = 0;
     for (std::size_t row = 0; row < events.raw.size(); row++) {
-        write_slice(out, events.raw[row]);
-        out.u32(events.index[row]);
-        write_print(out, events.fingerprint[row]);
-        out.i32(events.partition[row]);
-        write_slice(out, {key_offset, events.key[row].size});
+        const record::Fingerprint& print = events.fingerprint[row];
+        out(events.raw[row].offset, events.raw[row].size, events.index[row], print.hi, print.lo, events.partition[row]);
+        out(key_offset, events.key[row].size, events.columns.event_time_ms[row]);
         key_offset += events.key[row].size;
-        out.i64(events.columns.event_time_ms[row]);
     }
-    out.u32(events.lines);
-    out.u32(static_cast<std::uint32_t>(events.rejected.size()));
-    for (const record::Rejection& rejection : events.rejected) {
-        out.u32(rejection.index);
-        out.u8(static_cast<std::uint8_t>(rejection.reason));
-        out.i32(rejection.column);
-        out.bytes(rejection.message);
-        write_slice(out, rejection.raw);
-    }
-    out.u8(request.dry_run ? 1 : 0);
+    out(events.lines);
+    out.list(events.rejected, [&](const record::Rejection& one) {
+        out(one.index, one.reason, one.column, one.message, one.raw.offset, one.raw.size);
+    });
+    out(request.dry_run != nullptr);
     for (std::size_t row = 0; request.dry_run && row < events.raw.size(); row++)
         out.u32(row < request.dry_run->first_row.size() ? request.dry_run->first_row[row]
                                                         : static_cast<std::uint32_t>(row));
@@ -110,7 +86,7 @@ std::string encode_request(const IngestRequest& request) {
 
 Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& stream_named) {
     const Error broken{Errc::corrupt, "a request from another node cannot be read"};
-    WireReader in(bytes);
+    MessageReader in(bytes);
     IngestRequest request;
     const ObjectId id = ObjectId::from_packed(in.u64());
     const std::string name(in.bytes());
@@ -120,11 +96,7 @@ Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& 
     request.body = body;
     request.content_type = in.bytes();
     const record::Fingerprint key = read_print(in), print = read_print(in);
-    if (key.has_key()) {
-        request.key = std::make_unique<RequestKey>();
-        request.key->id = key;
-        request.key->body = print;
-    }
+    if (key.has_key()) request.key = std::make_unique<RequestKey>(RequestKey{key, print, nullptr});
     auto events = record::EventsPtr(new record::DecodedEvents);
     events->columns.bytes = in.bytes();
     const std::size_t keys = events->columns.bytes.size();
@@ -141,18 +113,11 @@ Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& 
     }
     events->columns.rows = count;
     events->lines = in.u32();
-    const std::size_t rejected = in.u32();
-    for (std::size_t i = 0; i < rejected && in.ok(); i++) {
-        record::Rejection rejection;
-        rejection.index = in.u32();
-        rejection.reason = static_cast<record::Reject>(in.u8());
-        rejection.column = in.i32();
-        rejection.message = in.bytes();
-        rejection.raw = read_slice(in, body.size(), is_sound);
-        is_sound =
-            is_sound && rejection.reason > record::Reject::none && rejection.reason <= record::Reject::schema_violation;
-        events->rejected.push_back(std::move(rejection));
-    }
+    in.list(events->rejected, [&](record::Rejection& one) {
+        in(one.index, one.reason, one.column, one.message);
+        one.raw = read_slice(in, body.size(), is_sound);
+        is_sound = is_sound && one.reason > record::Reject::none && one.reason <= record::Reject::schema_violation;
+    });
     if (in.u8() != 0) request.dry_run = std::make_unique<DryRun>();
     for (std::size_t row = 0; request.dry_run && row < count; row++) {
         request.dry_run->first_row.push_back(in.u32());
@@ -160,16 +125,16 @@ Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& 
     }
     if (!in.at_end()) events->reader = static_cast<record::ReaderVersion>(in.u8());
     const std::uint32_t masks = in.at_end() ? 0 : in.u32();
-    is_sound = is_sound && events->reader <= record::reader_version;
-    if (!in.ok() || !is_sound || !in.at_end()) return broken;
+    if (!in.is_whole() || !is_sound || events->reader > record::reader_version) return broken;
 
     request.stream = stream_named(name, id);
     if (request.stream == nullptr || request.stream->id != id || request.stream->version < version)
-        return Error{Errc::not_found, "stream " + name + " was dropped; nothing was stored"};
+        return make_error(Errc::not_found, "stream ", name, " was dropped; nothing was stored");
     const record::Schema& schema = request.stream->schema;
     const bool is_outdated = request.stream->version != version;
     if (!schema.masks.empty() && masks != masks_print(schema))  // the other node must mask the events again
-        return Error{Errc::recovering, "the MASK of " + name + " has just changed; nothing was stored: send it again"};
+        return make_error(Errc::recovering, "the MASK of ", name,
+                          " has just changed; nothing was stored: send it again");
     if (is_outdated && schema.revision > 0)  // the columns may have moved
         for (record::Rejection& rejection : events->rejected)
             rejection.column = -1;
@@ -200,14 +165,13 @@ std::string encode_outcome(const IngestOutcome& outcome) {
 
 Result<IngestOutcome> decode_outcome(std::string_view bytes, ShardId shard) {
     MessageReader in(bytes);
-    IngestOutcome outcome;
-    outcome.shard = shard;
+    IngestOutcome outcome = outcome_of(shard);
     const int code = in.u8();
     std::string detail(in.bytes());
     if (code > static_cast<int>(Errc::shutting_down) + 1) return Error{Errc::corrupt, "an outcome of unknown kind"};
     if (code > 0) outcome.status = Error{static_cast<Errc>(code - 1), std::move(detail)};
     outcome_fields(in, outcome);
-    if (!in.ok() || !in.at_end()) return Error{Errc::corrupt, "an outcome from another node cannot be read"};
+    if (!in.is_whole()) return Error{Errc::corrupt, "an outcome from another node cannot be read"};
     return outcome;
 }
 

@@ -1,7 +1,7 @@
 #include "shard/copy.h"
 
 #include "base/crc32c.h"
-#include "base/wire.h"
+#include "base/message.h"
 #include "record/fingerprint.h"
 
 #include <algorithm>
@@ -35,9 +35,11 @@ Result<std::set<std::string>> make_folders(os::Disk& disk, const std::string& di
     return folders;
 }
 
-bool has_member(const consensus::Membership& members, const std::string& address) {
-    const auto is_it = [&address](const auto& member) { return member.address == address; };
-    return std::ranges::any_of(members.voters, is_it) || std::ranges::any_of(members.learners, is_it);
+// What follows the format, up to the shard.
+void manifest_fields(auto& wire, auto& manifest) {
+    wire(manifest.point.index, manifest.point.term, manifest.point.append_time_ms, manifest.hash_seed);
+    wire.coded(manifest.members, &consensus::Membership::encode, consensus::Membership::decode);
+    wire.list(manifest.files, [&](auto& file) { wire(file.path, file.bytes, file.checksum); });
 }
 
 class Downloader {
@@ -50,7 +52,8 @@ class Downloader {
         TRY(unmark_complete(disk_, download_.dir));
         manifest_ = TRY(open());
         // A sender that has restarted may be back before the entry that admitted the receiver.
-        if (!download_.member.empty() && !has_member(manifest_.members, download_.member))
+        if (!download_.member.empty() &&
+            std::ranges::count(manifest_.members.all(), download_.member, &consensus::Membership::Member::address) == 0)
             return Error{Errc::not_found, "the sender does not know this node as a member yet"};
         if (download_.before_format) TRY(download_.before_format(manifest_.point.format));
         total_ = manifest_.bytes();
@@ -102,7 +105,8 @@ class Downloader {
         for (std::uint64_t at = 0; at < file.bytes;) {
             const std::string piece = TRY(ask_({CopyRequest::Kind::read, download_.name, {}, number, at}));
             if (piece.size() != std::min<std::uint64_t>(file.bytes - at, copy_piece_bytes))
-                return Error{Errc::corrupt, "the sender's " + file.path + " does not have the size that it announced"};
+                return make_error(Errc::corrupt, "the sender's ", file.path,
+                                  " does not have the size that it announced");
             const std::string_view pieces[] = {piece};
             TRY(target->write_at(at, pieces));
             target->write_behind(at, piece.size());
@@ -110,7 +114,7 @@ class Downloader {
             at += piece.size();
             TRY(advance(piece.size()));
         }
-        if (checksum != file.checksum) return Error{Errc::corrupt, file.path + " does not match its checksum"};
+        if (checksum != file.checksum) return make_error(Errc::corrupt, file.path, " does not match its checksum");
         return target->sync();
     }
 
@@ -133,23 +137,10 @@ std::uint64_t CopyManifest::bytes() const {
 
 std::string CopyManifest::encode() const {
     std::string bytes(copy_magic);
-    WireWriter out(bytes);
+    MessageWriter out(bytes);
     out.u32(file_version_of(point.format));
-    out.u64(point.index.value);
-    out.u64(point.term.value);
-    out.i64(point.append_time_ms);
-    out.u64(hash_seed);
-    out.bytes(members.encode());
-    out.u32(static_cast<std::uint32_t>(files.size()));
-    for (const File& file : files) {
-        out.bytes(file.path);
-        out.u64(file.bytes);
-        out.u64(file.checksum);
-    }
-    if (shard != ShardId() || !home_id.empty()) {
-        out.u16(shard.value);
-        out.bytes(home_id);
-    }
+    manifest_fields(out, *this);
+    if (shard != ShardId() || !home_id.empty()) out(shard, home_id);
     out.u32(crc32c(0, bytes));
     return bytes;
 }
@@ -159,38 +150,27 @@ Result<CopyManifest> CopyManifest::decode(std::string_view bytes) {
     if (!bytes.starts_with(copy_magic)) return damaged;
     const std::string_view covered = bytes.substr(0, bytes.size() - sizeof(le32));
     if (WireReader(bytes.substr(covered.size())).u32() != crc32c(0, covered)) return damaged;
-    WireReader in(covered);
+    MessageReader in(covered);
     (void)in.take(copy_magic.size());
     const std::uint32_t version = in.u32();
     const auto format = format_of_file_version(version);
     if (!format) {
-        return Error{Errc::unsupported,
-                     "the copy has format " + std::to_string(version) + ": use the version of Weirhouse that made it"};
+        return make_error(Errc::unsupported, "the copy has format ", version,
+                          ": use the version of Weirhouse that made it");
     }
     CopyManifest manifest;
-    manifest.point = {LogIndex(in.u64()), Term(in.u64()), in.i64(), *format};
-    manifest.hash_seed = in.u64();
-    manifest.members = TRY(consensus::Membership::decode(in.bytes()));
-    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--) {
-        manifest.files.push_back({std::string(in.bytes()), in.u64(), in.u64()});
-        if (!apply::is_shard_path(manifest.files.back().path)) return damaged;
-    }
-    if (in.ok() && !in.at_end()) {
-        manifest.shard = ShardId(in.u16());
-        manifest.home_id = in.bytes();
-    }
-    if (!in.ok() || !in.at_end()) return damaged;
+    manifest.point.format = *format;
+    manifest_fields(in, manifest);
+    TRY(Status(in.status()));
+    if (in.goes_on()) in(manifest.shard, manifest.home_id);
+    if (!in.is_whole() || !std::ranges::all_of(manifest.files, apply::is_shard_path, &File::path)) return damaged;
     return manifest;
 }
 
 std::string CopyRequest::encode() const {
     std::string bytes;
-    WireWriter out(bytes);
-    out.u8(static_cast<std::uint8_t>(kind));
-    out.bytes(name);
-    out.u64(at_least.value);
-    out.u32(file);
-    out.u64(offset);
+    MessageWriter out(bytes);
+    out(kind, name, at_least, file, offset);
     return bytes;
 }
 
@@ -241,7 +221,7 @@ Result<std::string> read_piece(os::Disk& disk, const std::string& dir, const Cop
     const std::string path = dir + '/' + file.path;
     std::string piece(std::min<std::uint64_t>(file.bytes - request.offset, copy_piece_bytes), '\0');
     if (TRY(TRY(disk.open(path, os::OpenMode::read))->read_aside(request.offset, piece)) < piece.size())
-        return Error{Errc::corrupt, path + " is shorter than the list of files says"};
+        return make_error(Errc::corrupt, path, " is shorter than the list of files says");
     return piece;
 }
 
@@ -257,7 +237,8 @@ Status install_copy(os::Disk& disk, const std::string& data_dir, ShardId shard, 
     if (const auto at = wal->recovered().find(shard); at != wal->recovered().end()) own = at->second;
     if (manifest->point.index < own.start.checkpoint_index) {
         TRY(unmark_complete(disk, from));
-        return Error{Errc::conflict, from + " held a copy that is older than this node's log: start the node again"};
+        return make_error(Errc::conflict, from,
+                          " held a copy that is older than this node's log: start the node again");
     }
 
     // Linked, not moved, so that this can begin again at any point.

@@ -101,7 +101,7 @@ inline std::string incoming_dir(const std::string& data_dir) {
     return data_dir + "/shards/incoming";
 }
 inline std::string shard_dir(const std::string& data_dir, ShardId shard) {
-    return data_dir + "/shards/" + std::to_string(shard.value);
+    return concat(data_dir, "/shards/", shard.value);
 }
 
 // Installs the complete copy in incoming_dir(), if there is one, in the place of the shard, which must not be open. The

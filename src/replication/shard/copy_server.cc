@@ -16,12 +16,8 @@ constexpr std::int64_t copy_gives_way_us = 10'000'000;  // to a new one, if ther
 
 }  // namespace
 
-CopyServer::CopyServer(Options options, os::Disk& disk, Clock& clock, Shard shard)
-    : options_(std::move(options)), disk_(disk), clock_(clock), shard_(std::move(shard)) {}
-
 std::string CopyServer::dir_of(std::uint64_t number) const {
-    return shard_dir(options_.data_dir, options_.shard) + ".outgoing" +
-           (number == 0 ? "" : '/' + std::to_string(number));
+    return shard_dir(options_.data_dir, options_.shard) + ".outgoing" + (number == 0 ? "" : concat('/', number));
 }
 
 Status CopyServer::clear() {
@@ -79,7 +75,7 @@ Result<std::string> CopyServer::open(Copies::iterator copy, const CopyRequest& r
     if (copies_.size() >= copies_max) {
         const auto oldest = std::ranges::min_element(copies_, {}, &Copy::asked_us);
         if (now_us - oldest->asked_us < copy_gives_way_us)
-            return Error{Errc::overloaded, "the server is sending " + std::to_string(copies_max) + " copies already"};
+            return make_error(Errc::overloaded, "the server is sending ", copies_max, " copies already");
         remove(oldest);
     }
     if (TRY(disk_.free_bytes(options_.data_dir)) < 2 * options_.disk_reserve_bytes)
@@ -109,7 +105,7 @@ Result<CopyManifest> CopyServer::list_files(Copy& copy, apply::CopyPoint point, 
     if (shard_.damaged) {
         const std::string state_dir = dir_of(copy.number) + "/state";
         auto listed = apply::list_stored_files(state_dir);
-        if (!listed) return Error{listed.error().code, state_dir + "/data.mdb: " + listed.error().detail};
+        if (!listed) return make_error(listed.error().code, state_dir, "/data.mdb: ", listed.error().detail);
         copy.unchecked = std::move(listed).value();
         TRY(disk_.remove(state_dir + "/lock.mdb"));
     }
@@ -143,14 +139,11 @@ Status CopyServer::sum_piece(Copy& copy) {
     if (copy.summed_bytes < file.bytes) return {};
     copy.summed_files++;
     copy.summed_bytes = 0;
-    if (!copy.is_summing()) remember_checksums(manifest);
-    return {};
-}
-
-void CopyServer::remember_checksums(const CopyManifest& manifest) {
+    if (copy.is_summing()) return {};
     segments_.clear();
-    for (const CopyManifest::File& file : manifest.files)
-        if (file.path.ends_with(".log") || file.path.ends_with(".log.zst")) segments_.emplace(file.path, file);
+    for (const CopyManifest::File& one : manifest.files)
+        if (one.path.ends_with(".log") || one.path.ends_with(".log.zst")) segments_.emplace(one.path, one);
+    return {};
 }
 
 bool CopyServer::step() {

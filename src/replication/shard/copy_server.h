@@ -16,6 +16,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::shard {
@@ -38,7 +39,8 @@ class CopyServer {
         // Null: the state store is no file, and the content is not checked.
         std::function<void(const Error&)> damaged = nullptr;
     };
-    CopyServer(Options options, os::Disk& disk, Clock& clock, Shard shard);
+    CopyServer(Options options, os::Disk& disk, Clock& clock, Shard shard)
+        : options_(std::move(options)), disk_(disk), clock_(clock), shard_(std::move(shard)) {}
 
     // Removes what an earlier process left. Call it before the shard's files are opened: they share their bytes.
     Status clear();
@@ -68,7 +70,6 @@ class CopyServer {
     Result<std::string> read_segment(const CopyRequest& request);
     Error refuse_damaged(Error error, const Copy& copy) const;
     Status sum_piece(Copy& copy);
-    void remember_checksums(const CopyManifest& manifest);
     void remove(Copies::iterator copy);
     std::string dir_of(std::uint64_t number) const;
 

@@ -60,7 +60,7 @@ void DiskReserve::keep() {
 Status DiskReserve::take() {
     TRY(disk_.make_dirs(inodes_dir()));
     for (std::uint64_t i = 0; i < bytes_ / os::bytes_per_inode; i++)
-        TRY(disk_.open(inodes_dir() + "/" + std::to_string(i), os::OpenMode::create));
+        TRY(disk_.open(concat(inodes_dir(), "/", i), os::OpenMode::create));
     return TRY(disk_.open(path(), os::OpenMode::create))->allocate(bytes_);
 }
 

@@ -2,7 +2,6 @@
 
 #include "apply/look.h"
 #include "apply/parts.h"
-#include "base/check.h"
 #include "base/limits.h"
 #include "obs/log.h"
 #include "os/bell.h"
@@ -17,7 +16,6 @@
 #include "shard/copy_server.h"
 #include "shard/disk_reserve.h"
 #include "shard/patient_disk.h"
-#include "shard/query_lag.h"
 #include "shard/scrubber.h"
 #include "shard/shard_metrics.h"
 #include "shard/stream_facts.h"
@@ -36,9 +34,6 @@
 namespace weir::shard {
 namespace {
 
-struct CheckpointFinished {
-    apply::CheckpointDone done;
-};
 struct WantCheckpoint {
     bool is_last = false;
 };
@@ -48,7 +43,7 @@ struct LeaderBegins {  // this node leads from the entry behind `after` on
     LogIndex after;
     std::uint64_t leadership_id = 0;
 };
-using ApplyMessage = std::variant<log::Committed, CheckpointFinished, WantCheckpoint, WantMend, PauseBuilds,
+using ApplyMessage = std::variant<log::Committed, apply::CheckpointDone, WantCheckpoint, WantMend, PauseBuilds,
                                   LeaderBegins, apply::RepairDone, log::Watch, apply::CopyOrder>;
 
 // An entry up to this is written and synced by the admission thread itself: nothing else could be proposed meanwhile
@@ -86,6 +81,29 @@ std::size_t bytes_of(const log::Committed& entry) {
     return entry.buffer ? entry.buffer->bytes + entry.buffer->carried_bytes : 0;
 }
 
+// Measures the time from the commit of a log entry until queries see it. One entry is timed at a time, so the cost does
+// not grow with the load. on_committed() belongs to the raft loop, on_visible() to the apply thread.
+class QueryLag {
+  public:
+    // Call it before the entry is handed to apply.
+    void on_committed(LogIndex index, Clock& clock) {
+        if (timed_.load() != 0) return;
+        since_us_ = clock.monotonic_us();
+        timed_ = index.value;
+    }
+    void on_visible(LogIndex index, Clock& clock, const obs::Histogram& seconds) {
+        const std::uint64_t timed = timed_.load();
+        if (timed == 0 || index.value < timed) return;
+        const std::int64_t lag_us = clock.monotonic_us() - since_us_.load();
+        timed_ = 0;
+        seconds.observe(static_cast<double>(lag_us) / 1e6);
+    }
+
+  private:
+    std::atomic<std::uint64_t> timed_{0};  // 0: none
+    std::atomic<std::int64_t> since_us_{0};
+};
+
 class Shard final : public LocalShard {
   public:
     Shard(LocalShardOptions options, os::Disk& disk, Clock& clock)
@@ -98,14 +116,7 @@ class Shard final : public LocalShard {
           apply_disk_(patient_disk(
               disk, [this](const Error& full) { return commit_waits(full.detail); },
               [this](const Error& error) { suspect(error); })),
-          checkpoint_disk_(patient_disk(disk, [this](const Error& full) { return checkpoint_waits(full); })),
-          request_inbox_(options_.inbox_bytes_max),
-          admission_inbox_(SIZE_MAX),
-          raft_inbox_(SIZE_MAX),
-          flusher_inbox_(SIZE_MAX),
-          apply_inbox_(options_.apply_queue_bytes_max),
-          checkpoint_inbox_(SIZE_MAX),
-          copy_inbox_(copy_requests_max) {}
+          checkpoint_disk_(patient_disk(disk, [this](const Error& full) { return checkpoint_waits(full); })) {}
 
     ~Shard() override { stop(); }  // NOLINT(bugprone-exception-escape): TRY takes only values that are there
 
@@ -123,12 +134,8 @@ class Shard final : public LocalShard {
     }
     void wake() override { admission_inbox_.interrupt(); }
     bool propose(shard::Control&& control) override {
-        replica::message::Control message;
-        message.section = std::move(control.section);
-        message.applied = std::move(control.applied);
-        message.alone = control.gives_id;
-        message.relay = control.relay;
-        return admission_inbox_.post(std::move(message));
+        return admission_inbox_.post(replica::message::Control{std::move(control.section), std::move(control.applied),
+                                                               control.gives_id, control.relay});
     }
     std::int64_t append_clock_ms() const override { return admission_->board().append_clock.published_ms(); }
     record::FingerprintKey fingerprint_key() const override { return options_.fingerprint_key; }
@@ -186,12 +193,16 @@ class Shard final : public LocalShard {
     std::string data_dir() const override { return dir_; }
 
   private:
+    void tell_admission(replica::AdmissionMessage&& message) { (void)admission_inbox_.post(std::move(message)); }
+    void wake_apply(ApplyMessage&& message) {
+        (void)apply_inbox_.post(std::move(message));
+        apply_inbox_.interrupt();
+    }
     Status may_start(const std::map<ShardId, log::RecoveredShard>& shards);
     replica::RaftLoop::Outputs raft_outputs();
     apply::Applier::Outputs applier_outputs(
         std::function<void(std::shared_ptr<const apply::Definitions>)> on_definitions);
     Scrubber::Shard scrubbed_shard();
-    void raise_format();
     void admission_thread();
     void drive_raft();
     void raft_thread();
@@ -234,13 +245,13 @@ class Shard final : public LocalShard {
     std::unique_ptr<os::Disk> apply_disk_, checkpoint_disk_;
     std::atomic<std::int64_t> next_disk_space_log_us_{0};
 
-    os::Inbox<replica::IngestRequest> request_inbox_;       // queue 1
-    os::Inbox<replica::AdmissionMessage> admission_inbox_;  // what the shard's own threads tell admission
-    os::Inbox<replica::RaftMessage> raft_inbox_;
-    os::Inbox<replica::FlushJob> flusher_inbox_;
-    os::Inbox<ApplyMessage> apply_inbox_;
-    os::Inbox<apply::CheckpointJob> checkpoint_inbox_;
-    os::Inbox<std::function<void()>> copy_inbox_;  // work on copies_
+    os::Inbox<replica::IngestRequest> request_inbox_{options_.inbox_bytes_max};  // queue 1
+    os::Inbox<replica::AdmissionMessage> admission_inbox_{SIZE_MAX};  // what the shard's own threads tell admission
+    os::Inbox<replica::RaftMessage> raft_inbox_{SIZE_MAX};
+    os::Inbox<replica::FlushJob> flusher_inbox_{SIZE_MAX};
+    os::Inbox<ApplyMessage> apply_inbox_{options_.apply_queue_bytes_max};
+    os::Inbox<apply::CheckpointJob> checkpoint_inbox_{SIZE_MAX};
+    os::Inbox<std::function<void()>> copy_inbox_{copy_requests_max};  // work on copies_
     // The raft loop and the flusher are driven by whoever has something for them; their own threads are for timers, and
     // for flushes that should not hold up admission.
     os::Turn raft_turn_, flusher_turn_;
@@ -313,43 +324,30 @@ Status Shard::open(obs::Metrics& metrics,
     TRY(disk_.make_dirs(dir_));
     state_ = TRY(stream::open_lmdb(dir_ + "/state", options_.state_map_bytes));
 
-    replica::AdmissionOptions admission;
-    admission.fingerprint_key = options_.fingerprint_key;
-    admission.shard = options_.shard;
-    admission.dedup_memory = options_.dedup_memory;
-    admission.apply_lag_bytes = options_.apply_lag_bytes;
+    replica::AdmissionOptions admission{options_.shard, options_.dedup_memory, options_.fingerprint_key,
+                                        options_.apply_lag_bytes};
     admission.disk_room = [this] {
         const auto free_bytes = disk_.free_bytes(options_.data_dir);
         if (!free_bytes || options_.disk_reserve_bytes == 0) return UINT64_MAX;
         return free_bytes.value() - std::min(free_bytes.value(), options_.disk_reserve_bytes / 3);
     };
     admission.readers_of = [this](ObjectId stream) { return readers_of(stream); };
-    admission_ = std::make_unique<replica::Leadership>(
-        std::move(admission), clock_,
-        replica::Leadership::Outputs{
-            .admission = {.propose =
-                              [this](replica::Proposal&& proposal) {
-                                  (void)raft_inbox_.post(replica::message::Propose{std::move(proposal)});
-                              },
-                          .wait_on =
-                              [this](LogIndex index, replica::Waiter&& waiter) {
-                                  (void)raft_inbox_.post(replica::message::WaitOn{index, std::move(waiter)});
-                              },
-                          .ids_unreadable =
-                              [this](const Error& error) {
-                                  obs::log(obs::Level::error, "dedup_ids_unreadable", {{"error", error.detail}});
-                                  (void)apply_inbox_.post(WantMend{});
-                                  apply_inbox_.interrupt();
-                              }},
-            .recover = [this](LogIndex after, std::uint64_t leadership_id) {
-                (void)apply_inbox_.post(LeaderBegins{after, leadership_id});
-                apply_inbox_.interrupt();
-            }});
+    replica::Leadership::Outputs led;
+    led.admission.propose = [this](replica::Proposal&& proposal) {
+        (void)raft_inbox_.post(replica::message::Propose{std::move(proposal)});
+    };
+    led.admission.wait_on = [this](LogIndex index, replica::Waiter&& waiter) {
+        (void)raft_inbox_.post(replica::message::WaitOn{index, std::move(waiter)});
+    };
+    led.admission.ids_unreadable = [this](const Error& error) {
+        obs::log(obs::Level::error, "dedup_ids_unreadable", {{"error", error.detail}});
+        wake_apply(WantMend{});
+    };
+    led.recover = [this](LogIndex after, std::uint64_t id) { wake_apply(LeaderBegins{after, id}); };
+    admission_ = std::make_unique<replica::Leadership>(std::move(admission), clock_, std::move(led));
 
-    replica::RaftLoop::Options raft;
-    raft.shard = options_.shard;
-    raft.incarnation = options_.incarnation;
-    raft.seed = options_.seed;
+    replica::RaftLoop::Options raft{
+        .shard = options_.shard, .incarnation = options_.incarnation, .seed = options_.seed};
     if (options_.replication) {
         raft.self = options_.replication->self;
         raft.applied = applied_before_;
@@ -363,6 +361,10 @@ Status Shard::open(obs::Metrics& metrics,
     const LogIndex wal_checkpoint = recovered.start.checkpoint_index;
     recovered = {};
 
+    const auto drop_log = [this](bool spares_running_peers) {
+        tell(replica::message::DropKept{spares_running_peers});
+        wake_apply(WantCheckpoint{});
+    };
     flusher_ = std::make_unique<replica::Flusher>(
         std::move(wal), disk_, options_.data_dir, options_.disk_reserve_bytes, clock_,
         replica::Flusher::Outputs{
@@ -372,23 +374,13 @@ Status Shard::open(obs::Metrics& metrics,
                     drive_raft();
                     if (flusher_inbox_.bytes() > 0) flusher_bell_.ring();
                 },
-            .disk_full = [this](bool full) { (void)admission_inbox_.post(replica::message::DiskState{full}); },
+            .disk_full = [this](bool full) { tell_admission(replica::message::DiskState{full}); },
             .wants_checkpoint = [this](ShardId) { (void)apply_inbox_.post(WantCheckpoint{}); },
             .flushed = [this](std::int64_t us) { flush_seconds_.observe(static_cast<double>(us) / 1e6); },
             .fatal = [](const Error& error) { end_process("write-ahead log", error); },
             .before_format = options_.before_format,
-            .log_is_damaged =
-                [this] {
-                    tell(replica::message::DropKept{});
-                    (void)apply_inbox_.post(WantCheckpoint{});
-                    apply_inbox_.interrupt();
-                },
-            .log_is_unwanted =
-                [this] {
-                    tell(replica::message::DropKept{.spares_running_peers = true});
-                    (void)apply_inbox_.post(WantCheckpoint{});
-                    apply_inbox_.interrupt();
-                }});
+            .log_is_damaged = [drop_log] { drop_log(false); },
+            .log_is_unwanted = [drop_log] { drop_log(true); }});
 
     apply::ApplyOptions apply;
     apply.shard = options_.shard;
@@ -415,9 +407,7 @@ Status Shard::open(obs::Metrics& metrics,
         TRY(apply::Applier::open(apply, *apply_disk_, clock_, *state_, applier_outputs(std::move(on_definitions))));
     format_ = applier_->format();
     // A node that is alone leads already. Apply knows of it before it lets anybody read.
-    std::vector<replica::AdmissionMessage> messages;
-    admission_inbox_.drain(messages);
-    for (auto& message : messages)
+    for (auto& message : admission_inbox_.drain())
         admission_->on_message(std::move(message));
     register_metrics(metrics,
                      {admission_->board(), flusher_->counters(), applier_->counters(), *raft_, visible_, turned_away_,
@@ -446,11 +436,10 @@ replica::RaftLoop::Outputs Shard::raft_outputs() {
                 if (is_awaited) apply_inbox_.interrupt();
                 if (has_room) return;
                 // Queue 2 is full: apply reads this one from the write-ahead log when it gets there.
-                auto& late = std::get<log::Committed>(message);
-                late.buffer.reset();
+                std::get<log::Committed>(message).buffer.reset();
                 (void)apply_inbox_.post(std::move(message));
             },
-        .admission = [this](replica::AdmissionMessage&& message) { (void)admission_inbox_.post(std::move(message)); },
+        .admission = [this](replica::AdmissionMessage&& message) { tell_admission(std::move(message)); },
         .peers = options_.replication ? options_.replication->peers : replica::PeerLinks(),
     };
 }
@@ -476,28 +465,25 @@ apply::Applier::Outputs Shard::applier_outputs(
         for (auto& stream : facts)
             recovered.streams.push_back(admission_of(std::move(stream)));
         is_raising_format_ = options_.raises_format && applier_->format() < format_newest;
-        (void)admission_inbox_.post(std::move(recovered));
-        if (is_raising_format_) raise_format();
+        tell_admission(std::move(recovered));
+        if (!is_raising_format_) return;
+        tell_admission(replica::message::Control{log::encode_section(log::RaiseFormat{format_newest}),
+                                                 [this](LogIndex, const Status&) { is_raising_format_ = false; },
+                                                 /*alone=*/true});
     };
     out.stream_defined = [this](apply::StreamFacts&& facts) {
-        (void)admission_inbox_.post(replica::message::StreamDefined{admission_of(std::move(facts))});
+        tell_admission(replica::message::StreamDefined{admission_of(std::move(facts))});
     };
-    out.stream_dropped = [this](ObjectId gone) { (void)admission_inbox_.post(replica::message::StreamDropped{gone}); };
+    out.stream_dropped = [this](ObjectId gone) { tell_admission(replica::message::StreamDropped{gone}); };
     out.applied = [this](LogIndex index) {
         visible_.advance(index.value);
-        if (const auto lag = query_lag_.on_visible(index, clock_)) query_lag_seconds_.observe(*lag);
-        (void)admission_inbox_.post(replica::message::AppliedUpTo{index});
+        query_lag_.on_visible(index, clock_, query_lag_seconds_);
+        tell_admission(replica::message::AppliedUpTo{index});
     };
-    out.checkpoint_began = [this] { (void)admission_inbox_.post(replica::message::CheckpointBegan{}); };
+    out.checkpoint_began = [this] { tell_admission(replica::message::CheckpointBegan{}); };
     out.runs_adopted = [this](apply::StreamFacts&& facts, LogIndex covered) {
-        replica::message::RunsAdopted adopted;
-        adopted.stream = facts.stream->id;
-        adopted.runs = std::move(facts.runs);
-        adopted.covered = covered;
-        adopted.oldest_append_ms = facts.oldest_append_ms;
-        adopted.oldest_bucket = facts.oldest_bucket;
-        adopted.bytes = facts.bytes;
-        (void)admission_inbox_.post(std::move(adopted));
+        tell_admission(replica::message::RunsAdopted{facts.stream->id, std::move(facts.runs), covered,
+                                                     facts.oldest_append_ms, facts.oldest_bucket, facts.bytes});
     };
     out.checkpointed = [this](LogIndex index, Term term) { tell(replica::message::Checkpointed{index, term}); };
     out.hold_readers = [this](bool on) {
@@ -505,17 +491,13 @@ apply::Applier::Outputs Shard::applier_outputs(
     };
     out.run_checkpoint = [this](apply::CheckpointJob&& job) { (void)checkpoint_inbox_.post(std::move(job)); };
     out.stream_needs = [this](ObjectId stream, std::int64_t tick_due_ms, bool keep_log) {
-        (void)admission_inbox_.post(replica::message::StreamNeeds{stream, tick_due_ms, keep_log});
+        tell_admission(replica::message::StreamNeeds{stream, tick_due_ms, keep_log});
     };
     out.view_caught_up = [this](ObjectId view) {
-        replica::message::Control live;
-        live.section = log::encode_section(log::ViewLive{view});
-        live.applied = [](LogIndex, const Status&) {};
-        live.alone = true;  // the build reads whole entries
-        (void)admission_inbox_.post(std::move(live));
+        tell_admission(replica::control_of(log::ViewLive{view}, /*alone=*/true));  // the build reads whole entries
     };
     out.stream_altered = [this](apply::StreamFacts&& facts) {
-        (void)admission_inbox_.post(replica::message::StreamAltered{admission_of(std::move(facts))});
+        tell_admission(replica::message::StreamAltered{admission_of(std::move(facts))});
     };
     if (options_.replication) {
         out.relayed = options_.replication->relayed;
@@ -531,8 +513,7 @@ apply::Applier::Outputs Shard::applier_outputs(
     out.clear_log = [this](LogIndex deletion) { return flusher_->clear_log(deletion); };
     out.repair_run = [this](apply::RepairJob&& job) {
         repair_thread_ = os::start_thread("weir-repair", [this, job = std::move(job)] {
-            (void)apply_inbox_.post(apply::repair_run(disk_, job, [this] { return !finish_; }));
-            apply_inbox_.interrupt();
+            wake_apply(apply::repair_run(disk_, job, [this] { return !finish_; }));
         });
     };
     return out;
@@ -574,11 +555,7 @@ Scrubber::Shard Shard::scrubbed_shard() {
     return {
         .dir = dir_,
         .can_read = [this] { return recovered_ && visible().value > 0; },
-        .order_copy =
-            [this](apply::CopyOrder&& order) {
-                (void)apply_inbox_.post(std::move(order));
-                apply_inbox_.interrupt();
-            },
+        .order_copy = [this](apply::CopyOrder&& order) { wake_apply(std::move(order)); },
         .trim =
             [this](const log::Trim& trim, const std::function<void(Status)>& done) {
                 if (const Status allowed = require_format(format_, Format::v3, "giving up events"); !allowed)
@@ -593,11 +570,6 @@ Scrubber::Shard Shard::scrubbed_shard() {
         },
         .senders = options_.replication ? options_.replication->senders : nullptr,
         .needs_copy = options_.replication ? options_.replication->needs_copy : nullptr};
-}
-
-void Shard::raise_format() {
-    (void)propose({log::encode_section(log::RaiseFormat{format_newest}),
-                   [this](LogIndex, const Status&) { is_raising_format_ = false; }, /*gives_id=*/true});
 }
 
 Status Shard::may_start(const std::map<ShardId, log::RecoveredShard>& shards) {
@@ -707,8 +679,7 @@ void Shard::drive_flusher() {
 void Shard::watch_disk() {
     const std::int64_t overdue_us = flush_overdue_us_;
     const bool is_hung = overdue_us > 0 && clock_.monotonic_us() > overdue_us;
-    if (is_hung == is_hung_) return;
-    is_hung_ = is_hung;
+    if (is_hung_.exchange(is_hung) == is_hung) return;
     obs::log(is_hung ? obs::Level::error : obs::Level::info, is_hung ? "disk_does_not_answer" : "disk_answers_again",
              {{"what", is_hung ? "a write takes too long: another node should lead" : ""}});
     if (is_hung) (void)raft_inbox_.post(replica::message::HandOver{});
@@ -758,18 +729,14 @@ void Shard::order_copy(std::uint64_t number, apply::CopyOrder&& order, std::vect
     order.done = [this, number, entries = std::move(rest)](const Result<apply::CopyPoint>& point) {
         (void)copy_inbox_.post([this, number, point, entries] { copies_->laid_out(number, point, entries); });
     };
-    (void)apply_inbox_.post(std::move(order));
-    apply_inbox_.interrupt();
+    wake_apply(std::move(order));
 }
 
 void Shard::copy_thread() {
-    std::vector<std::function<void()>> work;
     for (bool has_more = false; !finish_; has_more = copies_->step()) {
         copy_inbox_.wait_for(std::chrono::seconds(has_more ? 0 : 10));
-        work.clear();
-        copy_inbox_.drain(work);
-        for (const auto& one : work)
-            one();
+        for (const auto& work : copy_inbox_.drain())
+            work();
         os::let_others_run();
     }
 }
@@ -811,8 +778,8 @@ Status Shard::run_apply() {
             if (auto* entry = std::get_if<log::Committed>(&message)) {
                 TRY(applier_->look_ahead(*entry));
                 entries.push_back(std::move(*entry));
-            } else if (auto* finished = std::get_if<CheckpointFinished>(&message)) {
-                applier_->checkpoint_done(std::move(finished->done));
+            } else if (auto* finished = std::get_if<apply::CheckpointDone>(&message)) {
+                applier_->checkpoint_done(std::move(*finished));
             } else if (auto* watch = std::get_if<log::Watch>(&message)) {
                 applier_->watch(std::move(*watch));
             } else if (auto* repaired = std::get_if<apply::RepairDone>(&message)) {
@@ -853,9 +820,7 @@ Status Shard::run_apply() {
         wait_us = TRY(settle_rows(entries.empty() && apply_inbox_.bytes() == 0));
         propose_compactions();
         // A query would get deferred rows at once, so their wait is no lag.
-        if (const auto lag =
-                applier_->defers_rows() ? query_lag_.on_visible(applier_->applied(), clock_) : std::nullopt)
-            query_lag_seconds_.observe(*lag);
+        if (applier_->defers_rows()) query_lag_.on_visible(applier_->applied(), clock_, query_lag_seconds_);
         last_append_ms_ = std::max<std::int64_t>(applier_->last_append_ms(), 0);
         recovered_ = recovered_ || applier_->recovered();
         flusher_->want_disk_space(applier_->disk_space_wanted());
@@ -874,8 +839,8 @@ void Shard::propose_compactions() {
     if (disk_full()) return;
     for (const log::Compact& compact : applier_->due_compactions(append_clock_ms())) {
         compactions_proposed_++;
-        (void)admission_inbox_.post(replica::message::Control{
-            log::encode_section(compact), [this](LogIndex, const Status&) { compactions_proposed_--; }});
+        tell_admission(replica::message::Control{log::encode_section(compact),
+                                                 [this](LogIndex, const Status&) { compactions_proposed_--; }});
     }
 }
 
@@ -925,30 +890,26 @@ bool Shard::commit_waits(const std::string& why) {
 Status Shard::check_databases() {
     if (!options_.scrubs) return {};
     for (const char* name : {"/view.db", "/state/data.mdb"})
-        if (!TRY(disk_.exists(dir_ + name))) return Error{Errc::corrupt, dir_ + name + " is missing"};
+        if (!TRY(disk_.exists(dir_ + name))) return make_error(Errc::corrupt, dir_, name, " is missing");
     const std::uint64_t bytes = TRY(TRY(disk_.open(dir_ + "/state/data.mdb", os::OpenMode::read))->size());
-    if (std::exchange(state_bytes_, bytes) > bytes) return Error{Errc::corrupt, dir_ + "/state/data.mdb was cut"};
+    if (std::exchange(state_bytes_, bytes) > bytes) return make_error(Errc::corrupt, dir_, "/state/data.mdb was cut");
     return {};
 }
 
 void Shard::checkpoint_thread() {
     const auto state = patient_store(*state_, [this](const Error& full) { return checkpoint_waits(full); });
-    std::vector<apply::CheckpointJob> jobs;
     (void)check_databases();
     while (!finish_) {
         checkpoint_inbox_.wait_for(std::chrono::seconds(1));
         flusher_->flush_synced();
         disk_reserve_.keep();
-        jobs.clear();
-        checkpoint_inbox_.drain(jobs);
-        for (auto& job : jobs) {
+        for (auto& job : checkpoint_inbox_.drain()) {
             if (const Status whole = check_databases(); !whole) return fail("checkpoint", whole.error());
             auto done = apply::run_checkpoint(*checkpoint_disk_, *state, std::move(job));
             if (!done && done.error().code == Errc::disk_full && finish_) return;  // the next start replays the log
             if (!done) return fail("checkpoint", done.error());
             (void)check_databases();  // notes the new size
-            (void)apply_inbox_.post(CheckpointFinished{std::move(done).value()});
-            apply_inbox_.interrupt();
+            wake_apply(std::move(done).value());
         }
     }
 }
@@ -966,7 +927,7 @@ void Shard::stop() {
         while (!condition() && clock_.monotonic_us() < until_us)
             (void)never.wait_for(1, std::chrono::milliseconds(2));
     };
-    (void)admission_inbox_.post(replica::message::Stop{});
+    tell_admission(replica::message::Stop{});
     // A shard that is still reading its log took nothing, and its checkpoint is the one it started from. On a full disk
     // none can be made: the next start replays the log.
     if (recovered_ && !apply_has_ended_) {
@@ -991,9 +952,8 @@ void Shard::stop() {
     apply_inbox_.interrupt();
     checkpoint_inbox_.interrupt();
     copy_inbox_.close();
-    for (auto& thread : threads_) {
+    for (auto& thread : threads_)
         if (thread.joinable()) thread.join();
-    }
     if (repair_thread_.joinable()) repair_thread_.join();
     if (rewrite_thread_.joinable()) rewrite_thread_.join();
     (void)copies_->clear();

@@ -1,14 +1,13 @@
 #include "shard/new_log.h"
 
 #include "base/limits.h"
-#include "base/wire.h"
+#include "base/message.h"
 
 #include <algorithm>
 #include <array>
 #include <functional>
 #include <map>
 #include <string_view>
-#include <utility>
 
 namespace weir::shard {
 namespace {
@@ -50,16 +49,15 @@ Status append_to_log(log::Wal& wal, ShardId shard, LogIndex index, Term term, co
 }
 
 Result<LogEnd> end_of(os::Disk& disk, const std::string& data_dir, const log::RecoveredShard& own) {
-    if (own.last_index().value == 0) return Error{Errc::not_found, data_dir + " has no write-ahead log"};
+    if (own.last_index().value == 0) return make_error(Errc::not_found, data_dir, " has no write-ahead log");
     const auto is_change = [](const log::RecoveredEntry& entry) {
         return entry.entry_type == static_cast<std::uint8_t>(consensus::EntryType::change);
     };
     const auto change = std::find_if(own.entries.rbegin(), own.entries.rend(), is_change);
     std::string members = own.start.membership;
     if (change != own.entries.rend()) members = TRY(log::read_entry(disk, data_dir + "/wal", change->place));
-    LogEnd end{own.last_index(), own.entries.empty() ? own.start.checkpoint_term : own.entries.back().term, {}};
-    end.members = TRY(consensus::Membership::decode(members));
-    return end;
+    const Term term = own.entries.empty() ? own.start.checkpoint_term : own.entries.back().term;
+    return LogEnd{own.last_index(), term, TRY(consensus::Membership::decode(members))};
 }
 
 }  // namespace
@@ -70,15 +68,13 @@ std::uint32_t log_number_of(std::uint64_t random) {
 
 Status write_log_rest(os::Disk& disk, const std::string& wal_dir, const std::vector<log::RecoveredEntry>& entries,
                       const std::string& dir) {
-    const auto file = TRY(disk.open(dir + '/' + std::string(log_rest_file), os::OpenMode::create_new));
+    const auto file = TRY(disk.open(concat(dir, '/', log_rest_file), os::OpenMode::create_new));
     std::uint64_t at = 0;
     for (const log::RecoveredEntry& entry : entries) {
         const std::string payload = TRY(log::read_entry(disk, wal_dir, entry.place));
         std::string head;
-        WireWriter out(head);
-        out.u64(entry.term.value);
-        out.u8(entry.entry_type);
-        out.u32(static_cast<std::uint32_t>(payload.size()));
+        MessageWriter out(head);
+        out(entry.term, entry.entry_type, static_cast<std::uint32_t>(payload.size()));
         const std::string_view pieces[] = {head, payload};
         TRY(file->write_at(at, pieces));
         at += head.size() + payload.size();
@@ -88,7 +84,7 @@ Status write_log_rest(os::Disk& disk, const std::string& wal_dir, const std::vec
 
 Result<LogIndex> install_backup(os::Disk& disk, const std::string& data_dir, CopyManifest manifest,
                                 std::uint64_t incarnation, std::uint32_t log_number) {
-    const std::string rest = incoming_dir(data_dir) + "/files/" + std::string(log_rest_file);
+    const std::string rest = concat(incoming_dir(data_dir), "/files/", log_rest_file);
     LogIndex end = manifest.point.index;
     Term last_term = manifest.point.term;
     TRY(read_log_rest(disk, rest, [&](const RestEntry& entry) {

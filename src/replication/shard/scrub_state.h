@@ -2,8 +2,6 @@
 // other nodes.
 #pragma once
 
-#include "base/wire.h"
-
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -28,22 +26,13 @@ struct ScrubState {
     std::uint64_t erased = 0;         // its files have no bytes of the deletions up to this index
     std::string erasing = {};         // what it has to do next for later ones
 
-    void encode(WireWriter& out) const {
-        out.u8(is_running ? 1 : 0);
-        out.i64(finished_at_ms);
-        out.u32(damaged_files);
-        out.u32(healed_files);
-        out.bytes(damage);
-        out.i64(asked_at_ms);
-        out.u64(erased);
-        out.bytes(erasing);
-    }
-    static ScrubState decode(WireReader& in) {  // older versions end before it
-        if (!in.ok() || in.at_end()) return {};
-        return {in.u8() != 0,           in.i64(), in.u32(), in.u32(), std::string(in.bytes()), in.i64(), in.u64(),
-                std::string(in.bytes())};
-    }
     bool operator==(const ScrubState&) const = default;
 };
+
+// See base/message.h. The messages of older versions end before these fields.
+void scrub_fields(auto& wire, auto& scrub) {
+    wire(scrub.is_running, scrub.finished_at_ms, scrub.damaged_files, scrub.healed_files, scrub.damage);
+    wire(scrub.asked_at_ms, scrub.erased, scrub.erasing);
+}
 
 }  // namespace weir::shard

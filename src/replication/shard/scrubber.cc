@@ -122,9 +122,7 @@ void Scrubber::run() {
 
 // Damage that is known needs no further scrub.
 void Scrubber::take_suspects(std::vector<std::string>& suspects) {
-    std::vector<Error> errors;
-    suspects_.drain(errors);
-    for (Error& error : errors) {
+    for (Error& error : suspects_.drain()) {
         // A slow read misses a segment that retention removes. If later reads miss it too, it was deleted.
         if (error.code == Errc::not_found) {
             if (std::exchange(missing_, error.detail) != error.detail) missing_since_us_ = clock_.monotonic_us();
@@ -207,7 +205,7 @@ Status Scrubber::lay_out(bool has_rows) {
 Result<std::vector<apply::StoredFile>> Scrubber::list_files(std::vector<Damage>& found,
                                                             const std::vector<std::string>& suspects) {
     for (const char* name : {"/view.db", "/state/data.mdb"})
-        if (!TRY(disk_.exists(shard_.dir + name))) return Error{Errc::corrupt, shard_.dir + name + " is missing"};
+        if (!TRY(disk_.exists(shard_.dir + name))) return make_error(Errc::corrupt, shard_.dir, name, " is missing");
     if (const Status whole = lay_out(true); !whole) {
         if (whole.error().code != Errc::disk_full) return whole.error();
         TRY(lay_out(false));
@@ -221,15 +219,15 @@ Result<std::vector<apply::StoredFile>> Scrubber::list_files(std::vector<Damage>&
     }
     auto listed = apply::list_stored_files(scratch_dir_ + "/state");
     if (!listed && listed.error().code == Errc::corrupt)
-        return Error{Errc::corrupt, shard_.dir + "/state/data.mdb: " + listed.error().detail};
+        return make_error(Errc::corrupt, shard_.dir, "/state/data.mdb: ", listed.error().detail);
     std::vector<apply::StoredFile> files;
     for (apply::StoredFile& file : TRY(std::move(listed))) {
         const std::string path = scratch_dir_ + '/' + file.path;
         if (file.kind == StoredKind::index || TRY(disk_.exists(path)) ||
-            TRY(disk_.exists(path + std::string(log::compressed_suffix))))
+            TRY(disk_.exists(concat(path, log::compressed_suffix))))
             files.push_back(std::move(file));
         else if (file.kind == StoredKind::segment || file.kind == StoredKind::journal)
-            found.push_back(describe(file, {Errc::not_found, shard_.dir + '/' + file.path + " is missing"}));
+            found.push_back(describe(file, {Errc::not_found, concat(shard_.dir, '/', file.path, " is missing")}));
     }
     return files;
 }
@@ -272,9 +270,9 @@ Scrubber::Damage Scrubber::describe(const apply::StoredFile& file, const Error& 
     if (file.kind != StoredKind::segment) return damage;
     damage.offsets = apply::find_unreadable(disk_, shard_.dir, file);
     const std::string last = std::to_string(damage.offsets.to - 1);
-    damage.what += ". Offsets " + std::to_string(damage.offsets.from) + " to " + last + " of " +
-                   (file.partition < 0 ? "the dead letters" : "partition " + std::to_string(file.partition)) +
-                   " of stream " + file.stream_name + " cannot be read";
+    damage.what += concat(". Offsets ", damage.offsets.from, " to ", last, " of ",
+                          file.partition < 0 ? "the dead letters" : concat("partition ", file.partition), " of stream ",
+                          file.stream_name, " cannot be read");
     return damage;
 }
 
@@ -282,7 +280,7 @@ Scrubber::Damage Scrubber::describe(const apply::StoredFile& file, const Error& 
 bool Scrubber::heal(const Damage& damage) {
     if (damage.file && !damage.is_missing) {
         const std::string path = shard_.dir + '/' + damage.file->path;
-        const auto plain = disk_.exists(path), compressed = disk_.exists(path + std::string(log::compressed_suffix));
+        const auto plain = disk_.exists(path), compressed = disk_.exists(concat(path, log::compressed_suffix));
         if (plain && compressed && !plain.value() && !compressed.value()) return true;  // it has expired
     }
     if (!shard_.senders) return false;
@@ -310,14 +308,14 @@ bool Scrubber::heal(const Damage& damage) {
 Status Scrubber::fetch(const apply::StoredFile& segment, const AskSender& sender) {
     const std::string fetched = scratch_dir_ + '/' + segment.path, own = shard_.dir + '/' + segment.path;
     if (TRY(disk_.free_bytes(shard_.dir)) < segment.bytes + scrub_free_bytes_min)
-        return Error{Errc::disk_full, "the disk has no room for " + own};
+        return make_error(Errc::disk_full, "the disk has no room for ", own);
     TRY(disk_.make_dirs(os::parent_of(fetched)));
     const auto file = TRY(disk_.open(fetched, os::OpenMode::create_new));
     for (std::uint64_t at = 0; at < segment.bytes;) {
         if (is_stopping_) return scrub_cancelled();
         const std::string piece = TRY(sender({CopyRequest::Kind::read_segment, segment.path, {}, 0, at}));
         if (piece.size() != std::min<std::uint64_t>(segment.bytes - at, copy_piece_bytes))
-            return Error{Errc::not_found, "the sender's " + segment.path + " has another size"};
+            return make_error(Errc::not_found, "the sender's ", segment.path, " has another size");
         const std::string_view pieces[] = {piece};
         TRY(file->write_at(at, pieces));
         at += piece.size();
@@ -326,7 +324,7 @@ Status Scrubber::fetch(const apply::StoredFile& segment, const AskSender& sender
     TRY(apply::check_stored_file(disk_, scratch_dir_, segment));
     TRY(disk_.rename(fetched, own));
     TRY(disk_.sync_dir(os::parent_of(own)));
-    (void)disk_.remove(own + std::string(log::compressed_suffix));
+    (void)disk_.remove(concat(own, log::compressed_suffix));
     return {};
 }
 
@@ -376,10 +374,10 @@ void Scrubber::publish() {
         else if (first.file && first.file->kind == StoredKind::segment && can_blank(*first.file))
             state_.damage += "Restore a backup, or run `weir node scrub --give-up`, which leaves those events empty";
         else if (first.file && first.file->kind == StoredKind::segment && first.file->partition >= 0)
-            state_.damage +=
+            state_.damage += concat(
                 "Restore a backup, or run `weir node scrub --give-up`, which deletes all events of that "
-                "partition below offset " +
-                std::to_string(first.offsets.to);
+                "partition below offset ",
+                first.offsets.to);
         else
             state_.damage += "Restore a backup, or stop the server and run `weir doctor`";
     }
@@ -403,8 +401,7 @@ void Scrubber::read_schedule() {
 
 // With damage the next start scrubs at once, because it has forgotten which files those were.
 void Scrubber::write_schedule() {
-    const std::string text =
-        std::to_string(state_.finished_at_ms) + ' ' + std::to_string(damage_.empty() ? due_ms_ : 0);
+    const std::string text = concat(state_.finished_at_ms, ' ', damage_.empty() ? due_ms_ : 0);
     (void)os::replace_file(disk_, shard_.dir + "/scrubbed", text + '\n');  // else a start scrubs too early
 }
 

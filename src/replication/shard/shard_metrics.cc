@@ -4,18 +4,6 @@
 #include <vector>
 
 namespace weir::shard {
-namespace {
-
-std::vector<obs::Metrics::Sample> by_outcome(std::uint64_t stored, std::uint64_t duplicate, std::uint64_t dead_lettered,
-                                             std::uint64_t refused) {
-    const auto sample = [](const char* result, std::uint64_t value) {
-        return obs::Metrics::Sample{{{"result", result}}, static_cast<double>(value)};
-    };
-    return {sample("stored", stored), sample("duplicate", duplicate), sample("dead_lettered", dead_lettered),
-            sample("refused", refused)};
-}
-
-}  // namespace
 
 void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
     auto one = [&metrics](const char* name, const char* help, bool is_counter, auto read) {
@@ -23,65 +11,67 @@ void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
             return std::vector<obs::Metrics::Sample>{{{}, static_cast<double>(read())}};
         });
     };
+    const auto counter = [&one](const char* name, const char* help, const std::atomic<std::uint64_t>& value) {
+        one(name, help, true, [&value] { return value.load(); });
+    };
+    const auto gauge = [&one](const char* name, const char* help, const auto& value) {
+        one(name, help, false, [&value] { return value.load(); });
+    };
     const auto& admission = of.admission.counters;
     const auto& flusher = of.flusher;
     const auto& apply = of.apply;
     metrics.on_scrape("weir_events_total", "Events received, by outcome.", true, [&admission] {
-        return by_outcome(admission.accepted, admission.duplicates, admission.dead_lettered, admission.refused);
+        const auto sample = [](const char* result, std::uint64_t value) {
+            return obs::Metrics::Sample{{{"result", result}}, static_cast<double>(value)};
+        };
+        return std::vector{sample("stored", admission.accepted), sample("duplicate", admission.duplicates),
+                           sample("dead_lettered", admission.dead_lettered), sample("refused", admission.refused)};
     });
-    one("weir_bad_event_times_total",
-        "Events of undeclared streams counted at their arrival time, because their timestamp is invalid or too far "
-        "in the future.",
-        true, [&admission] { return admission.bad_times.load(); });
-    one("weir_entries_total", "Log entries proposed by this node.", true,
-        [&admission] { return admission.entries.load(); });
-    one("weir_entry_bytes_total", "Bytes of log entries proposed by this node.", true,
-        [&admission] { return admission.entry_bytes.load(); });
+    counter("weir_bad_event_times_total",
+            "Events of undeclared streams counted at their arrival time, because their timestamp is invalid or too far "
+            "in the future.",
+            admission.bad_times);
+    counter("weir_entries_total", "Log entries proposed by this node.", admission.entries);
+    counter("weir_entry_bytes_total", "Bytes of log entries proposed by this node.", admission.entry_bytes);
     one("weir_requests_turned_away_total",
         "Ingest requests refused without storing anything, for example because the queue was full.", true,
         [of, &admission] { return of.turned_away.load() + admission.busy.load(); });
-    one("weir_idempotent_replays_total", "Requests answered from the stored response of their Idempotency-Key.", true,
-        [&admission] { return admission.answered_again.load(); });
-    one("weir_dedup_memory_bytes", "Memory of the dedup index: tables, filters and fences.", false,
-        [&admission] { return admission.dedup_memory_bytes.load(); });
-    one("weir_dedup_memory_needed_bytes", "The limits.dedup_memory that the ids of DEDUP WITHIN need now; leader only.",
-        false, [&admission] { return admission.dedup_memory_needed_bytes.load(); });
-    one("weir_dedup_table_ids", "Dedup ids in memory that are not in the on-disk index yet.", false,
-        [&admission] { return admission.dedup_table_ids.load(); });
-    one("weir_wal_flushes_total", "fdatasync calls of the write-ahead log.", true,
-        [&flusher] { return flusher.flushes.load(); });
-    one("weir_wal_bytes_total", "Bytes written to the write-ahead log.", true,
-        [&flusher] { return flusher.bytes.load(); });
-    one("weir_wal_bytes_in_use", "Bytes of write-ahead log that cannot be reclaimed yet.", false,
-        [&flusher] { return flusher.wal_bytes.load(); });
-    one("weir_disk_full", "1 while the disk is below its reserve and events are refused.", false,
-        [&flusher] { return flusher.disk_full.load() ? 1 : 0; });
-    one("weir_deletions_total", "DELETE statements that this node has applied since its start.", true,
-        [&apply] { return apply.deletions.load(); });
+    counter("weir_idempotent_replays_total", "Requests answered from the stored response of their Idempotency-Key.",
+            admission.answered_again);
+    gauge("weir_dedup_memory_bytes", "Memory of the dedup index: tables, filters and fences.",
+          admission.dedup_memory_bytes);
+    gauge("weir_dedup_memory_needed_bytes",
+          "The limits.dedup_memory that the ids of DEDUP WITHIN need now; leader only.",
+          admission.dedup_memory_needed_bytes);
+    gauge("weir_dedup_table_ids", "Dedup ids in memory that are not in the on-disk index yet.",
+          admission.dedup_table_ids);
+    counter("weir_wal_flushes_total", "fdatasync calls of the write-ahead log.", flusher.flushes);
+    counter("weir_wal_bytes_total", "Bytes written to the write-ahead log.", flusher.bytes);
+    gauge("weir_wal_bytes_in_use", "Bytes of write-ahead log that cannot be reclaimed yet.", flusher.wal_bytes);
+    gauge("weir_disk_full", "1 while the disk is below its reserve and events are refused.", flusher.disk_full);
+    counter("weir_deletions_total", "DELETE statements that this node has applied since its start.", apply.deletions);
     one("weir_deletion_pending", "1 while files of this node may still hold bytes that a DELETE has removed.", false,
         [&apply] { return *apply.erasing.load() != '\0' ? 1 : 0; });
-    one("weir_applied_entries_total", "Log entries applied.", true, [&apply] { return apply.entries.load(); });
-    one("weir_applied_records_total", "Records applied, dead letters included.", true,
-        [&apply] { return apply.records.load(); });
-    one("weir_apply_entries_from_wal_total", "Entries that apply read back from the write-ahead log.", true,
-        [&apply] { return apply.from_wal.load(); });
-    one("weir_apply_records_decoded_again_total", "Events that were parsed a second time, from the log.", true,
-        [&apply] { return apply.decoded_again.load(); });
-    one("weir_row_commits_total", "SQLite transactions of view rows.", true,
-        [&apply] { return apply.row_commits.load(); });
-    one("weir_view_rows_written_total", "View rows written.", true, [&apply] { return apply.rows.load(); });
-    one("weir_late_events_total", "Late events.", true, [&apply] { return apply.late.load(); });
-    one("weir_rewritten_segments_total", "Segments written again without deleted or compacted events.", true,
-        [&apply] { return apply.rewritten_segments.load(); });
-    one("weir_removed_events_total", "Events that deletion or compaction has removed from this node's segments.", true,
-        [&apply] { return apply.removed_records.load(); });
-    one("weir_rewrites_waiting", "Deletions and compactions of partitions that this node still has to carry out.",
-        false, [&apply] { return apply.rewrites_waiting.load(); });
-    one("weir_checkpoints_total", "Checkpoints completed.", true, [&apply] { return apply.checkpoints.load(); });
-    one("weir_log_syncs_total", "Syncs of event files between checkpoints, because too many files were open.", true,
-        [&apply] { return apply.log_syncs.load(); });
-    one("weir_view_spills_total", "Spills of view state to disk between checkpoints, because it exceeded its memory.",
-        true, [&apply] { return apply.spills.load(); });
+    counter("weir_applied_entries_total", "Log entries applied.", apply.entries);
+    counter("weir_applied_records_total", "Records applied, dead letters included.", apply.records);
+    counter("weir_apply_entries_from_wal_total", "Entries that apply read back from the write-ahead log.",
+            apply.from_wal);
+    counter("weir_apply_records_decoded_again_total", "Events that were parsed a second time, from the log.",
+            apply.decoded_again);
+    counter("weir_row_commits_total", "SQLite transactions of view rows.", apply.row_commits);
+    counter("weir_view_rows_written_total", "View rows written.", apply.rows);
+    counter("weir_late_events_total", "Late events.", apply.late);
+    counter("weir_rewritten_segments_total", "Segments written again without deleted or compacted events.",
+            apply.rewritten_segments);
+    counter("weir_removed_events_total", "Events that deletion or compaction has removed from this node's segments.",
+            apply.removed_records);
+    gauge("weir_rewrites_waiting", "Deletions and compactions of partitions that this node still has to carry out.",
+          apply.rewrites_waiting);
+    counter("weir_checkpoints_total", "Checkpoints completed.", apply.checkpoints);
+    counter("weir_log_syncs_total", "Syncs of event files between checkpoints, because too many files were open.",
+            apply.log_syncs);
+    counter("weir_view_spills_total",
+            "Spills of view state to disk between checkpoints, because it exceeded its memory.", apply.spills);
     one("weir_committed_index", "Highest committed log index.", false, [of] { return of.raft.committed().value; });
     one("weir_visible_index", "Highest log index that queries see.", false, [of] { return of.visible.value(); });
     one("weir_apply_lag_entries", "Query lag: log entries that are committed and not queryable yet.", false, [of] {

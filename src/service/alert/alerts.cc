@@ -1,12 +1,143 @@
+// What operators see of alerts: sys.alerts and metrics. Every node computes them from its copy of the catalog.
 #include "alert/alerts.h"
 
-#include "alert/detail/statements.h"
-#include "alert/detail/status.h"
 #include "alert/detail/watcher.h"
+#include "base/json.h"
 
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
 #include <utility>
 
 namespace weir::alert {
+namespace {
+
+struct AlertStatus {
+    State state;  // of all nodes together
+    Silences silences;
+    const BuiltIn* built_in = nullptr;
+    std::optional<Definition> definition = std::nullopt;
+};
+
+std::vector<AlertStatus> alert_statuses(const Parts& parts, const Watcher& watcher, const apply::ObjectMap& objects) {
+    Watcher::Texts texts = *watcher.unlogged();
+    for (const std::string& name : stored_names(objects, state_kind))
+        texts.try_emplace(name, find_object(objects, state_kind, name).text);
+    std::map<std::string, State> states;  // by id
+    for (const auto& [name, text] : texts) {
+        State one = decode_state(text);
+        State& all = states[name.substr(0, name.find('@'))];
+        all.instances.merge(one.instances);
+        all.outbox.insert(all.outbox.end(), one.outbox.begin(), one.outbox.end());
+        all.delivery_error = std::max(all.delivery_error, one.delivery_error);
+        all.resolved_ms = std::max(all.resolved_ms, one.resolved_ms);
+    }
+    std::vector<AlertStatus> statuses;
+    const auto add = [&](const std::string& id, const std::string& name,
+                         const std::string& connection) -> AlertStatus& {
+        statuses.push_back({std::move(states[id]), decode_silences(find_object(objects, silence_kind, id).text)});
+        statuses.back().state.alert = name;
+        statuses.back().state.connection = connection;
+        return statuses.back();
+    };
+    for (const Definition& one : definitions_in(objects))
+        add(one.id, one.said.name, one.said.connection).definition = one;
+    const std::string to = parts.reloadable().settings.to;
+    for (const BuiltIn& one : built_in_alerts())
+        add(one.name, one.name, to).built_in = &one;
+    return statuses;
+}
+
+using query::text_or_null;
+
+query::OwnedValue time_or_null(std::int64_t ms) {
+    return {ms == 0 ? store::ValueType::null : store::ValueType::integer, ms, 0, {}};
+}
+
+std::vector<query::OwnedValue> alert_row(const AlertStatus& status, const std::string& object, std::int64_t now_ms) {
+    const State& state = status.state;
+    const auto at = state.instances.find(object);
+    const Instance* const found = at == state.instances.end() ? nullptr : &at->second;
+    const std::int64_t until_ms = silenced_until_ms(status.silences, object);
+    return {text_or_null(state.alert),
+            text_or_null(object),
+            text_or_null(found == nullptr   ? "ok"
+                         : found->is_firing ? "firing"
+                                            : "pending"),
+            time_or_null(found != nullptr ? found->since_ms
+                         : object.empty() ? state.resolved_ms
+                                          : 0),
+            text_or_null(found != nullptr ? found->finding.text : ""),
+            text_or_null(state.connection),
+            time_or_null(until_ms > now_ms ? until_ms : 0),
+            query::number_or_null(std::ssize(state.outbox)),
+            text_or_null(state.delivery_error),
+            text_or_null(status.built_in != nullptr ? status.built_in->about : ""),
+            text_or_null(status.definition ? status.definition->key : ""),
+            text_or_null(status.definition ? status.definition->statement() : ""),
+            text_or_null(status.definition ? json_text(OrderedJson(status.definition->reads)) : "")};
+}
+
+// Leaves only what is about the streams and views that a limited key sees.
+void limit_built_in(AlertStatus& status, const catalog::CatalogSnapshot& visible) {
+    const auto is_hidden = [&visible](const std::string& name) { return !visible.stream(name) && !visible.flow(name); };
+    std::erase_if(status.state.instances, [&](const auto& item) { return is_hidden(item.second.finding.relation); });
+    std::erase_if(status.silences, [&](const auto& item) { return !item.first.empty() && is_hidden(item.first); });
+    status.state.outbox.clear();
+    status.state.delivery_error.clear();
+    status.state.resolved_ms = 0;
+}
+
+// A row for each object that is pending, firing or silenced, and one for each alert that has no such object.
+query::OwnedRows alert_rows(const Parts& parts, const Watcher& watcher, const sql::StreamScope& scope) {
+    const auto all = parts.statements.catalog.snapshot(), visible = catalog::within(all, scope);
+    const std::int64_t now_ms = parts.statements.clock.wall_ms();
+    query::OwnedRows rows;
+    for (AlertStatus& status : alert_statuses(parts, watcher, *all->objects)) {
+        if (status.definition && !status.definition->is_visible(scope, *visible)) continue;
+        if (status.built_in != nullptr && scope.is_limited()) {
+            if (status.built_in->subject != Subject::relation) continue;
+            limit_built_in(status, *visible);
+        }
+        std::set<std::string> objects;
+        for (const auto& [object, instance] : status.state.instances)
+            objects.insert(object);
+        for (const auto& [object, until_ms] : status.silences)
+            if (until_ms > now_ms) objects.insert(object);
+        if (status.state.instances.empty()) objects.insert("");
+        for (const std::string& object : objects)
+            rows.push_back(alert_row(status, object, now_ms));
+    }
+    return rows;
+}
+
+void register_alert_metrics(const Parts& parts, const Watcher& watcher) {
+    using Samples = std::vector<obs::Metrics::Sample>;
+    const auto statuses = [&parts, &watcher] {
+        return alert_statuses(parts, watcher, *parts.statements.catalog.snapshot()->objects);
+    };
+    parts.metrics.on_scrape("weir_alerts_firing", "Objects for which an alert fires.", false, [statuses] {
+        Samples samples;
+        for (const AlertStatus& status : statuses()) {
+            const auto fires = [](const auto& item) { return item.second.is_firing; };
+            const auto firing = std::ranges::count_if(status.state.instances, fires);
+            samples.push_back({{{"alert", status.state.alert}}, static_cast<double>(firing)});
+        }
+        return samples;
+    });
+    parts.metrics.on_scrape("weir_alert_messages_waiting", "Messages of alerts that are not delivered yet.", false,
+                            [statuses] {
+                                Samples samples(1);
+                                for (const AlertStatus& status : statuses())
+                                    samples[0].value += static_cast<double>(status.state.outbox.size());
+                                return samples;
+                            });
+}
+
+}  // namespace
 
 Alerts::Alerts(Parts parts) : parts_(std::move(parts)), watcher_(std::make_unique<Watcher>(parts_)) {
     register_alert_metrics(parts_, *watcher_);
@@ -32,12 +163,6 @@ query::ServerTable Alerts::table(const std::function<const Alerts&()>& alerts) {
             "name TEXT, object TEXT, state TEXT, since TIMESTAMP, message TEXT, connection TEXT, silenced_until "
             "TIMESTAMP, undelivered INTEGER, delivery_error TEXT, about TEXT, key TEXT, statement TEXT, reads JSON"),
         [within] { return within({}); }, within};
-}
-
-Result<catalog::Changed> Alerts::change(const sql::ChangeAlert& statement, const auth::Caller& caller) {
-    Result<catalog::Changed> changed = change_alert(parts_, statement, caller, watcher_->is_stopping());
-    watcher_->wake();
-    return changed;
 }
 
 }  // namespace weir::alert

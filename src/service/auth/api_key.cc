@@ -8,17 +8,9 @@
 namespace weir::auth {
 
 const char* role_name(Role role) {
-    switch (role) {
-        case Role::sender:
-            return "sender";
-        case Role::reader:
-            return "reader";
-        case Role::writer:
-            return "writer";
-        case Role::admin:
-            return "admin";
-    }
-    return "reader";
+    constexpr std::array<const char*, roles.size()> names{"sender", "reader", "writer", "admin"};
+    const auto at = static_cast<std::size_t>(role);
+    return at < names.size() ? names[at] : "reader";
 }
 
 std::optional<Role> parse_role(std::string_view text) {
@@ -31,9 +23,9 @@ Status check_key_name(std::string_view name) {
     // A name of dots alone could not stand in a URL.
     if (name.find_first_not_of('.') != name.npos && name.size() <= 64 && name != "root" && is_word_with(name, "-_."))
         return {};
-    return Error{Errc::invalid_argument,
-                 "a key's name has 1 to 64 letters, digits, '-', '_' and '.', and is not \"root\": " +
-                     printable(name.substr(0, 100))};
+    return make_error(Errc::invalid_argument,
+                      "a key's name has 1 to 64 letters, digits, '-', '_' and '.', and is not \"root\": ",
+                      printable(name.substr(0, 100)));
 }
 
 bool has_unlimited_admin(const std::vector<ApiKey>& keys) {

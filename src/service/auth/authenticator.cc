@@ -15,7 +15,7 @@ constexpr std::int64_t log_every_us = 1'000'000;
 constexpr std::array failure_names{"missing", "malformed", "wrong_key", "role"};
 
 std::string limit_text(const Caller& caller) {
-    return "; this key (" + caller.name + ") is limited to the streams " + caller.streams.text(", ");
+    return concat("; this key (", caller.name, ") is limited to the streams ", caller.streams.text(", "));
 }
 
 }  // namespace
@@ -77,8 +77,8 @@ Status Authenticator::check_loaded() const {
 Status Authenticator::check_role(const Caller& caller, Role needed, std::string_view what) {
     if (caller.role >= needed) return {};
     note(Failure::role, caller, what);
-    return Error{Errc::forbidden, std::string(what) + " needs the role " + role_name(needed) + "; this key (" +
-                                      caller.name + ") is a " + role_name(caller.role)};
+    return make_error(Errc::forbidden, what, " needs the role ", role_name(needed), "; this key (", caller.name,
+                      ") is a ", role_name(caller.role));
 }
 
 Status Authenticator::check_sends(const Caller& caller, std::string_view what) {
@@ -88,33 +88,33 @@ Status Authenticator::check_sends(const Caller& caller, std::string_view what) {
 Status Authenticator::check_changes(const Caller& caller, std::string_view what) {
     if (!caller.only_reads) return {};
     note(Failure::role, caller, what);
-    return Error{Errc::forbidden,
-                 std::string(what) + " is not for this page, which only reads ([ui] read_only): use weir or the API"};
+    return make_error(Errc::forbidden, what,
+                      " is not for this page, which only reads ([ui] read_only): use weir or the API");
 }
 
 Status Authenticator::check_unlimited(const Caller& caller, std::string_view what) {
     if (!caller.streams.is_limited()) return {};
     note(Failure::role, caller, what);
-    return Error{Errc::forbidden, std::string(what) + " is not allowed" + limit_text(caller)};
+    return make_error(Errc::forbidden, what, " is not allowed", limit_text(caller));
 }
 
 Status Authenticator::check_manages_keys(const Caller& caller, std::string_view what) {
     if (caller.manages_keys()) return {};
     note(Failure::role, caller, what);
-    return Error{Errc::forbidden, std::string(what) + " needs an admin who is not limited to some streams or groups"};
+    return make_error(Errc::forbidden, what, " needs an admin who is not limited to some streams or groups");
 }
 
 Status Authenticator::check_stream(const Caller& caller, std::string_view stream, std::string_view what) {
     if (!caller.streams.is_limited() || caller.streams.has(stream)) return {};
     note(Failure::role, caller, what);
-    return Error{Errc::not_found, "there is no stream " + std::string(cut_utf8(stream, 300)) + limit_text(caller)};
+    return make_error(Errc::not_found, "there is no stream ", cut_utf8(stream, 300), limit_text(caller));
 }
 
 Status Authenticator::check_group(const Caller& caller, std::string_view group, std::string_view what) {
     if (caller.groups.has(group)) return {};
     note(Failure::role, caller, what);
-    return Error{Errc::forbidden,
-                 "this key (" + caller.name + ") is limited to the groups " + caller.groups.text(", ")};
+    return make_error(Errc::forbidden, "this key (", caller.name, ") is limited to the groups ",
+                      caller.groups.text(", "));
 }
 
 const ApiKey* Authenticator::find(std::string_view secret) {

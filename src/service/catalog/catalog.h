@@ -68,6 +68,18 @@ class Catalog {
     virtual Result<record::StreamPtr> ensure_stream(std::string_view name, Undeclared kind) = 0;
 };
 
+// A catalog object of a connector or an alert. A write must have the next revision.
+struct Revised {
+    std::int64_t revision = 0;  // 0: there is no such object
+    std::string id = {};        // of a connector
+    std::string text = {};
+
+    apply::ObjectBody body() const { return {std::to_string(revision), id, text}; }
+};
+Revised find_object(const apply::ObjectMap& objects, const char* kind, const std::string& name);
+Result<Changed> put_revised(Catalog& catalog, const char* kind, const std::string& name, const Revised& object);
+std::string random_id();  // 16 hex digits
+
 // What an undeclared stream looks like: event_id (of that, or of uuid or message_id, as its first event has it),
 // event_type, event_time, key, payload; lenient. Where its first event
 // is a CloudEvent, these are of the attributes id, type, time, partitionkey and the whole event; event_source stands

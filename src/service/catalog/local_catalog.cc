@@ -1,11 +1,13 @@
 #include "catalog/local_catalog.h"
 
 #include "apply/flow_plan.h"
+#include "base/encodings.h"
+#include "base/number_text.h"
 #include "base/utf8.h"
+#include "base/wire.h"
 #include "log/entry.h"
 #include "obs/log.h"
-#include "os/progress.h"
-#include "os/snapshot.h"
+#include "os/clock.h"
 #include "record/json.h"
 #include "record/subtypes.h"
 #include "sql/settle_stream.h"
@@ -14,13 +16,13 @@
 
 #include <algorithm>
 #include <array>
-#include <atomic>
 #include <chrono>
 #include <functional>
 #include <future>
 #include <map>
 #include <set>
 #include <utility>
+#include <variant>
 
 namespace weir::catalog {
 namespace {
@@ -32,13 +34,7 @@ constexpr std::chrono::seconds build_wait{2};
 constexpr std::chrono::seconds catch_up_wait{3};
 constexpr std::int64_t day_ms = 86'400'000;
 
-struct Outcome {
-    Status status;
-    ObjectId id;
-    LogIndex index;
-};
 using Loose = apply::Definitions::Loose;
-using Promise = std::shared_ptr<std::promise<Outcome>>;
 
 // A DEFAULT that fails its own column's CHECK would refuse every event without the column. Only a CHECK that reads no
 // other column says so before there is an event. Errors: invalid_argument, with the place of the DEFAULT.
@@ -61,34 +57,35 @@ Status check_default(const sql::CreateStream& statement, std::size_t c) {
     std::vector<std::int32_t> failed;
     TRY(check.value()->evaluate(values, failed));
     if (failed.at(0) < 0) return {};
-    return Error{Errc::invalid_argument,
-                 "DEFAULT of column " + column.name + ": " + column.default_sql.substr(0, 60) +
-                     " fails the CHECK of its own column, so every event without " + column.name + " would be refused",
-                 0, sql::origin_of(statement.default_places[c], 0)};
+    return Error{
+        Errc::invalid_argument,
+        concat("DEFAULT of column ", column.name, ": ", column.default_sql.substr(0, 60),
+               " fails the CHECK of its own column, so every event without ", column.name, " would be refused"),
+        0, sql::origin_of(statement.default_places[c], 0)};
 }
 
 sql::FindStream streams_of(const CatalogSnapshot& present) {
     return [&present](std::string_view name) { return present.source(name); };
 }
 
-// Errors: as apply::plan_flow; invalid_argument where no event could be in the view as it is written, or a column could
-// not be read: SQLite gives no column of a view these names.
 Status check_time_column(const record::Stream& stream, const sql::ViewWindow& window) {
     const int time = stream.schema.event_time;
     const std::string name = time < 0 ? "_append_time" : stream.schema.columns[static_cast<std::size_t>(time)].name;
     if (window.time_column.empty() || sql::same_word(window.time_column, name)) return {};
     return Error{Errc::invalid_argument,
-                 "windows over " + stream.name + " follow " + name + ", not " + window.time_column +
-                     "; a stream's EVENT TIME chooses the column",
+                 concat("windows over ", stream.name, " follow ", name, ", not ", window.time_column,
+                        "; a stream's EVENT TIME chooses the column"),
                  0, window.time_position};
 }
 
+// Errors: as apply::plan_flow; invalid_argument where no event could be in the view as it is written, or a column could
+// not be read: SQLite gives no column of a view these names.
 Status check_view(const CatalogSnapshot& present, const record::Stream& stream, const sql::CreateView& statement) {
     for (const sql::ViewItem& item : statement.items) {
         if (!sql::same_word(item.name, "true") && !sql::same_word(item.name, "false")) continue;
         return Error{Errc::invalid_argument,
-                     "a column of a view cannot be called " + item.name +
-                         ", which is a value in SQL: give it another name with AS",
+                     concat("a column of a view cannot be called ", item.name,
+                            ", which is a value in SQL: give it another name with AS"),
                      0, item.position};
     }
     const apply::FlowPlan plan = TRY(apply::plan_flow(stream, statement, streams_of(present)));
@@ -116,7 +113,7 @@ Status settle_view(const CatalogSnapshot& present, const record::Stream& stream,
     }
     TRY(Status(sound));
     auto stored = sql::stored_view(sql::canonical(statement));  // the text that apply will read
-    if (!stored) return Error{stored.error().code, "with its members written out: " + stored.error().detail};
+    if (!stored) return make_error(stored.error().code, "with its members written out: ", stored.error().detail);
     if (statement.semantics < 4) return {};
     statement.printed = TRY(apply::plan_flow(stream, stored.value(), streams_of(present))).printed;
     return sql::check_length(sql::canonical(statement), "with its expressions printed");
@@ -126,9 +123,9 @@ Status settle_view(const CatalogSnapshot& present, const record::Stream& stream,
 Result<sql::CreateView> as_row_view(sql::CreateView view) {
     if (view.from_now || view.emit_every_ms > 0 || (view.semantics != 0 && view.semantics < 4)) {
         return Error{Errc::unsupported,
-                     "the rows of " + view.stream +
-                         " can change, so a view that reads them cannot have FROM NOW, EVERY "
-                         "or an earlier SEMANTICS: leave that out",
+                     concat("the rows of ", view.stream,
+                            " can change, so a view that reads them cannot have FROM NOW, EVERY or an earlier "
+                            "SEMANTICS: leave that out"),
                      0, view.stream_position};
     }
     view.is_row_view = true;
@@ -167,7 +164,7 @@ Status check_checks(const sql::CreateStream& statement) {
             continue;
         }
         Error error = sound.error();
-        if (compiled) error.detail = "CHECK of column " + one.columns[i].name + ": " + error.detail;
+        if (compiled) error.detail = concat("CHECK of column ", one.columns[i].name, ": ", error.detail);
         error.position =
             i < statement.check_places.size() ? sql::origin_of(statement.check_places[i], error.position) : -1;
         sql::explain_hidden_column(error);
@@ -185,7 +182,7 @@ Status settle_defaults(sql::CreateStream& statement) {
         if (column.default_sql.empty()) continue;
         const auto wrong = [&](Errc code, const std::string& why, std::int64_t position = -1) {
             const bool is_placed = i < statement.default_places.size();
-            return Error{code, "DEFAULT of column " + column.name + ": " + why, 0,
+            return Error{code, concat("DEFAULT of column ", column.name, ": ", why), 0,
                          is_placed ? sql::origin_of(statement.default_places[i], position) : -1};
         };
         const auto value = store::constant_literal(column.default_sql);
@@ -230,10 +227,9 @@ bool is_unchanged(const std::string& definition, sql::CreateView statement) {
 
 // The statement that a stream of the snapshot was made by, or altered to.
 Result<sql::CreateStream> stream_of(const record::Stream& stream) {
-    auto parsed = sql::parse(stream.statement);
-    if (!parsed) return parsed.error();
-    auto* create = std::get_if<sql::CreateStream>(&parsed.value());
-    if (create == nullptr) return Error{Errc::corrupt, "the definition of " + stream.name + " is not CREATE STREAM"};
+    sql::Statement parsed = TRY(sql::parse(stream.statement));
+    auto* create = std::get_if<sql::CreateStream>(&parsed);
+    if (create == nullptr) return make_error(Errc::corrupt, "the definition of ", stream.name, " is not CREATE STREAM");
     return std::move(*create);
 }
 
@@ -252,63 +248,13 @@ bool has_lapsed(const Result<Changed>& changed, std::uint64_t epoch) {
     return epoch != 0 && !changed && changed.error().code == Errc::cancelled;
 }
 
-class Local final : public LocalCatalog {
-  public:
-    explicit Local(bool undeclared) : undeclared_(undeclared), snapshot_(std::make_shared<CatalogSnapshot>()) {}
+Error server_is_stopping() {
+    return {Errc::shutting_down, "the server is stopping"};
+}
 
-    void attach(shard::Handle& shard) override { shard_ = &shard; }
-    void set_claims(Claims claims) override { claims_ = std::move(claims); }
-    void on_definitions(std::shared_ptr<const apply::Definitions> definitions) override;
-    void finish_abandoned() override;
-    std::shared_ptr<const CatalogSnapshot> snapshot() const override { return snapshot_.get(); }
-    shard::Handle& shard_of(const record::Stream&) override { return *shard_; }
-    shard::Handle& home() override { return *shard_; }
+}  // namespace
 
-    Result<Changed> create(const sql::CreateStream& statement) override;
-    Result<Changed> create(const sql::CreateView& statement) override;
-    Result<Changed> alter(const sql::AlterStream& statement) override;
-    Result<Changed> drop(const sql::DropObject& statement) override;
-    Result<Changed> flush(const sql::FlushView& statement) override;
-    Result<Changed> put_object(const apply::CatalogKind& kind, std::string_view name, apply::ObjectBody body) override;
-    Result<Changed> drop_object(const apply::CatalogKind& kind, std::string_view name) override;
-    Result<record::StreamPtr> ensure_stream(std::string_view name, Undeclared kind) override;
-
-  private:
-    Status may_change() const;
-    Status check_shard(const CatalogSnapshot& present, const sql::CreateStream& statement) const;
-    Result<std::uint64_t> claim(apply::Claim wanted, bool is_present, bool is_optional);
-    void release_dropped(const CatalogSnapshot& before);
-    Result<Changed> change(const log::Section& section);
-    Result<Changed> replace(const record::Stream& stream, const sql::CreateStream& statement);
-    Result<Changed> redefine(const record::Stream& stream, sql::CreateStream next, const sql::Sent& sent);
-    Result<Changed> rename(const record::Stream& stream, const sql::AlterStream& statement);
-    Result<Changed> create_object(log::CatalogPut put, ObjectId stream, const sql::Sent& sent);
-    Result<Changed> wait(const Promise& promise);
-    Status wait_settled(std::string_view name) const;
-    bool propose(const log::Section& section, std::function<void(LogIndex, Status)> applied, bool gives_id = false);
-    // The second half of CREATE: the definition from the catalog's entry; taken back where it cannot be applied.
-    void define(ObjectId id, const log::CatalogPut& put, ObjectId stream, const sql::Sent& sent,
-                const Promise& promise);
-    void note_finishing(const std::vector<ObjectId>& ids);
-    void finish_drop(ObjectId id, const Promise& promise);
-    // The second half of whatever was dropped or replaced; then `outcome` is told. `dropped`: its own object was.
-    void finish_drops(const Promise& promise, Outcome outcome, bool dropped);
-    void resume(const CatalogSnapshot& present, const std::vector<Loose>& halves);
-    // Errors: conflict (it was to replace another view, and its build has stopped).
-    Status wait_built(ObjectId id, const std::string& name);
-
-    const bool undeclared_;
-    shard::Handle* shard_ = nullptr;
-    Claims claims_;  // empty: this is shard 0, or the node is alone
-    os::Snapshot<CatalogSnapshot> snapshot_;
-    mutable os::Progress changes_;  // of the snapshot
-    std::atomic<bool> resumed_{false};
-    // Ids whose catalog entry has been proposed to go. Several threads add to it; one that is lost is proposed twice.
-    os::Snapshot<std::set<ObjectId>> finishing_{std::make_shared<std::set<ObjectId>>()};
-    std::set<ObjectId> loose_before_;  // at the last finish_abandoned()
-};
-
-Status Local::may_change() const {
+Status LocalCatalog::may_change() const {
     if (shard_ == nullptr) return Error{Errc::recovering, "the server is still reading its log; try again in a moment"};
     if (!shard_->ready()) return shard_->not_ready();
     if (shard_->knows_read_index()) return {};
@@ -323,11 +269,11 @@ Status Local::may_change() const {
 }
 
 // With several shards the statement was sent to the one that it asks for, or to the one that has its name.
-Status Local::check_shard(const CatalogSnapshot& present, const sql::CreateStream& statement) const {
+Status LocalCatalog::check_shard(const CatalogSnapshot& present, const sql::CreateStream& statement) const {
     const std::string& beside = statement.shard_of;
     const bool is_here = present.streams.find(beside) != nullptr || present.views.find(beside) != nullptr;
     if ((beside.empty() || is_here) && (statement.shard < 0 || statement.shard == shard_->id().value)) return {};
-    const std::string own = "shard " + std::to_string(shard_->id().value);
+    const std::string own = concat("shard ", shard_->id().value);
     const auto records = apply::objects_of(*present.objects, *apply::find_catalog_kind(apply::shard_kind_name));
     const auto is_in_use = [](const auto& named) {
         const std::string& phase = named.second->body[1];
@@ -335,20 +281,19 @@ Status Local::check_shard(const CatalogSnapshot& present, const sql::CreateStrea
     };
     if (claims_.take || std::ranges::any_of(records, is_in_use)) {
         if (present.streams.find(statement.name) != nullptr)
-            return Error{Errc::conflict, statement.name + " is in " + own +
-                                             ", and a stream cannot move: leave SHARD out, or DROP it first"};
-        return Error{
-            statement.if_not_exists ? Errc::not_leader : Errc::already_exists,
-            statement.name + " is being created or dropped in " + own + "; nothing was changed: send it again"};
+            return make_error(Errc::conflict, statement.name, " is in ", own,
+                              ", and a stream cannot move: leave SHARD out, or DROP it first");
+        return make_error(statement.if_not_exists ? Errc::not_leader : Errc::already_exists, statement.name,
+                          " is being created or dropped in ", own, "; nothing was changed: send it again");
     }
     return Error{Errc::not_found, beside.empty()
-                                      ? "there is no shard " + std::to_string(statement.shard) + ": see `weir shard ls`"
+                                      ? concat("there is no shard ", statement.shard, ": see `weir shard ls`")
                                       : "SHARD OF " + beside + ": there is no stream of that name"};
 }
 
 // Returns the epoch for the entry that creates the name. If that ends with `cancelled`, claim it again.
 // `is_optional`: IF NOT EXISTS, which only the shard that has the name can answer.
-Result<std::uint64_t> Local::claim(apply::Claim wanted, bool is_present, bool is_optional) {
+Result<std::uint64_t> LocalCatalog::claim(apply::Claim wanted, bool is_present, bool is_optional) {
     if (is_present) return claims_.take ? apply::unclaimed_epoch : std::uint64_t{0};
     const auto present = snapshot();
     wanted.shard = shard_->id();
@@ -356,10 +301,11 @@ Result<std::uint64_t> Local::claim(apply::Claim wanted, bool is_present, bool is
     const Status taken = claims_.take ? claims_.take(wanted) : apply::check_unclaimed(*present->objects, wanted);
     if (taken) return wanted.epoch;
     if (!is_optional || taken.error().code != Errc::already_exists) return taken.error();
-    return Error{Errc::not_leader, taken.error().detail + " since a moment ago; nothing was changed: send it again"};
+    return make_error(Errc::not_leader, taken.error().detail,
+                      " since a moment ago; nothing was changed: send it again");
 }
 
-void Local::release_dropped(const CatalogSnapshot& before) {
+void LocalCatalog::release_dropped(const CatalogSnapshot& before) {
     if (!claims_.release) return;
     std::set<std::string> left;
     for (const apply::Claim& name : apply::names_in(*snapshot(), shard_->id()))
@@ -369,21 +315,26 @@ void Local::release_dropped(const CatalogSnapshot& before) {
     claims_.release(dropped);
 }
 
-bool Local::propose(const log::Section& section, std::function<void(LogIndex, Status)> applied, bool gives_id) {
-    shard::Control control;
-    control.section = log::encode_section(section);
-    control.applied = std::move(applied);
-    control.gives_id = gives_id;
-    return shard_->propose(std::move(control));
+bool LocalCatalog::propose(const log::Section& section, std::function<void(LogIndex, Status)> applied) {
+    const bool gives_id = std::holds_alternative<log::CatalogPut>(section);
+    return shard_->propose({log::encode_section(section), std::move(applied), gives_id});
 }
 
-void Local::on_definitions(std::shared_ptr<const apply::Definitions> definitions) {
+void LocalCatalog::propose_step(const log::Section& section, const Promise& promise, ObjectId id, const Next& next) {
+    const bool taken = propose(section, [promise, id, next](LogIndex index, const Status& status) {
+        if (status && next) return next(promise, index);
+        promise->set_value(status ? Result<Changed>(Changed{true, id, index}) : status.error());
+    });
+    if (!taken) promise->set_value(server_is_stopping());
+}
+
+void LocalCatalog::on_definitions(std::shared_ptr<const apply::Definitions> definitions) {
     snapshot_.set(definitions);
     changes_.advance(changes_.value() + 1);
     if (!resumed_.exchange(true)) resume(*definitions, definitions->loose);
 }
 
-void Local::finish_abandoned() {
+void LocalCatalog::finish_abandoned() {
     const auto present = snapshot();
     std::vector<Loose> abandoned;
     std::set<ObjectId> now;
@@ -395,14 +346,13 @@ void Local::finish_abandoned() {
     resume(*present, abandoned);
 }
 
-// Apply takes each second half once, however many nodes propose it.
-void Local::resume(const CatalogSnapshot& present, const std::vector<Loose>& halves) {
+// Apply takes each second half once, however many nodes propose it. Nobody waits for them: their process is gone.
+void LocalCatalog::resume(const CatalogSnapshot& present, const std::vector<Loose>& halves) {
     for (const Loose& loose : halves) {
-        auto promise = std::make_shared<std::promise<Outcome>>();  // nobody waits: its process is gone
         obs::log(obs::Level::info, "resume_statement",
                  {{"name", loose.name}, {"what", loose.dropping ? "drop" : "create"}});
         if (loose.dropping) {
-            finish_drop(loose.id, promise);
+            finish_drop(loose.id);
             continue;
         }
         ObjectId stream;
@@ -411,32 +361,32 @@ void Local::resume(const CatalogSnapshot& present, const std::vector<Loose>& hal
             const auto* view = parsed ? std::get_if<sql::CreateView>(&parsed.value()) : nullptr;
             const auto of = view != nullptr ? present.root_stream(view->stream) : nullptr;
             if (of == nullptr) {
-                finish_drop(loose.id, promise);  // its stream went away in between
+                finish_drop(loose.id);  // its stream went away in between
                 continue;
             }
             stream = of->id;
         }
-        define(loose.id, {loose.kind, loose.name, loose.statement}, stream, {}, promise);
+        define(loose.id, {loose.kind, loose.name, loose.statement}, stream, {}, new_promise());
     }
 }
 
-Result<Changed> Local::wait(const Promise& promise) {
+Result<Changed> LocalCatalog::change(const log::Section& section, ObjectId id, const Next& next) {
+    const Promise promise = new_promise();
     auto future = promise->get_future();
+    propose_step(section, promise, id, next);
     if (future.wait_for(statement_wait) != std::future_status::ready) {
         return Error{Errc::timed_out,
                      "the statement did not finish within 30 s and may still take effect; check SHOW STREAMS before "
                      "you repeat it"};
     }
-    auto outcome = future.get();
-    if (!outcome.status) {
-        Error error = std::move(outcome.status).error();
-        error.position = -1;  // it counts in the log's text, not in the sender's
-        return error;
-    }
-    return Changed{true, outcome.id, outcome.index};
+    Result<Changed> outcome = future.get();
+    if (outcome) return outcome;
+    Error error = std::move(outcome).error();
+    error.position = -1;  // it counts in the log's text, not in the sender's
+    return error;
 }
 
-void Local::note_finishing(const std::vector<ObjectId>& ids) {
+void LocalCatalog::note_finishing(const std::vector<ObjectId>& ids) {
     auto next = std::make_shared<std::set<ObjectId>>(ids.begin(), ids.end());
     const auto before = finishing_.get();
     const auto present = snapshot();
@@ -445,83 +395,59 @@ void Local::note_finishing(const std::vector<ObjectId>& ids) {
     finishing_.set(std::move(next));
 }
 
-void Local::finish_drop(ObjectId id, const Promise& promise) {
+void LocalCatalog::finish_drop(ObjectId id) {
     note_finishing({id});
-    const bool taken = propose(log::CatalogDrop{id}, [promise, id](LogIndex index, Status status) {
-        promise->set_value({std::move(status), id, index});
-    });
-    if (!taken) promise->set_value({Error{Errc::shutting_down, "the server is stopping"}, id, {}});
+    propose_step(log::CatalogDrop{id}, new_promise(), id);
 }
 
-void Local::finish_drops(const Promise& promise, Outcome outcome, bool dropped) {
+void LocalCatalog::finish_drops(const Promise& promise, Changed outcome, bool dropped) {
     std::vector<ObjectId> ids;
     if (dropped) ids.push_back(outcome.id);
     const auto present = snapshot();
     for (const Loose& loose : present->loose)
         if (loose.dropping && loose.id != outcome.id && !finishing_.get()->contains(loose.id)) ids.push_back(loose.id);
-    if (ids.empty()) return promise->set_value(std::move(outcome));
+    if (ids.empty()) return promise->set_value(outcome);
     note_finishing(ids);
     // What came last goes first: views before the stream that they read. The last one's answer is the statement's.
     std::ranges::sort(ids, std::greater<>());
-    for (const ObjectId id : ids) {
-        const bool is_last = id == ids.back();
-        const bool taken = propose(log::CatalogDrop{id}, [=, of = outcome.id](LogIndex index, Status status) {
-            if (is_last) promise->set_value({std::move(status), of, index});
-        });
-        if (is_last && !taken)
-            promise->set_value({Error{Errc::shutting_down, "the server is stopping"}, outcome.id, {}});
-    }
+    for (const ObjectId id : ids)
+        propose_step(log::CatalogDrop{id}, id == ids.back() ? promise : new_promise(), outcome.id);
 }
 
-void Local::define(ObjectId id, const log::CatalogPut& put, ObjectId stream, const sql::Sent& sent,
-                   const Promise& promise) {
-    log::Section section;
-    if (put.kind == log::ObjectKind::stream) {
-        section = log::DefineStream{id, 1, put.name, put.statement, author_of(sent, put.statement)};
-    } else {
-        section = log::DefineView{id, stream, put.name, put.statement, author_of(sent, put.statement)};
-    }
-    const bool taken = propose(section, [this, promise, id](LogIndex index, Status status) {
-        if (status) return finish_drops(promise, {{}, id, index}, false);
+void LocalCatalog::define(ObjectId id, const log::CatalogPut& put, ObjectId stream, const sql::Sent& sent,
+                          const Promise& promise) {
+    const log::Author author = author_of(sent, put.statement);
+    log::Section section = log::DefineStream{id, 1, put.name, put.statement, author};
+    if (put.kind != log::ObjectKind::stream) section = log::DefineView{id, stream, put.name, put.statement, author};
+    const bool taken = propose(section, [this, promise, id](LogIndex index, const Status& status) {
+        if (status) return finish_drops(promise, {true, id, index}, false);
         // The name must not stay taken by something that cannot be.
-        const bool dropping = propose(log::CatalogDrop{id}, [promise, id, status](LogIndex at, const Status&) {
-            promise->set_value({status, id, at});
-        });
-        if (!dropping) promise->set_value({std::move(status), id, index});
+        const auto fail = [promise, status](LogIndex, const Status&) { promise->set_value(status.error()); };
+        if (!propose(log::CatalogDrop{id}, fail)) promise->set_value(status.error());
     });
-    if (!taken) promise->set_value({Error{Errc::shutting_down, "the server is stopping"}, id, {}});
+    if (!taken) promise->set_value(server_is_stopping());
 }
 
-Result<Changed> Local::create_object(log::CatalogPut put, ObjectId stream, const sql::Sent& sent) {
-    auto promise = std::make_shared<std::promise<Outcome>>();
-    const bool taken = propose(
-        put,
-        [this, promise, put, stream, sent](LogIndex index, Status status) {
-            if (!status) {
-                promise->set_value({std::move(status), {}, index});
-                return;
-            }
-            define(ObjectId{shard_->id(), index}, put, stream, sent, promise);
-        },
-        true);
-    if (!taken) return Error{Errc::shutting_down, "the server is stopping"};
-    return wait(promise);
+Result<Changed> LocalCatalog::create_object(log::CatalogPut put, ObjectId stream, const sql::Sent& sent) {
+    return change(put, {}, [this, put, stream, sent](const Promise& promise, LogIndex index) {
+        define(ObjectId{shard_->id(), index}, put, stream, sent, promise);
+    });
 }
 
 // Until no statement about this name is under way any more: what it makes is there then, or the name is free.
-Status Local::wait_settled(std::string_view name) const {
+Status LocalCatalog::wait_settled(std::string_view name) const {
     const auto is_about = [name](const auto& loose) { return compare_names(loose.name, name) == 0; };
     // Ends: each statement does, and each of them is somebody's who waits no longer than this.
     for (;;) {
         const std::uint64_t change = changes_.value();
         if (std::ranges::none_of(snapshot()->loose, is_about)) return {};
         if (!changes_.wait_for(change + 1, statement_wait))
-            return Error{Errc::timed_out, "another statement about " + std::string(name) +
-                                              " has been running for 30 s; check SHOW STREAMS before you continue"};
+            return make_error(Errc::timed_out, "another statement about ", name,
+                              " has been running for 30 s; check SHOW STREAMS before you continue");
     }
 }
 
-Result<Changed> Local::create(const sql::CreateStream& as_written) {
+Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
     TRY(may_change());
     TRY(sql::check_new_name(as_written.name, snapshot()->format));
     sql::CreateStream statement = as_written;
@@ -559,49 +485,44 @@ Result<Changed> Local::create(const sql::CreateStream& as_written) {
 }
 
 // The stream by another definition. Errors: conflict, also where another statement changed it first; invalid_argument.
-Result<Changed> Local::redefine(const record::Stream& stream, sql::CreateStream next, const sql::Sent& sent) {
+Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::CreateStream next, const sql::Sent& sent) {
     // Without such a column SQLite reads these as something else, and so do the views and CHECKs that are there.
     constexpr std::array<std::string_view, 5> known = {"true", "false", "rowid", "oid", "_rowid_"};
     for (const record::Column& column : next.schema.columns) {
         const std::string& name = column.name;
         if (stream.schema.column(name) >= 0) continue;
         if (std::ranges::any_of(known, [&](std::string_view word) { return sql::same_word(name, word); }))
-            return Error{Errc::invalid_argument, "a new column cannot be called " + name +
-                                                     ", because existing views and CHECKs may use that word in its SQL "
-                                                     "meaning: choose another name and add FROM '$." +
-                                                     name + "'"};
+            return make_error(Errc::invalid_argument, "a new column cannot be called ", name,
+                              ", because existing views and CHECKs may use that word in its SQL "
+                              "meaning: choose another name and add FROM '$.",
+                              name, "'");
     }
     const std::string statement = sql::definition(std::move(next));
     if (definition_of(stream.statement) == statement) return Changed{false, stream.id, shard_->visible()};
-    auto promise = std::make_shared<std::promise<Outcome>>();
     const log::DefineStream define{stream.id, stream.version + 1, stream.name, statement, author_of(sent, statement)};
-    const bool taken = propose(define, [promise, id = stream.id](LogIndex index, Status status) {
-        promise->set_value({std::move(status), id, index});
-    });
-    if (!taken) return Error{Errc::shutting_down, "the server is stopping"};
-    return wait(promise);
+    return change(define, stream.id);
 }
 
 // A stream keeps its events: OR REPLACE does what ALTER can without losing any.
-Result<Changed> Local::replace(const record::Stream& stream, const sql::CreateStream& statement) {
+Result<Changed> LocalCatalog::replace(const record::Stream& stream, const sql::CreateStream& statement) {
     auto present = TRY(stream_of(stream));
     TRY(sql::check_change(present, statement));
     if (const std::string loss = sql::loss_text(present, statement); !loss.empty())
-        return Error{Errc::conflict, "OR REPLACE never removes events, but " + loss +
-                                         ". If that is intended, use ALTER STREAM " + stream.name + " SET ..."};
+        return make_error(Errc::conflict, "OR REPLACE never removes events, but ", loss,
+                          ". If that is intended, use ALTER STREAM ", stream.name, " SET ...");
     TRY(check_checks(statement));
     return redefine(stream, statement, statement.sent);
 }
 
-Result<Changed> Local::rename(const record::Stream& stream, const sql::AlterStream& statement) {
+Result<Changed> LocalCatalog::rename(const record::Stream& stream, const sql::AlterStream& statement) {
     const auto before = snapshot();
     log::RenameStream entry{stream.id, stream.version, statement.new_name};
     entry.author = author_of(statement.sent, "");
     if (statement.is_swap) {
         const record::StreamPtr other = before->stream(before->declared_name(entry.name));
         if (other == nullptr)
-            return Error{Errc::not_found, "there is no stream named " + entry.name + " in the shard of " + stream.name +
-                                              "; create it with SHARD OF " + stream.name};
+            return make_error(Errc::not_found, "there is no stream named ", entry.name, " in the shard of ",
+                              stream.name, "; create it with SHARD OF ", stream.name);
         if (other->id == stream.id) return Error{Errc::invalid_argument, "SWAP WITH needs two different streams"};
         entry.name = other->name;
         entry.other = other->id;
@@ -619,16 +540,15 @@ Result<Changed> Local::rename(const record::Stream& stream, const sql::AlterStre
     }
 }
 
-Result<Changed> Local::alter(const sql::AlterStream& as_written) {
+Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
     TRY(may_change());
     const auto present = snapshot();
     const auto stream = present->stream(as_written.name);
     if (stream == nullptr) {
         if (as_written.if_exists) return Changed{false, {}, shard_->visible()};
         const bool is_view = present->view(as_written.name) != nullptr;
-        return Error{Errc::not_found,
-                     "there is no stream named " + as_written.name +
-                         (is_view ? "; it is a view, so use CREATE OR REPLACE MATERIALIZED VIEW" : "")};
+        return make_error(Errc::not_found, "there is no stream named ", as_written.name,
+                          is_view ? "; it is a view, so use CREATE OR REPLACE MATERIALIZED VIEW" : "");
     }
     if (as_written.compacts) return change(log::Compact{stream->id});
     if (!as_written.new_name.empty()) return rename(*stream, as_written);
@@ -638,7 +558,7 @@ Result<Changed> Local::alter(const sql::AlterStream& as_written) {
     return redefine(*stream, std::move(next), as_written.sent);
 }
 
-Result<Changed> Local::create(const sql::CreateView& sent) {
+Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
     TRY(may_change());
     const sql::CreateView as_written = TRY(with_members(*snapshot(), sent));
     TRY(sql::check_new_name(as_written.name, snapshot()->format));
@@ -686,7 +606,7 @@ Result<Changed> Local::create(const sql::CreateView& sent) {
     }
 }
 
-Status Local::wait_built(ObjectId id, const std::string& name) {
+Status LocalCatalog::wait_built(ObjectId id, const std::string& name) {
     for (;;) {
         const std::uint64_t change = changes_.value();
         const auto present = snapshot();
@@ -699,7 +619,7 @@ Status Local::wait_built(ObjectId id, const std::string& name) {
     }
 }
 
-Result<Changed> Local::drop(const sql::DropObject& statement) {
+Result<Changed> LocalCatalog::drop(const sql::DropObject& statement) {
     TRY(may_change());
     TRY(wait_settled(statement.name));  // one that is being made, or replaced, is there when this is over
     const auto present = snapshot();
@@ -710,9 +630,8 @@ Result<Changed> Local::drop(const sql::DropObject& statement) {
     if (is != wanted) {
         if (statement.if_exists) return Changed{false, {}, shard_->visible()};
         const char* const word = is == "view" ? "MATERIALIZED VIEW " : is == "table" ? "TABLE " : "STREAM ";
-        return Error{Errc::not_found,
-                     "there is no " + wanted + " named " + statement.name +
-                         (is.empty() ? "" : "; it is a " + is + ", so use DROP " + word + statement.name)};
+        return make_error(Errc::not_found, "there is no ", wanted, " named ", statement.name,
+                          is.empty() ? "" : concat("; it is a ", is, ", so use DROP ", word, statement.name));
     }
     if (!statement.is_view && !statement.cascade) {
         std::vector<std::string> names;
@@ -733,16 +652,10 @@ Result<Changed> Local::drop(const sql::DropObject& statement) {
     if (statement.is_view &&
         !(statement.cascade && std::any_of(present->views.begin(), present->views.end(), reads_it)))
         section = log::DropView{id, author_of(statement.sent, "DROP VIEW " + sql::quoted_if_needed(view->name))};
-    auto promise = std::make_shared<std::promise<Outcome>>();
-    const bool taken = propose(section, [this, promise, id](LogIndex index, Status status) {
-        if (!status) {
-            promise->set_value({std::move(status), id, index});
-            return;
-        }
-        finish_drops(promise, {{}, id, index}, true);  // definitions were told before, of whatever else the entry took
-    });
-    if (!taken) return Error{Errc::shutting_down, "the server is stopping"};
-    const Changed dropped = TRY(wait(promise));
+    const Changed dropped = TRY(change(section, id, [this, id](const Promise& promise, LogIndex index) {
+        // Definitions were told before, of whatever else the entry took.
+        finish_drops(promise, {true, id, index}, true);
+    }));
     // Its replacement may have taken the name just before the entry.
     const auto successor = statement.is_view ? snapshot()->view(statement.name) : nullptr;
     if (successor != nullptr && successor->id == view->replacement) return drop(statement);
@@ -750,33 +663,15 @@ Result<Changed> Local::drop(const sql::DropObject& statement) {
     return dropped;
 }
 
-Result<Changed> Local::flush(const sql::FlushView& statement) {
+Result<Changed> LocalCatalog::flush(const sql::FlushView& statement) {
     TRY(may_change());
-    const auto view = snapshot()->flow(statement.name);
-    if (view == nullptr) {
-        std::string text = "there is no view named " + statement.name;
-        if (snapshot()->stream(statement.name)) text += "; it is a stream, and FLUSH needs the name of a view";
-        return Error{Errc::not_found, text};
-    }
-    auto promise = std::make_shared<std::promise<Outcome>>();
-    const bool taken = propose(log::Flush{view->id}, [promise, id = view->id](LogIndex index, Status status) {
-        promise->set_value({std::move(status), id, index});
-    });
-    if (!taken) return Error{Errc::shutting_down, "the server is stopping"};
-    return wait(promise);
+    if (const auto view = snapshot()->flow(statement.name)) return change(log::Flush{view->id}, view->id);
+    return make_error(Errc::not_found, "there is no view named ", statement.name,
+                      snapshot()->stream(statement.name) ? "; it is a stream, and FLUSH needs the name of a view" : "");
 }
 
-// What one entry does as a whole. Errors: those of its answer.
-Result<Changed> Local::change(const log::Section& section) {
-    auto promise = std::make_shared<std::promise<Outcome>>();
-    const bool taken = propose(section, [promise](LogIndex index, Status status) {
-        promise->set_value({std::move(status), {}, index});
-    });
-    if (!taken) return Error{Errc::shutting_down, "the server is stopping"};
-    return wait(promise);
-}
-
-Result<Changed> Local::put_object(const apply::CatalogKind& kind, std::string_view name, apply::ObjectBody body) {
+Result<Changed> LocalCatalog::put_object(const apply::CatalogKind& kind, std::string_view name,
+                                         apply::ObjectBody body) {
     TRY(may_change());
     TRY(apply::check_object(kind, name, body, snapshot()->format));
     body.resize(apply::stored_members(kind, body));
@@ -790,7 +685,7 @@ Result<Changed> Local::put_object(const apply::CatalogKind& kind, std::string_vi
     }
 }
 
-Result<Changed> Local::drop_object(const apply::CatalogKind& kind, std::string_view name) {
+Result<Changed> LocalCatalog::drop_object(const apply::CatalogKind& kind, std::string_view name) {
     TRY(may_change());
     if (snapshot()->format < kind.since) return apply::no_object(kind, name);
     const auto before = snapshot();
@@ -799,16 +694,15 @@ Result<Changed> Local::drop_object(const apply::CatalogKind& kind, std::string_v
     return dropped;
 }
 
-Result<record::StreamPtr> Local::ensure_stream(std::string_view name, Undeclared kind) {
+Result<record::StreamPtr> LocalCatalog::ensure_stream(std::string_view name, Undeclared kind) {
     if (auto stream = snapshot()->stream(name)) return stream;
     TRY(may_change());  // until then the snapshot does not hold what there is
     if (auto stream = snapshot()->stream(name)) return stream;
     // Its events would be turned away, and making it may have to wait for room.
     if (shard_->disk_full()) return Error{Errc::disk_full, replica::disk_full_detail};
     if (!undeclared_) {
-        return Error{Errc::not_found,
-                     "there is no stream named " + std::string(name) +
-                         ", and this server does not create undeclared streams: run CREATE STREAM first"};
+        return make_error(Errc::not_found, "there is no stream named ", name,
+                          ", and this server does not create undeclared streams: run CREATE STREAM first");
     }
     auto statement = undeclared_stream(name, kind);
     statement.if_not_exists = true;
@@ -822,22 +716,30 @@ Result<record::StreamPtr> Local::ensure_stream(std::string_view name, Undeclared
     }
 }
 
-}  // namespace
+Revised find_object(const apply::ObjectMap& objects, const char* kind, const std::string& name) {
+    const auto at = objects.find({kind, name});
+    if (at == objects.end()) return {};
+    const apply::ObjectBody& body = at->second->body;
+    return {leading_number<std::int64_t>(body[0]), body[1], body[2]};
+}
+
+Result<Changed> put_revised(Catalog& catalog, const char* kind, const std::string& name, const Revised& object) {
+    return catalog.put_object(*apply::find_catalog_kind(kind), name, object.body());
+}
+
+std::string random_id() {
+    return to_hex(bytes_of(le64(os::random_u64())));
+}
 
 sql::CreateStream undeclared_stream(std::string_view name, Undeclared kind) {
     sql::CreateStream statement;
     statement.name = std::string(name);
     auto add = [&statement](const char* column, record::ColumnType type, const char* member) {
-        record::Column c;
-        c.name = column;
-        c.type = type;
-        if (member != nullptr) {
-            c.path.push_back({member, -1});
-            c.path_text = std::string("$.") + member;
-        } else {
-            c.path_text = "$";
-        }
-        statement.schema.columns.push_back(std::move(c));
+        record::Column& added = statement.schema.columns.emplace_back();
+        added.name = column;
+        added.type = type;
+        if (member != nullptr) added.path.push_back({member, -1});
+        added.path_text = member != nullptr ? concat("$.", member) : "$";
     };
     const bool cloud = kind == Undeclared::cloudevents;
     const char* const id = cloud                               ? "id"
@@ -913,25 +815,21 @@ record::StreamPtr find_stream(const CatalogSnapshot& present, std::string_view n
 }
 
 Error no_stream(const CatalogSnapshot& present, std::string_view name) {
-    std::string text = "there is no stream " + std::string(name);
+    std::string text = concat("there is no stream ", name);
     if (const std::string_view suffix = sql::companion_suffix(name); !suffix.empty())
-        text += std::string(suffix == sql::late_suffix ? "; late events" : "; dead letters") +
-                " are a table, not a stream: SELECT * FROM " + sql::quoted_if_needed(name);
+        text += concat(suffix == sql::late_suffix ? "; late events" : "; dead letters",
+                       " are a table, not a stream: SELECT * FROM ", sql::quoted_if_needed(name));
     if (present.view(name) != nullptr)
-        text = std::string(name) + " is a view, not a stream: read its rows with SQL, or follow them at /v1/views/" +
-               std::string(name) + "/tail";
+        text = concat(name, " is a view, not a stream: read its rows with SQL, or follow them at /v1/views/", name,
+                      "/tail");
     return {Errc::not_found, text};
 }
 
 Error no_view(const CatalogSnapshot& present, std::string_view name) {
-    std::string text = "there is no view " + std::string(name);
+    std::string text = concat("there is no view ", name);
     if (present.stream(name) != nullptr)
-        text = std::string(name) + " is a stream, not a view: follow it at /v1/streams/" + std::string(name) + "/tail";
+        text = concat(name, " is a stream, not a view: follow it at /v1/streams/", name, "/tail");
     return {Errc::not_found, text};
-}
-
-std::unique_ptr<LocalCatalog> LocalCatalog::make(bool undeclared) {
-    return std::make_unique<Local>(undeclared);
 }
 
 }  // namespace weir::catalog

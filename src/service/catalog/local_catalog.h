@@ -4,9 +4,15 @@
 #include "apply/applier.h"
 #include "apply/claims.h"
 #include "catalog/catalog.h"
+#include "os/progress.h"
+#include "os/snapshot.h"
 
+#include <atomic>
 #include <functional>
+#include <future>
 #include <memory>
+#include <set>
+#include <utility>
 #include <vector>
 
 namespace weir::catalog {
@@ -17,18 +23,71 @@ struct Claims {
     std::function<void(const std::vector<apply::Claim>&)> release;  // what it fails to do is made up for later
 };
 
-class LocalCatalog : public Catalog {
+class LocalCatalog final : public Catalog {
   public:
     // `undeclared`: an event for an unknown name makes its stream.
-    static std::unique_ptr<LocalCatalog> make(bool undeclared);
+    explicit LocalCatalog(bool undeclared) : undeclared_(undeclared) {}
+    static std::unique_ptr<LocalCatalog> make(bool undeclared) { return std::make_unique<LocalCatalog>(undeclared); }
     // The shard that the catalog proposes to; once, before any statement.
-    virtual void attach(shard::Handle& shard) = 0;
-    virtual void set_claims(Claims claims) = 0;  // the same
+    void attach(shard::Handle& shard) { shard_ = &shard; }
+    void set_claims(Claims claims) { claims_ = std::move(claims); }  // the same
     // From the apply thread. The first call after a start proposes again what a crash left half done.
-    virtual void on_definitions(std::shared_ptr<const apply::Definitions> definitions) = 0;
+    void on_definitions(std::shared_ptr<const apply::Definitions> definitions);
     // The same for statements that were half done at the last call already: another node began them, and may be gone.
     // For one thread.
-    virtual void finish_abandoned() = 0;
+    void finish_abandoned();
+
+    std::shared_ptr<const CatalogSnapshot> snapshot() const override { return snapshot_.get(); }
+    shard::Handle& shard_of(const record::Stream&) override { return *shard_; }
+    shard::Handle& home() override { return *shard_; }
+    Result<Changed> create(const sql::CreateStream& statement) override;
+    Result<Changed> create(const sql::CreateView& statement) override;
+    Result<Changed> alter(const sql::AlterStream& statement) override;
+    Result<Changed> drop(const sql::DropObject& statement) override;
+    Result<Changed> flush(const sql::FlushView& statement) override;
+    Result<Changed> put_object(const apply::CatalogKind& kind, std::string_view name, apply::ObjectBody body) override;
+    Result<Changed> drop_object(const apply::CatalogKind& kind, std::string_view name) override;
+    Result<record::StreamPtr> ensure_stream(std::string_view name, Undeclared kind) override;
+
+  private:
+    using Promise = std::shared_ptr<std::promise<Result<Changed>>>;  // of a statement's answer
+    using Next = std::function<void(const Promise&, LogIndex)>;      // goes on once an entry is applied
+
+    static Promise new_promise() { return std::make_shared<Promise::element_type>(); }
+    Status may_change() const;
+    Status check_shard(const CatalogSnapshot& present, const sql::CreateStream& statement) const;
+    Result<std::uint64_t> claim(apply::Claim wanted, bool is_present, bool is_optional);
+    void release_dropped(const CatalogSnapshot& before);
+    // Waits for propose_step(). Errors: those of its answer.
+    Result<Changed> change(const log::Section& section, ObjectId id = {}, const Next& next = {});
+    Result<Changed> replace(const record::Stream& stream, const sql::CreateStream& statement);
+    Result<Changed> redefine(const record::Stream& stream, sql::CreateStream next, const sql::Sent& sent);
+    Result<Changed> rename(const record::Stream& stream, const sql::AlterStream& statement);
+    Result<Changed> create_object(log::CatalogPut put, ObjectId stream, const sql::Sent& sent);
+    Status wait_settled(std::string_view name) const;
+    bool propose(const log::Section& section, std::function<void(LogIndex, Status)> applied);
+    // One entry of a statement about `id`. Its outcome is the statement's, unless it succeeds and there is a `next`.
+    void propose_step(const log::Section& section, const Promise& promise, ObjectId id, const Next& next = {});
+    // The second half of CREATE: the definition from the catalog's entry; taken back where it cannot be applied.
+    void define(ObjectId id, const log::CatalogPut& put, ObjectId stream, const sql::Sent& sent,
+                const Promise& promise);
+    void note_finishing(const std::vector<ObjectId>& ids);
+    void finish_drop(ObjectId id);
+    // The second half of whatever was dropped or replaced; then `outcome` is told. `dropped`: its own object was.
+    void finish_drops(const Promise& promise, Changed outcome, bool dropped);
+    void resume(const CatalogSnapshot& present, const std::vector<apply::Definitions::Loose>& halves);
+    // Errors: conflict (it was to replace another view, and its build has stopped).
+    Status wait_built(ObjectId id, const std::string& name);
+
+    const bool undeclared_;
+    shard::Handle* shard_ = nullptr;
+    Claims claims_;  // empty: this is shard 0, or the node is alone
+    os::Snapshot<CatalogSnapshot> snapshot_{std::make_shared<CatalogSnapshot>()};
+    mutable os::Progress changes_;  // of the snapshot
+    std::atomic<bool> resumed_{false};
+    // Ids whose catalog entry has been proposed to go. Several threads add to it; one that is lost is proposed twice.
+    os::Snapshot<std::set<ObjectId>> finishing_{std::make_shared<std::set<ObjectId>>()};
+    std::set<ObjectId> loose_before_;  // at the last finish_abandoned()
 };
 
 }  // namespace weir::catalog

@@ -1,6 +1,6 @@
 room(connect LEVEL 9
-  SOURCES connectors.cc worker.cc detail/channel.cc detail/copies.cc detail/dead_letter.cc detail/model.cc detail/runner.cc detail/slots.cc detail/statements.cc detail/status.cc
-          worker/dead_letters.cc worker/job.cc worker/sink.cc worker/comparison.cc worker/verifier.cc worker/exact_values.cc worker/stream_reader.cc worker/view_reader.cc worker/file_source.cc worker/kafka_source.cc
-          follower.cc follow/file_content.cc follow/file_names.cc worker/follow_source.cc worker/mirror.cc worker/postgres_source.cc
+  SOURCES connectors.cc worker.cc detail/channel.cc detail/copies.cc detail/dead_letter.cc detail/model.cc detail/runner.cc detail/statements.cc detail/status.cc
+          worker/job.cc worker/sink.cc worker/comparison.cc worker/verifier.cc worker/stream_reader.cc worker/view_reader.cc worker/file_source.cc worker/kafka_source.cc
+          follower.cc follow/file_content.cc follow/file_names.cc worker/follow_source.cc worker/postgres_source.cc
   USES base record obs os log dedup store sql stream replica apply query shard catalog feed intake connection target auth consensus cluster statement
   LIBS json)

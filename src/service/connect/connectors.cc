@@ -4,7 +4,6 @@
 #include "connect/detail/recent_tables.h"
 #include "connect/detail/runner.h"
 #include "connect/detail/statements.h"
-#include "connect/detail/status.h"
 #include "os/thread.h"
 
 #include <algorithm>
@@ -34,8 +33,10 @@ class Connectors::Supervisor {
         if (thread_.joinable()) thread_.join();
     }
 
-    // Has a process carry out one order, and returns its `end`. Errors: cancelled (at `until_us`), io.
-    Result<Message> ask_worker(const Message& order, std::int64_t until_us) const {
+    // Has a process carry out one order, whose texts follow those of the connection. Returns its `end`.
+    // Errors: cancelled (at `until_us`), io.
+    Result<Message> ask_worker(const connection::Connection& to, Message order, std::int64_t until_us) const {
+        order.texts.insert(order.texts.begin(), {to.url, to.secret, to.options()});
         const os::Child child = TRY(start_worker());
         const Channel channel(child.socket(), [&] { return is_closing || parts.clock.monotonic_us() > until_us; });
         TRY(channel.send(order));
@@ -75,7 +76,7 @@ class Connectors::Supervisor {
                 connection_of(*now) != runner->connection())
                 runner->ask_to_stop();
             else
-                runner->notice_request(find_object(*objects_, state_kind, state_name(id, request_part)).revision);
+                runner->notice_request(find_state(*objects_, id, request_part).revision);
         }
         for (const Definition& definition : definitions_) {
             if ((definition.is_paused && definition.slot.empty()) || runners_.contains(definition.id)) continue;
@@ -130,13 +131,10 @@ void Connectors::stop() {
 Result<catalog::Changed> Connectors::change(const sql::ChangeConnector& statement) {
     const Parts& parts = supervisor_->parts;
     const auto ask = [&](const std::string& connection, Message order) -> Result<std::string> {
-        const auto connections = parts.connections();
-        const connection::Connection* const found = connections->find(connection);
-        if (found == nullptr) return connection::no_connection(connection);
-        order.texts.insert(order.texts.begin(), {found->url, found->secret, found->options()});
-        const Result<Message> end = supervisor_->ask_worker(order, parts.clock.monotonic_us() + test_us_max);
+        const connection::Connection to = TRY(parts.connections()->named(connection));
+        const auto end = supervisor_->ask_worker(to, std::move(order), parts.clock.monotonic_us() + test_us_max);
         if (!end) return end.error().code == Errc::cancelled ? Error{Errc::io, "no answer within 45 s"} : end.error();
-        return end.value().text(0).empty() ? end.value().text(1) : outcome_of(end.value(), *found);
+        return end.value().text(0).empty() ? end.value().text(1) : outcome_of(end.value(), to);
     };
     Result<catalog::Changed> changed = change_connector(parts, ask, statement);
     supervisor_->bell.ring();
@@ -145,38 +143,30 @@ Result<catalog::Changed> Connectors::change(const sql::ChangeConnector& statemen
 
 Result<std::string> Connectors::test(const std::string& connection) {
     const Parts& parts = supervisor_->parts;
-    const auto connections = parts.connections();
-    const connection::Connection* const found = connections->find(connection);
-    if (found == nullptr) return connection::no_connection(connection);
-    const Result<Message> end = supervisor_->ask_worker(
-        {Message::Kind::test, {found->url, found->secret, found->options()}}, parts.clock.monotonic_us() + test_us_max);
-    Result<std::string> outcome = end ? outcome_of(end.value(), *found) : end.error();
+    const connection::Connection to = TRY(parts.connections()->named(connection));
+    const auto end = supervisor_->ask_worker(to, {Message::Kind::test}, parts.clock.monotonic_us() + test_us_max);
+    Result<std::string> outcome = end ? outcome_of(end.value(), to) : end.error();
     if (outcome) return outcome;
-    return Error{Errc::conflict,
-                 "connection " + connection + " does not work: " +
-                     (outcome.error().code == Errc::cancelled ? "no answer within 45 s" : outcome.error().detail)};
+    return make_error(Errc::conflict, "connection ", connection, " does not work: ",
+                      outcome.error().code == Errc::cancelled ? "no answer within 45 s" : outcome.error().detail);
 }
 
 Result<std::string> Connectors::load_table(const sql::ChangeConnector& sink, std::int64_t written,
                                            std::int64_t deadline_us) {
-    const auto connections = supervisor_->parts.connections();
-    const connection::Connection* const found = connections->find(sink.connection);
-    if (found == nullptr) return connection::no_connection(sink.connection);
-    RecentTables::Key key{*found, sink.target, written};
+    const connection::Connection to = TRY(supervisor_->parts.connections()->named(sink.connection));
+    RecentTables::Key key{to, sink.target, written};
     const std::int64_t now_us = supervisor_->parts.clock.monotonic_us();
     if (const auto recent = supervisor_->recent_tables.find(key, now_us)) return recent->text;
     const Result<Message> end = supervisor_->ask_worker(
-        {Message::Kind::table,
-         {found->url, found->secret, found->options(), sink.target, found->reader_key_id, found->reader_secret}},
-        deadline_us);
+        to, {Message::Kind::table, {sink.target, to.reader_key_id, to.reader_secret}}, deadline_us);
     if (end && end.value().text(0).empty()) {
         supervisor_->recent_tables.add({std::move(key), now_us, end.value().text(1)});
         return end.value().text(1);
     }
-    Error failure = end ? outcome_of(end.value(), *found).error() : end.error();
+    Error failure = end ? outcome_of(end.value(), to).error() : end.error();
     if (failure.code == Errc::cancelled)
         failure = {Errc::deadline, "connection " + sink.connection + " did not answer in time"};
-    return Error{failure.code, "the table of sink " + sink.name + " cannot be read: " + failure.detail};
+    return make_error(failure.code, "the table of sink ", sink.name, " cannot be read: ", failure.detail);
 }
 
 }  // namespace weir::connect

@@ -43,6 +43,7 @@ struct Parts {
 
 // sys.sinks, sys.sources, sys.connections, and the tables of their errors, dead letters and verifications.
 std::vector<query::ServerTable> connector_tables(const Parts& parts);
+void register_connector_metrics(const Parts& parts);
 
 // For DELETE: the sinks that read a relation, and the sources that fill it.
 std::vector<statement::ConnectorCopies> copies_in_connectors(catalog::Catalog& catalog, ObjectId relation);

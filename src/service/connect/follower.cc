@@ -349,8 +349,9 @@ struct Follower::State {
             is_unseen
                 ? ". It may have been moved to another folder, or compressed with something other than gzip or zstd"
                 : "";
-        return files.on_problem(file.path, what + (is_unseen ? " while nobody followed it; any lines" : "; its lines") +
-                                               " after line " + std::to_string(file.lines) + " were not read" + causes);
+        return files.on_problem(
+            file.path, concat(what, is_unseen ? " while nobody followed it; any lines" : "; its lines", " after line ",
+                              file.lines, " were not read", causes));
     }
 
     Status look(const std::vector<StoredFile>& listing) {
@@ -414,9 +415,9 @@ struct Follower::State {
             const std::int64_t behind = TRY(end_of_long_line(content, file.offset));
             file.is_waiting = behind == 0;
             if (file.is_waiting) return std::string();
-            TRY(files.on_problem(file.path,
-                                 "line " + std::to_string(++file.lines) +
-                                     " is longer than 8 MiB, or has a quote that is never closed; left out"));
+            TRY(files.on_problem(
+                file.path,
+                concat("line ", ++file.lines, " is longer than 8 MiB, or has a quote that is never closed; left out")));
             TRY(move_to(file, content, behind));
             return std::string();
         }
@@ -525,7 +526,7 @@ Result<bool> Follower::read(std::int64_t lines_max, const std::function<Status(c
     }
     if (!done)
         TRY(state_->files.on_problem(
-            file->path, "cannot be read from line " + std::to_string(file->lines + 1) + " on: " + done.error().detail));
+            file->path, concat("cannot be read from line ", file->lines + 1, " on: ", done.error().detail)));
     return true;
 }
 

@@ -5,7 +5,6 @@
 #include "connect/follower.h"
 #include "record/csv.h"
 
-#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <string>

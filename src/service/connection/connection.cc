@@ -2,8 +2,8 @@
 
 #include "base/ascii.h"
 #include "base/encodings.h"
+#include "base/json_text.h"
 #include "base/text.h"
-#include "record/json_string.h"
 
 #include <array>
 #include <initializer_list>
@@ -69,14 +69,14 @@ Result<Url> split_url(std::string_view text) {
 
 Status check_options(const Url& url, const Scheme& scheme) {
     if (scheme.options == nullptr) return {};
-    const std::string known = std::string(",") + scheme.options + ",";
+    const std::string known = concat(",", scheme.options, ",");
     for (std::string_view rest = url.query; !rest.empty();) {
         std::string_view name = rest;
         rest = cut_after(name, '&');
         cut_after(name, '=');
-        if (name.empty() || known.find("," + std::string(name) + ",") == std::string::npos) {
-            return bad_url("has an unknown option; " + url.scheme + ":// has " +
-                           (scheme.options[0] == '\0' ? "none" : scheme.options));
+        if (name.empty() || known.find(concat(",", name, ",")) == std::string::npos) {
+            return bad_url(concat("has an unknown option; ", url.scheme, ":// has ",
+                                  scheme.options[0] == '\0' ? "none" : scheme.options));
         }
     }
     return {};
@@ -139,15 +139,14 @@ std::string Url::option(std::string_view name) const {
 }
 
 std::string Connection::address() const {
-    return parts.scheme + "://" + parts.hosts + (kind == Kind::webhook ? "" : parts.path);
+    return concat(parts.scheme, "://", parts.hosts, kind == Kind::webhook ? "" : parts.path);
 }
 
 std::string Connection::without_secrets(std::string text) const {
     constexpr std::string_view mask = "(hidden)";
     const bool has_token = kind == Kind::webhook && parts.path.size() > 1;
     std::string quoted;  // as a body has the token
-    record::append_json_string(token, quoted);
-    quoted = quoted.substr(1, quoted.size() - 2);
+    append_json_text(quoted, token, JsonStyle::stored);
     for (const std::string& hidden : {secret, token, quoted, parts.query, has_token ? parts.path : std::string()}) {
         if (hidden.empty()) continue;
         for (std::size_t at = text.find(hidden); at != std::string::npos; at = text.find(hidden, at + mask.size()))
@@ -191,10 +190,15 @@ Result<Connection> make_connection(std::string name, std::string url) {
     return made;
 }
 
+Result<Connection> Connections::named(std::string_view name) const {
+    if (const Connection* const found = find(name)) return *found;
+    return no_connection(name);
+}
+
 Error no_connection(std::string_view name) {
     const std::string shown = printable(name.substr(0, 100));
-    return {Errc::not_found, "there is no connection named " + shown + ": add [connections." + shown +
-                                 "] to the settings of every node, then run `weir config reload`"};
+    return {Errc::not_found, concat("there is no connection named ", shown, ": add [connections.", shown,
+                                    "] to the settings of every node, then run `weir config reload`")};
 }
 
 }  // namespace weir::connection

@@ -67,6 +67,7 @@ struct Connections {
         const auto at = std::ranges::find(all, name, &Connection::name);
         return at == all.end() ? nullptr : &*at;
     }
+    Result<Connection> named(std::string_view name) const;  // errors: no_connection()
 };
 Error no_connection(std::string_view name);  // not_found
 

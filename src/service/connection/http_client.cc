@@ -49,7 +49,7 @@ HttpClient::HttpClient(const std::string& origin, const std::string& ca_file)
 HttpClient::~HttpClient() = default;
 
 Result<HttpResponse> HttpClient::send(HttpRequest request) {
-    if (!state_->client.is_valid()) return Error{Errc::io, state_->origin + " is not a valid address"};
+    if (!state_->client.is_valid()) return make_error(Errc::io, state_->origin, " is not a valid address");
     HttpResponse response;
     Status taken;
     httplib::Request out;

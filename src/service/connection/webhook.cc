@@ -60,11 +60,11 @@ Status check_header(const std::string& header, const Connection& webhook) {
         !std::ranges::all_of(header, [](char c) { return c >= ' ' && c <= '~'; }))
         return Error{Errc::invalid_argument, "each of headers must be \"Name: value\", in printable ASCII"};
     if (std::ranges::count(own, name) > 0 || name.starts_with("webhook-") || name.starts_with("weir-"))
-        return Error{Errc::invalid_argument, "headers cannot have " + name + ", which Weirhouse controls"};
+        return make_error(Errc::invalid_argument, "headers cannot have ", name, ", which Weirhouse controls");
     for (std::size_t at = header.find("{{"); at != std::string::npos; at = header.find("{{", at + 1)) {
         if (header.compare(at, token_mark.size(), token_mark) != 0 || webhook.token_file.empty())
-            return Error{Errc::invalid_argument,
-                         "the header " + name + " can only have the placeholder {{token}}, which needs token_file"};
+            return make_error(Errc::invalid_argument, "the header ", name,
+                              " can only have the placeholder {{token}}, which needs token_file");
     }
     return {};
 }
@@ -121,8 +121,8 @@ Status check_webhook_settings(const Connection& webhook) {
 std::string webhook_signature(std::string_view secret, const WebhookMessage& message, std::int64_t timestamp_s) {
     constexpr std::string_view prefix = "whsec_";
     const auto decoded = secret.starts_with(prefix) ? decoded_secret(secret.substr(prefix.size())) : std::nullopt;
-    const os::Digest digest = os::hmac_sha256(decoded.value_or(std::string(secret)),
-                                              message.id + '.' + std::to_string(timestamp_s) + '.' + message.body);
+    const os::Digest digest =
+        os::hmac_sha256(decoded.value_or(std::string(secret)), concat(message.id, '.', timestamp_s, '.', message.body));
     return "v1," + to_base64(std::string(digest.begin(), digest.end()));
 }
 
@@ -148,7 +148,7 @@ Status WebhookSender::send(WebhookMessage message, std::int64_t now_ms) {
     if (response.is_success()) return {};
     retry_after_ms_ = retry_pause_ms(response.retry_after, now_ms);
     const int status = response.status;
-    std::string detail = connection_.address() + " answered " + std::to_string(status);
+    std::string detail = concat(connection_.address(), " answered ", status);
     if (status >= 300 && status < 400)
         detail += ", and redirects are not followed";
     else if (!response.body.empty())

@@ -87,9 +87,8 @@ class BulkReader {
             // Log shippers repeat one action.
             if (line != last_line) {
                 if (!read_action(line, action))
-                    return Error{Errc::invalid_argument,
-                                 "line " + std::to_string(line_number_) +
-                                     " is no action such as {\"index\":{}}; nothing was stored"};
+                    return make_error(Errc::invalid_argument, "line ", line_number_,
+                                      " is no action such as {\"index\":{}}; nothing was stored");
                 TRY(choose_part(action.index.empty() ? default_index_ : action.index));
                 last_line = line;
             }
@@ -117,8 +116,8 @@ class BulkReader {
         part_ = static_cast<std::uint32_t>(std::ranges::find(streams_, stream) - streams_.begin());
         if (part_ < streams_.size()) return {};
         if (part_ == bulk_streams_max)
-            return Error{Errc::too_large, "more than " + std::to_string(bulk_streams_max) +
-                                              " streams in one request; nothing was stored, send smaller batches"};
+            return make_error(Errc::too_large, "more than ", bulk_streams_max,
+                              " streams in one request; nothing was stored, send smaller batches");
         streams_.emplace_back(stream);
         writers_.emplace_back(bytes_max_, part_ == 0 ? rest_.size() + 256 : 0);
         return {};
@@ -126,8 +125,8 @@ class BulkReader {
 
     Status add(const BulkAction& action, std::string_view line) {
         if (bulk_.items.size() == limits::events_per_request_max)
-            return Error{Errc::too_large, "more than " + std::to_string(bulk_.items.size()) +
-                                              " actions in one request; nothing was stored, send smaller batches"};
+            return make_error(Errc::too_large, "more than ", bulk_.items.size(),
+                              " actions in one request; nothing was stored, send smaller batches");
         LineWriter& out = writers_[part_];
         const std::size_t before = out.bytes();
         bulk_.items.push_back({action.name, part_, out.lines()});

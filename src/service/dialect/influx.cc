@@ -45,7 +45,7 @@ class PointReader {
                 const std::size_t column = at_ - begin + 1;
                 skip_line();
                 out_.refuse(body_.substr(begin, at_ - begin),
-                            "invalid line protocol near byte " + std::to_string(column) + ": " + fault);
+                            concat("invalid line protocol near byte ", column, ": ", fault));
             }
         }
     }

@@ -5,7 +5,6 @@
 #include "base/protobuf.h"
 #include "base/varint.h"
 #include "dialect/detail/line_writer.h"
-#include "dialect/detail/otlp_json.h"
 #include "dialect/detail/otlp_schema.h"
 
 #include <array>
@@ -425,7 +424,9 @@ Result<record::Translated> read_otlp(std::string_view body, Signal signal, OtlpE
                                      std::size_t bytes_max) {
     Result<record::Translated> events = otlp::read_request(body, signal, encoding, bytes_max);
     if (events || events.error().code == Errc::too_large) return events;
-    return unreadable_body(body, events.error().detail, bytes_max);
+    LineWriter out(bytes_max, 0);
+    out.refuse(body, events.error().detail);
+    return std::move(out).finish();
 }
 
 }  // namespace weir::dialect

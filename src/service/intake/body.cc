@@ -43,12 +43,12 @@ Result<std::string> inflated(std::string_view body, Coding coding, std::size_t b
     Error error = std::move(plain).error();
     const bool in_mib = bytes_max % limits::mib == 0;
     if (error.code == Errc::too_large)
-        error.detail = "Content-Encoding: " + error.detail + "; a body may have " +
-                       std::to_string(bytes_max / (in_mib ? limits::mib : limits::kib)) + (in_mib ? " MiB" : " KiB") +
-                       " inflated here (split it), and a zstd window 8 MiB (compress it at a lower level)";
+        error.detail = concat("Content-Encoding: ", error.detail, "; a body may have ",
+                              bytes_max / (in_mib ? limits::mib : limits::kib), in_mib ? " MiB" : " KiB",
+                              " inflated here (split it), and a zstd window 8 MiB (compress it at a lower level)");
     else
-        error.detail = std::string("Content-Encoding is ") + (is_gzip ? "gzip" : "zstd") +
-                       ", and the body is not: " + error.detail;
+        error.detail =
+            concat("Content-Encoding is ", is_gzip ? "gzip" : "zstd", ", and the body is not: ", error.detail);
     return error;
 }
 

@@ -83,9 +83,9 @@ Error too_late(Place place) {
     if (place == Place::shard || place == Place::other_shard)
         return {Errc::timed_out, "the events were not committed within 30 s"};
     return {Errc::overloaded,
-            std::string("the server could not start on these events within 30 s; nothing was stored, ") +
-                (place == Place::line ? "send fewer at once or raise [limits] memory: large bodies wait for memory"
-                                      : "send them again later")};
+            concat("the server could not start on these events within 30 s; nothing was stored, ",
+                   place == Place::line ? "send fewer at once or raise [limits] memory: large bodies wait for memory"
+                                        : "send them again later")};
 }
 
 }  // namespace
@@ -113,38 +113,399 @@ class Intake::State {
         if (serves_shards_) parts_.shards->handle(cluster::ShardCall::events, nullptr);
     }
 
-    Ticket submit(std::uint64_t owner, Plan plan, std::string body, Lease memory);
-    void cancel(Ticket ticket);
+    Ticket submit(std::uint64_t owner, Plan plan, std::string body, Lease memory) {
+        if (!plan.dry_run) received_.add(static_cast<double>(body.size()));
+        const bool may_join = Group::may_join(plan, body);
+        if (!may_join || !open_group_.is_for(plan)) close_group();  // so that nothing overtakes it
+        const Ticket ticket(++last_ticket_);
+        Submitted submitted{ticket, owner, std::move(plan), std::move(body), std::move(memory)};
+        if (!may_join)
+            begin(std::move(submitted));
+        else if (open_group_.add(std::move(submitted)))
+            close_group();
+        return ticket;
+    }
+
+    void cancel(Ticket ticket) {
+        if (jobs_.erase(ticket.value) > 0) return;
+        const auto group = groups_.upper_bound(ticket);
+        (group == groups_.end() ? open_group_ : group->second).cancel(ticket);
+    }
+
     int descriptor() const { return reports_->bell.descriptor(); }
-    void collect(std::vector<Receipt>& out);
-    bool before_sleep();
-    void expire();
+    void collect(std::vector<Receipt>& out) {
+        reports_->bell.hear();
+        reports_->inbox.drain(reported_);
+        is_collecting_ = true;
+        for (Report& report : reported_)
+            take(std::move(report));
+        is_collecting_ = false;
+        reported_.clear();
+        std::ranges::move(receipts_, std::back_inserter(out));
+        receipts_.clear();
+    }
+
+    bool before_sleep() {
+        close_group();
+        advance_batches();
+        wake_shard();
+        start_large();
+        return (!line_.empty() && !is_decoding_large_) || !decoded_batches_.empty();
+    }
+
+    void expire() {
+        const std::int64_t now_us = parts_.clock.monotonic_us();
+        std::vector<Ticket> late;
+        for (const auto& [number, job] : jobs_)
+            if (now_us - job.since_us >= patience_us) late.emplace_back(number);
+        for (const Ticket ticket : late) {
+            Job& job = jobs_.at(ticket.value);
+            fail(ticket, job, too_late(job.place));
+        }
+    }
 
   private:
     enum class Turn : std::uint8_t { begun, waits_for_turn, waits_for_memory };
 
-    Job& add_job(Ticket ticket, std::shared_ptr<Work> work, Lease memory);
-    void begin(Submitted&& body);
-    void close_group();
-    void take(Report&& report);
-    void follow(Ticket ticket, Job& job, Step step);
-    void decode_on(os::TaskPool& thread, Decoder& decoder, Ticket ticket, Job& job);
-    void make_stream(Ticket ticket, Job& job);
-    void find_shard(Ticket ticket, Job& job);
-    void on_refreshed(Ticket ticket, Job& job, const Status& status);
-    void pass(Ticket ticket, Job& job, ShardId shard);
-    void on_passed(Ticket ticket, Job& job, const Passed& passed);
-    void take_brought(Brought&& brought);
-    void hand_over(Ticket ticket, Job& job);
-    bool offer(Ticket ticket, Job& job);
-    void advance_batches();
-    void warn_of_topic(Work& work);
-    void start_large();
-    Turn begin_large(Ticket ticket, Job& job);
-    void wake_shard();
-    void fail(Ticket ticket, Job& job, Error error);
-    void end(Ticket ticket, Job& job, replica::IngestOutcome outcome);
-    Job* find(Ticket ticket);
+    Job& add_job(Ticket ticket, std::shared_ptr<Work> work, Lease memory) {
+        Job& job = jobs_[ticket.value];
+        job.work = std::move(work);
+        job.body = std::move(memory);
+        job.large = budget_.lease(Account::large);
+        job.since_us = parts_.clock.monotonic_us();
+        return job;
+    }
+
+    void begin(Submitted&& body) {
+        Job& job = add_job(body.ticket, std::make_shared<Work>(), std::move(body.memory));
+        job.owner = body.owner;
+        job.work->is_table = body.plan.table.has_value();
+        job.work->plan = std::move(body.plan);
+        job.work->body = std::move(body.body);
+        if (job.work->plan.partition) {
+            waiting_batches_.push_back(body.ticket);
+            advance_batches();
+        } else {
+            follow(body.ticket, job, loop_decoder_.advance(*job.work));
+        }
+    }
+
+    void close_group() {
+        if (open_group_.members().empty()) return;
+        Group group = std::exchange(open_group_, {});
+        if (group.members().size() > 1) {
+            const auto work = std::make_shared<Work>();
+            work->plan.stream = group.members()[0].plan.stream;
+            work->plan.shape = record::BodyShape::ndjson;
+            work->body = group.lines();
+            if (loop_decoder_.advance(*work) == Step::decoded && group.take_decoded(*work->request.value().events)) {
+                const Ticket ticket(++last_ticket_);
+                groups_.emplace(ticket, std::move(group));
+                return follow(ticket, add_job(ticket, work, budget_.lease(Account::bodies)), Step::decoded);
+            }
+        }
+        for (Submitted& member : group.members()) {
+            const Ticket ticket = member.ticket;
+            const std::size_t receipts = receipts_.size();
+            const bool is_cancelled = member.is_cancelled;
+            begin(std::move(member));
+            if (!is_cancelled) continue;
+            // A client that closes right after its request has its event stored, as without a group.
+            jobs_.erase(ticket.value);
+            receipts_.resize(receipts);
+        }
+    }
+
+    void take(Report&& report) {
+        if (auto* brought = std::get_if<Brought>(&report.what)) return take_brought(std::move(*brought));
+        const Decoded* decoded = std::get_if<Decoded>(&report.what);
+        if (decoded != nullptr && decoded->was_large) is_decoding_large_ = false;
+        if (decoded != nullptr && decoded->was_batch) --decoding_batches_;
+        Job* job = find(report.ticket);
+        if (job == nullptr) return;
+        if (decoded != nullptr) return follow(report.ticket, *job, decoded->step);
+        if (auto* refreshed = std::get_if<Refreshed>(&report.what))
+            return on_refreshed(report.ticket, *job, refreshed->status);
+        if (auto* passed = std::get_if<Passed>(&report.what)) return on_passed(report.ticket, *job, *passed);
+        if (auto* stream = std::get_if<Result<record::StreamPtr>>(&report.what)) {
+            // Another shard may have created it first.
+            if (!*stream && stream->error().code == Errc::not_leader && job->work->is_placed) {
+                const auto directory = parts_.shards->directory();
+                const auto* owner = directory->owner(job->work->plan.stream);
+                if (owner != nullptr && owner->shard != parts_.shards->own()) return find_shard(report.ticket, *job);
+            }
+            return follow(report.ticket, *job, loop_decoder_.with_stream(*job->work, std::move(*stream)));
+        }
+        end(report.ticket, *job, std::get<replica::IngestOutcome>(std::move(report.what)));
+    }
+
+    void follow(Ticket ticket, Job& job, Step step) {
+        Work& work = *job.work;
+        job.place = Place::loop;
+        // Even if decompression has taken it over the budget: the next body is refused then, not this one.
+        job.body.resize(work.held_bytes);
+        switch (step) {
+            case Step::ended:
+                return end(ticket, job, std::move(work.outcome));
+            case Step::decoded:
+                if (job.large.bytes() > 0) job.large.resize(work.decoded_bytes);
+                return hand_over(ticket, job);
+            case Step::wants_stream:
+                return make_stream(ticket, job);
+            case Step::wants_shard:
+                return find_shard(ticket, job);
+            case Step::wants_thread:
+                if (!work.is_large && work.body.size() <= batch_bytes_max)
+                    return decode_on(batch_thread_, batch_decoder_, ticket, job);
+                // A body that has had a turn goes first: it holds memory that the others wait for.
+                job.place = Place::line;
+                line_.insert(job.large.bytes() > 0 ? line_.begin() : line_.end(), ticket);
+                return;
+        }
+    }
+
+    void decode_on(os::TaskPool& thread, Decoder& decoder, Ticket ticket, Job& job) {
+        job.place = Place::thread;
+        const bool is_batch = job.work->plan.partition.has_value();
+        thread.post([this, &decoder, ticket, weak = std::weak_ptr(job.work), is_large = job.work->is_large, is_batch] {
+            Step step = Step::ended;
+            if (const std::shared_ptr<Work> work = weak.lock()) {
+                const bool had_slow_checks = std::exchange(work->has_slow_checks, false);
+                step = decoder.advance(*work);
+                // Small blocks, such as the messages about rejected events.
+                if (is_large && !had_slow_checks) os::return_freed_memory();
+                if (step == Step::wants_thread) work->is_large = true;
+            }
+            reports_->inbox.post({ticket, Decoded{step, is_large, is_batch}});
+        });
+    }
+
+    void make_stream(Ticket ticket, Job& job) {
+        const std::string& name = job.work->plan.stream;
+        os::TaskPool& thread = stream_threads_[std::hash<std::string>()(name) % stream_threads];
+        const bool is_taken = thread.post([this, ticket, name, first = job.work->first] {
+            Result<record::StreamPtr> stream = ensure_stream(parts_.catalog, name, first);
+            // If another shard has claimed the name first, the directory must know it for the events to go there.
+            if (!stream && stream.error().code == Errc::not_leader && cluster::is_sharded(parts_.shards))
+                (void)parts_.shards->refresh();
+            // The fate of the stream is unknown, but that of the events is not.
+            if (!stream && stream.error().code == Errc::timed_out)
+                stream =
+                    make_error(Errc::overloaded, "stream ", name, " could not be created in time; nothing was stored");
+            reports_->inbox.post({ticket, std::move(stream)});
+        });
+        if (is_taken) return;
+        fail(ticket, job,
+             {Errc::overloaded, "too many requests wait for new streams; nothing was stored, send it again later"});
+    }
+
+    // The first attempt trusts this node's copy of the directory.
+    void find_shard(Ticket ticket, Job& job) {
+        if (job.reply) {
+            job.reply(std::string());
+            return cancel(ticket);
+        }
+        const auto directory = parts_.shards->directory();
+        const auto* owner = directory->owner(job.work->plan.stream);
+        if (job.passes++ == 0 && owner != nullptr && owner->shard != parts_.shards->own())
+            return pass(ticket, job, owner->shard);
+        if (job.passes > passes_max)
+            return fail(ticket, job, {Errc::not_leader, "the stream's shard keeps changing; nothing was stored"});
+        job.place = Place::loop;
+        parts_.shards->refresh([reports = reports_, ticket](Status status) {
+            reports->inbox.post({ticket, Refreshed{std::move(status)}});
+        });
+    }
+
+    void on_refreshed(Ticket ticket, Job& job, const Status& status) {
+        const std::string& name = job.work->plan.stream;
+        if (!status && parts_.shards->directory()->owner(name) == nullptr) return fail(ticket, job, status.error());
+        const Result<ShardId> shard = parts_.shards->place(name, {});
+        if (!shard) return fail(ticket, job, shard.error());
+        job.work->is_placed = true;
+        if (shard.value() != parts_.shards->own()) return pass(ticket, job, shard.value());
+        follow(ticket, job, loop_decoder_.advance(*job.work));
+    }
+
+    void pass(Ticket ticket, Job& job, ShardId shard) {
+        // Two nodes that pass large bodies to each other would otherwise each wait for the other's turn to end.
+        job.large.resize(0);
+        job.place = Place::other_shard;
+        job.since_us = parts_.clock.monotonic_us();
+        parts_.shards->call(shard, cluster::ShardCall::events, encode_events(*job.work), pass_patience,
+                            [reports = reports_, ticket, shard](Result<std::string> answer) {
+                                reports->inbox.post({ticket, Passed{shard, std::move(answer)}});
+                            });
+    }
+
+    void on_passed(Ticket ticket, Job& job, const Passed& passed) {
+        if (!passed.answer) {
+            const Error& error = passed.answer.error();
+            return fail(ticket, job, error.code == Errc::timed_out ? error : cluster::failed_in(passed.shard, error));
+        }
+        if (passed.answer.value().empty()) return find_shard(ticket, job);
+        if (const Status read = decode_receipt(passed.answer.value(), passed.shard, *job.work); !read)
+            return fail(ticket, job, {Errc::timed_out, read.error().detail});
+        end(ticket, job, std::move(job.work->outcome));
+    }
+
+    void take_brought(Brought&& brought) {
+        const auto work = std::make_shared<Work>();
+        if (const Status read = decode_events(brought.call, *work); !read) return brought.reply(read.error());
+        Lease memory = budget_.lease(Account::bodies);
+        if (!budget_.hold_body(memory, work->body.capacity()))
+            return brought.reply(
+                Error{Errc::overloaded, "too many bytes of requests are in flight; nothing was stored"});
+        const Ticket ticket(++last_ticket_);
+        Job& job = add_job(ticket, work, std::move(memory));
+        job.reply = std::move(brought.reply);
+        follow(ticket, job, loop_decoder_.advance(*work));
+    }
+
+    void hand_over(Ticket ticket, Job& job) {
+        if (job.work->plan.partition) {
+            if (!decoded_batches_.empty() || !offer(ticket, job)) decoded_batches_.push_back(ticket);
+            return;
+        }
+        warn_of_topic(*job.work);
+        if (!offer(ticket, job))
+            fail(ticket, job, {Errc::overloaded, "the ingest queue is full; nothing was stored, send it again later"});
+    }
+
+    // False: the shard is full.
+    bool offer(Ticket ticket, Job& job) {
+        std::optional<replica::IngestRequest>& request = job.work->request;
+        CHECK(request.has_value());
+        shard::Handle& shard = parts_.catalog.shard_of(*request->stream);
+        request->done = [reports = reports_, ticket](replica::IngestOutcome&& outcome) {
+            reports->inbox.post({ticket, std::move(outcome)});
+        };
+        const std::size_t bytes = request->body.size();
+        if (asleep_ != &shard) wake_shard();
+        if (!shard.take(std::move(*request))) return false;
+        job.place = Place::shard;
+        job.since_us = parts_.clock.monotonic_us();
+        asleep_ = &shard;
+        asleep_bytes_ += bytes;
+        if (asleep_bytes_ >= asleep_bytes_max) wake_shard();
+        return true;
+    }
+
+    void advance_batches() {
+        for (; !decoded_batches_.empty(); decoded_batches_.pop_front()) {
+            Job* job = find(decoded_batches_.front());
+            if (job != nullptr && !offer(decoded_batches_.front(), *job)) return;
+        }
+        while (!waiting_batches_.empty() && decoded_batches_.empty() && decoding_batches_ < decoding_batches_max) {
+            const Ticket ticket = waiting_batches_.front();
+            waiting_batches_.pop_front();
+            Job* job = find(ticket);
+            if (job == nullptr) continue;
+            // On the loop it would overtake those that the thread has.
+            const Step step = decoding_batches_ > 0 ? Step::wants_thread : loop_decoder_.advance(*job->work);
+            if (step != Step::wants_thread) {
+                follow(ticket, *job, step);
+                continue;
+            }
+            ++decoding_batches_;
+            decode_on(large_thread_, large_decoder_, ticket, *job);
+        }
+    }
+
+    // A Kafka consumer may have created the stream that the sender expects to be an undeclared one, with dedup.
+    void warn_of_topic(Work& work) {
+        const record::Stream& stream = *work.stream;
+        if (!stream.schema.keeps_all() || !stream.schema.dedup_key.empty()) return;
+        if (warned_topics_.size() >= limits::streams_max) warned_topics_.clear();
+        if (!work.plan.dry_run && !warned_topics_.insert(stream.id).second) return;
+        work.warnings.push_back(
+            {"no_dedup", "stream " + stream.name +
+                             " is a Kafka topic that keeps every record, so an event that is sent "
+                             "twice is stored twice; to deduplicate, create a stream with DEDUP KEY"});
+    }
+
+    void start_large() {
+        for (auto at = line_.begin(); at != line_.end() && !is_decoding_large_;) {
+            Job* job = find(*at);
+            const Turn turn = job == nullptr ? Turn::begun : begin_large(*at, *job);
+            // Apply stays behind for as long as the disk is full, so there is no point in waiting.
+            const bool is_hopeless = turn != Turn::begun && parts_.catalog.home().disk_full();
+            if (is_hopeless) fail(*at, *job, {Errc::disk_full, replica::disk_full_detail});
+            if (turn == Turn::waits_for_turn && !is_hopeless) return;
+            at = turn == Turn::begun || is_hopeless ? line_.erase(at) : at + 1;
+        }
+    }
+
+    Turn begin_large(Ticket ticket, Job& job) {
+        Work& work = *job.work;
+        // The size of a compressed body or of a table as JSON is not known yet. Few grow more than 16 times.
+        const bool is_plain = work.plan.coding == Coding::identity && !work.plan.table && !work.plan.translate;
+        const std::size_t size = work.body.size();
+        const std::size_t bytes = is_plain ? size : limits::body_bytes_max;
+        const std::size_t needed = is_plain ? 2 * size : std::min(16 * size, limits::body_bytes_max);
+        const std::size_t others = budget_.bytes(Account::large) - job.large.bytes();
+        if (others > 0 && others + bytes > large_bytes_max) return Turn::waits_for_turn;
+        // Earlier bodies stay in memory until apply has them, which can be after their receipt.
+        const std::size_t backlog = parts_.catalog.home().backlog_bytes();
+        if (backlog > backlog_bytes_max) return Turn::waits_for_turn;
+        // One uncompressed event of the largest size is taken however little memory there is.
+        const bool is_alone = others == 0 && backlog <= batch_bytes_max && bytes <= one_event_bytes_max;
+        const std::int64_t now_us = parts_.clock.monotonic_us();
+        if (!is_alone && !budget_.free_memory().fits(needed)) {
+            if (now_us >= next_return_us_) {
+                next_return_us_ = now_us + return_every_us;
+                large_thread_.post(os::return_freed_memory);
+            }
+            return Turn::waits_for_memory;
+        }
+        job.large.resize(bytes);
+        work.is_large = is_decoding_large_ = true;
+        decode_on(large_thread_, large_decoder_, ticket, job);
+        return Turn::begun;
+    }
+
+    void wake_shard() {
+        if (asleep_ != nullptr) asleep_->wake();
+        asleep_ = nullptr;
+        asleep_bytes_ = 0;
+    }
+
+    void fail(Ticket ticket, Job& job, Error error) {
+        replica::IngestOutcome outcome;
+        outcome.status = std::move(error);
+        end(ticket, job, std::move(outcome));
+    }
+
+    void end(Ticket ticket, Job& job, replica::IngestOutcome outcome) {
+        Receipt& receipt = receipts_.emplace_back();
+        receipt.owner = job.owner;
+        receipt.outcome = std::move(outcome);
+        if (job.place != Place::thread) {
+            Work& work = *job.work;
+            receipt.plan = std::move(work.plan);
+            receipt.warnings = std::move(work.warnings);
+            if (work.is_table && receipt.plan.dry_run) receipt.table_stream = work.stream;
+            if (work.translated) receipt.rejected = std::move(work.rejected);
+            receipt.body_print = work.body_print;
+            if (job.place == Place::shard) receipt.decoded_us = job.since_us;
+            if (job.place == Place::shard) receipt.shard = &parts_.catalog.shard_of(*work.stream);
+        }
+        if (job.reply) {
+            job.reply(encode_receipt(receipt));
+            receipts_.pop_back();
+        } else if (auto group = groups_.extract(ticket)) {
+            Receipt whole = std::move(receipt);
+            receipts_.pop_back();
+            group.mapped().split(std::move(whole), receipts_);
+        }
+        jobs_.erase(ticket.value);
+        if (!is_collecting_) reports_->bell.ring();
+    }
+
+    Job* find(Ticket ticket) {
+        const auto found = jobs_.find(ticket.value);
+        return found == jobs_.end() ? nullptr : &found->second;
+    }
 
     const Parts parts_;
     const bool serves_shards_;
@@ -173,393 +534,6 @@ class Intake::State {
     os::TaskPool batch_thread_{"weir-decode", {}}, large_thread_{"weir-large", {}};
     std::deque<os::TaskPool> stream_threads_;
 };
-
-Ticket Intake::State::submit(std::uint64_t owner, Plan plan, std::string body, Lease memory) {
-    if (!plan.dry_run) received_.add(static_cast<double>(body.size()));
-    const bool may_join = Group::may_join(plan, body);
-    if (!may_join || !open_group_.is_for(plan)) close_group();  // so that nothing overtakes it
-    const Ticket ticket(++last_ticket_);
-    Submitted submitted{ticket, owner, std::move(plan), std::move(body), std::move(memory)};
-    if (!may_join)
-        begin(std::move(submitted));
-    else if (open_group_.add(std::move(submitted)))
-        close_group();
-    return ticket;
-}
-
-void Intake::State::cancel(Ticket ticket) {
-    if (jobs_.erase(ticket.value) > 0) return;
-    const auto group = groups_.upper_bound(ticket);
-    (group == groups_.end() ? open_group_ : group->second).cancel(ticket);
-}
-
-Job& Intake::State::add_job(Ticket ticket, std::shared_ptr<Work> work, Lease memory) {
-    Job& job = jobs_[ticket.value];
-    job.work = std::move(work);
-    job.body = std::move(memory);
-    job.large = budget_.lease(Account::large);
-    job.since_us = parts_.clock.monotonic_us();
-    return job;
-}
-
-void Intake::State::begin(Submitted&& body) {
-    Job& job = add_job(body.ticket, std::make_shared<Work>(), std::move(body.memory));
-    job.owner = body.owner;
-    job.work->is_table = body.plan.table.has_value();
-    job.work->plan = std::move(body.plan);
-    job.work->body = std::move(body.body);
-    if (job.work->plan.partition) {
-        waiting_batches_.push_back(body.ticket);
-        advance_batches();
-    } else {
-        follow(body.ticket, job, loop_decoder_.advance(*job.work));
-    }
-}
-
-void Intake::State::close_group() {
-    if (open_group_.members().empty()) return;
-    Group group = std::exchange(open_group_, {});
-    if (group.members().size() > 1) {
-        const auto work = std::make_shared<Work>();
-        work->plan.stream = group.members()[0].plan.stream;
-        work->plan.shape = record::BodyShape::ndjson;
-        work->body = group.lines();
-        if (loop_decoder_.advance(*work) == Step::decoded && group.take_decoded(*work->request.value().events)) {
-            const Ticket ticket(++last_ticket_);
-            groups_.emplace(ticket, std::move(group));
-            return follow(ticket, add_job(ticket, work, budget_.lease(Account::bodies)), Step::decoded);
-        }
-    }
-    for (Submitted& member : group.members()) {
-        const Ticket ticket = member.ticket;
-        const std::size_t receipts = receipts_.size();
-        const bool is_cancelled = member.is_cancelled;
-        begin(std::move(member));
-        if (!is_cancelled) continue;
-        // A client that closes right after its request has its event stored, as without a group.
-        jobs_.erase(ticket.value);
-        receipts_.resize(receipts);
-    }
-}
-
-void Intake::State::advance_batches() {
-    for (; !decoded_batches_.empty(); decoded_batches_.pop_front()) {
-        Job* job = find(decoded_batches_.front());
-        if (job != nullptr && !offer(decoded_batches_.front(), *job)) return;
-    }
-    while (!waiting_batches_.empty() && decoded_batches_.empty() && decoding_batches_ < decoding_batches_max) {
-        const Ticket ticket = waiting_batches_.front();
-        waiting_batches_.pop_front();
-        Job* job = find(ticket);
-        if (job == nullptr) continue;
-        // On the loop it would overtake those that the thread has.
-        const Step step = decoding_batches_ > 0 ? Step::wants_thread : loop_decoder_.advance(*job->work);
-        if (step != Step::wants_thread) {
-            follow(ticket, *job, step);
-            continue;
-        }
-        ++decoding_batches_;
-        decode_on(large_thread_, large_decoder_, ticket, *job);
-    }
-}
-
-void Intake::State::follow(Ticket ticket, Job& job, Step step) {
-    Work& work = *job.work;
-    job.place = Place::loop;
-    // Even if decompression has taken it over the budget: the next body is refused then, not this one.
-    job.body.resize(work.held_bytes);
-    switch (step) {
-        case Step::ended:
-            return end(ticket, job, std::move(work.outcome));
-        case Step::decoded:
-            if (job.large.bytes() > 0) job.large.resize(work.decoded_bytes);
-            return hand_over(ticket, job);
-        case Step::wants_stream:
-            return make_stream(ticket, job);
-        case Step::wants_shard:
-            return find_shard(ticket, job);
-        case Step::wants_thread:
-            if (!work.is_large && work.body.size() <= batch_bytes_max)
-                return decode_on(batch_thread_, batch_decoder_, ticket, job);
-            // A body that has had a turn goes first: it holds memory that the others wait for.
-            job.place = Place::line;
-            line_.insert(job.large.bytes() > 0 ? line_.begin() : line_.end(), ticket);
-            return;
-    }
-}
-
-void Intake::State::decode_on(os::TaskPool& thread, Decoder& decoder, Ticket ticket, Job& job) {
-    job.place = Place::thread;
-    const bool is_batch = job.work->plan.partition.has_value();
-    thread.post([this, &decoder, ticket, weak = std::weak_ptr(job.work), is_large = job.work->is_large, is_batch] {
-        Step step = Step::ended;
-        if (const std::shared_ptr<Work> work = weak.lock()) {
-            const bool had_slow_checks = std::exchange(work->has_slow_checks, false);
-            step = decoder.advance(*work);
-            // Small blocks, such as the messages about rejected events.
-            if (is_large && !had_slow_checks) os::return_freed_memory();
-            if (step == Step::wants_thread) work->is_large = true;
-        }
-        reports_->inbox.post({ticket, Decoded{step, is_large, is_batch}});
-    });
-}
-
-void Intake::State::make_stream(Ticket ticket, Job& job) {
-    const std::string& name = job.work->plan.stream;
-    os::TaskPool& thread = stream_threads_[std::hash<std::string>()(name) % stream_threads];
-    const bool is_taken = thread.post([this, ticket, name, first = job.work->first] {
-        Result<record::StreamPtr> stream = ensure_stream(parts_.catalog, name, first);
-        // If another shard has claimed the name first, the directory must know it for the events to go there.
-        if (!stream && stream.error().code == Errc::not_leader && cluster::is_sharded(parts_.shards))
-            (void)parts_.shards->refresh();
-        // The fate of the stream is unknown, but that of the events is not.
-        if (!stream && stream.error().code == Errc::timed_out)
-            stream = Error{Errc::overloaded, "stream " + name + " could not be created in time; nothing was stored"};
-        reports_->inbox.post({ticket, std::move(stream)});
-    });
-    if (is_taken) return;
-    fail(ticket, job,
-         {Errc::overloaded, "too many requests wait for new streams; nothing was stored, send it again later"});
-}
-
-// The first attempt trusts this node's copy of the directory.
-void Intake::State::find_shard(Ticket ticket, Job& job) {
-    if (job.reply) {
-        job.reply(std::string());
-        return cancel(ticket);
-    }
-    const auto directory = parts_.shards->directory();
-    const auto* owner = directory->owner(job.work->plan.stream);
-    if (job.passes++ == 0 && owner != nullptr && owner->shard != parts_.shards->own())
-        return pass(ticket, job, owner->shard);
-    if (job.passes > passes_max)
-        return fail(ticket, job, {Errc::not_leader, "the stream's shard keeps changing; nothing was stored"});
-    job.place = Place::loop;
-    parts_.shards->refresh([reports = reports_, ticket](Status status) {
-        reports->inbox.post({ticket, Refreshed{std::move(status)}});
-    });
-}
-
-void Intake::State::on_refreshed(Ticket ticket, Job& job, const Status& status) {
-    const std::string& name = job.work->plan.stream;
-    if (!status && parts_.shards->directory()->owner(name) == nullptr) return fail(ticket, job, status.error());
-    const Result<ShardId> shard = parts_.shards->place(name, {});
-    if (!shard) return fail(ticket, job, shard.error());
-    job.work->is_placed = true;
-    if (shard.value() != parts_.shards->own()) return pass(ticket, job, shard.value());
-    follow(ticket, job, loop_decoder_.advance(*job.work));
-}
-
-void Intake::State::pass(Ticket ticket, Job& job, ShardId shard) {
-    // Two nodes that pass large bodies to each other would otherwise each wait for the other's turn to end.
-    job.large.resize(0);
-    job.place = Place::other_shard;
-    job.since_us = parts_.clock.monotonic_us();
-    parts_.shards->call(shard, cluster::ShardCall::events, encode_events(*job.work), pass_patience,
-                        [reports = reports_, ticket, shard](Result<std::string> answer) {
-                            reports->inbox.post({ticket, Passed{shard, std::move(answer)}});
-                        });
-}
-
-void Intake::State::on_passed(Ticket ticket, Job& job, const Passed& passed) {
-    if (!passed.answer) {
-        const Error& error = passed.answer.error();
-        return fail(ticket, job, error.code == Errc::timed_out ? error : cluster::failed_in(passed.shard, error));
-    }
-    if (passed.answer.value().empty()) return find_shard(ticket, job);
-    if (const Status read = decode_receipt(passed.answer.value(), passed.shard, *job.work); !read)
-        return fail(ticket, job, {Errc::timed_out, read.error().detail});
-    end(ticket, job, std::move(job.work->outcome));
-}
-
-void Intake::State::take_brought(Brought&& brought) {
-    const auto work = std::make_shared<Work>();
-    if (const Status read = decode_events(brought.call, *work); !read) return brought.reply(read.error());
-    Lease memory = budget_.lease(Account::bodies);
-    if (!budget_.hold_body(memory, work->body.capacity()))
-        return brought.reply(Error{Errc::overloaded, "too many bytes of requests are in flight; nothing was stored"});
-    const Ticket ticket(++last_ticket_);
-    Job& job = add_job(ticket, work, std::move(memory));
-    job.reply = std::move(brought.reply);
-    follow(ticket, job, loop_decoder_.advance(*work));
-}
-
-void Intake::State::hand_over(Ticket ticket, Job& job) {
-    if (job.work->plan.partition) {
-        if (!decoded_batches_.empty() || !offer(ticket, job)) decoded_batches_.push_back(ticket);
-        return;
-    }
-    warn_of_topic(*job.work);
-    if (!offer(ticket, job))
-        fail(ticket, job, {Errc::overloaded, "the ingest queue is full; nothing was stored, send it again later"});
-}
-
-// A Kafka consumer may have created the stream that the sender expects to be an undeclared one, with dedup.
-void Intake::State::warn_of_topic(Work& work) {
-    const record::Stream& stream = *work.stream;
-    if (!stream.schema.keeps_all() || !stream.schema.dedup_key.empty()) return;
-    if (warned_topics_.size() >= limits::streams_max) warned_topics_.clear();
-    if (!work.plan.dry_run && !warned_topics_.insert(stream.id).second) return;
-    work.warnings.push_back({"no_dedup", "stream " + stream.name +
-                                             " is a Kafka topic that keeps every record, so an event that is sent "
-                                             "twice is stored twice; to deduplicate, create a stream with DEDUP KEY"});
-}
-
-// False: the shard is full.
-bool Intake::State::offer(Ticket ticket, Job& job) {
-    std::optional<replica::IngestRequest>& request = job.work->request;
-    CHECK(request.has_value());
-    shard::Handle& shard = parts_.catalog.shard_of(*request->stream);
-    request->done = [reports = reports_, ticket](replica::IngestOutcome&& outcome) {
-        reports->inbox.post({ticket, std::move(outcome)});
-    };
-    const std::size_t bytes = request->body.size();
-    if (asleep_ != &shard) wake_shard();
-    if (!shard.take(std::move(*request))) return false;
-    job.place = Place::shard;
-    job.since_us = parts_.clock.monotonic_us();
-    asleep_ = &shard;
-    asleep_bytes_ += bytes;
-    if (asleep_bytes_ >= asleep_bytes_max) wake_shard();
-    return true;
-}
-
-void Intake::State::wake_shard() {
-    if (asleep_ != nullptr) asleep_->wake();
-    asleep_ = nullptr;
-    asleep_bytes_ = 0;
-}
-
-bool Intake::State::before_sleep() {
-    close_group();
-    advance_batches();
-    wake_shard();
-    start_large();
-    return (!line_.empty() && !is_decoding_large_) || !decoded_batches_.empty();
-}
-
-void Intake::State::start_large() {
-    for (auto at = line_.begin(); at != line_.end() && !is_decoding_large_;) {
-        Job* job = find(*at);
-        const Turn turn = job == nullptr ? Turn::begun : begin_large(*at, *job);
-        // Apply stays behind for as long as the disk is full, so there is no point in waiting.
-        const bool is_hopeless = turn != Turn::begun && parts_.catalog.home().disk_full();
-        if (is_hopeless) fail(*at, *job, {Errc::disk_full, replica::disk_full_detail});
-        if (turn == Turn::waits_for_turn && !is_hopeless) return;
-        at = turn == Turn::begun || is_hopeless ? line_.erase(at) : at + 1;
-    }
-}
-
-Intake::State::Turn Intake::State::begin_large(Ticket ticket, Job& job) {
-    Work& work = *job.work;
-    // The size of a compressed body or of a table as JSON is not known yet. Few grow more than 16 times.
-    const bool is_plain = work.plan.coding == Coding::identity && !work.plan.table && !work.plan.translate;
-    const std::size_t size = work.body.size();
-    const std::size_t bytes = is_plain ? size : limits::body_bytes_max;
-    const std::size_t needed = is_plain ? 2 * size : std::min(16 * size, limits::body_bytes_max);
-    const std::size_t others = budget_.bytes(Account::large) - job.large.bytes();
-    if (others > 0 && others + bytes > large_bytes_max) return Turn::waits_for_turn;
-    // Earlier bodies stay in memory until apply has them, which can be after their receipt.
-    const std::size_t backlog = parts_.catalog.home().backlog_bytes();
-    if (backlog > backlog_bytes_max) return Turn::waits_for_turn;
-    // One uncompressed event of the largest size is taken however little memory there is.
-    const bool is_alone = others == 0 && backlog <= batch_bytes_max && bytes <= one_event_bytes_max;
-    const std::int64_t now_us = parts_.clock.monotonic_us();
-    if (!is_alone && !budget_.free_memory().fits(needed)) {
-        if (now_us >= next_return_us_) {
-            next_return_us_ = now_us + return_every_us;
-            large_thread_.post(os::return_freed_memory);
-        }
-        return Turn::waits_for_memory;
-    }
-    job.large.resize(bytes);
-    work.is_large = is_decoding_large_ = true;
-    decode_on(large_thread_, large_decoder_, ticket, job);
-    return Turn::begun;
-}
-
-void Intake::State::collect(std::vector<Receipt>& out) {
-    reports_->bell.hear();
-    reports_->inbox.drain(reported_);
-    is_collecting_ = true;
-    for (Report& report : reported_)
-        take(std::move(report));
-    is_collecting_ = false;
-    reported_.clear();
-    std::ranges::move(receipts_, std::back_inserter(out));
-    receipts_.clear();
-}
-
-void Intake::State::take(Report&& report) {
-    if (auto* brought = std::get_if<Brought>(&report.what)) return take_brought(std::move(*brought));
-    const Decoded* decoded = std::get_if<Decoded>(&report.what);
-    if (decoded != nullptr && decoded->was_large) is_decoding_large_ = false;
-    if (decoded != nullptr && decoded->was_batch) --decoding_batches_;
-    Job* job = find(report.ticket);
-    if (job == nullptr) return;
-    if (decoded != nullptr) return follow(report.ticket, *job, decoded->step);
-    if (auto* refreshed = std::get_if<Refreshed>(&report.what))
-        return on_refreshed(report.ticket, *job, refreshed->status);
-    if (auto* passed = std::get_if<Passed>(&report.what)) return on_passed(report.ticket, *job, *passed);
-    if (auto* stream = std::get_if<Result<record::StreamPtr>>(&report.what)) {
-        // Another shard may have created it first.
-        if (!*stream && stream->error().code == Errc::not_leader && job->work->is_placed) {
-            const auto directory = parts_.shards->directory();
-            const auto* owner = directory->owner(job->work->plan.stream);
-            if (owner != nullptr && owner->shard != parts_.shards->own()) return find_shard(report.ticket, *job);
-        }
-        return follow(report.ticket, *job, loop_decoder_.with_stream(*job->work, std::move(*stream)));
-    }
-    end(report.ticket, *job, std::get<replica::IngestOutcome>(std::move(report.what)));
-}
-
-void Intake::State::expire() {
-    const std::int64_t now_us = parts_.clock.monotonic_us();
-    std::vector<Ticket> late;
-    for (const auto& [number, job] : jobs_)
-        if (now_us - job.since_us >= patience_us) late.emplace_back(number);
-    for (const Ticket ticket : late) {
-        Job& job = jobs_.at(ticket.value);
-        fail(ticket, job, too_late(job.place));
-    }
-}
-
-void Intake::State::fail(Ticket ticket, Job& job, Error error) {
-    replica::IngestOutcome outcome;
-    outcome.status = std::move(error);
-    end(ticket, job, std::move(outcome));
-}
-
-void Intake::State::end(Ticket ticket, Job& job, replica::IngestOutcome outcome) {
-    Receipt& receipt = receipts_.emplace_back();
-    receipt.owner = job.owner;
-    receipt.outcome = std::move(outcome);
-    if (job.place != Place::thread) {
-        Work& work = *job.work;
-        receipt.plan = std::move(work.plan);
-        receipt.warnings = std::move(work.warnings);
-        if (work.is_table && receipt.plan.dry_run) receipt.table_stream = work.stream;
-        if (work.translated) receipt.rejected = std::move(work.rejected);
-        receipt.body_print = work.body_print;
-        if (job.place == Place::shard) receipt.decoded_us = job.since_us;
-        if (job.place == Place::shard) receipt.shard = &parts_.catalog.shard_of(*work.stream);
-    }
-    if (job.reply) {
-        job.reply(encode_receipt(receipt));
-        receipts_.pop_back();
-    } else if (auto group = groups_.extract(ticket)) {
-        Receipt whole = std::move(receipt);
-        receipts_.pop_back();
-        group.mapped().split(std::move(whole), receipts_);
-    }
-    jobs_.erase(ticket.value);
-    if (!is_collecting_) reports_->bell.ring();
-}
-
-Job* Intake::State::find(Ticket ticket) {
-    const auto found = jobs_.find(ticket.value);
-    return found == jobs_.end() ? nullptr : &found->second;
-}
 
 Intake::Intake(const Options& options, const Parts& parts, Budget& budget)
     : state_(std::make_unique<State>(options, parts, budget)) {}

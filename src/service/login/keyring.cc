@@ -151,10 +151,6 @@ Status Keyring::wish(bool is_reload) {
     return {};
 }
 
-void Keyring::reload() {
-    (void)wish(true);
-}
-
 Result<std::string> Keyring::answer(std::string_view call) {
     shard::Handle& home = parts_.catalog.home();
     if (call.empty()) return Error{Errc::corrupt, "another node has sent an empty call about keys"};
@@ -226,9 +222,9 @@ Result<std::string> Keyring::add_key(const auth::Caller& by, auth::ApiKey key, s
     for (const Listed& own : present->listed) {
         if (own.key.name != by.name || own.origin == "oidc" || own.state != "active") continue;
         if (own.expires_at_ms != 0 && (expires_at_ms == 0 || expires_at_ms > own.expires_at_ms))
-            return Error{Errc::forbidden, "this key (" + by.name + ") expires, so the new key must expire no later"};
+            return make_error(Errc::forbidden, "this key (", by.name, ") expires, so the new key must expire no later");
         if (own.key.limit != auth::RateLimit())
-            return Error{Errc::forbidden, "this key (" + by.name + ") has a rate limit, so it cannot add keys"};
+            return make_error(Errc::forbidden, "this key (", by.name, ") has a rate limit, so it cannot add keys");
     }
     const Error taken{Errc::already_exists, "key " + key.name + " already exists; remove it, or choose another name"};
     if (std::ranges::count(trusted.keys, key.name, &auth::ApiKey::name) > 0) return taken;
@@ -251,14 +247,13 @@ Result<std::vector<std::string>> Keyring::remove_key(const std::string& name) {
             if (!dropped && dropped.error().code != Errc::not_found) return dropped.error();
             is_known = true;
         }
-        if (!is_known) return Error{Errc::not_found, name + " is not logged in"};
+        if (!is_known) return make_error(Errc::not_found, name, " is not logged in");
     } else if (const Status dropped = change(Step::drop, key_kind, name); !dropped) {
         if (dropped.error().code != Errc::not_found ||
             std::ranges::count(parts_.settings().keys, name, &auth::ApiKey::name) == 0)
             return dropped.error();
-        return Error{
-            Errc::conflict,
-            "key " + name + " is in the settings: remove it there on every node, then run `weir config reload`"};
+        return make_error(Errc::conflict, "key ", name,
+                          " is in the settings: remove it there on every node, then run `weir config reload`");
     }
     return spread();
 }

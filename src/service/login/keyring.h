@@ -47,7 +47,7 @@ class Keyring {
 
     std::shared_ptr<const InForce> now() const { return in_force_.get(); }
     bool has_started() const { return has_started_; }  // the doors have the stored keys, or shard 0 did not answer
-    void reload();                                     // the settings have changed; on_change has run when it returns
+    void reload() { (void)wish(true); }                // the settings have changed; on_change has run when it returns
 
     // Errors of all four: those of Catalog::put_object(); not_leader, if shard 0 does not answer.
     // Returns the secret. `expires_at_ms` 0: never. Errors: already_exists, conflict, forbidden.

@@ -43,7 +43,7 @@ std::string quoted_text(std::string_view text) {
 std::string form_of(std::initializer_list<std::pair<const char*, std::string_view>> fields) {
     std::string form;
     for (const auto& [name, value] : fields)
-        form += (form.empty() ? "" : "&") + std::string(name) + '=' + percent_encoded(value);
+        form += concat(form.empty() ? "" : "&", name, '=', percent_encoded(value));
     return form;
 }
 
@@ -63,20 +63,20 @@ Result<Json> fetch(const auth::Provider& provider, const std::string& url,
     request.headers["Accept"] = "application/json";
     std::string body;
     request.on_body = [&](std::string_view piece) -> Status {
-        if (body.size() + piece.size() > document_bytes_max) return Error{Errc::io, url + " answers more than 1 MiB"};
+        if (body.size() + piece.size() > document_bytes_max)
+            return make_error(Errc::io, url, " answers more than 1 MiB");
         body += piece;
         return {};
     };
     const auto response = TRY(connection::HttpClient(url.substr(0, path), provider.ca_file).send(std::move(request)));
     if (!response.is_success()) {
         const std::string error = text_of(json_or_null<Json>(response.body), "error");
-        if (error.empty()) return Error{Errc::io, url + " answers HTTP " + std::to_string(response.status)};
-        return Error{Errc::unauthorised,
-                     "the provider refuses with " + quoted_text(error) +
-                         (error == "invalid_client" ? "; check client_id and client_secret_file" : "")};
+        if (error.empty()) return make_error(Errc::io, url, " answers HTTP ", response.status);
+        return make_error(Errc::unauthorised, "the provider refuses with ", quoted_text(error),
+                          error == "invalid_client" ? "; check client_id and client_secret_file" : "");
     }
     Json json = json_or_null<Json>(body);
-    if (!json.is_object()) return Error{Errc::io, url + " does not answer with a JSON object"};
+    if (!json.is_object()) return make_error(Errc::io, url, " does not answer with a JSON object");
     return json;
 }
 
@@ -84,8 +84,8 @@ Result<Json> discover(const auth::Provider& provider) {
     const std::string& issuer = provider.issuer;
     Json found = TRY(fetch(provider, issuer + (issuer.ends_with('/') ? "" : "/") + ".well-known/openid-configuration"));
     if (text_of(found, "issuer") != issuer)
-        return Error{Errc::io, "the provider calls itself " + quoted_text(text_of(found, "issuer")) +
-                                   "; auth.oidc.issuer must be exactly that"};
+        return make_error(Errc::io, "the provider calls itself ", quoted_text(text_of(found, "issuer")),
+                          "; auth.oidc.issuer must be exactly that");
     return found;
 }
 
@@ -160,21 +160,7 @@ Status check_claims(const auth::Provider& provider, const Attempt& attempt, cons
     return {};
 }
 
-std::string derived(const char* purpose, const std::string& secret) {
-    return os::hex_of(os::Sha256().of(purpose + secret));
-}
-
 }  // namespace
-
-std::string Attempt::state() const {
-    return derived("state ", secret);
-}
-std::string Attempt::nonce() const {
-    return derived("nonce ", secret);
-}
-std::string Attempt::verifier() const {
-    return derived("verifier ", secret);
-}
 
 bool is_safe_url(std::string_view url) {
     if (!std::ranges::all_of(url, [](char c) { return c > ' ' && c <= '~' && c != '#' && c != '\\'; })) return false;
@@ -227,12 +213,11 @@ Result<SignedIn> redeem(const auth::Provider& provider, const Attempt& attempt, 
         if (const std::string text = text_of(claims, name); !text.empty()) user = cut_utf8(printable(text), 256);
     for (const auth::ApiKey& group : provider.groups)
         if (lists(member_of(claims, provider.groups_claim), group.name))
-            return SignedIn{{basis_of(provider, group), std::string(oidc_prefix) + subject, user}, group};
-    return Error{Errc::forbidden,
-                 user +
-                     " is in no group that may use this server; an admin can check auth.oidc.groups, and "
-                     "that the provider sends the claim " +
-                     quoted_text(provider.groups_claim)};
+            return SignedIn{{basis_of(provider, group), concat(oidc_prefix, subject), user}, group};
+    return make_error(Errc::forbidden, user,
+                      " is in no group that may use this server; an admin can check auth.oidc.groups, and "
+                      "that the provider sends the claim ",
+                      quoted_text(provider.groups_claim));
 }
 
 }  // namespace weir::login

@@ -7,6 +7,7 @@
 #include "auth/login.h"
 #include "base/result.h"
 #include "login/stored.h"
+#include "os/digest.h"
 
 #include <cstdint>
 #include <string>
@@ -17,9 +18,10 @@ namespace weir::login {
 struct Attempt {
     std::string secret, redirect_uri;
 
-    std::string state() const;
-    std::string nonce() const;
-    std::string verifier() const;
+    std::string state() const { return derived("state "); }
+    std::string nonce() const { return derived("nonce "); }
+    std::string verifier() const { return derived("verifier "); }
+    std::string derived(const char* purpose) const { return os::hex_of(os::Sha256().of(purpose + secret)); }
 };
 
 // Where the browser goes to sign in. Errors: io (the provider does not answer, or not as the standard says).

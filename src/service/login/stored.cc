@@ -1,10 +1,10 @@
 #include "login/stored.h"
 
 #include "base/ascii.h"
-#include "base/wire.h"
+#include "base/message.h"
+#include "base/number_text.h"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <memory>
 #include <optional>
@@ -13,12 +13,6 @@
 namespace weir::login {
 namespace {
 
-std::int64_t number_in(const std::string& text) {
-    std::int64_t number = 0;
-    std::from_chars(text.data(), text.data() + text.size(), number);
-    return number;
-}
-
 // nullopt: this version does not understand it, so it gives no rights.
 std::optional<auth::ApiKey> key_of(const std::string& name, const apply::ObjectBody& body) {
     const auto digest = os::parse_digest(body[0]);
@@ -26,8 +20,8 @@ std::optional<auth::ApiKey> key_of(const std::string& name, const apply::ObjectB
     const auto streams = body[2].empty() ? sql::StreamScope() : scope_of(body[2]);
     const auto groups = body[3].empty() ? sql::StreamScope() : scope_of(body[3]);
     if (!digest || !role || !streams || !groups) return std::nullopt;
-    const auth::RateLimit limit{static_cast<std::uint64_t>(number_in(body[4])),
-                                static_cast<std::uint64_t>(number_in(body[5]))};
+    const auth::RateLimit limit{static_cast<std::uint64_t>(leading_number<std::int64_t>(body[4])),
+                                static_cast<std::uint64_t>(leading_number<std::int64_t>(body[5]))};
     return auth::ApiKey{name, *digest, *role, streams.value(), groups.value(), limit};
 }
 
@@ -42,7 +36,7 @@ void add_stored_keys(const Trusted& trusted, const Stored& stored, std::int64_t 
         const auto key = name.first == key_kind ? key_of(name.second, object->body) : std::nullopt;
         if (!key) continue;
         Listed row{.key = *key, .origin = "catalog", .created_at_ms = object->created_at_ms};
-        row.expires_at_ms = number_in(object->body[6]);
+        row.expires_at_ms = leading_number<std::int64_t>(object->body[6]);
         if (row.expires_at_ms != 0 && row.expires_at_ms <= now_ms)
             row.state = "expired";
         else if (!has_admin)
@@ -110,14 +104,11 @@ Stored stored_in(const apply::ObjectMap& objects) {
 // {kind | name | created_at i64 | count u8, members}
 std::string encode(const Stored& stored) {
     std::string bytes;
-    WireWriter out(bytes);
+    MessageWriter out(bytes);
     for (const auto& [name, object] : stored) {
-        out.bytes(name.first);
-        out.bytes(name.second);
-        out.i64(object->created_at_ms);
-        out.u8(static_cast<std::uint8_t>(object->body.size()));
+        out(name.first, name.second, object->created_at_ms, static_cast<std::uint8_t>(object->body.size()));
         for (const std::string& member : object->body)
-            out.bytes(member);
+            out(member);
     }
     return bytes;
 }
@@ -159,7 +150,7 @@ Result<sql::StreamScope> scope_of(std::string_view text) {
 }
 
 StoredLogin StoredLogin::of(const apply::ObjectBody& body) {
-    return {body[0], body[1], body[2], number_in(body[3])};
+    return {body[0], body[1], body[2], leading_number<std::int64_t>(body[3])};
 }
 
 std::string basis_of(const auth::ApiKey& key) {

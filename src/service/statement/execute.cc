@@ -1,7 +1,7 @@
 #include "statement/execute.h"
 
-#include "query/server_tables.h"
 #include "query/stored_tables.h"
+#include "query/tables.h"
 #include "statement/detail/placement.h"
 #include "statement/detail/run.h"
 #include "statement/other_shards.h"
@@ -22,8 +22,7 @@ Result<sql::Statement> parse_one(const std::string& text) {
 }
 
 std::optional<Outcome> refusal(const Status& checked, Cause cause) {
-    if (checked) return std::nullopt;
-    return Outcome{checked.error(), cause};
+    return checked ? std::nullopt : std::optional(Outcome{checked.error(), cause});
 }
 
 // Nothing: the caller's role is enough for the statement and for its limits.
@@ -52,9 +51,9 @@ std::optional<Outcome> check_role(const Run& run, const sql::Statement& statemen
         if (auto refused = refusal(keys.check_manages_keys(run.caller, "sys.keys"), Cause::access)) return refused;
     if (run.request.has_own_limits) return std::nullopt;
     if (run.request.rows_max > limits::sql_rows_default)
-        return as_admin("max_rows above " + std::to_string(limits::sql_rows_default));
+        return as_admin(concat("max_rows above ", limits::sql_rows_default));
     if (run.request.timeout_ms > limits::sql_timeout_ms_default)
-        return as_admin("timeout_ms above " + std::to_string(limits::sql_timeout_ms_default));
+        return as_admin(concat("timeout_ms above ", limits::sql_timeout_ms_default));
     return std::nullopt;
 }
 
@@ -73,11 +72,10 @@ Status check_names_current(const Run& run, const sql::Statement& statement) {
 std::optional<Outcome> check_shard(const Run& run, const sql::Statement& statement) {
     if (!run.request.may_pass || !cluster::is_sharded(run.context.shards)) return std::nullopt;
     cluster::Shards& shards = *run.context.shards;
-    const Result<ShardId> shard = place_statement(run, statement);
-    if (!shard) return Outcome{shard.error()};
-    if (shard.value() != shards.own()) {
-        Outcome outcome{Error{Errc::not_leader, "the statement belongs to another shard"}};
-        outcome.elsewhere = shard.value();
+    const ShardId shard = TRY(place_statement(run, statement));
+    if (shard != shards.own()) {
+        Outcome outcome = Error{Errc::not_leader, "the statement belongs to another shard"};
+        outcome.elsewhere = shard;
         outcome.is_read = sql::is_read(statement);
         return outcome;
     }
@@ -93,23 +91,22 @@ std::optional<Outcome> check_shard(const Run& run, const sql::Statement& stateme
 
 Outcome execute(const Context& context, const auth::Caller& caller, const Request& request, query::ResultSink& sink) {
     const Run run{context, caller, request, sink};
-    auto parsed = parse_one(request.text);
-    if (!parsed) return {parsed.error()};
-    if (auto refused = check_role(run, parsed.value())) return std::move(*refused);
-    if (auto elsewhere = check_shard(run, parsed.value())) return std::move(*elsewhere);
-    if (const Status known = check_names_current(run, parsed.value()); !known) return {known.error()};
+    sql::Statement parsed = TRY(parse_one(request.text));
+    if (auto refused = check_role(run, parsed)) return std::move(*refused);
+    if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
+    TRY(check_names_current(run, parsed));
     const std::int64_t began_us = context.clock.monotonic_us();
     Outcome outcome = std::visit(
         [&](auto& one) {
             if constexpr (requires { one.sent; }) one.sent = {caller.name, request.text, request.owner};
             return perform(run, one);
         },
-        parsed.value());
+        parsed);
     // Another shard may have claimed the name first.
     if (!outcome.summary && outcome.summary.error().code == Errc::not_leader &&
-        std::holds_alternative<sql::CreateStream>(parsed.value()))
-        if (auto elsewhere = check_shard(run, parsed.value())) return std::move(*elsewhere);
-    account(run, parsed.value(), outcome, began_us);
+        std::holds_alternative<sql::CreateStream>(parsed))
+        if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
+    account(run, parsed, outcome, began_us);
     return outcome;
 }
 

@@ -15,6 +15,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::statement {
@@ -52,6 +53,11 @@ enum class Cause : std::uint8_t {
 };
 
 struct Outcome {
+    Outcome(Error error) : summary(std::move(error)) {}  // NOLINT: so that TRY can return one
+    // NOLINTNEXTLINE: most outcomes are only a result
+    Outcome(Result<query::QuerySummary> result, Cause why = Cause::statement, bool changed = false)
+        : summary(std::move(result)), cause(why), has_changed(changed) {}
+
     // Errors: those of sql::parse(), Pool::run() and the catalog; forbidden, recovering, disk_full.
     // A statement that is no read has no rows, and its applied_index shows its effect.
     Result<query::QuerySummary> summary;

@@ -6,14 +6,13 @@
 namespace weir::statement {
 
 std::string index_text(ShardId shard, LogIndex index) {
-    return std::to_string(shard.value) + ':' + std::to_string(index.value);
+    return concat(shard.value, ':', index.value);
 }
 
 Status check_ready(const Context& context) {
-    context.catalog.home().expect_reads();
-    const shard::Handle& shard = context.catalog.home();
-    if (shard.ready()) return {};
-    return shard.not_ready();
+    shard::Handle& shard = context.catalog.home();
+    shard.expect_reads();
+    return shard.ready() ? Status() : shard.not_ready();
 }
 
 Status check_disk_space(const Context& context) {

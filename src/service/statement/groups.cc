@@ -1,6 +1,7 @@
 // A call is a Question u8 and its arguments. Numbers that are absent travel as -1.
 #include "statement/groups.h"
 
+#include "base/message.h"
 #include "query/partition_reads.h"
 #include "statement/freshness.h"
 #include "statement/other_shards.h"
@@ -33,13 +34,9 @@ std::string call_of(Question question) {
 }
 
 std::string with_positions(std::string bytes, const Positions& positions) {
-    WireWriter out(bytes);
+    MessageWriter out(bytes);
     for (const query::GroupPosition& one : positions) {
-        for (const std::string* text : {&one.group, &one.stream, &one.member})
-            out.bytes(*text);
-        out.u64(one.at.stream.packed());
-        out.i32(one.at.partition);
-        out.i64(one.end_offset);
+        out(one.group, one.stream, one.member, one.at.stream, one.at.partition, one.end_offset);
         for (const auto* number : {&one.committed, &one.lag, &one.lag_ms})
             out.i64(number->value_or(-1));
     }
@@ -48,13 +45,10 @@ std::string with_positions(std::string bytes, const Positions& positions) {
 
 Result<Positions> positions_in(std::string_view bytes) {
     Positions positions;
-    WireReader in(bytes);
+    MessageReader in(bytes);
     while (!in.at_end()) {
         query::GroupPosition& one = positions.emplace_back();
-        for (std::string* text : {&one.group, &one.stream, &one.member})
-            *text = in.bytes();
-        one.at = {ObjectId::from_packed(in.u64()), in.i32()};
-        one.end_offset = in.i64();
+        in(one.group, one.stream, one.member, one.at.stream, one.at.partition, one.end_offset);
         for (auto* number : {&one.committed, &one.lag, &one.lag_ms})
             if (const std::int64_t value = in.i64(); value >= 0) *number = value;
     }
@@ -102,12 +96,10 @@ Result<std::string> answer_offsets(const Context& context, WireReader& in) {
     const StreamOffsets found =
         TRY(find_own_offsets(context, name, scope, {number, is_time ? std::optional(number) : std::nullopt}));
     std::string bytes;
-    WireWriter out(bytes);
-    out.u64(found.stream.packed());
-    for (const StreamOffsets::Partition& partition : found.partitions) {
-        out.i64(partition.offset);
-        out.i64(partition.end_offset);
-    }
+    MessageWriter out(bytes);
+    out(found.stream);
+    for (const StreamOffsets::Partition& partition : found.partitions)
+        out(partition.offset, partition.end_offset);
     return bytes;
 }
 
@@ -131,14 +123,11 @@ Result<std::string> answer_restores(const Context& context, WireReader& in) {
 Status follow_restores(cluster::Shards& shards, ShardId shard, Positions& commits) {
     std::vector<query::GroupPosition*> asked;
     std::string call = call_of(Question::restores);
-    WireWriter out(call);
+    MessageWriter out(call);
     for (query::GroupPosition& one : commits) {
         if (one.at.stream.shard != shard || !one.committed) continue;
         asked.push_back(&one);
-        out.u64(one.at.stream.packed());
-        out.i32(one.at.partition);
-        out.i64(*one.committed);
-        out.i64(one.committed_at_ms);
+        out(one.at.stream, one.at.partition, *one.committed, one.committed_at_ms);
     }
     if (asked.empty()) return {};
     const Result<std::string> answer = shards.ask(shard, cluster::ShardCall::groups, std::move(call), groups_patience);
@@ -167,8 +156,8 @@ Result<Positions> group_positions(const Context& context, std::optional<std::str
         std::string call = call_of(Question::lags);
         WireWriter out(call);
         write_scope(out, scope);
-        const std::string answer = TRY(ask_shard(context, shard, with_positions(std::move(call), positions)));
-        Positions complete = TRY(positions_in(answer));
+        Positions complete =
+            TRY(positions_in(TRY(ask_shard(context, shard, with_positions(std::move(call), positions)))));
         std::ranges::move(complete, std::back_inserter(all));
     }
     query::sort_positions(all);

@@ -1,5 +1,7 @@
 #include "statement/other_shards.h"
 
+#include "base/message.h"
+#include "query/row_source.h"
 #include "query/wire.h"
 #include "sql/tokens.h"
 #include "statement/detail/run.h"
@@ -31,7 +33,7 @@ Result<std::string> answer_change(const Context& context, std::string_view bytes
     for (bool is_known = true; in.ok() && !in.at_end();) {
         const store::Value value = query::get_value(in, is_known);
         if (!is_known || !in.ok()) return malformed_call();
-        request.parameters.push_back({value.type, value.integer, value.real, std::string(value.text)});
+        request.parameters.push_back(query::own(value));
     }
     request.has_no_rows = true;
     request.arrived_us = context.clock.monotonic_us();
@@ -39,9 +41,8 @@ Result<std::string> answer_change(const Context& context, std::string_view bytes
     NoRows sink;
     const query::QuerySummary summary = TRY(execute(context, caller, request, sink).summary);
     std::string answer;  // version 0.2 sends and reads none
-    WireWriter out(answer);
-    out.i64(summary.rows);
-    out.u64(summary.applied_index.value);
+    MessageWriter out(answer);
+    out(summary.rows, summary.applied_index);
     for (const std::string& warning : summary.warnings)
         out.bytes(warning);
     return answer;
@@ -98,15 +99,14 @@ Result<query::QuerySummary> change_on_node(cluster::Shards& shards, std::string_
     out.bytes(text);
     if (!owner.empty() || !parameters.empty()) out.bytes(owner);  // version 0.2 does not read so far
     for (const query::OwnedValue& value : parameters)
-        query::put_value(out, {value.type, value.integer, value.real, value.text});
+        query::put_value(out, query::borrow(value));
     const bool is_insert = sql::next_token(text, 0).is_word("INSERT");
     const std::string answer =
         TRY(shards.ask(node, cluster::ShardCall::statement, bytes, is_insert ? insert_patience : change_patience));
-    WireReader in(answer);
+    MessageReader in(answer);
     query::QuerySummary summary;
-    summary.rows = in.i64();
-    summary.applied_index = LogIndex(in.u64());
-    while (in.ok() && !in.at_end())
+    in(summary.rows, summary.applied_index);
+    while (in.goes_on())
         summary.warnings.emplace_back(in.bytes());
     return summary;
 }

@@ -105,9 +105,8 @@ Status spread_schemas(const Context& context, std::string_view subject) {
     const auto* owner = directory->owner(apply::stream_of_subject(subject));
     for (std::size_t i = 0; i < asked.size(); ++i) {
         if (answers[i] || owner == nullptr || owner->shard != asked[i].first) continue;
-        return Error{Errc::not_leader, "the registry has the change, but its stream in shard " +
-                                           std::to_string(owner->shard.value) +
-                                           " does not have it yet: " + answers[i].error().detail};
+        return make_error(Errc::not_leader, "the registry has the change, but its stream in shard ", owner->shard.value,
+                          " does not have it yet: ", answers[i].error().detail);
     }
     return {};
 }

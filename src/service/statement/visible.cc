@@ -10,22 +10,12 @@
 #include "statement/detail/run.h"
 
 #include <algorithm>
-#include <utility>
 #include <vector>
 
 namespace weir::statement {
 namespace {
 
 constexpr std::size_t tiles_member = 2, variables_member = 4;  // of a dashboard
-
-struct ShownNames final : query::ResultSink {
-    bool columns(const std::vector<query::QueryColumn>&) override { return true; }
-    bool row(const std::vector<store::Value>& values) override {
-        names.insert(lower_ascii(values[0].text));
-        return true;
-    }
-    std::set<std::string> names;
-};
 
 bool has_from(const std::string& query) {
     sql::Token token = sql::next_token(query, 0);
@@ -40,10 +30,9 @@ Result<VisibleTables> VisibleTables::of(const Context& context, const auth::Call
     const Request request{.text = "SHOW TABLES", .rows_max = INT32_MAX, .arrived_us = context.clock.monotonic_us()};
     sql::Show show;
     show.what = sql::Show::What::tables;
-    ShownNames shown;
-    TRY(perform({context, caller, request, shown}, show).summary);
     VisibleTables visible;
-    visible.names_ = std::move(shown.names);
+    EachRow shown([&visible](const auto& row) { visible.names_.insert(lower_ascii(row[0].text)); });
+    TRY(perform({context, caller, request, shown}, show).summary);
     return visible;
 }
 

@@ -84,7 +84,7 @@ std::string source_table_name(std::string_view target) {
 PostgresReader::PostgresReader(connection::Connection connection, std::string slot, std::uint64_t run)
     : connection_(std::move(connection)),
       slot_(std::move(slot)),
-      application_("weir " + slot_.substr(slot_.rfind('_') + 1) + ' ' + to_hex(bytes_of(beu64(run)))) {}
+      application_(concat("weir ", slot_.substr(slot_.rfind('_') + 1), ' ', to_hex(bytes_of(beu64(run))))) {}
 
 PostgresReader::~PostgresReader() = default;
 
@@ -107,18 +107,18 @@ Result<PostgresTable> PostgresReader::describe(const std::string& target) {
     table.name = source_table_name(target);
     const auto found = TRY(sql_->run(
         "SELECT oid, relkind, relreplident, relpersistence FROM pg_class WHERE oid = to_regclass($1)", {table.name}));
-    if (found.empty()) return Error{Errc::not_found, "PostgreSQL has no table " + table.name};
+    if (found.empty()) return make_error(Errc::not_found, "PostgreSQL has no table ", table.name);
     table.id = leading_number<std::uint32_t>(found[0]);
     table.is_partitioned = found[1] == "p";
     if ((found[1] != "r" && !table.is_partitioned) || found[3] != "p")
-        return Error{Errc::unsupported, "PostgreSQL cannot replicate " + table.name + ": it is no logged table"};
+        return make_error(Errc::unsupported, "PostgreSQL cannot replicate ", table.name, ": it is no logged table");
     const auto cells = TRY(sql_->run(select_source_columns, {found[0], found[2]}));
     for (std::size_t at = 0; at + 7 <= cells.size(); at += 7) {
         const auto type_id = leading_number<std::uint32_t>(cells[at + 1]);
         const bool is_generated = cells[at + 4] == "t", is_key = cells[at + 5] == "t";
         if (is_generated && is_key)
-            return Error{Errc::unsupported, "PostgreSQL does not replicate the generated key column " + cells[at] +
-                                                ": choose another key with REPLICA IDENTITY USING INDEX"};
+            return make_error(Errc::unsupported, "PostgreSQL does not replicate the generated key column ", cells[at],
+                              ": choose another key with REPLICA IDENTITY USING INDEX");
         if (is_generated)
             table.generated.push_back(cells[at]);
         else
@@ -126,16 +126,15 @@ Result<PostgresTable> PostgresReader::describe(const std::string& target) {
                                      TRY(type_name(type_id)), is_key, leading_number<std::int32_t>(cells[at + 3]),
                                      leading_number<std::uint32_t>(cells[at + 6])});
     }
-    auto unsafe = TRY(sql_->run(std::string(with_leaves) + select_unsafe_leaves, {found[0], found[2]}));
+    auto unsafe = TRY(sql_->run(concat(with_leaves, select_unsafe_leaves), {found[0], found[2]}));
     if (found[2] != "f" && std::ranges::none_of(table.columns, &PostgresColumn::is_key)) unsafe = {table.name};
     if (!unsafe.empty())
-        return Error{Errc::unsupported, unsafe[0] +
-                                            " has no key that PostgreSQL replicates, so publishing it would make its "
-                                            "UPDATEs fail. Add a primary key, or set its REPLICA IDENTITY to an index "
-                                            "or to FULL"};
+        return make_error(Errc::unsupported, unsafe[0],
+                          " has no key that PostgreSQL replicates, so publishing it would make its UPDATEs fail. Add a "
+                          "primary key, or set its REPLICA IDENTITY to an index or to FULL");
     if (table.is_partitioned)
-        table.partitions = TRY(sql_->run(
-            std::string(with_leaves) + "SELECT array_agg(relfilenode ORDER BY oid) FROM leaves", {found[0]}))[0];
+        table.partitions = TRY(
+            sql_->run(concat(with_leaves, "SELECT array_agg(relfilenode ORDER BY oid) FROM leaves"), {found[0]}))[0];
     return table;
 }
 
@@ -171,15 +170,14 @@ Status PostgresReader::end_earlier_runs() {
 Status PostgresReader::drop_slot() {
     TRY(sql_->run("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1",
                   {slot_}));
-    TRY(sql_->run("DROP PUBLICATION IF EXISTS " + slot_));
-    return {};
+    return sql_->execute("DROP PUBLICATION IF EXISTS " + slot_);
 }
 
 Result<PostgresReader::Server> PostgresReader::connect_replication() {
     const std::string level = TRY(sql_->run("SHOW wal_level"))[0];
     if (level != "logical")
-        return Error{Errc::forbidden,
-                     "PostgreSQL's wal_level is " + level + ": set it to logical, and restart PostgreSQL"};
+        return make_error(Errc::forbidden, "PostgreSQL's wal_level is ", level,
+                          ": set it to logical, and restart PostgreSQL");
     auto client = connect(true);
     if (!client && TRY(sql_->run("SELECT rolsuper OR rolreplication FROM pg_roles WHERE rolname = user"))[0] != "t")
         return Error{Errc::forbidden, "the user may not replicate: ALTER ROLE ... REPLICATION"};
@@ -190,9 +188,8 @@ Result<PostgresReader::Server> PostgresReader::connect_replication() {
 }
 
 Status PostgresReader::publish(const PostgresTable& table) {
-    TRY(sql_->run("CREATE PUBLICATION " + slot_ + " FOR TABLE ONLY " + table.name +
-                  (table.is_partitioned ? " WITH (publish_via_partition_root)" : "")));
-    return {};
+    return sql_->execute(concat("CREATE PUBLICATION ", slot_, " FOR TABLE ONLY ", table.name,
+                                table.is_partitioned ? " WITH (publish_via_partition_root)" : ""));
 }
 
 Result<std::uint64_t> PostgresReader::take_snapshot(const PostgresTable& table, bool keeps_slot) {
@@ -201,17 +198,17 @@ Result<std::uint64_t> PostgresReader::take_snapshot(const PostgresTable& table, 
     std::string temporary = application_;
     std::ranges::replace(temporary, ' ', '_');
     const auto made = TRY(replication_->run_script(
-        "CREATE_REPLICATION_SLOT " + (keeps_slot ? temporary + " TEMPORARY" : slot_) + " LOGICAL pgoutput " +
-        (fails_over && !keeps_slot ? "(SNAPSHOT 'export', FAILOVER)" : "EXPORT_SNAPSHOT")));
+        concat("CREATE_REPLICATION_SLOT ", keeps_slot ? temporary + " TEMPORARY" : slot_, " LOGICAL pgoutput ",
+               fails_over && !keeps_slot ? "(SNAPSHOT 'export', FAILOVER)" : "EXPORT_SNAPSHOT")));
     if (made.size() < 3) return Error{Errc::io, "PostgreSQL has not exported a snapshot"};
-    TRY(sql_->run_script("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT " +
-                         in_sql_quotes(made[2], '\'') + "; SELECT FROM " + table.name + " LIMIT 0"));
+    TRY(sql_->run_script(concat("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT ",
+                                in_sql_quotes(made[2], '\''), "; SELECT FROM ", table.name, " LIMIT 0")));
     if (keeps_slot) TRY(replication_->run_script("DROP_REPLICATION_SLOT " + temporary));
     // That SELECT keeps ALTER TABLE out. If one came before it, the table may look empty in the snapshot.
     const auto rewritten = TRY(sql_->run(
-        std::string(with_leaves) + "SELECT 1 FROM leaves WHERE relfilenode IS DISTINCT FROM pg_relation_filenode(oid)",
+        concat(with_leaves, "SELECT 1 FROM leaves WHERE relfilenode IS DISTINCT FROM pg_relation_filenode(oid)"),
         {std::to_string(table.id)}));
-    if (!rewritten.empty()) return Error{Errc::conflict, table.name + " was rewritten while its copy began"};
+    if (!rewritten.empty()) return make_error(Errc::conflict, table.name, " was rewritten while its copy began");
     return lsn_of_text(made[1]);
 }
 
@@ -220,8 +217,8 @@ Result<std::int64_t> PostgresReader::begin_copy(const PostgresTable& table) {
     std::string names;
     for (const PostgresColumn& column : table.columns)
         names += (names.empty() ? "" : ", ") + in_sql_quotes(column.name, '"');
-    TRY(sql_->run("COPY (SELECT " + names + (table.is_partitioned ? " FROM " : " FROM ONLY ") + table.name +
-                  ") TO STDOUT"));
+    TRY(sql_->run(
+        concat("COPY (SELECT ", names, table.is_partitioned ? " FROM " : " FROM ONLY ", table.name, ") TO STDOUT")));
     return leading_number<std::int64_t>(now[0]);
 }
 
@@ -232,13 +229,12 @@ Result<bool> PostgresReader::next_row(PostgresRow& row) {
 }
 
 Status PostgresReader::end_snapshot() {
-    TRY(sql_->run("COMMIT"));
-    return {};
+    return sql_->execute("COMMIT");
 }
 
 Status PostgresReader::begin_changes(std::uint64_t lsn) {
-    TRY(replication_->run_script("START_REPLICATION SLOT " + slot_ + " LOGICAL " + lsn_text(lsn) +
-                                 " (proto_version '1', publication_names '" + slot_ + "')"));
+    TRY(replication_->run_script(concat("START_REPLICATION SLOT ", slot_, " LOGICAL ", lsn_text(lsn),
+                                        " (proto_version '1', publication_names '", slot_, "')")));
     return {};
 }
 

@@ -145,7 +145,7 @@ std::string mirrored_type(const PostgresColumn& column) {
         const std::int32_t digits = column.modifier - 4, precision = digits >> 16, scale = digits & 0xffff;
         const bool is_declared = digits > 0 && precision <= 38 && scale <= precision;
         if (column.is_key) return is_declared && scale == 0 && precision <= 18 ? "INTEGER" : "TEXT";
-        return is_declared ? "DECIMAL(" + std::to_string(precision) + ", " + std::to_string(scale) + ')' : "DECIMAL";
+        return is_declared ? concat("DECIMAL(", precision, ", ", scale, ')') : "DECIMAL";
     }
     if (name == "timestamp" || name == "timestamptz")
         return column.modifier >= 0 && column.modifier <= 3 ? "TIMESTAMP" : column.is_key ? "TEXT" : "TIMESTAMP(6)";

@@ -1,6 +1,7 @@
 #include "target/postgres_values.h"
 
 #include "base/encodings.h"
+#include "base/json_cursor.h"
 #include "base/number_text.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
@@ -10,10 +11,9 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <array>
 #include <cmath>
+#include <initializer_list>
 #include <optional>
-#include <utility>
 
 namespace weir::target {
 namespace {
@@ -21,22 +21,6 @@ namespace {
 using PostgresKind = PostgresType::Kind;
 
 constexpr std::string_view json_spaces = " \t\r\n";
-
-// The length of the value that valid JSON begins with.
-std::size_t json_value_size(std::string_view json) {
-    if (json.front() != '"' && json.front() != '{' && json.front() != '[')
-        return std::min(json.find_first_of(",] \t\r\n"), json.size());
-    std::size_t at = 0, depth = 0;
-    bool is_in_string = false;
-    do {
-        const char c = json[at++];
-        if (c == '"') is_in_string = !is_in_string;
-        if (is_in_string && c == '\\') at++;
-        if (!is_in_string && (c == '{' || c == '[')) depth++;
-        if (!is_in_string && (c == '}' || c == ']')) depth--;
-    } while (is_in_string || depth > 0);
-    return at;
-}
 
 // What a JSON string says; any other value as it is written, so that numbers keep their digits.
 std::string json_content(std::string_view json) {
@@ -74,7 +58,7 @@ void append_array(std::string& out, std::string_view json, PostgresKind to) {
             json.remove_prefix(1);
             continue;
         }
-        const std::string_view value = json.substr(0, json_value_size(json));
+        const std::string_view value = JsonCursor(json).skip();
         json.remove_prefix(value.size());
         if (value == "null") {
             out += "NULL";
@@ -111,27 +95,17 @@ bool append_text_value(std::string& out, Type from, std::string_view text, Postg
 
 PostgresType PostgresType::named(std::string_view name) {
     using enum PostgresType::Kind;
-    constexpr auto kinds = std::to_array<std::pair<std::string_view, PostgresKind>>({{"text", text},
-                                                                                     {"varchar", text},
-                                                                                     {"bpchar", text},
-                                                                                     {"citext", text},
-                                                                                     {"int2", integer},
-                                                                                     {"int4", integer},
-                                                                                     {"int8", integer},
-                                                                                     {"numeric", number},
-                                                                                     {"float4", number},
-                                                                                     {"float8", number},
-                                                                                     {"bool", boolean},
-                                                                                     {"timestamp", time},
-                                                                                     {"timestamptz", time},
-                                                                                     {"date", time},
-                                                                                     {"json", json},
-                                                                                     {"jsonb", json},
-                                                                                     {"bytea", bytes}});
     const bool of_array = name.starts_with('_');
-    const auto known =
-        std::ranges::find(kinds, name.substr(of_array ? 1 : 0), [](const auto& one) { return one.first; });
-    return {known == kinds.end() ? other : known->second, of_array};
+    const auto is_one_of = [&](std::initializer_list<std::string_view> names) {
+        return std::ranges::count(names, name.substr(of_array ? 1 : 0)) > 0;
+    };
+    if (is_one_of({"text", "varchar", "bpchar", "citext"})) return {text, of_array};
+    if (is_one_of({"int2", "int4", "int8"})) return {integer, of_array};
+    if (is_one_of({"numeric", "float4", "float8"})) return {number, of_array};
+    if (is_one_of({"bool"})) return {boolean, of_array};
+    if (is_one_of({"timestamp", "timestamptz", "date"})) return {time, of_array};
+    if (is_one_of({"json", "jsonb"})) return {json, of_array};
+    return {is_one_of({"bytea"}) ? bytes : other, of_array};
 }
 
 bool append_postgres_value(std::string& out, Type from, const store::Value& value, PostgresType to) {

@@ -7,12 +7,51 @@
 #include <sstream>
 
 namespace weir::target {
+namespace {
 
 using connection::Kind;
 
+struct System {
+    std::unique_ptr<Target> (*make)(const Sink& sink);
+    Result<std::string> (*test)(const connection::Connection& connection);
+    Traits traits;
+};
+
+System system_of(Kind kind, FileFormat format) {
+    switch (kind) {
+        case Kind::postgresql:
+            return {postgres_target,
+                    test_postgres_uses,
+                    {.stores_position = true,
+                     .reads_columns = true,
+                     .reads_events = false,
+                     .rows_max = 50'000,
+                     .bytes_max = 16 << 20}};
+        case Kind::mongodb:
+            return {mongo_target, test_mongo, {.stores_position = true, .reads_columns = true}};
+        case Kind::redis:  // a script holds up all other clients
+            return {redis_target, test_redis, {.stores_position = true, .rows_max = 1'000, .bytes_max = 1 << 20}};
+        case Kind::webhook:
+            return {webhook_target, test_webhook, {.repeats_ranges = true, .rows_max = 1'000, .bytes_max = 512 << 10}};
+        case Kind::kafka:
+            return {kafka_target, test_kafka, {}};
+        case Kind::s3:
+        case Kind::folder:
+            break;
+    }
+    const bool is_iceberg = format == FileFormat::iceberg;
+    const Traits of_files{.stores_position = is_iceberg,
+                          .repeats_ranges = !is_iceberg,
+                          .collects_files = true,
+                          .reads_columns = format != FileFormat::ndjson,
+                          .reads_events = format == FileFormat::ndjson};
+    return {is_iceberg ? iceberg_target : files_target, test_files, of_files};
+}
+
+}  // namespace
+
 std::string Position::text() const {
-    return std::to_string(passed) + ' ' + std::to_string(written) + ' ' + std::to_string(refused) + " @" + cursor +
-           (resent == 0 ? "" : ' ' + std::to_string(resent));
+    return concat(passed, ' ', written, ' ', refused, " @", cursor, resent == 0 ? "" : concat(' ', resent));
 }
 
 std::optional<Position> Position::parse(std::string_view text) {
@@ -26,30 +65,7 @@ std::optional<Position> Position::parse(std::string_view text) {
 }
 
 Traits traits_of(Kind kind, FileFormat format) {
-    switch (kind) {
-        case Kind::postgresql:
-            return {.stores_position = true,
-                    .reads_columns = true,
-                    .reads_events = false,
-                    .rows_max = 50'000,
-                    .bytes_max = 16 << 20};
-        case Kind::mongodb:
-            return {.stores_position = true, .reads_columns = true};
-        case Kind::redis:  // a script holds up all other clients
-            return {.stores_position = true, .rows_max = 1'000, .bytes_max = 1 << 20};
-        case Kind::webhook:
-            return {.repeats_ranges = true, .rows_max = 1'000, .bytes_max = 512 << 10};
-        case Kind::kafka:
-            return {};
-        case Kind::s3:
-        case Kind::folder:
-            return {.stores_position = format == FileFormat::iceberg,
-                    .repeats_ranges = format != FileFormat::iceberg,
-                    .collects_files = true,
-                    .reads_columns = format != FileFormat::ndjson,
-                    .reads_events = format == FileFormat::ndjson};
-    }
-    return {};
+    return system_of(kind, format).traits;
 }
 
 std::vector<Row> last_of_each_key(std::span<const Row> rows) {
@@ -60,46 +76,12 @@ std::vector<Row> last_of_each_key(std::span<const Row> rows) {
     return {last.rbegin(), last.rend()};
 }
 
-Status check_names(Kind kind, const std::string& target, const std::vector<std::string>& columns) {
-    return kind == Kind::postgresql ? check_postgres_names(target, columns) : Status();
-}
-
 std::unique_ptr<Target> make_target(const Sink& sink) {
-    switch (sink.connection.kind) {
-        case Kind::postgresql:
-            return postgres_target(sink);
-        case Kind::mongodb:
-            return mongo_target(sink);
-        case Kind::redis:
-            return redis_target(sink);
-        case Kind::webhook:
-            return webhook_target(sink);
-        case Kind::kafka:
-            return kafka_target(sink);
-        case Kind::s3:
-        case Kind::folder:
-            break;
-    }
-    return sink.format == FileFormat::iceberg ? iceberg_target(sink) : files_target(sink);
+    return system_of(sink.connection.kind, sink.format).make(sink);
 }
 
 Result<std::string> test_connection(const connection::Connection& connection) {
-    switch (connection.kind) {
-        case Kind::postgresql:
-            return test_postgres_uses(connection);
-        case Kind::mongodb:
-            return test_mongo(connection);
-        case Kind::redis:
-            return test_redis(connection);
-        case Kind::webhook:
-            return test_webhook(connection);
-        case Kind::kafka:
-            return test_kafka(connection);
-        case Kind::s3:
-        case Kind::folder:
-            break;
-    }
-    return test_files(connection);
+    return system_of(connection.kind, FileFormat::parquet).test(connection);
 }
 
 }  // namespace weir::target

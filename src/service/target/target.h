@@ -131,7 +131,7 @@ class Target {
   public:
     virtual ~Target() = default;
     // Connects, shuts out older runs, and creates what is missing. Returns the position that it has of this epoch.
-    virtual Result<std::optional<Position>> begin() = 0;
+    virtual Result<std::optional<Position>> begin() { return std::optional<Position>(); }
     // A batch without rows only moves the position.
     virtual Status write(const Batch& batch) = 0;
     // Deletes the rows that `pass` has not written, unless their window starts before `kept_before_ms`.
@@ -156,14 +156,14 @@ class Target {
 };
 
 inline std::string place_of(std::int64_t partition, std::int64_t offset) {
-    return std::to_string(partition) + ':' + std::to_string(offset);
+    return concat(partition, ':', offset);
 }
 
 // For a sink with KEY: the rows that no later one replaces, in their order.
 std::vector<Row> last_of_each_key(std::span<const Row> rows);
 
-// Errors: invalid_argument, if the system would cut the name of the target or of a column.
-Status check_names(connection::Kind kind, const std::string& target, const std::vector<std::string>& columns);
+// Errors: invalid_argument, if PostgreSQL would cut the name of the target or of a column.
+Status check_postgres_names(const std::string& target, const std::vector<std::string>& columns);
 
 // `sink` outlives the target.
 std::unique_ptr<Target> make_target(const Sink& sink);

@@ -111,11 +111,6 @@ Result<std::vector<TopicRecord>> TopicReader::read(int timeout_ms, std::size_t c
     return records;
 }
 
-Result<std::optional<TopicRecord>> TopicReader::next(int timeout_ms) {
-    std::vector<TopicRecord> records = TRY(read(timeout_ms, 1, SIZE_MAX));
-    return records.empty() ? std::nullopt : std::optional(std::move(records.front()));
-}
-
 std::string_view TopicReader::header(const char* name) const {
     rd_kafka_headers_t* headers = nullptr;
     const void* value = nullptr;

@@ -43,9 +43,8 @@ class TopicReader {
     // Waits for a record, and takes those that follow at once, until it has `count_max` or `bytes_max`. They are valid
     // until the next call.
     Result<std::vector<TopicRecord>> read(int timeout_ms, std::size_t count_max, std::size_t bytes_max);
-    Result<std::optional<TopicRecord>> next(int timeout_ms);  // the same for one. nullopt: none came in time
-    std::string_view header(const char* name) const;          // of that record; empty: it has none
-    std::int64_t known_end(std::int32_t partition) const;     // as of the last fetch; negative: not known
+    std::string_view header(const char* name) const;       // of the last one; empty: it has none
+    std::int64_t known_end(std::int32_t partition) const;  // as of the last fetch; negative: not known
 
   private:
     struct State;

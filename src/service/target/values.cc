@@ -1,12 +1,11 @@
 #include "target/values.h"
 
 #include "base/encodings.h"
+#include "base/json_text.h"
 #include "base/number_text.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
 #include "record/time.h"
-
-#include <cmath>
 
 namespace weir::target {
 
@@ -33,9 +32,7 @@ void append_json(std::string& out, Type type, const store::Value& value) {
             if (type == Type::timestamp) return record::append_json_string(record::format_rfc3339(value.integer), out);
             return append_plain(out, type, value);
         case store::ValueType::real:
-            if (std::isfinite(value.real)) return append_plain(out, type, value);
-            out += std::isnan(value.real) ? "null" : value.real < 0 ? "-9.0e+999" : "9.0e+999";
-            return;
+            return append_json_real(out, value.real);
         case store::ValueType::blob:
             return record::append_json_string(to_base64(value.text), out);
         case store::ValueType::text:

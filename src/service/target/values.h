@@ -4,7 +4,6 @@
 #include "store/value.h"
 #include "target/target.h"
 
-#include <cstdint>
 #include <span>
 #include <string>
 

@@ -58,8 +58,7 @@ class Table {
     template <class Keeps>
     std::size_t retain(Keeps keeps) {
         std::size_t kept = 0;
-        for (std::size_t i = 0; i < slots_.size(); i++)
-            kept += slots_[i].lo != 0 && keeps(slots_[i]) ? 1 : 0;
+        each([&](const Slot& slot) { kept += keeps(slot) ? 1 : 0; });
         const std::size_t left = count_ - kept;
         if (left == 0) return 0;
         std::size_t size = kept == 0 ? 0 : table_slots_min;
@@ -116,11 +115,6 @@ struct Generation {
         least_entry = std::min(least_entry, slot.entry);
         greatest_entry = std::max(greatest_entry, slot.entry);
     }
-    template <class Keeps>
-    void retain(Keeps keeps) {
-        for (Table& at : tables)
-            count -= at.retain(keeps);
-    }
     void spread() {
         const std::vector<Table> one = std::exchange(tables, std::vector<Table>(tables_max));
         table_mask = tables_max - 1;
@@ -134,9 +128,9 @@ std::int64_t floor_div(__int128_t a, std::int64_t b) {
     return quotient > INT64_MAX ? INT64_MAX : static_cast<std::int64_t>(quotient);
 }
 
-// A run as look-ups see it, without virtual calls.
+// A run as look-ups see it, with its filter at hand.
 struct RunSlot {
-    std::shared_ptr<const Run> run;
+    RunPtr run;
     FilterView filter;
 };
 
@@ -321,12 +315,13 @@ bool Index::insert_if_new(const Fingerprint& id, Place place, LogIndex entry, Fo
     return true;
 }
 
-void Index::adopt(std::vector<std::shared_ptr<const Run>> runs, LogIndex covered) {
+void Index::adopt(std::vector<RunPtr> runs, LogIndex covered) {
     auto& generations = state_->generations;
     state_->covered = std::max(state_->covered, covered.value);
     Generation& present = *generations.front();
     if (present.count > 0 && present.least_entry <= state_->covered) {
-        present.retain([&](const Slot& slot) { return state_->lives(slot); });
+        for (Table& table : present.tables)
+            present.count -= table.retain([&](const Slot& slot) { return state_->lives(slot); });
         present.least_entry = state_->covered + 1;
     }
     state_->sweepable = generations.size() - 1;

@@ -65,7 +65,7 @@ class Index {
     // The checkpoint at `covered` has these runs: they replace the former list; table entries of indexes <= covered
     // leave. Filters beyond the memory budget are dropped, oldest first. The memory of a large closed generation comes
     // back while look-ups go on, a 256th a block of 64 ids, so that neither this call nor another waits for all of it.
-    void adopt(std::vector<std::shared_ptr<const Run>> runs, LogIndex covered);
+    void adopt(std::vector<RunPtr> runs, LogIndex covered);
     // Closes the present table generation. Call when a checkpoint begins: adopt() then need not look at what comes
     // while it is written. (Without, adopt() does the same at once, at 20 ms a million ids.)
     void begin_generation();

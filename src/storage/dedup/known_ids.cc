@@ -1,6 +1,6 @@
 #include "dedup/known_ids.h"
 
-#include "base/wire.h"
+#include "base/message.h"
 #include "dedup/index.h"
 
 #include <algorithm>
@@ -19,6 +19,11 @@ constexpr std::uint64_t merged_ids_max = 4'000'000;
 // In the newest bucket, to which more runs come, so many of about one size become one.
 constexpr std::size_t runs_of_a_size_max = 16;
 
+void known_ids_fields(auto& wire, auto& known) {
+    wire.coded(known.runs, encode_runs, decode_runs);
+    wire.list(known.partitions, [&](auto& offsets) { wire(offsets.from, offsets.to); });
+}
+
 }  // namespace
 
 RunState past_run(const RunState& run, std::int64_t within_ms) {
@@ -36,8 +41,7 @@ std::vector<RunState> plan_past_merge(const std::vector<RunState>& past, std::in
         if (run.count > merged_ids_max) continue;
         const bool is_newest = bucket_of(run) == newest;
         const int size = is_newest ? static_cast<int>(std::bit_width(run.count)) / 4 : 0;
-        std::vector<RunState>& group = groups[{bucket_of(run), size}];
-        group.push_back(run);
+        groups[{bucket_of(run), size}].push_back(run);
     }
     for (const auto& [key, group] : groups)
         if (group.size() >= (key.first == newest ? runs_of_a_size_max : 2)) return group;
@@ -55,29 +59,19 @@ RunState merged_past_run(const std::vector<RunState>& group, std::uint64_t numbe
 
 std::string KnownIds::encode() const {
     std::string out;
-    WireWriter w(out);
-    w.bytes(encode_runs(runs));
-    w.u32(static_cast<std::uint32_t>(partitions.size()));
-    for (const Offsets& offsets : partitions) {
-        w.i64(offsets.from);
-        w.i64(offsets.to);
-    }
+    MessageWriter w(out);
+    known_ids_fields(w, *this);
     return out;
 }
 
 Result<KnownIds> KnownIds::decode(std::string_view bytes) {
-    const Error bad{Errc::corrupt, "cannot decode a list of known ids"};
-    WireReader r(bytes);
+    MessageReader in(bytes);
     KnownIds known;
-    known.runs = TRY(decode_runs(r.bytes()));
-    const std::uint32_t count = r.u32();
-    if (!r.ok() || r.left() != std::size_t{count} * 16) return bad;
-    known.partitions.resize(count);
-    for (Offsets& offsets : known.partitions) {
-        offsets.from = r.i64();
-        offsets.to = r.i64();
-        if (offsets.from < 0 || offsets.to < offsets.from) return bad;
-    }
+    known_ids_fields(in, known);
+    TRY(in.status());
+    for (const Offsets& offsets : known.partitions)
+        in.require(offsets.from >= 0 && offsets.to >= offsets.from);
+    if (!in.is_whole()) return Error{Errc::corrupt, "cannot decode a list of known ids"};
     return known;
 }
 

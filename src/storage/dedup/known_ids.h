@@ -16,7 +16,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -59,7 +58,7 @@ class IdFinder {
     os::Disk& disk_;
     std::string dir_;
     std::vector<RunState> states_;
-    std::vector<std::shared_ptr<const Run>> runs_;  // as far as they are open
+    std::vector<RunPtr> runs_;  // as far as they are open
 };
 
 }  // namespace weir::dedup

@@ -4,8 +4,8 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/limits.h"
+#include "base/message.h"
 #include "base/number_text.h"
-#include "base/wire.h"
 #include "dedup/detail/huge_array.h"
 #include "os/thread.h"
 
@@ -91,12 +91,11 @@ bool before(const RunEntry& a, const RunEntry& b) {
     return a.id < b.id;
 }
 
-Error damaged(const std::string& path, const std::string& what) {
-    return Error{Errc::corrupt, path + ": " + what};
+Error damaged(const std::string& path, const auto&... what) {
+    return make_error(Errc::corrupt, path, ": ", what...);
 }
-Error damaged_page(const std::string& path, std::uint64_t page, const std::string& what) {
-    return damaged(path,
-                   "page " + std::to_string(page) + " at byte " + std::to_string(page * sizeof(Page)) + ": " + what);
+Error damaged_page(const std::string& path, std::uint64_t page, const char* what) {
+    return damaged(path, "page ", page, " at byte ", page * sizeof(Page), ": ", what);
 }
 
 // ---- writing --------------------------------------------------------------------------------------------------------
@@ -152,14 +151,8 @@ class RunWriter {
 
     Status add(const RunEntry& entry) {
         DCHECK(in_page_ == 0 || !(entry.id < last_));
-        if (in_page_ == 0) {
-            le64 fence = entry.id.hi;
-            TRY(fences_.add(bytes_of(fence)));
-        }
-        PageEntry& slot = page_.entries[in_page_++];
-        slot.hi = entry.id.hi;
-        slot.lo = entry.id.lo;
-        slot.place = entry.place.packed;
+        if (in_page_ == 0) TRY(fences_.add(bytes_of(le64(entry.id.hi))));
+        page_.entries[in_page_++] = {entry.id.hi, entry.id.lo, entry.place.packed};
         last_ = entry.id;
         added_++;
         const std::uint64_t line =
@@ -268,166 +261,81 @@ detail::HugeArray<RunEntry> sorted(std::vector<RunEntry>&& entries) {
 
 // ---- an open run ----------------------------------------------------------------------------------------------------
 
+std::uint32_t crc_of_words(std::uint32_t crc, std::span<const std::uint64_t> words) {
+    return crc32c(crc, {reinterpret_cast<const char*>(words.data()), words.size_bytes()});
+}
+
 void copy_first_words(std::span<const std::uint64_t> lines, std::size_t line_words, std::uint64_t* to,
                       std::size_t width) {
     for (std::size_t at = 0; at < lines.size(); at += line_words)
         to = std::copy_n(&lines[at], width, to);
 }
 
-class FileRun final : public Run {
-  public:
-    FileRun(os::Disk& disk, std::string path, const RunState& state)
-        : disk_(disk), path_(std::move(path)), state_(state) {}
+}  // namespace
 
-    Status load(std::size_t width);
+struct RunFile {
+    const std::string path;
+    const std::uint64_t ids = 0;
+    os::Disk* const disk = nullptr;  // null: the run is lost, and each read fails with `why_lost`
+    const Error why_lost = {};
+    std::atomic<bool> is_damaged = disk == nullptr;
+    std::shared_ptr<os::File> kept_open = {};  // null: opened for each read
+    std::vector<std::uint64_t> fences = {};
+    // Belong to the thread that looks up; the width is for others who ask.
+    detail::HugeArray<std::uint64_t> filter = {};
+    FilterView view = {};
+    std::atomic<std::size_t> filter_width = 0;
 
-    const RunState& state() const override { return state_; }
-    const std::string& path() const override { return path_; }
-    bool is_damaged() const override { return is_damaged_.load(std::memory_order_relaxed); }
-    std::weak_ptr<const void> use() const override { return use_; }
-    std::size_t filter_width() const override { return width_.load(std::memory_order_acquire); }
-    std::size_t memory_bytes() const override {
-        return fences_bytes(state_.count) + filter_bytes(state_.count, filter_width());
-    }
-    FilterView filter() const override { return view_; }
-    void narrow_filter(std::size_t width) const override {
-        if (width >= view_.width) return;
-        detail::HugeArray<std::uint64_t> kept(static_cast<std::size_t>(view_.lines) * width);
-        if (width > 0) copy_first_words({view_.words, filter_.size()}, view_.width, kept.data(), width);
-        filter_ = std::move(kept);
-        view_ = {filter_.data(), view_.lines, width};
-        width_.store(width, std::memory_order_release);
-    }
-    void prefetch(const record::Fingerprint& id) const override {
-        if (view_) view_.prefetch(id);
-    }
-    bool may_hold(const record::Fingerprint& id) const override { return !view_ || view_.may_hold(id); }
-    Result<std::optional<Place>> find(const record::Fingerprint& id) const override { return noted(look_for(id)); }
-    Status find_all(std::span<const record::Fingerprint> ids, std::vector<Place>& out) const override {
-        return noted(look_for_all(ids, out));
-    }
-    std::uint64_t page_count() const override { return fences_.size(); }
-    Status read_pages(std::uint64_t page, std::uint64_t count, std::vector<RunEntry>& out) const override {
-        return noted(read_block(page, count, out));
-    }
-
-  private:
     template <class Read>
-    Read noted(Read read) const {
-        if (!read && is_damage(read.error())) is_damaged_.store(true, std::memory_order_relaxed);
+    Read noted(Read read) {
+        if (!read && is_damage(read.error())) is_damaged.store(true, std::memory_order_relaxed);
         return read;
     }
-    Result<std::optional<Place>> look_for(const record::Fingerprint& id) const;
-    Status look_for_all(std::span<const record::Fingerprint> ids, std::vector<Place>& out) const;
-    Status read_block(std::uint64_t page, std::uint64_t count, std::vector<RunEntry>& out) const;
-    Result<std::shared_ptr<os::File>> file() const {
-        if (file_) return file_;
-        return std::shared_ptr<os::File>(TRY(disk_.open(path_, os::OpenMode::read)));
+    Result<std::shared_ptr<os::File>> open() const {
+        if (kept_open) return kept_open;
+        if (disk == nullptr) return why_lost;
+        return std::shared_ptr<os::File>(TRY(disk->open(path, os::OpenMode::read)));
     }
-    // Reads exactly bytes.size(); the footer said that they are there.
-    Status read_exactly(os::File& file, std::uint64_t at, std::span<char> bytes) const {
-        if (bytes.empty()) return {};
-        std::size_t got = TRY(file.read_at(at, bytes));
-        if (got != bytes.size()) return damaged(path_, "ends at byte " + std::to_string(at + got));
+    // The footer said that the bytes are there.
+    template <class T>
+    Status read_exactly(os::File& file, std::uint64_t at, std::span<T> out) const {
+        if (out.empty()) return {};
+        const std::size_t got = TRY(file.read_at(at, {reinterpret_cast<char*>(out.data()), out.size_bytes()}));
+        if (got != out.size_bytes()) return damaged(path, "ends at byte ", at + got);
         return {};
     }
+    Status load(std::size_t width);
+    Result<std::optional<Place>> look_for(const record::Fingerprint& id) const;
+    Status look_for_all(std::span<const record::Fingerprint> wanted, std::vector<Place>& out) const;
+    Status read_block(std::uint64_t page, std::uint64_t count, std::vector<RunEntry>& out) const;
     Status check_page(const Page& page, std::uint64_t number) const;
     Result<std::size_t> first_page(os::File& file, const record::Fingerprint& id) const;
     Status read_page(os::File& file, std::size_t number, Page& page) const;
-
-    os::Disk& disk_;
-    const std::string path_;
-    const RunState state_;
-    const std::shared_ptr<const void> use_ = std::make_shared<char>();
-    std::shared_ptr<os::File> file_;  // null: opened for each read
-    std::vector<std::uint64_t> fences_;
-    // Belong to the thread that looks up; the flag is for others who ask.
-    mutable detail::HugeArray<std::uint64_t> filter_;
-    mutable FilterView view_;
-    mutable std::atomic<std::size_t> width_ = 0;
-    mutable std::atomic<bool> is_damaged_ = false;
 };
 
-class LostRun final : public Run {
-  public:
-    LostRun(std::string path, const RunState& state, Error why)
-        : path_(std::move(path)), state_(state), why_(std::move(why)) {}
-    const RunState& state() const override { return state_; }
-    const std::string& path() const override { return path_; }
-    bool is_damaged() const override { return true; }
-    std::weak_ptr<const void> use() const override { return {}; }
-    std::size_t filter_width() const override { return 0; }
-    std::size_t memory_bytes() const override { return 0; }
-    FilterView filter() const override { return {}; }
-    void narrow_filter(std::size_t) const override {}
-    void prefetch(const record::Fingerprint&) const override {}
-    bool may_hold(const record::Fingerprint&) const override { return true; }
-    Result<std::optional<Place>> find(const record::Fingerprint&) const override { return why_; }
-    Status find_all(std::span<const record::Fingerprint>, std::vector<Place>&) const override { return why_; }
-    std::uint64_t page_count() const override { return 0; }
-    Status read_pages(std::uint64_t, std::uint64_t, std::vector<RunEntry>&) const override { return why_; }
-
-  private:
-    const std::string path_;
-    const RunState state_;
-    const Error why_;
-};
-
-class RebucketedRun final : public Run {
-  public:
-    RebucketedRun(std::shared_ptr<const Run> run, std::int64_t bucket) : run_(std::move(run)), state_(run_->state()) {
-        state_.bucket = bucket;
-    }
-    const RunState& state() const override { return state_; }
-    const std::string& path() const override { return run_->path(); }
-    bool is_damaged() const override { return run_->is_damaged(); }
-    std::weak_ptr<const void> use() const override { return run_->use(); }
-    std::size_t filter_width() const override { return run_->filter_width(); }
-    std::size_t memory_bytes() const override { return run_->memory_bytes(); }
-    FilterView filter() const override { return run_->filter(); }
-    void narrow_filter(std::size_t width) const override { run_->narrow_filter(width); }
-    void prefetch(const record::Fingerprint& id) const override { run_->prefetch(id); }
-    bool may_hold(const record::Fingerprint& id) const override { return run_->may_hold(id); }
-    Result<std::optional<Place>> find(const record::Fingerprint& id) const override { return run_->find(id); }
-    Status find_all(std::span<const record::Fingerprint> ids, std::vector<Place>& out) const override {
-        return run_->find_all(ids, out);
-    }
-    std::uint64_t page_count() const override { return run_->page_count(); }
-    Status read_pages(std::uint64_t page, std::uint64_t count, std::vector<RunEntry>& out) const override {
-        return run_->read_pages(page, count, out);
-    }
-
-  private:
-    const std::shared_ptr<const Run> run_;
-    RunState state_;
-};
-
-Status FileRun::load(std::size_t width) {
-    const std::shared_ptr<os::File> file = TRY(this->file());
-    if (state_.count >= kept_open_ids_min) file_ = file;
+Status RunFile::load(std::size_t width) {
+    const std::shared_ptr<os::File> file = TRY(open());
+    if (ids >= kept_open_ids_min) kept_open = file;
     const std::uint64_t bytes = TRY(file->size());
-    if (bytes < sizeof(Footer)) return damaged(path_, "is too short for a run: " + std::to_string(bytes) + " bytes");
+    if (bytes < sizeof(Footer)) return damaged(path, "is too short for a run: ", bytes, " bytes");
     Footer footer;
-    TRY(read_exactly(*file, bytes - sizeof footer, std::span(reinterpret_cast<char*>(&footer), sizeof footer)));
-    if (footer.crc != footer.computed_crc()) return damaged(path_, "its footer's checksum is wrong");
-    if (footer.magic_number != magic) return damaged(path_, "is not a dedup run");
+    TRY(read_exactly(*file, bytes - sizeof footer, std::span(&footer, 1)));
+    if (footer.crc != footer.computed_crc()) return damaged(path, "its footer's checksum is wrong");
+    if (footer.magic_number != magic) return damaged(path, "is not a dedup run");
     if (footer.format_version != version || footer.page_bytes != sizeof(Page))
-        return damaged(path_, "has format version " + std::to_string(footer.format_version) +
-                                  ", but this program reads version " + std::to_string(version));
-    if (footer.count != state_.count)
-        return damaged(path_, "holds " + std::to_string(footer.count) + " ids, the checkpoint lists " +
-                                  std::to_string(state_.count));
-    if (state_.count > count_max) return damaged(path_, "has an impossible number of ids");
-    const Layout layout(state_.count);
+        return damaged(path, "has format version ", footer.format_version, ", but this program reads version ",
+                       version);
+    if (footer.count != ids) return damaged(path, "holds ", footer.count, " ids, the checkpoint lists ", ids);
+    if (ids > count_max) return damaged(path, "has an impossible number of ids");
+    const Layout layout(ids);
     if (footer.pages != layout.pages || footer.lines != layout.lines || bytes != layout.footer_at + sizeof footer)
-        return damaged(path_, "its size does not match its number of ids");
+        return damaged(path, "its size does not match its number of ids");
 
     // The file is as long as the counts say, so that the memory taken here is bounded by what is on disk.
-    fences_.resize(static_cast<std::size_t>(layout.pages));
-    std::span<char> fences(reinterpret_cast<char*>(fences_.data()), fences_.size() * 8);
-    TRY(read_exactly(*file, layout.fences_at, fences));
-    if (crc32c(0, {fences.data(), fences.size()}) != footer.fences_crc || !std::ranges::is_sorted(fences_))
-        return damaged(path_, "the checksum of its page index is wrong");
+    fences.resize(static_cast<std::size_t>(layout.pages));
+    TRY(read_exactly(*file, layout.fences_at, std::span(fences)));
+    if (crc_of_words(0, fences) != footer.fences_crc || !std::ranges::is_sorted(fences))
+        return damaged(path, "the checksum of its page index is wrong");
     if (width == 0) return {};
     constexpr std::size_t block_lines = block_bytes / 8 / filter_line_words;
     const auto lines = static_cast<std::size_t>(layout.lines);
@@ -436,36 +344,34 @@ Status FileRun::load(std::size_t width) {
     std::uint32_t crc = 0;
     for (std::size_t line = 0; line < lines; line += block_lines) {
         block.resize(std::min(block_lines, lines - line) * filter_line_words);
-        const std::span<char> read(reinterpret_cast<char*>(block.data()), block.size() * 8);
-        TRY(read_exactly(*file, layout.filter_at + line * filter_line_words * 8, read));
-        crc = crc32c(crc, {read.data(), read.size()});
+        TRY(read_exactly(*file, layout.filter_at + line * filter_line_words * 8, std::span(block)));
+        crc = crc_of_words(crc, block);
         copy_first_words(block, filter_line_words, &words[line * width], width);
         os::let_others_run();
     }
-    if (crc != footer.filter_crc) return damaged(path_, "its filter's checksum is wrong");
-    filter_ = std::move(words);
-    view_ = {filter_.data(), layout.lines, width};
-    width_ = width;
+    if (crc != footer.filter_crc) return damaged(path, "its filter's checksum is wrong");
+    filter = std::move(words);
+    view = {filter.data(), layout.lines, width};
+    filter_width = width;
     return {};
 }
 
-Status FileRun::check_page(const Page& page, std::uint64_t number) const {
-    if (page.crc != page.computed_crc(number)) return damaged_page(path_, number, "its checksum is wrong");
-    const std::uint64_t expected =
-        number + 1 < fences_.size() ? page_entries_max : state_.count - number * page_entries_max;
-    if (page.count != expected || page.entries[0].hi != fences_[static_cast<std::size_t>(number)])
-        return damaged_page(path_, number, "it does not match the page index");
+Status RunFile::check_page(const Page& page, std::uint64_t number) const {
+    if (page.crc != page.computed_crc(number)) return damaged_page(path, number, "its checksum is wrong");
+    const std::uint64_t expected = number + 1 < fences.size() ? page_entries_max : ids - number * page_entries_max;
+    if (page.count != expected || page.entries[0].hi != fences[static_cast<std::size_t>(number)])
+        return damaged_page(path, number, "it does not match the page index");
     return {};
 }
 
 // The last page that begins before `id`, else the first one. An undeclared stream may have millions of events with one
 // id: they fill pages that begin with the same hi, and the fences do not tell these apart. Their lo are hashes, so the
 // page is about where `id` stands among all numbers.
-Result<std::size_t> FileRun::first_page(os::File& file, const record::Fingerprint& id) const {
+Result<std::size_t> RunFile::first_page(os::File& file, const record::Fingerprint& id) const {
     constexpr int guesses_max = 8;  // then halves
-    const auto [first, last] = std::equal_range(fences_.begin(), fences_.end(), id.hi);
-    auto from = static_cast<std::size_t>(first - fences_.begin());
-    auto to = static_cast<std::size_t>(last - fences_.begin());
+    const auto [first, last] = std::equal_range(fences.begin(), fences.end(), id.hi);
+    auto from = static_cast<std::size_t>(first - fences.begin());
+    auto to = static_cast<std::size_t>(last - fences.begin());
     std::uint64_t least = 0, most = UINT64_MAX;
     for (int guesses = 0; to - from > 1 && id.lo != 0; ++guesses) {
         const double share = static_cast<double>(id.lo - least) / (static_cast<double>(most - least) + 1);
@@ -485,15 +391,14 @@ Result<std::size_t> FileRun::first_page(os::File& file, const record::Fingerprin
     return from > 0 ? from - 1 : 0;
 }
 
-Status FileRun::read_page(os::File& file, std::size_t number, Page& page) const {
-    TRY(read_exactly(file, number * sizeof page, std::span(reinterpret_cast<char*>(&page), sizeof page)));
+Status RunFile::read_page(os::File& file, std::size_t number, Page& page) const {
+    TRY(read_exactly(file, number * sizeof page, std::span(&page, 1)));
     return check_page(page, number);
 }
 
-Result<std::optional<Place>> FileRun::look_for(const record::Fingerprint& id) const {
-    const std::shared_ptr<os::File> file = TRY(this->file());
-    for (std::size_t number = TRY(first_page(*file, id)); number < fences_.size() && fences_[number] <= id.hi;
-         number++) {
+Result<std::optional<Place>> RunFile::look_for(const record::Fingerprint& id) const {
+    const std::shared_ptr<os::File> file = TRY(open());
+    for (std::size_t number = TRY(first_page(*file, id)); number < fences.size() && fences[number] <= id.hi; number++) {
         Page page;
         TRY(read_page(*file, number, page));
         const std::span<const PageEntry> at = page.from(id);
@@ -504,12 +409,12 @@ Result<std::optional<Place>> FileRun::look_for(const record::Fingerprint& id) co
     return std::optional<Place>();
 }
 
-Status FileRun::look_for_all(std::span<const record::Fingerprint> ids, std::vector<Place>& out) const {
-    const std::shared_ptr<os::File> file = TRY(this->file());
+Status RunFile::look_for_all(std::span<const record::Fingerprint> wanted, std::vector<Place>& out) const {
+    const std::shared_ptr<os::File> file = TRY(open());
     Page page;
     std::size_t present = SIZE_MAX;  // the number of `page`
-    for (const record::Fingerprint& id : ids) {
-        for (std::size_t number = TRY(first_page(*file, id)); number < fences_.size() && fences_[number] <= id.hi;
+    for (const record::Fingerprint& id : wanted) {
+        for (std::size_t number = TRY(first_page(*file, id)); number < fences.size() && fences[number] <= id.hi;
              number++) {
             if (number != present) TRY(read_page(*file, number, page));
             present = number;
@@ -522,34 +427,74 @@ Status FileRun::look_for_all(std::span<const record::Fingerprint> ids, std::vect
     return {};
 }
 
-Status FileRun::read_block(std::uint64_t page, std::uint64_t count, std::vector<RunEntry>& out) const {
-    CHECK(page <= fences_.size() && count <= fences_.size() - page);
+Status RunFile::read_block(std::uint64_t page, std::uint64_t count, std::vector<RunEntry>& out) const {
+    const std::shared_ptr<os::File> file = TRY(open());
+    CHECK(page <= fences.size() && count <= fences.size() - page);
     std::vector<Page> block(static_cast<std::size_t>(count));
-    const std::shared_ptr<os::File> file = TRY(this->file());
-    TRY(read_exactly(*file, page * sizeof(Page),
-                     std::span(reinterpret_cast<char*>(block.data()), block.size() * sizeof(Page))));
+    TRY(read_exactly(*file, page * sizeof(Page), std::span(block)));
     for (std::size_t i = 0; i < block.size(); i++) {
         TRY(check_page(block[i], page + i));
         for (std::size_t k = 0; k < block[i].count; k++) {
             const PageEntry& entry = block[i].entries[k];
             RunEntry next{{entry.hi, entry.lo}, {entry.place}};
             if (!out.empty() && next.id < out.back().id)
-                return damaged_page(path_, page + i, "its ids are not in order");
+                return damaged_page(path, page + i, "its ids are not in order");
             out.push_back(next);
         }
     }
     return {};
 }
 
+const std::string& Run::path() const {
+    return file_->path;
+}
+bool Run::is_damaged() const {
+    return file_->is_damaged.load(std::memory_order_relaxed);
+}
+std::weak_ptr<const void> Run::use() const {
+    return file_->disk != nullptr ? file_ : nullptr;
+}
+std::size_t Run::filter_width() const {
+    return file_->filter_width.load(std::memory_order_acquire);
+}
+std::size_t Run::memory_bytes() const {
+    return file_->disk != nullptr ? fences_bytes(state_.count) + filter_bytes(state_.count, filter_width()) : 0;
+}
+FilterView Run::filter() const {
+    return file_->view;
+}
+Result<std::optional<Place>> Run::find(const record::Fingerprint& id) const {
+    return file_->noted(file_->look_for(id));
+}
+Status Run::find_all(std::span<const record::Fingerprint> ids, std::vector<Place>& out) const {
+    return file_->noted(file_->look_for_all(ids, out));
+}
+std::uint64_t Run::page_count() const {
+    return file_->fences.size();
+}
+Status Run::read_pages(std::uint64_t page, std::uint64_t count, std::vector<RunEntry>& out) const {
+    return file_->noted(file_->read_block(page, count, out));
+}
+
+void Run::narrow_filter(std::size_t width) const {
+    FilterView& view = file_->view;
+    if (width >= view.width) return;
+    detail::HugeArray<std::uint64_t> kept(static_cast<std::size_t>(view.lines) * width);
+    if (width > 0) copy_first_words({view.words, file_->filter.size()}, view.width, kept.data(), width);
+    file_->filter = std::move(kept);
+    view = {file_->filter.data(), view.lines, width};
+    file_->filter_width.store(width, std::memory_order_release);
+}
+
+namespace {
+
 // The entries of a run one after the other, a block in memory.
 class RunCursor {
   public:
     explicit RunCursor(const Run& run) : run_(run) {}
-    Status start() { return fill(); }
     const RunEntry* get() const { return at_ < block_.size() ? &block_[at_] : nullptr; }
     Status step() { return ++at_ == block_.size() ? fill() : Status(); }
-
-  private:
+    // Reads the next block, and at the start the first.
     Status fill() {
         block_.clear();
         at_ = 0;
@@ -561,12 +506,18 @@ class RunCursor {
         page_ += count;
         return {};
     }
+
+  private:
     const Run& run_;
     std::uint64_t page_ = 0;
     std::vector<RunEntry> block_;
     std::size_t at_ = 0;
     record::Fingerprint last_;
 };
+
+void run_state_fields(auto& wire, auto& runs) {
+    wire.list(runs, [&](auto& run) { wire(run.bucket, run.number, run.count); });
+}
 
 std::vector<std::size_t> newest_first(const std::vector<RunState>& runs) {
     std::vector<std::size_t> order(runs.size());
@@ -596,15 +547,24 @@ std::vector<RunState> plan_bucket(std::vector<RunState> runs, bool newest) {
     return runs;
 }
 
-Result<std::shared_ptr<const Run>> open_at(os::Disk& disk, const std::string& path, const RunState& state,
-                                           std::size_t width) {
-    auto run = std::make_shared<FileRun>(disk, path, state);
-    TRY(run->load(width));
-    return std::shared_ptr<const Run>(std::move(run));
+Result<RunPtr> open_at(os::Disk& disk, const std::string& path, const RunState& state, std::size_t width) {
+    const std::shared_ptr<RunFile> file(new RunFile{path, state.count, &disk});
+    TRY(file->load(width));
+    return std::make_shared<const Run>(state, file);
 }
 
-Result<std::shared_ptr<const Run>> open_or_lose_at(os::Disk& disk, const std::string& path, const RunState& state,
-                                                   std::size_t width) {
+}  // namespace
+
+Result<RunPtr> Run::open(os::Disk& disk, const std::string& path, const RunState& state, bool with_filter) {
+    return open_at(disk, path, state, with_filter ? filter_line_words : 0);
+}
+
+RunPtr lost_run(std::string path, const RunState& state, Error why) {
+    const std::shared_ptr<RunFile> file(new RunFile{std::move(path), state.count, nullptr, std::move(why)});
+    return std::make_shared<const Run>(state, file);
+}
+
+Result<RunPtr> open_or_lose(os::Disk& disk, const std::string& path, const RunState& state, std::size_t width) {
     auto run = open_at(disk, path, state, width);
     if (run || !is_damage(run.error())) return run;
     if (run.error().code == Errc::not_found)
@@ -612,29 +572,19 @@ Result<std::shared_ptr<const Run>> open_or_lose_at(os::Disk& disk, const std::st
     return lost_run(path, state, std::move(run).error());
 }
 
-}  // namespace
-
-Result<std::shared_ptr<const Run>> Run::open(os::Disk& disk, const std::string& path, const RunState& state,
-                                             bool with_filter) {
-    return open_at(disk, path, state, with_filter ? filter_line_words : 0);
-}
-
-std::shared_ptr<const Run> lost_run(std::string path, const RunState& state, Error why) {
-    return std::make_shared<LostRun>(std::move(path), state, std::move(why));
-}
-
-Result<std::shared_ptr<const Run>> open_or_lose(os::Disk& disk, const std::string& path, const RunState& state,
-                                                bool with_filter) {
-    return open_or_lose_at(disk, path, state, with_filter ? filter_line_words : 0);
-}
-
 bool is_damage(const Error& error) {
     return error.code == Errc::corrupt || error.code == Errc::not_found || error.os_errno == EIO;
 }
 
-std::shared_ptr<const Run> in_bucket(std::shared_ptr<const Run> run, std::int64_t bucket) {
+RunPtr in_bucket(RunPtr run, std::int64_t bucket) {
     if (run->state().bucket == bucket) return run;
-    return std::make_shared<RebucketedRun>(std::move(run), bucket);
+    return std::make_shared<const Run>(RunState{bucket, run->state_.number, run->state_.count}, run->file_);
+}
+
+std::vector<RunState> states_of(const std::vector<RunPtr>& runs) {
+    std::vector<RunState> states(runs.size());
+    std::ranges::transform(runs, states.begin(), &Run::state);
+    return states;
 }
 
 Status write_run(os::Disk& disk, const std::string& path, std::vector<RunEntry>&& entries) {
@@ -647,17 +597,14 @@ Status write_run(os::Disk& disk, const std::string& path, std::vector<RunEntry>&
     return disk.sync_dir(os::parent_of(path));
 }
 
-Status merge_runs(os::Disk& disk, const std::string& path, const std::vector<std::shared_ptr<const Run>>& runs) {
-    std::vector<const Run*> by_number;
-    by_number.reserve(runs.size());
-    for (const auto& run : runs)
-        by_number.push_back(run.get());
-    std::ranges::sort(by_number, {}, [](const Run* run) { return run->state().number; });
+Status merge_runs(os::Disk& disk, const std::string& path, const std::vector<RunPtr>& runs) {
+    std::vector<RunPtr> by_number = runs;
+    std::ranges::sort(by_number, {}, [](const RunPtr& run) { return run->state().number; });
     std::uint64_t count = 0;
     std::vector<RunCursor> cursors;
-    for (const Run* run : by_number) {
+    for (const RunPtr& run : by_number) {
         count += run->state().count;
-        TRY(cursors.emplace_back(*run).start());
+        TRY(cursors.emplace_back(*run).fill());
     }
     auto file = TRY(open_empty(disk, path));
     RunWriter writer(*file, count);
@@ -687,7 +634,7 @@ std::vector<std::vector<RunState>> plan_merges(const std::vector<RunState>& runs
 }
 
 std::string run_name(std::uint64_t number) {
-    return "run" + std::to_string(number) + ".dd";
+    return concat("run", number, ".dd");
 }
 std::string run_path(const std::string& dir, std::uint64_t number) {
     return dir + "/" + run_name(number);
@@ -720,41 +667,27 @@ std::vector<std::size_t> filters_within(const std::vector<RunState>& runs, std::
     return widths;
 }
 
-Status load_filters(os::Disk& disk, std::vector<std::shared_ptr<const Run>>& runs, std::size_t kept_bytes,
-                    std::size_t bytes_max, std::size_t& held_bytes) {
-    std::vector<RunState> states;
-    states.reserve(runs.size());
-    for (const auto& run : runs)
-        states.push_back(run->state());
+Status load_filters(os::Disk& disk, std::vector<RunPtr>& runs, std::size_t kept_bytes, std::size_t bytes_max,
+                    std::size_t& held_bytes) {
+    const std::vector<RunState> states = states_of(runs);
     const std::vector<std::size_t> widths = filters_within(states, kept_bytes);
     for (const std::size_t i : newest_first(states)) {
         if (runs[i]->filter_width() >= widths[i] || runs[i]->is_damaged()) continue;
         // The run that is open now lives on beside the new one until nobody looks up in it any more.
         const std::size_t bytes = fences_bytes(states[i].count) + filter_bytes(states[i].count, widths[i]);
         if (held_bytes + bytes > bytes_max) return {};
-        runs[i] = TRY(open_or_lose_at(disk, runs[i]->path(), states[i], widths[i]));
+        runs[i] = TRY(open_or_lose(disk, runs[i]->path(), states[i], widths[i]));
         held_bytes += runs[i]->memory_bytes();
     }
     return {};
 }
 
-Result<std::vector<std::shared_ptr<const Run>>> open_runs(os::Disk& disk, const std::string& dir,
-                                                          const std::vector<RunState>& states,
-                                                          const std::vector<std::shared_ptr<const Run>>& present,
-                                                          std::size_t memory_bytes) {
-    std::vector<std::shared_ptr<const Run>> runs;
+Result<std::vector<RunPtr>> open_runs(os::Disk& disk, const std::string& dir, const std::vector<RunState>& states,
+                                      std::size_t memory_bytes) {
+    std::vector<RunPtr> runs;
     const std::vector<std::size_t> widths = filters_within(states, memory_bytes);
-    for (std::size_t i = 0; i < states.size(); i++) {
-        auto same = std::ranges::find_if(present, [&](const std::shared_ptr<const Run>& run) {
-            return run->state().number == states[i].number && run->path() == run_path(dir, states[i].number) &&
-                   run->filter_width() >= widths[i];
-        });
-        if (same != present.end()) {
-            runs.push_back(*same);
-            continue;
-        }
-        runs.push_back(TRY(open_or_lose_at(disk, run_path(dir, states[i].number), states[i], widths[i])));
-    }
+    for (std::size_t i = 0; i < states.size(); i++)
+        runs.push_back(TRY(open_or_lose(disk, run_path(dir, states[i].number), states[i], widths[i])));
     return runs;
 }
 
@@ -786,30 +719,19 @@ record::Fingerprint id_of_bytes(std::string_view bytes) {
 
 std::string encode_runs(const std::vector<RunState>& runs) {
     std::string out;
-    WireWriter w(out);
+    MessageWriter w(out);
     w.u8(1);
-    w.u32(static_cast<std::uint32_t>(runs.size()));
-    for (const RunState& run : runs) {
-        w.i64(run.bucket);
-        w.u64(run.number);
-        w.u64(run.count);
-    }
+    run_state_fields(w, runs);
     return out;
 }
 
 Result<std::vector<RunState>> decode_runs(std::string_view bytes) {
-    const Error bad{Errc::corrupt, "cannot decode the checkpoint's list of dedup runs"};
-    WireReader r(bytes);
-    if (r.u8() != 1) return bad;
-    const std::uint32_t count = r.u32();
-    if (!r.ok() || r.left() != std::size_t{count} * 24) return bad;
-    std::vector<RunState> runs(count);
-    for (RunState& run : runs) {
-        run.bucket = r.i64();
-        run.number = r.u64();
-        run.count = r.u64();
-        if (run.count > count_max) return bad;
-    }
+    MessageReader in(bytes);
+    in.require(in.u8() == 1);
+    std::vector<RunState> runs;
+    run_state_fields(in, runs);
+    if (!in.is_whole() || std::ranges::any_of(runs, [](const RunState& run) { return run.count > count_max; }))
+        return Error{Errc::corrupt, "cannot decode the checkpoint's list of dedup runs"};
     return runs;
 }
 

@@ -26,6 +26,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::dedup {
@@ -86,47 +87,56 @@ struct FilterView {
     }
 };
 
+class Run;
+struct RunFile;
+using RunPtr = std::shared_ptr<const Run>;
+
 class Run {
   public:
     // Reads fences and (when with_filter) the filter. The file stays open where the run is large; there may be
     // thousands of small ones, whose file is opened for each read. `disk` outlives the run. Errors: corrupt (the file,
     // or not the run that `state` means), io, not_found.
-    static Result<std::shared_ptr<const Run>> open(os::Disk& disk, const std::string& path, const RunState& state,
-                                                   bool with_filter);
-    virtual ~Run() = default;
-    virtual const RunState& state() const = 0;
-    virtual const std::string& path() const = 0;
+    static Result<RunPtr> open(os::Disk& disk, const std::string& path, const RunState& state, bool with_filter);
+    Run(const RunState& state, std::shared_ptr<RunFile> file) : state_(state), file_(std::move(file)) {}
+
+    const RunState& state() const { return state_; }
+    const std::string& path() const;
     // Whether a read, of whatever thread, has met damage: the run is to be made again from the events (apply/repair.h).
-    virtual bool is_damaged() const = 0;
+    bool is_damaged() const;
     // Expires when nobody reads the file through this run any more: it must not be unlinked before.
-    virtual std::weak_ptr<const void> use() const = 0;
-    virtual std::size_t filter_width() const = 0;  // as in FilterView; for any thread
+    std::weak_ptr<const void> use() const;
+    std::size_t filter_width() const;  // as in FilterView; for any thread
     bool has_filter() const { return filter_width() > 0; }
-    virtual std::size_t memory_bytes() const = 0;  // fences and filter
-    virtual FilterView filter() const = 0;
+    std::size_t memory_bytes() const;  // fences and filter
+    FilterView filter() const;
     // Keeps at most `width` words of each line. Only the thread that looks up may call it: it ends every FilterView.
-    virtual void narrow_filter(std::size_t width) const = 0;
-    virtual void prefetch(const record::Fingerprint& id) const = 0;
-    virtual bool may_hold(const record::Fingerprint& id) const = 0;  // filter only; true when it has none
+    void narrow_filter(std::size_t width) const;
+    bool may_hold(const record::Fingerprint& id) const { return !filter() || filter().may_hold(id); }
     // One page read. Thread-safe. Errors: corrupt (file, page), io.
-    virtual Result<std::optional<Place>> find(const record::Fingerprint& id) const = 0;
+    Result<std::optional<Place>> find(const record::Fingerprint& id) const;
     // Every place of each of `ids`, which ascend, appended to `out`. lo = 0 stands for all ids with the same hi. Only a
     // run that was merged from past ones (known_ids.h) has ids with several places. Otherwise as find().
-    virtual Status find_all(std::span<const record::Fingerprint> ids, std::vector<Place>& out) const = 0;
+    Status find_all(std::span<const record::Fingerprint> ids, std::vector<Place>& out) const;
     // Entries of the pages [page, page + count) in order, appended to `out`: for merges and checks. Errors: corrupt,
     // io.
-    virtual std::uint64_t page_count() const = 0;
-    virtual Status read_pages(std::uint64_t page, std::uint64_t count, std::vector<RunEntry>& out) const = 0;
+    std::uint64_t page_count() const;
+    Status read_pages(std::uint64_t page, std::uint64_t count, std::vector<RunEntry>& out) const;
+
+  private:
+    friend RunPtr in_bucket(RunPtr run, std::int64_t bucket);
+    RunState state_;
+    std::shared_ptr<RunFile> file_;
 };
 
 // The same run, counted to another bucket: the widths of buckets changed. Shares file, fences and filter.
-std::shared_ptr<const Run> in_bucket(std::shared_ptr<const Run> run, std::int64_t bucket);
+RunPtr in_bucket(RunPtr run, std::int64_t bucket);
+std::vector<RunState> states_of(const std::vector<RunPtr>& runs);
 
 // In the place of a run whose file cannot be used: it may hold any id, and every look-up fails with `why`.
-std::shared_ptr<const Run> lost_run(std::string path, const RunState& state, Error why);
-// Run::open(), or a lost_run() where the file is damaged or missing. Errors: io.
-Result<std::shared_ptr<const Run>> open_or_lose(os::Disk& disk, const std::string& path, const RunState& state,
-                                                bool with_filter);
+RunPtr lost_run(std::string path, const RunState& state, Error why);
+// Run::open() with so many words of each line of the filter, or a lost_run() where the file is damaged or missing.
+// Errors: io.
+Result<RunPtr> open_or_lose(os::Disk& disk, const std::string& path, const RunState& state, std::size_t width);
 // Whether a read failed for what stands on the disk, or no longer does: another try would find the same.
 bool is_damage(const Error& error);
 
@@ -137,7 +147,7 @@ Status write_run(os::Disk& disk, const std::string& path, std::vector<RunEntry>&
 // Merges runs into one at `path`, synced, whose count is the sum of theirs; memory: a block of 1 MiB or less a run and
 // about 2 MiB. Where two runs hold one id, find() answers from the one with the lower number. Errors: corrupt,
 // disk_full, io.
-Status merge_runs(os::Disk& disk, const std::string& path, const std::vector<std::shared_ptr<const Run>>& runs);
+Status merge_runs(os::Disk& disk, const std::string& path, const std::vector<RunPtr>& runs);
 
 // Which runs the checkpoint should merge: each group has two or more runs of one bucket, no run is in two groups, and
 // when all groups are merged no bucket has more than runs_per_bucket_max. The newest bucket is merged in tiers, only
@@ -159,15 +169,12 @@ std::vector<std::size_t> filters_within(const std::vector<RunState>& runs, std::
 // Opens anew each of `runs` whose filter is narrower than `kept_bytes` allow, newest first, as far as `held_bytes`
 // (all that is in memory now, and grows by what is loaded) stays within `bytes_max`. One that turns
 // out to be damaged becomes a lost_run(). Errors: io.
-Status load_filters(os::Disk& disk, std::vector<std::shared_ptr<const Run>>& runs, std::size_t kept_bytes,
-                    std::size_t bytes_max, std::size_t& held_bytes);
+Status load_filters(os::Disk& disk, std::vector<RunPtr>& runs, std::size_t kept_bytes, std::size_t bytes_max,
+                    std::size_t& held_bytes);
 // Opens the runs that a checkpoint lists, in its order: fences of all of them, filters as
-// `memory_bytes` allow. Objects of `present` are taken over where they are as wanted. A file that is missing or
-// damaged is a lost_run(). Errors: io.
-Result<std::vector<std::shared_ptr<const Run>>> open_runs(os::Disk& disk, const std::string& dir,
-                                                          const std::vector<RunState>& states,
-                                                          const std::vector<std::shared_ptr<const Run>>& present,
-                                                          std::size_t memory_bytes);
+// `memory_bytes` allow. A file that is missing or damaged is a lost_run(). Errors: io.
+Result<std::vector<RunPtr>> open_runs(os::Disk& disk, const std::string& dir, const std::vector<RunState>& states,
+                                      std::size_t memory_bytes);
 // After a start: removes the run files of `dir` that are not listed.
 Status remove_unlisted_runs(os::Disk& disk, const std::string& dir, const std::vector<RunState>& listed);
 // An id as bytes, for records that keep theirs because nothing else in them tells it.

@@ -1,5 +1,6 @@
 #include "log/blank.h"
 
+#include "log/detail/folder.h"
 #include "log/segment_file.h"
 #include "record/batch.h"
 
@@ -32,7 +33,7 @@ Result<std::string> blank_batch(const OpenIndexRange& at, std::int64_t count, st
     for (std::size_t name = blank_mark.size() + 1; name-- > 0;)
         for (std::size_t less = name; less <= name + 8 && least + less <= bytes; less++)
             if (build(name, bytes - least - less) == bytes) return builder.take();
-    return Error{Errc::too_large, "empty events do not fit in the place of offset " + std::to_string(at.base_offset)};
+    return make_error(Errc::too_large, "empty events do not fit in the place of offset ", at.base_offset);
 }
 
 Status write_blanks(os::File& out, OpenIndexRange at, const OpenIndexRange& to, std::span<const std::int64_t> starts) {
@@ -44,8 +45,7 @@ Status write_blanks(os::File& out, OpenIndexRange at, const OpenIndexRange& to, 
         const std::uint64_t share = (left - std::min(left, overheads)) * static_cast<std::uint64_t>(count) /
                                     static_cast<std::uint64_t>(to.base_offset - at.base_offset);
         const std::string batch = TRY(blank_batch(at, count, std::min(left, blank_overhead_bytes + share)));
-        const std::string_view pieces[] = {batch};
-        TRY(out.write_at(at.position, pieces));
+        TRY(detail::write_bytes(out, at.position, batch));
         at.position += batch.size();
         at.base_offset += count;
     }
@@ -100,8 +100,7 @@ Result<std::int64_t> blank_damage(os::Disk& disk, const DamagedSegment& segment,
     for (std::size_t i = 0; i + 1 < ranges.size(); i++) {
         std::string bytes(ranges[i + 1].position - ranges[i].position, '\0');
         if (file) (void)file.value()->read_at(ranges[i].position, bytes);  // what cannot be read stays zero
-        const std::string_view pieces[] = {bytes};
-        if (!is_in_place) TRY(out.write_at(ranges[i].position, pieces));
+        if (!is_in_place) TRY(detail::write_bytes(out, ranges[i].position, bytes));
         lost += TRY(blank_range(out, bytes, ranges[i], ranges[i + 1], segment.batch_starts));
     }
     return lost;

@@ -1,11 +1,13 @@
 #include "log/entry.h"
 
 #include "base/check.h"
-#include "base/wire.h"
+#include "base/message.h"
 #include "log/committed.h"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
+#include <type_traits>
 #include <utility>
 
 namespace weir::log {
@@ -15,287 +17,247 @@ constexpr std::uint8_t entry_magic = 'E';
 constexpr std::size_t section_head_bytes = 8;
 constexpr std::size_t batch_head_bytes = 8 + 4 + 4 + 4 + 4 + 8 + 8 + 8;
 
-enum class SectionType : std::uint8_t {
-    batch = 1,
-    counts = 2,
-    catalog_put = 3,
-    catalog_drop = 4,
-    define_stream = 5,
-    define_view = 6,
-    drop_stream = 7,
-    drop_view = 8,
-    retain = 9,
-    tick = 10,
-    flush = 11,
-    view_live = 12,
-    save_query = 13,
-    drop_query = 14,
-    leap = 15,
-    relayed = 16,
-    raise_format = 17,
-    object_put = 18,
-    object_drop = 19,
-    rename_stream = 30,
-    group_generation = 50,
-    group_commit = 51,
-    group_drop = 52,
-    produced = 60,
-    new_producer = 61,
-    trim = 62,
-    transaction = 63,
-    staging_step = 64,
-    remove = 65,
-    compact = 66,
-    claimed_object_put = 20,
-    activity = 70,
-    erase = 71,
+constexpr std::uint8_t batch_type = 1, staging_step_type = 64;
+// Other forms of ObjectPut and ObjectDrop.
+constexpr std::uint8_t save_query_type = 13, drop_query_type = 14, claimed_object_put_type = 20;
+
+struct SectionType {
+    std::uint8_t number;
+    bool (*is_of)(const Section&);
+    Section (*make)();
 };
+template <class T>
+constexpr SectionType stored_as(std::uint8_t number) {
+    return {number, [](const Section& section) { return std::holds_alternative<T>(section); },
+            [] { return Section(std::in_place_type<T>); }};
+}
+constexpr std::array section_types{stored_as<BatchSection>(batch_type),
+                                   stored_as<CountsSection>(2),
+                                   stored_as<CatalogPut>(3),
+                                   stored_as<CatalogDrop>(4),
+                                   stored_as<DefineStream>(5),
+                                   stored_as<DefineView>(6),
+                                   stored_as<DropStream>(7),
+                                   stored_as<DropView>(8),
+                                   stored_as<Retain>(9),
+                                   stored_as<Tick>(10),
+                                   stored_as<Flush>(11),
+                                   stored_as<ViewLive>(12),
+                                   stored_as<Leap>(15),
+                                   stored_as<Relayed>(16),
+                                   stored_as<RaiseFormat>(17),
+                                   stored_as<ObjectPut>(18),
+                                   stored_as<ObjectDrop>(19),
+                                   stored_as<RenameStream>(30),
+                                   stored_as<GroupGeneration>(50),
+                                   stored_as<GroupCommit>(51),
+                                   stored_as<GroupDrop>(52),
+                                   stored_as<Produced>(60),
+                                   stored_as<NewProducer>(61),
+                                   stored_as<Trim>(62),
+                                   stored_as<Transaction>(63),
+                                   stored_as<StagingStep>(staging_step_type),
+                                   stored_as<Remove>(65),
+                                   stored_as<Compact>(66),
+                                   stored_as<ActivityRows>(70),
+                                   stored_as<Erase>(71)};
+static_assert(section_types.size() == std::variant_size_v<Section>);
 
 // Whether format 2 can say it. Those sections are used whenever they can, so the encoder need not know the format.
 bool fits_format2(const ObjectPut& put) {
-    return put.claim_epoch == 0 && put.kind == saved_query_kind_name && put.body.size() >= saved_query_members &&
+    return put.kind == saved_query_kind_name && put.body.size() >= saved_query_members &&
            std::all_of(put.body.begin() + saved_query_members, put.body.end(),
                        [](const std::string& member) { return member.empty(); });
 }
-bool fits_format2(const ObjectDrop& drop) {
-    return drop.kind == saved_query_kind_name;
+
+std::uint8_t type_of(const Section& section) {
+    const auto* put = std::get_if<ObjectPut>(&section);
+    const auto* drop = std::get_if<ObjectDrop>(&section);
+    if (put != nullptr && put->claim_epoch != 0) return claimed_object_put_type;
+    if (put != nullptr && fits_format2(*put)) return save_query_type;
+    if (drop != nullptr && drop->kind == saved_query_kind_name) return drop_query_type;
+    return std::ranges::find_if(section_types, [&](const SectionType& type) { return type.is_of(section); })->number;
 }
 
-SectionType type_of(const Section& section) {
-    struct Visitor {
-        SectionType operator()(const BatchSection&) const { return SectionType::batch; }
-        SectionType operator()(const CountsSection&) const { return SectionType::counts; }
-        SectionType operator()(const CatalogPut&) const { return SectionType::catalog_put; }
-        SectionType operator()(const CatalogDrop&) const { return SectionType::catalog_drop; }
-        SectionType operator()(const RenameStream&) const { return SectionType::rename_stream; }
-        SectionType operator()(const DefineStream&) const { return SectionType::define_stream; }
-        SectionType operator()(const DefineView&) const { return SectionType::define_view; }
-        SectionType operator()(const DropStream&) const { return SectionType::drop_stream; }
-        SectionType operator()(const DropView&) const { return SectionType::drop_view; }
-        SectionType operator()(const Retain&) const { return SectionType::retain; }
-        SectionType operator()(const Tick&) const { return SectionType::tick; }
-        SectionType operator()(const Flush&) const { return SectionType::flush; }
-        SectionType operator()(const ViewLive&) const { return SectionType::view_live; }
-        SectionType operator()(const ObjectPut& s) const {
-            if (s.claim_epoch != 0) return SectionType::claimed_object_put;
-            return fits_format2(s) ? SectionType::save_query : SectionType::object_put;
-        }
-        SectionType operator()(const ObjectDrop& s) const {
-            return fits_format2(s) ? SectionType::drop_query : SectionType::object_drop;
-        }
-        SectionType operator()(const Produced&) const { return SectionType::produced; }
-        SectionType operator()(const NewProducer&) const { return SectionType::new_producer; }
-        SectionType operator()(const Trim&) const { return SectionType::trim; }
-        SectionType operator()(const Remove&) const { return SectionType::remove; }
-        SectionType operator()(const Compact&) const { return SectionType::compact; }
-        SectionType operator()(const Transaction&) const { return SectionType::transaction; }
-        SectionType operator()(const StagingStep&) const { return SectionType::staging_step; }
-        SectionType operator()(const GroupGeneration&) const { return SectionType::group_generation; }
-        SectionType operator()(const GroupCommit&) const { return SectionType::group_commit; }
-        SectionType operator()(const GroupDrop&) const { return SectionType::group_drop; }
-        SectionType operator()(const ActivityRows&) const { return SectionType::activity; }
-        SectionType operator()(const Erase&) const { return SectionType::erase; }
-        SectionType operator()(const Leap&) const { return SectionType::leap; }
-        SectionType operator()(const Relayed&) const { return SectionType::relayed; }
-        SectionType operator()(const RaiseFormat&) const { return SectionType::raise_format; }
-    };
-    return std::visit(Visitor{}, section);
+// What the body of a section of this type is read into.
+Result<Section> blank_section(std::uint8_t type) {
+    if (type == claimed_object_put_type) return Section(ObjectPut());
+    if (type == save_query_type) return Section(ObjectPut{saved_query_kind_name, "", {"", ""}});
+    if (type == drop_query_type) return Section(ObjectDrop{saved_query_kind_name, ""});
+    const auto* known = std::ranges::find(section_types, type, &SectionType::number);
+    if (known != section_types.end()) return known->make();
+    return make_error(Errc::corrupt, "an entry has a section of unknown type ", type,
+                      ": it was written by a newer version");
 }
 
-void write_section_head(WireWriter& out, SectionType type, std::size_t body_bytes) {
+void write_section_head(MessageWriter& out, std::uint8_t type, std::size_t body_bytes) {
     CHECK(body_bytes <= UINT32_MAX);
-    out.u8(static_cast<std::uint8_t>(type));
-    out.u8(0);
-    out.u16(0);
-    out.u32(static_cast<std::uint32_t>(body_bytes));
+    out(type, std::uint8_t{0}, std::uint16_t{0}, static_cast<std::uint32_t>(body_bytes));
 }
 
-void write_author(WireWriter& out, const Author& author) {
-    if (author.text.empty()) return;
-    out.bytes(author.key);
-    out.bytes(author.text);
-}
+// The body of each section, for a MessageWriter and for a MessageReader.
+template <class Wire>
+struct SectionFields {
+    static constexpr bool reads = std::is_same_v<Wire, MessageReader>;
+    template <class T>
+    using Of = std::conditional_t<reads, T, const T>;
 
-// What is left of a section; it may be nothing.
-Result<Author> read_author(WireReader& in) {
-    Author author;
-    if (!in.ok() || in.at_end()) return author;
-    author.key = std::string(in.bytes());
-    author.text = std::string(in.bytes());
-    if (author.text.empty()) return Error{Errc::corrupt, "an entry names an author without a statement"};
-    return author;
-}
+    Wire& wire;
+    std::uint8_t type;
+    Status refusal = {};  // the first reason why what was read is not valid
 
-void write_activity_rows(WireWriter& out, const ActivityRows& s) {
-    out.bytes(s.node);
-    out.u64(s.run);
-    out.u64(s.number);
-    out.u32(static_cast<std::uint32_t>(s.audit.size()));
-    for (const AuditRow& row : s.audit) {
-        out.u8(static_cast<std::uint8_t>(row.kind));
-        out.i64(row.time_ms);
-        for (const std::string* text : {&row.action, &row.key, &row.address, &row.object, &row.detail})
-            out.bytes(*text);
-        out.i64(row.count);
+    void refuse_if(bool is_invalid, const char* why) {
+        if (reads && is_invalid && refusal) refusal = Error{Errc::corrupt, why};
     }
-    for (const auto& [key, usage] : s.usage) {
-        out.bytes(key);
-        for (const std::uint64_t sum : {usage.events, usage.bytes, usage.queries, usage.query_us, usage.throttled})
-            out.u64(sum);
+    // Whether a field at the end follows, which is only written if `is_needed`.
+    bool follows(bool is_needed) const { return reads ? wire.goes_on() : is_needed; }
+    // A list without a count, up to the end of the body.
+    void rest(auto& items, const auto& item_fields) {
+        if constexpr (reads) {
+            while (wire.goes_on())
+                item_fields(items.emplace_back());
+        } else {
+            std::ranges::for_each(items, item_fields);
+        }
     }
-}
-
-Result<ActivityRows> read_activity_rows(WireReader& in) {
-    const auto text = [&in] { return std::string(in.bytes()); };
-    ActivityRows s{text(), in.u64(), in.u64(), {}, {}};
-    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
-        const std::uint8_t kind = in.u8();
-        if (kind >= audit_kinds) return Error{Errc::corrupt, "an entry has an audit row of an unknown kind"};
-        s.audit.push_back({static_cast<AuditKind>(kind), in.i64(), text(), text(), text(), text(), text(), in.i64()});
+    // Of a section that has an encoding of its own.
+    template <class T>
+    void encoded(T& section) {
+        if constexpr (!reads)
+            wire.raw(section.encode());
+        else if (Result<T> decoded = T::decode(wire.take(wire.left())))
+            section = std::move(decoded).value();
+        else
+            refusal = decoded.error();
     }
-    while (in.ok() && !in.at_end())
-        s.usage.push_back({text(), {in.u64(), in.u64(), in.u64(), in.u64(), in.u64()}});
-    return s;
-}
+    void author(Of<Author>& by) {
+        if (!follows(!by.text.empty())) return;
+        wire(by.key, by.text);
+        refuse_if(by.text.empty(), "an entry names an author without a statement");
+    }
 
-void write_body(WireWriter& out, const Section& section) {
-    struct Visitor {
-        WireWriter& out;
-        void operator()(const BatchSection&) const { CHECK(false); }  // has its own writer
-        void operator()(const CountsSection& s) const {
-            out.u64(s.stream.packed());
-            out.u64(s.duplicate);
-            out.u64(s.refused);
-            if (s.bad_times > 0) out.u64(s.bad_times);
-        }
-        void operator()(const CatalogPut& s) const {
-            out.u8(static_cast<std::uint8_t>(s.kind));
-            out.bytes(s.name);
-            out.bytes(s.statement);
-            if (s.claim_epoch != 0 || !s.owner.empty()) out.u64(s.claim_epoch);
-            if (!s.owner.empty()) out.bytes(s.owner);
-        }
-        void operator()(const CatalogDrop& s) const { out.u64(s.id.packed()); }
-        void operator()(const DefineStream& s) const {
-            out.u64(s.id.packed());
-            out.u32(s.version);
-            out.bytes(s.name);
-            out.bytes(s.statement);
-            write_author(out, s.author);
-        }
-        void operator()(const RenameStream& s) const {
-            out.u64(s.id.packed());
-            out.u32(s.version);
-            out.bytes(s.name);
-            out.u64(s.other.packed());
-            out.u64(s.claim_epoch);
-            write_author(out, s.author);
-        }
-        void operator()(const DefineView& s) const {
-            out.u64(s.id.packed());
-            out.u64(s.stream.packed());
-            out.bytes(s.name);
-            out.bytes(s.statement);
-            write_author(out, s.author);
-        }
-        void operator()(const DropStream& s) const {
-            out.u64(s.id.packed());
-            if (s.with_views) out.u8(1);
-        }
-        void operator()(const DropView& s) const {
-            out.u64(s.id.packed());
-            write_author(out, s.author);
-        }
-        void operator()(const Retain& s) const {
-            out.u64(s.stream.packed());
-            out.i64(s.appended_before_ms);
-            out.i64(s.bytes_kept);
-            out.i64(s.dedup_bucket);
-            out.u32(s.version);
-        }
-        void operator()(const Tick& s) const { out.u64(s.stream.packed()); }
-        void operator()(const Flush& s) const { out.u64(s.view.packed()); }
-        void operator()(const ViewLive& s) const { out.u64(s.view.packed()); }
-        void operator()(const ObjectPut& s) const {
-            const bool is_short = fits_format2(s);
-            if (s.claim_epoch != 0) out.u64(s.claim_epoch);
-            if (!is_short) out.bytes(s.kind);
-            out.bytes(s.name);
-            for (std::size_t i = 0; i < (is_short ? saved_query_members : s.body.size()); i++)
-                out.bytes(s.body[i]);
-        }
-        void operator()(const ObjectDrop& s) const {
-            if (!fits_format2(s)) out.bytes(s.kind);
-            out.bytes(s.name);
-        }
-        void operator()(const Produced& s) const {
-            out.u64(s.stream.packed());
-            out.i32(s.partition);
-            out.i64(s.producer);
-            out.u16(static_cast<std::uint16_t>(s.epoch));
-            out.i32(s.first_sequence);
-            out.i32(s.last_sequence);
-            out.i64(s.base_offset);
-        }
-        void operator()(const NewProducer&) const {}
-        void operator()(const Trim& s) const {
-            out.u64(s.stream.packed());
-            out.i32(s.partition);
-            out.i64(s.offset);
-        }
-        void operator()(const Remove& s) const {
-            out.u64(s.stream.packed());
-            out.i32(s.partition);
-            write_ranges(out, s.offsets);
-        }
-        void operator()(const Compact& s) const {
-            out.u64(s.stream.packed());
-            out.i32(s.partition);
-            for (const Compact::Size& size : s.sizes) {
-                out.i64(size.segment.from);
-                out.i64(size.segment.to);
-                out.u64(size.bytes);
-            }
-        }
-        void operator()(const Transaction& s) const { out.raw(s.encode()); }
-        void operator()(const StagingStep& s) const { out.raw(s.encode()); }
-        void operator()(const GroupGeneration& s) const { write_group_section(out, s); }
-        void operator()(const GroupCommit& s) const { write_group_section(out, s); }
-        void operator()(const GroupDrop& s) const { write_group_section(out, s); }
-        void operator()(const ActivityRows& s) const { write_activity_rows(out, s); }
-        void operator()(const Erase& s) const {
-            out.u64(s.flow.packed());
-            out.u8(static_cast<std::uint8_t>(s.step));
-            for (const record::Fingerprint& key : s.keys) {
-                out.u64(key.hi);
-                out.u64(key.lo);
-            }
-        }
-        void operator()(const Leap& s) const {
-            out.i64(s.to_ms);
-            out.i64(s.by_ms);
-        }
-        void operator()(const Relayed& s) const {
-            out.u64(s.start);
-            out.u64(s.number);
-            out.bytes(s.outcome);
-        }
-        void operator()(const RaiseFormat& s) const { out.u32(static_cast<std::uint32_t>(s.to)); }
-    };
-    std::visit(Visitor{out}, section);
+    void operator()(Of<BatchSection>&) { CHECK(false); }  // has its own writer and reader
+    void operator()(Of<CountsSection>& s) {
+        wire(s.stream, s.duplicate, s.refused);
+        if (follows(s.bad_times > 0)) wire(s.bad_times);
+    }
+    void operator()(Of<CatalogPut>& s) {
+        wire(s.kind, s.name, s.statement);
+        refuse_if(s.kind != ObjectKind::stream && s.kind != ObjectKind::view,
+                  "an entry creates an object of an unknown kind");
+        if (!follows(s.claim_epoch != 0 || !s.owner.empty())) return;
+        wire(s.claim_epoch);
+        refuse_if(s.claim_epoch == 0 && !wire.goes_on(), "an entry has a claim without an epoch");
+        if (!follows(!s.owner.empty())) return;
+        wire(s.owner);
+        refuse_if(s.owner.empty(), "an entry has an owner without a name");
+    }
+    void operator()(Of<CatalogDrop>& s) { wire(s.id); }
+    void operator()(Of<DefineStream>& s) {
+        wire(s.id, s.version, s.name, s.statement);
+        author(s.author);
+    }
+    void operator()(Of<RenameStream>& s) {
+        wire(s.id, s.version, s.name, s.other, s.claim_epoch);
+        author(s.author);
+    }
+    void operator()(Of<DefineView>& s) {
+        wire(s.id, s.stream, s.name, s.statement);
+        author(s.author);
+    }
+    void operator()(Of<DropStream>& s) {
+        wire(s.id);
+        if (!follows(s.with_views)) return;
+        std::uint8_t way = 1;
+        wire(way);
+        refuse_if(way != 1, "an entry drops a stream in an unknown way");
+        if constexpr (reads) s.with_views = true;
+    }
+    void operator()(Of<DropView>& s) {
+        wire(s.id);
+        author(s.author);
+    }
+    void operator()(Of<Retain>& s) { wire(s.stream, s.appended_before_ms, s.bytes_kept, s.dedup_bucket, s.version); }
+    void operator()(Of<Tick>& s) { wire(s.stream); }
+    void operator()(Of<Flush>& s) { wire(s.view); }
+    void operator()(Of<ViewLive>& s) { wire(s.view); }
+    void operator()(Of<ObjectPut>& s) {
+        if (type == save_query_type) return wire(s.name, s.body[0], s.body[1]);
+        if (type == claimed_object_put_type) wire(s.claim_epoch);
+        wire(s.kind, s.name);
+        rest(s.body, [&](auto& member) { wire(member); });
+    }
+    void operator()(Of<ObjectDrop>& s) {
+        if (type != drop_query_type) wire(s.kind);
+        wire(s.name);
+    }
+    void operator()(Of<Produced>& s) {
+        wire(s.stream, s.partition, s.producer, s.epoch, s.first_sequence, s.last_sequence, s.base_offset);
+    }
+    void operator()(Of<NewProducer>&) {}
+    void operator()(Of<Trim>& s) { wire(s.stream, s.partition, s.offset); }
+    void operator()(Of<Remove>& s) {
+        wire(s.stream, s.partition);
+        offset_range_fields(wire, s.offsets);
+    }
+    void operator()(Of<Compact>& s) {
+        wire(s.stream, s.partition);
+        rest(s.sizes, [&](auto& size) { wire(size.segment.from, size.segment.to, size.bytes); });
+    }
+    void operator()(Of<Transaction>& s) { encoded(s); }
+    void operator()(Of<StagingStep>& s) { encoded(s); }
+    void operator()(Of<GroupGeneration>& s) {
+        wire(s.group, s.term, s.generation, s.protocol_type, s.protocol, s.leader);
+        wire.list(s.members, [&](auto& member) {
+            wire(member.id, member.instance_id, member.client_id, member.host, member.session_timeout_ms,
+                 member.rebalance_timeout_ms, member.metadata, member.assignment);
+            group_partition_fields(wire, member.partitions);
+        });
+    }
+    void operator()(Of<GroupCommit>& s) {
+        wire(s.group, s.term);
+        group_offset_fields(wire, s.offsets);
+    }
+    void operator()(Of<GroupDrop>& s) {
+        wire(s.group, s.term, s.if_expired);
+        group_partition_fields(wire, s.partitions);
+    }
+    void operator()(Of<ActivityRows>& s) {
+        wire(s.node, s.run, s.number);
+        wire.list(s.audit, [&](auto& row) {
+            wire(row.kind, row.time_ms, row.action, row.key, row.address, row.object, row.detail, row.count);
+            refuse_if(static_cast<std::size_t>(row.kind) >= audit_kinds,
+                      "an entry has an audit row of an unknown kind");
+        });
+        rest(s.usage, [&](auto& row) {
+            wire(row.key, row.usage.events, row.usage.bytes, row.usage.queries, row.usage.query_us,
+                 row.usage.throttled);
+        });
+    }
+    void operator()(Of<Erase>& s) {
+        wire(s.flow, s.step);
+        rest(s.keys, [&](auto& key) { wire(key.hi, key.lo); });
+        refuse_if(s.step > Erase::Step::hidden_events || !std::ranges::is_sorted(s.keys),
+                  "an entry deletes rows in an unknown way");
+    }
+    void operator()(Of<Leap>& s) {
+        wire(s.to_ms, s.by_ms);
+        refuse_if(!s.is_possible(), "an entry has an impossible clock jump");
+    }
+    void operator()(Of<Relayed>& s) { wire(s.start, s.number, s.outcome); }
+    void operator()(Of<RaiseFormat>& s) { wire(s.to); }
+};
+
+void batch_head_fields(auto& wire, auto& s, auto&& ids) {
+    wire(s.stream, s.version, s.partition, s.count, ids, s.base_offset, s.min_time_ms, s.max_time_ms);
 }
 
 // `batch`: the batch's bytes where they stand apart from the head; null: they follow it.
-Result<BatchSection> read_batch_section(WireReader& in, const std::string* batch) {
+Result<Section> read_batch_section(std::string_view body, const std::string* batch) {
+    MessageReader in(body);
     BatchSection s;
-    s.stream = ObjectId::from_packed(in.u64());
-    s.version = in.u32();
-    s.partition = in.i32();
-    s.count = in.u32();
-    const std::uint32_t ids = in.u32();
-    s.base_offset = in.i64();
-    s.min_time_ms = in.i64();
-    s.max_time_ms = in.i64();
+    std::uint32_t ids = 0;
+    batch_head_fields(in, s, ids);
     if (!in.ok() || s.count == 0 || s.base_offset < 0 || s.partition < dead_letter_partition ||
         (ids != 0 && ids != s.count)) {
         return Error{Errc::corrupt, "a batch section of an entry has an invalid header"};
@@ -311,171 +273,22 @@ Result<BatchSection> read_batch_section(WireReader& in, const std::string* batch
     }
     s.batch = batch != nullptr ? std::string_view(*batch) : in.take(in.left());
     if (s.batch.empty()) return Error{Errc::corrupt, "a batch section of an entry has no batch"};
-    return s;
+    return Section(std::move(s));
 }
 
-Result<Section> read_body(SectionType type, std::string_view body) {
-    WireReader in(body);
-    auto whole = [&in](Section section) -> Result<Section> {
-        if (!in.ok() || !in.at_end()) return Error{Errc::corrupt, "a section of an entry has the wrong length"};
-        return section;
-    };
-    switch (type) {
-        case SectionType::batch: {
-            auto batch = TRY(read_batch_section(in, nullptr));
-            return Section(std::move(batch));
-        }
-        case SectionType::counts: {
-            CountsSection s;
-            s.stream = ObjectId::from_packed(in.u64());
-            s.duplicate = in.u64();
-            s.refused = in.u64();
-            if (in.ok() && !in.at_end()) s.bad_times = in.u64();
-            return whole(s);
-        }
-        case SectionType::catalog_put: {
-            CatalogPut s;
-            const auto kind = in.u8();
-            if (kind != 1 && kind != 2) return Error{Errc::corrupt, "an entry creates an object of an unknown kind"};
-            s.kind = static_cast<ObjectKind>(kind);
-            s.name = std::string(in.bytes());
-            s.statement = std::string(in.bytes());
-            if (in.ok() && !in.at_end() && (s.claim_epoch = in.u64()) == 0 && in.at_end())
-                return Error{Errc::corrupt, "an entry has a claim without an epoch"};
-            if (in.ok() && !in.at_end() && (s.owner = in.bytes()).empty())
-                return Error{Errc::corrupt, "an entry has an owner without a name"};
-            return whole(std::move(s));
-        }
-        case SectionType::catalog_drop:
-            return whole(CatalogDrop{ObjectId::from_packed(in.u64())});
-        case SectionType::define_stream: {
-            DefineStream s;
-            s.id = ObjectId::from_packed(in.u64());
-            s.version = in.u32();
-            s.name = std::string(in.bytes());
-            s.statement = std::string(in.bytes());
-            s.author = TRY(read_author(in));
-            return whole(std::move(s));
-        }
-        case SectionType::rename_stream: {
-            RenameStream s;
-            s.id = ObjectId::from_packed(in.u64());
-            s.version = in.u32();
-            s.name = std::string(in.bytes());
-            s.other = ObjectId::from_packed(in.u64());
-            s.claim_epoch = in.u64();
-            s.author = TRY(read_author(in));
-            return whole(std::move(s));
-        }
-        case SectionType::define_view: {
-            DefineView s;
-            s.id = ObjectId::from_packed(in.u64());
-            s.stream = ObjectId::from_packed(in.u64());
-            s.name = std::string(in.bytes());
-            s.statement = std::string(in.bytes());
-            s.author = TRY(read_author(in));
-            return whole(std::move(s));
-        }
-        case SectionType::drop_stream: {
-            DropStream s{ObjectId::from_packed(in.u64())};
-            s.with_views = in.ok() && !in.at_end();
-            if (s.with_views && in.u8() != 1) return Error{Errc::corrupt, "an entry drops a stream in an unknown way"};
-            return whole(s);
-        }
-        case SectionType::drop_view: {
-            DropView s{ObjectId::from_packed(in.u64())};
-            s.author = TRY(read_author(in));
-            return whole(std::move(s));
-        }
-        case SectionType::retain: {
-            Retain s;
-            s.stream = ObjectId::from_packed(in.u64());
-            s.appended_before_ms = in.i64();
-            s.bytes_kept = in.i64();
-            s.dedup_bucket = in.i64();
-            s.version = in.u32();
-            return whole(s);
-        }
-        case SectionType::tick:
-            return whole(Tick{ObjectId::from_packed(in.u64())});
-        case SectionType::flush:
-            return whole(Flush{ObjectId::from_packed(in.u64())});
-        case SectionType::view_live:
-            return whole(ViewLive{ObjectId::from_packed(in.u64())});
-        case SectionType::save_query:
-            return whole(ObjectPut{
-                saved_query_kind_name, std::string(in.bytes()), {std::string(in.bytes()), std::string(in.bytes())}});
-        case SectionType::drop_query:
-            return whole(ObjectDrop{saved_query_kind_name, std::string(in.bytes())});
-        case SectionType::claimed_object_put:
-        case SectionType::object_put: {
-            const std::uint64_t epoch = type == SectionType::object_put ? 0 : in.u64();
-            ObjectPut s{std::string(in.bytes()), std::string(in.bytes()), {}, epoch};
-            while (in.ok() && !in.at_end())
-                s.body.emplace_back(in.bytes());
-            return whole(std::move(s));
-        }
-        case SectionType::object_drop:
-            return whole(ObjectDrop{std::string(in.bytes()), std::string(in.bytes())});
-        case SectionType::produced:
-            return whole(Produced{ObjectId::from_packed(in.u64()), in.i32(), in.i64(),
-                                  static_cast<std::int16_t>(in.u16()), in.i32(), in.i32(), in.i64()});
-        case SectionType::new_producer:
-            return whole(NewProducer{});
-        case SectionType::trim:
-            return whole(Trim{ObjectId::from_packed(in.u64()), in.i32(), in.i64()});
-        case SectionType::remove:
-            return whole(Remove{ObjectId::from_packed(in.u64()), in.i32(), read_ranges(in)});
-        case SectionType::compact: {
-            Compact s{ObjectId::from_packed(in.u64()), in.i32()};
-            while (in.ok() && !in.at_end())
-                s.sizes.push_back({{in.i64(), in.i64()}, in.u64()});
-            return whole(std::move(s));
-        }
-        case SectionType::transaction:
-            return Section(TRY(Transaction::decode(body)));
-        case SectionType::staging_step:
-            return Section(TRY(StagingStep::decode(body)));
-        case SectionType::group_generation:
-            return whole(read_group_generation(in));
-        case SectionType::group_commit:
-            return whole(read_group_commit(in));
-        case SectionType::group_drop:
-            return whole(read_group_drop(in));
-        case SectionType::activity:
-            return whole(TRY(read_activity_rows(in)));
-        case SectionType::erase: {
-            Erase s{ObjectId::from_packed(in.u64()), static_cast<Erase::Step>(in.u8())};
-            while (in.ok() && !in.at_end())
-                s.keys.push_back({in.u64(), in.u64()});
-            if (s.step > Erase::Step::hidden_events || !std::ranges::is_sorted(s.keys))
-                return Error{Errc::corrupt, "an entry deletes rows in an unknown way"};
-            return whole(std::move(s));
-        }
-        case SectionType::leap: {
-            Leap s;
-            s.to_ms = in.i64();
-            s.by_ms = in.i64();
-            if (!s.is_possible()) return Error{Errc::corrupt, "an entry has an impossible clock jump"};
-            return whole(s);
-        }
-        case SectionType::relayed: {
-            Relayed s;
-            s.start = in.u64();
-            s.number = in.u64();
-            s.outcome = std::string(in.bytes());
-            return whole(std::move(s));
-        }
-        case SectionType::raise_format: {
-            const RaiseFormat s{static_cast<Format>(in.u32())};
-            if (in.ok() && (s.to < Format::v3 || s.to > format_newest))
-                return Error{Errc::corrupt,
-                             "an entry needs data " + format_text(s.to) + ", which this version cannot read"};
-            return whole(s);
-        }
-    }
-    return Error{Errc::corrupt, "an entry has a section of unknown type " + std::to_string(static_cast<int>(type)) +
-                                    ": it was written by a newer version"};
+Result<Section> read_body(std::uint8_t type, std::string_view body) {
+    if (type == batch_type) return read_batch_section(body, nullptr);
+    Section section = TRY(blank_section(type));
+    MessageReader in(body);
+    SectionFields<MessageReader> fields{in, type};
+    std::visit(fields, section);
+    TRY(fields.refusal);
+    const auto* raise = std::get_if<RaiseFormat>(&section);
+    if (raise != nullptr && in.ok() && (raise->to < Format::v3 || raise->to > format_newest))
+        return make_error(Errc::corrupt, "an entry needs data ", format_text(raise->to),
+                          ", which this version cannot read");
+    if (!in.is_whole()) return Error{Errc::corrupt, "a section of an entry has the wrong length"};
+    return section;
 }
 
 }  // namespace
@@ -495,7 +308,7 @@ Result<Entry> decode_entry(std::string_view bytes) {
         return Error{Errc::corrupt, "an entry declares more sections than it contains"};
     entry.sections.reserve(sections);
     for (std::uint32_t i = 0; i < sections; i++) {
-        const auto type = static_cast<SectionType>(in.u8());
+        const std::uint8_t type = in.u8();
         in.u8();
         in.u16();
         const auto body = in.bytes();
@@ -513,20 +326,15 @@ Result<Entry> decode_entry(const EntryBuffer& buffer) {
     for (const auto& part : buffer.parts) {
         const std::string_view framed = buffer.owned[part.head];
         CHECK(framed.size() >= section_head_bytes);
-        if (part.is_batch) {
-            WireReader head(framed.substr(section_head_bytes));
-            entry.sections.emplace_back(TRY(read_batch_section(head, &buffer.owned[part.batch])));
-        } else {
-            const auto type = static_cast<SectionType>(framed[0]);
-            entry.sections.push_back(TRY(read_body(type, framed.substr(section_head_bytes))));
-        }
+        const std::string_view body = framed.substr(section_head_bytes);
+        entry.sections.push_back(TRY(part.is_batch ? read_batch_section(body, &buffer.owned[part.batch])
+                                                   : read_body(static_cast<std::uint8_t>(framed[0]), body)));
     }
     return entry;
 }
 
 std::optional<StagingStep> staging_step_in(std::string_view section) {
-    if (section.size() < section_head_bytes || static_cast<SectionType>(section[0]) != SectionType::staging_step)
-        return std::nullopt;
+    if (section.size() < section_head_bytes || section[0] != staging_step_type) return std::nullopt;
     Result<StagingStep> step = StagingStep::decode(section.substr(section_head_bytes));
     return step ? std::optional(std::move(step).value()) : std::nullopt;
 }
@@ -537,16 +345,9 @@ std::string encode_batch_head(const BatchSection& s) {
     const std::size_t head = batch_head_bytes + ids * 16;
     std::string bytes;
     bytes.reserve(section_head_bytes + head);
-    WireWriter out(bytes);
-    write_section_head(out, SectionType::batch, head + s.batch.size());
-    out.u64(s.stream.packed());
-    out.u32(s.version);
-    out.i32(s.partition);
-    out.u32(s.count);
-    out.u32(static_cast<std::uint32_t>(ids));
-    out.i64(s.base_offset);
-    out.i64(s.min_time_ms);
-    out.i64(s.max_time_ms);
+    MessageWriter out(bytes);
+    write_section_head(out, batch_type, head + s.batch.size());
+    batch_head_fields(out, s, static_cast<std::uint32_t>(ids));
     const std::size_t at = bytes.size();
     bytes.resize(at + ids * 16);
     for (std::size_t i = 0; i < ids; i++) {
@@ -559,28 +360,23 @@ std::string encode_batch_head(const BatchSection& s) {
 
 std::string encode_section(const Section& section) {
     if (const auto* batch = std::get_if<BatchSection>(&section)) {
-        auto bytes = encode_batch_head(*batch);
+        std::string bytes = encode_batch_head(*batch);
         bytes.append(batch->batch);
         return bytes;
     }
-    std::string body;
-    WireWriter body_out(body);
-    write_body(body_out, section);
-    std::string bytes;
-    WireWriter out(bytes);
-    write_section_head(out, type_of(section), body.size());
+    const std::uint8_t type = type_of(section);
+    std::string body, bytes;
+    MessageWriter body_out(body), out(bytes);
+    std::visit(SectionFields<MessageWriter>{body_out, type}, section);
+    write_section_head(out, type, body.size());
     bytes.append(body);
     return bytes;
 }
 
 std::string encode_entry_head(std::int64_t append_time_ms, std::uint32_t sections) {
     std::string bytes;
-    WireWriter out(bytes);
-    out.u8(entry_magic);
-    out.u8(entry_version);
-    out.u16(0);
-    out.u32(sections);
-    out.i64(append_time_ms);
+    MessageWriter out(bytes);
+    out(entry_magic, entry_version, std::uint16_t{0}, sections, append_time_ms);
     return bytes;
 }
 

@@ -13,7 +13,6 @@
 #include "base/ids.h"
 #include "base/limits.h"
 #include "base/result.h"
-#include "base/wire.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -82,12 +81,13 @@ struct GroupDrop {
     std::vector<GroupPartition> partitions = {};  // only their offsets go. Empty: the group, if it has no members
 };
 
-// For entry.cc. After a read, `in` tells whether the bytes were whole.
-void write_group_section(WireWriter& out, const GroupGeneration& section);
-void write_group_section(WireWriter& out, const GroupCommit& section);
-void write_group_section(WireWriter& out, const GroupDrop& section);
-GroupGeneration read_group_generation(WireReader& in);
-GroupCommit read_group_commit(WireReader& in);
-GroupDrop read_group_drop(WireReader& in);
+// As base/message.h lists them, here and in transactions.
+void group_partition_fields(auto& wire, auto& partitions) {
+    wire.list(partitions, [&](auto& at) { wire(at.stream, at.partition); });
+}
+void group_offset_fields(auto& wire, auto& offsets) {
+    wire.list(offsets,
+              [&](auto& one) { wire(one.at.stream, one.at.partition, one.offset, one.leader_epoch, one.metadata); });
+}
 
 }  // namespace weir::log

@@ -73,33 +73,54 @@ struct JournalOptions {
 
 class Journal {
   public:
-    static Result<std::unique_ptr<Journal>> open(os::Disk& disk, std::string dir, const JournalState& state,
+    static Result<std::unique_ptr<Journal>> open(os::Disk& disk, const std::string& dir, const JournalState& state,
                                                  JournalOptions options = {});
     // As PartitionLog::begin().
     static std::unique_ptr<Journal> begin(os::Disk& disk, std::string dir, const JournalState& state,
                                           JournalOptions options);
-    virtual ~Journal() = default;
     // Queued until flush(). Errors (nothing is queued): invalid_argument (an index of 0 or below the last; the last
     // index once more after advance_before() gave up its record, as its file's name may not come back), too_large.
-    virtual Status append(const JournalRecord& record) = 0;
+    Status append(const JournalRecord& record);
     // For what is appended from here on. Flush before: what is queued is cut when it is written.
-    virtual void set_options(const JournalOptions& options) = 0;
-    virtual Status
-    flush() = 0;  // page cache. On an error state() is as before, the queue is kept: a later flush() tries again
-    virtual Status sync() = 0;  // fdatasync of what was flushed since the last sync; new files' folder too
-    virtual const JournalState& state() const = 0;  // as of the last flush()
-    virtual Unsynced take_unsynced() = 0;           // as PartitionLog's
-    virtual std::size_t unsynced_files() const = 0;
-    // Paths of files all of whose records are of an index below `index`; forgotten here, the caller unlinks them later.
-    // The last file stays.
-    virtual std::vector<std::string> advance_start(LogIndex index) = 0;
+    void set_options(const JournalOptions& options);
+    Status flush();  // page cache. On an error state() is as before, the queue is kept: a later flush() tries again
+    // fdatasync of what was flushed since the last sync; new files' folder too.
+    Status sync() { return take_unsynced().sync(disk_); }
+    const JournalState& state() const { return state_; }  // as of the last flush()
+    Unsynced take_unsynced();                             // as PartitionLog's
+    std::size_t unsynced_files() const { return unsynced_.files.size(); }
     // Paths of the files at the front all of whose records were appended before `append_ms`; forgotten here, the caller
     // unlinks them after the next checkpoint. The last file may be among them: the next record begins a new one. Flush
     // before: while records are queued the last file stays.
-    virtual std::vector<std::string> advance_before(std::int64_t append_ms) = 0;
-    virtual void seal() = 0;  // the next record begins a new file. Flush before
-    // The files of `thinned` take the place of those up to its sealed_through. Returns paths, as advance_start() does.
-    virtual std::vector<std::string> adopt(const JournalState& thinned) = 0;
+    std::vector<std::string> advance_before(std::int64_t append_ms);
+    void seal();  // the next record begins a new file. Flush before
+    // The files of `thinned` take the place of those up to its sealed_through. Returns paths, as advance_before() does.
+    std::vector<std::string> adopt(const JournalState& thinned);
+
+  private:
+    // Records of one index stay in one file: else two files could have one name, and an index two places.
+    struct Group {
+        LogIndex index;
+        std::size_t end = 0;  // in queue_
+        std::int64_t first_append_ms = 0, last_append_ms = 0;
+    };
+
+    Journal(os::Disk& disk, std::string dir, const JournalState& state, JournalOptions options);
+    std::vector<std::string> forget_first(std::size_t count);
+    bool has_open_file() const {
+        return !state_.files.empty() && state_.files.back().first_index > state_.sealed_through;
+    }
+
+    os::Disk& disk_;
+    const std::string dir_;
+    JournalState state_;
+    JournalOptions options_;
+    LogIndex last_index_ = state_.last_index;  // what is queued included
+    std::string queue_;                        // encoded records
+    std::vector<Group> groups_;                // of the queue
+    std::shared_ptr<os::File> file_;           // the last file, from a flush() to the next take_unsynced()
+    bool has_folder_ = !state_.files.empty();  // for certain
+    Unsynced unsynced_;
 };
 
 // Where a reader stands, so that a later one goes on there without a search through the file. No promise: where the
@@ -117,11 +138,32 @@ class JournalReader {
     // `place` is the place() of a reader of this journal whose records before it were all of an index below `from`.
     static Result<std::unique_ptr<JournalReader>> open(os::Disk& disk, std::string dir, const JournalState& bound,
                                                        LogIndex from, JournalPlace place = {});
-    virtual ~JournalReader() = default;
-    virtual JournalPlace place() const = 0;  // of the record that next() will give
+    JournalPlace place() const;  // of the record that next() will give
     // nullopt at the end. Errors: corrupt (file, position), io, not_found (a file was unlinked: the read was too slow);
     // after one of them the reader is at its end.
-    virtual Result<std::optional<JournalRecord>> next() = 0;
+    Result<std::optional<JournalRecord>> next();
+
+  private:
+    JournalReader(os::Disk& disk, std::string dir, const JournalState& bound, LogIndex from)
+        : disk_(disk), dir_(std::move(dir)), files_(bound.files), from_(from), sealed_through_(bound.sealed_through) {}
+    Result<std::optional<JournalRecord>> step();
+    Status open_file();
+    Status fill(std::size_t wanted);
+    Result<JournalRecord> decode(std::string_view body, std::uint64_t position) const;
+
+    os::Disk& disk_;
+    const std::string dir_;
+    std::vector<JournalFileState> files_;
+    const LogIndex from_, sealed_through_;
+    std::size_t at_file_ = 0;
+    std::uint64_t first_position_ = 0;  // where reading begins in the next file that is opened
+
+    std::string path_;
+    std::unique_ptr<os::File> file_;
+    LogIndex last_index_;       // of the records read so far
+    std::vector<char> buffer_;  // have_ bytes of the file from position_ on; at_ of them were read
+    std::uint64_t position_ = 0;
+    std::size_t have_ = 0, at_ = 0;
 };
 
 }  // namespace weir::log

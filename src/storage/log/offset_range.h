@@ -1,10 +1,7 @@
 // Offsets of a partition, as entries and checkpoints name them.
 #pragma once
 
-#include "base/wire.h"
-
 #include <cstdint>
-#include <vector>
 
 namespace weir::log {
 
@@ -13,18 +10,8 @@ struct OffsetRange {
 };
 
 // count u32 | {from i64 | to i64}...
-inline void write_ranges(WireWriter& out, const std::vector<OffsetRange>& ranges) {
-    out.u32(static_cast<std::uint32_t>(ranges.size()));
-    for (const OffsetRange& range : ranges) {
-        out.i64(range.from);
-        out.i64(range.to);
-    }
-}
-inline std::vector<OffsetRange> read_ranges(WireReader& in) {
-    std::vector<OffsetRange> ranges;
-    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--)
-        ranges.push_back({in.i64(), in.i64()});
-    return ranges;
+void offset_range_fields(auto& wire, auto& ranges) {
+    wire.list(ranges, [&](auto& range) { wire(range.from, range.to); });
 }
 
 }  // namespace weir::log

@@ -4,13 +4,12 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/limits.h"
-#include "base/wire.h"
+#include "base/message.h"
 #include "log/detail/folder.h"
 #include "log/segment_file.h"
 #include "record/batch.h"
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cstring>
 #include <optional>
@@ -21,7 +20,6 @@ namespace weir::log {
 namespace {
 
 constexpr std::uint8_t partition_state_version = 1, rewritten_state_version = 2;  // the second needs format 4
-constexpr std::size_t segment_state_bytes = 56;
 // Blocks grow from the first size to the second, so that a look-up of one batch does not read a whole block.
 constexpr std::size_t first_block_bytes = 64 * limits::kib;
 constexpr std::size_t read_padding_bytes = 64;
@@ -41,137 +39,80 @@ static_assert(sizeof(IndexEntry) == 40);
 constexpr std::uint32_t index_interval_max = 64 * limits::mib;
 static_assert(limits::batch_bytes_max + index_interval_max < UINT32_MAX / 2);
 
-}  // namespace
-
-void close_index_range(OpenIndexRange& range, std::uint64_t end, std::string& entries) {
-    if (range.position == end) return;
-    CHECK(range.position < end && end - range.position <= UINT32_MAX);
-    IndexEntry entry;
-    entry.base_offset = range.base_offset;
-    entry.position = range.position;
-    entry.min_time_ms = range.min_time_ms;
-    entry.max_time_ms = range.max_time_ms;
-    entry.bytes = static_cast<std::uint32_t>(end - range.position);
-    entry.crc = entry.computed_crc();
-    entries.append(bytes_of(entry));
-    range = OpenIndexRange{};
-    range.position = end;
-}
-
-namespace {
-
-// ---- PartitionLog ---------------------------------------------------------------------------------------------------
-
-class SegmentedLog final : public PartitionLog {
-  public:
-    SegmentedLog(os::Disk& disk, std::string dir, PartitionState state, PartitionOptions options)
-        : disk_(disk), dir_(std::move(dir)), state_(std::move(state)), options_(within_limits(options)) {
-        for (const SegmentState& segment : state_.segments)
-            bytes_ += segment.log_bytes;
-        end_offset_ = state_.end_offset;
-        has_folder_ = !state_.segments.empty();
-    }
-
-    void set_options(const PartitionOptions& options) override {
-        CHECK(queue_.empty());
-        options_ = within_limits(options);
-    }
-
-    Status make_real(bool can_heal);
-
-    Status append(std::string_view batch, std::int64_t base_offset, std::int32_t count, std::int64_t min_time_ms,
-                  std::int64_t max_time_ms, std::int64_t append_ms) override {
-        if (batch.size() > limits::batch_bytes_max)
-            return Error{Errc::too_large, "a batch of " + std::to_string(batch.size()) + " bytes for " + dir_};
-        if (base_offset != end_offset_ || count <= 0 || batch.size() < record::batch_header_bytes ||
-            base_offset > INT64_MAX - count)
-            return Error{Errc::invalid_argument, dir_ + ": a batch of " + std::to_string(count) +
-                                                     " records at offset " + std::to_string(base_offset) +
-                                                     ", expected offset " + std::to_string(end_offset_)};
-        queue_.push_back({batch, base_offset, min_time_ms, max_time_ms, append_ms});
-        end_offset_ += count;
-        return {};
-    }
-
-    Status flush() override;
-
-    Status sync() override { return take_unsynced().sync(disk_); }
-    std::int64_t start_offset() const override { return state_.start_offset; }
-    std::int64_t end_offset() const override { return end_offset_; }
-    std::uint64_t bytes() const override { return bytes_; }
-    const PartitionState& state() const override { return state_; }
-    Unsynced take_unsynced() override {
-        log_.reset();
-        index_.reset();
-        return std::exchange(unsynced_, {});
-    }
-    std::size_t unsynced_files() const override { return unsynced_.files.size(); }
-
-    std::vector<std::string> advance_start(std::int64_t offset) override;
-    std::int64_t offset_before(std::int64_t append_ms) const override;
-    Status seal() override;
-    RewriteState& rewrites() override { return state_.rewrites; }
-    std::vector<std::string> adopt(const SegmentState& rewritten) override;
-
-  private:
-    struct Queued {
-        std::string_view batch;
-        std::int64_t base_offset, min_time_ms, max_time_ms, append_ms;
-    };
-    // A segment that a flush() writes to: its state so far, and its open files.
-    struct Tail {
-        SegmentState segment;
-        OpenIndexRange open_index;
-        std::shared_ptr<os::File> log, index;  // the index: once it has something to write
-        std::uint64_t hinted_bytes = 0;        // of the log: write-back was asked for up to here
-        std::vector<std::string_view> pieces;
-        std::string entries;
-    };
-
-    Status cut_segment(const SegmentState& segment, bool is_compressed);
-    void give_up(const SegmentState& segment, std::vector<std::string>& paths);
-    Result<Tail> open_last();
-    static PartitionOptions within_limits(PartitionOptions options) {
-        options.index_interval = std::min(options.index_interval, index_interval_max);
-        options.segment_ms = std::max<std::int64_t>(options.segment_ms, 1);
-        return options;
-    }
-    Result<Tail> make_segment(std::int64_t base_offset);
-    Result<std::shared_ptr<os::File>> open_empty(const std::string& path);
-    Status write(Tail& tail);
-
-    os::Disk& disk_;
-    const std::string dir_;
-    PartitionState state_;
-    PartitionOptions options_;
-    std::int64_t end_offset_ = 0;
-    std::uint64_t bytes_ = 0;
-    std::vector<Queued> queue_;
-    std::shared_ptr<os::File> log_, index_;  // of the last segment, from a flush() to the next take_unsynced()
-    std::uint64_t hinted_bytes_ = 0;
-    bool has_folder_ = false;  // for certain
-    Unsynced unsynced_;
-};
-
 // A build that stopped can seal a segment between two checkpoints of one index. If a crash leads back to the first, the
 // last segment may be compressed, and must be written to again.
 Status restore_plain_segment(os::Disk& disk, const std::string& path, std::uint64_t bytes) {
     std::string plain(static_cast<std::size_t>(bytes), '\0');
     plain.resize(TRY(TRY(open_segment(disk, path))->read_at(0, plain)));
     TRY(os::replace_file(disk, path, plain));
-    return disk.remove(path + std::string(compressed_suffix));
+    return disk.remove(concat(path, compressed_suffix));
 }
 
-Status SegmentedLog::cut_segment(const SegmentState& segment, bool is_compressed) {
+}  // namespace
+
+void close_index_range(OpenIndexRange& range, std::uint64_t end, std::string& entries) {
+    if (range.position == end) return;
+    CHECK(range.position < end && end - range.position <= UINT32_MAX);
+    const auto bytes = static_cast<std::uint32_t>(end - range.position);
+    IndexEntry entry{range.base_offset, range.position, range.min_time_ms, range.max_time_ms, bytes, {}};
+    entry.crc = entry.computed_crc();
+    entries.append(bytes_of(entry));
+    range = {.position = end};
+}
+
+// ---- PartitionLog ---------------------------------------------------------------------------------------------------
+
+// A segment that a flush() writes to: its state so far, and its open files.
+struct PartitionLog::Tail {
+    SegmentState segment;
+    OpenIndexRange open_index;
+    std::shared_ptr<os::File> log, index = {};  // the index: once it has something to write
+    std::uint64_t hinted_bytes = 0;             // of the log: write-back was asked for up to here
+    std::vector<std::string_view> pieces = {};
+    std::string entries = {};
+};
+
+PartitionLog::PartitionLog(os::Disk& disk, std::string dir, const PartitionState& state, PartitionOptions options)
+    : disk_(disk), dir_(std::move(dir)), state_(state) {
+    set_options(options);
+}
+
+void PartitionLog::set_options(const PartitionOptions& options) {
+    CHECK(queue_.empty());
+    options_ = options;
+    options_.index_interval = std::min(options.index_interval, index_interval_max);
+    options_.segment_ms = std::max<std::int64_t>(options.segment_ms, 1);
+}
+
+Status PartitionLog::append(std::string_view batch, std::int64_t base_offset, std::int32_t count,
+                            std::int64_t min_time_ms, std::int64_t max_time_ms, std::int64_t append_ms) {
+    if (batch.size() > limits::batch_bytes_max)
+        return make_error(Errc::too_large, "a batch of ", batch.size(), " bytes for ", dir_);
+    if (base_offset != end_offset_ || count <= 0 || batch.size() < record::batch_header_bytes ||
+        base_offset > INT64_MAX - count)
+        return make_error(Errc::invalid_argument, dir_, ": a batch of ", count, " records at offset ", base_offset,
+                          ", expected offset ", end_offset_);
+    queue_.push_back({batch, base_offset, min_time_ms, max_time_ms, append_ms});
+    end_offset_ += count;
+    return {};
+}
+
+Unsynced PartitionLog::take_unsynced() {
+    log_.reset();
+    index_.reset();
+    return std::exchange(unsynced_, {});
+}
+
+Status PartitionLog::cut_segment(const SegmentState& segment, bool is_compressed) {
     const std::string path = segment_path(dir_, segment.name());
     if (!is_compressed) return detail::cut_file(disk_, path, segment.log_bytes, unsynced_);
     const std::uint64_t has = TRY(TRY(open_segment(disk_, path))->size());
     if (has == segment.log_bytes) return {};
-    return detail::corrupt_at(path + std::string(compressed_suffix), has,
-                              "the checkpoint lists " + std::to_string(segment.log_bytes) + " bytes");
+    return detail::corrupt_at(concat(path, compressed_suffix), has, "the checkpoint lists ", segment.log_bytes,
+                              " bytes");
 }
 
-Status SegmentedLog::make_real(bool can_heal) {
+Status PartitionLog::make_real(bool can_heal) {
     std::set<std::int64_t> compressed;
     // Names first, so that a file that a crash brought back is never taken for one that is listed.
     for (const std::string& name : TRY(detail::names_in(disk_, dir_))) {
@@ -212,40 +153,23 @@ Status SegmentedLog::make_real(bool can_heal) {
     return {};
 }
 
-Result<SegmentedLog::Tail> SegmentedLog::open_last() {
+Result<PartitionLog::Tail> PartitionLog::open_last() {
     const SegmentState& last = state_.segments.back();
     if (!log_) {
         log_ = TRY(disk_.open(segment_path(dir_, last.name()), os::OpenMode::write));
         hinted_bytes_ = last.log_bytes;
     }
-    Tail tail;
-    tail.segment = last;
-    tail.open_index = state_.open_index;
-    tail.log = log_;
-    tail.index = index_;
-    tail.hinted_bytes = hinted_bytes_;
-    return tail;
+    return Tail{last, state_.open_index, log_, index_, hinted_bytes_};
 }
 
-Result<SegmentedLog::Tail> SegmentedLog::make_segment(std::int64_t base_offset) {
-    Tail tail;
-    tail.segment.base_offset = base_offset;
-    tail.open_index.base_offset = base_offset;
+Result<PartitionLog::Tail> PartitionLog::make_segment(std::int64_t base_offset) {
     if (!has_folder_) TRY(detail::make_folder(disk_, dir_, unsynced_));
     has_folder_ = true;
-    tail.log = TRY(open_empty(segment_path(dir_, {base_offset})));
-    return tail;
+    auto file = TRY(detail::open_empty(disk_, segment_path(dir_, {base_offset}), unsynced_));
+    return Tail{{.base_offset = base_offset}, {.base_offset = base_offset}, std::move(file)};
 }
 
-// A flush() that failed may have made and filled it before.
-Result<std::shared_ptr<os::File>> SegmentedLog::open_empty(const std::string& path) {
-    std::shared_ptr<os::File> file = TRY(disk_.open(path, os::OpenMode::create));
-    if (TRY(file->size()) > 0) TRY(file->truncate(0));
-    unsynced_.folders.insert(dir_);
-    return file;
-}
-
-Status SegmentedLog::write(Tail& tail) {
+Status PartitionLog::write(Tail& tail) {
     if (!tail.pieces.empty()) {
         detail::note_written(unsynced_, tail.log);
         TRY(os::write_with_pauses(*tail.log, tail.segment.log_bytes, tail.pieces));
@@ -260,18 +184,17 @@ Status SegmentedLog::write(Tail& tail) {
     if (tail.entries.empty()) return {};
     const std::string index = index_path(dir_, tail.segment.name());
     if (tail.segment.index_bytes == 0)
-        tail.index = TRY(open_empty(index));
+        tail.index = TRY(detail::open_empty(disk_, index, unsynced_));
     else if (!tail.index)
         tail.index = TRY(disk_.open(index, os::OpenMode::create));  // it may have been deleted
     detail::note_written(unsynced_, tail.index);
-    std::string_view entries = tail.entries;
-    TRY(tail.index->write_at(tail.segment.index_bytes, std::span(&entries, 1)));
-    tail.segment.index_bytes += entries.size();
+    TRY(detail::write_bytes(*tail.index, tail.segment.index_bytes, tail.entries));
+    tail.segment.index_bytes += tail.entries.size();
     tail.entries.clear();
     return {};
 }
 
-Status SegmentedLog::flush() {
+Status PartitionLog::flush() {
     if (queue_.empty()) return {};
     std::vector<SegmentState> written;  // [0] replaces the last segment where that is open
     std::optional<Tail> tail;
@@ -319,7 +242,7 @@ Status SegmentedLog::flush() {
     return {};
 }
 
-Status SegmentedLog::seal() {
+Status PartitionLog::seal() {
     CHECK(queue_.empty());
     if (state_.has_open_segment()) {
         Tail tail = TRY(open_last());
@@ -335,13 +258,13 @@ Status SegmentedLog::seal() {
     return {};
 }
 
-void SegmentedLog::give_up(const SegmentState& segment, std::vector<std::string>& paths) {
+void PartitionLog::give_up(const SegmentState& segment, std::vector<std::string>& paths) {
     paths.push_back(segment_path(dir_, segment.name()));
     if (segment.index_bytes > 0) paths.push_back(index_path(dir_, segment.name()));
     bytes_ -= segment.log_bytes;
 }
 
-std::vector<std::string> SegmentedLog::adopt(const SegmentState& rewritten) {
+std::vector<std::string> PartitionLog::adopt(const SegmentState& rewritten) {
     CHECK(rewritten.end_offset <= state_.rewrites.sealed_below);
     std::vector<std::string> gone;
     auto at = std::ranges::lower_bound(state_.segments, rewritten.base_offset, {}, &SegmentState::base_offset);
@@ -355,7 +278,7 @@ std::vector<std::string> SegmentedLog::adopt(const SegmentState& rewritten) {
     return gone;
 }
 
-std::vector<std::string> SegmentedLog::advance_start(std::int64_t offset) {
+std::vector<std::string> PartitionLog::advance_start(std::int64_t offset) {
     state_.start_offset = std::clamp(offset, state_.start_offset, state_.end_offset);
     std::vector<std::string> gone;
     std::size_t count = 0;
@@ -386,7 +309,7 @@ std::vector<std::string> SegmentedLog::advance_start(std::int64_t offset) {
     return gone;
 }
 
-std::int64_t SegmentedLog::offset_before(std::int64_t append_ms) const {
+std::int64_t PartitionLog::offset_before(std::int64_t append_ms) const {
     std::int64_t offset = state_.start_offset;
     const std::vector<SegmentState> segments = state_.stated_segments();
     for (std::size_t i = 0; i < segments.size() && segments[i].last_append_ms < append_ms; i++)
@@ -396,11 +319,42 @@ std::int64_t SegmentedLog::offset_before(std::int64_t append_ms) const {
 
 // ---- PartitionReader ------------------------------------------------------------------------------------------------
 
+namespace {
+
 struct ByteRange {
     std::uint64_t begin = 0, end = 0;
     std::int64_t base_offset = 0;  // of the batch at `begin`
     bool is_wanted = true;         // false: it is only read to see where the segment ends
 };
+
+// The index entries that check, form one run from the start of the log and end within `log_bytes` of it.
+Result<std::vector<IndexEntry>> read_index(os::Disk& disk, const std::string& dir, const SegmentName& name,
+                                           std::uint64_t log_bytes) {
+    std::vector<IndexEntry> entries;
+    auto file = disk.open(index_path(dir, name), os::OpenMode::read);
+    if (!file && file.error().code == Errc::not_found) return entries;
+    if (!file) return file.error();
+    // Every entry covers a batch or more, which bounds what a damaged length of the file can cost.
+    std::uint64_t bytes = std::min(TRY(file.value()->size()), log_bytes);
+    entries.resize(static_cast<std::size_t>(bytes / sizeof(IndexEntry)));
+    std::size_t got = TRY(file.value()->read_at(
+        0, std::span(reinterpret_cast<char*>(entries.data()), entries.size() * sizeof(IndexEntry))));
+    entries.resize(got / sizeof(IndexEntry));
+    std::uint64_t covered = 0;
+    std::int64_t offset = name.base_offset;
+    std::size_t good = 0;
+    for (; good < entries.size(); good++) {
+        const IndexEntry& entry = entries[good];
+        if (entry.crc != entry.computed_crc() || entry.position != covered || entry.bytes == 0 ||
+            entry.bytes > log_bytes - covered ||
+            (good == 0 ? entry.base_offset != offset : entry.base_offset <= offset))
+            break;
+        covered += entry.bytes;
+        offset = entry.base_offset;
+    }
+    entries.resize(good);
+    return entries;
+}
 
 class SegmentReader final : public PartitionReader {
   public:
@@ -410,25 +364,255 @@ class SegmentReader final : public PartitionReader {
         range_.to_offset = std::min(range_.to_offset, bound_.end_offset);
     }
 
-    Status find_segments();
-    Result<std::optional<std::string_view>> next() override;
+    Status find_segments() {
+        if (range_.from_offset >= range_.to_offset) {
+            done_ = true;
+            return {};
+        }
+        if (range_.from_offset >= bound_.last_segment) {
+            segments_ = {bound_.last_name()};
+            return {};
+        }
+        if (TRY(list_from(range_.from_offset))) return {};
+        return missing(concat(dir_, ": the segment of offset ", range_.from_offset));
+    }
+
+    Result<std::optional<std::string_view>> next() override {
+        auto result = step();
+        if (!result && result.error().code == Errc::corrupt && range_.reports_damage)
+            disk_.report_damage(result.error());
+        if (!result || !result.value()) {
+            done_ = true;
+            file_.reset();
+        }
+        return result;
+    }
 
   private:
-    Result<std::optional<std::string_view>> step();
-    Result<bool> list_from(std::int64_t offset);
-    Error missing(const std::string& what);
-    Result<bool> next_range();
-    Status open_segment();
-    Status plan_ranges(std::uint64_t log_bytes);
-    std::optional<IndexEntry> bisect_index(std::uint64_t log_bytes);
-    Status fill(std::size_t wanted);
-
     const SegmentName& segment() const { return segments_[at_segment_]; }
     // A rewrite since the bound was taken may have merged later offsets into it.
     bool may_pass_bound() const { return segment().generation > 0 && !bound_.generation; }
     bool wants_index() const {
         return range_.min_time_ms != INT64_MIN || range_.max_time_ms != INT64_MAX ||
                range_.from_offset > segment().base_offset || range_.to_offset < bound_.end_offset;
+    }
+
+    // False: the first or the last one is missing.
+    Result<bool> list_from(std::int64_t offset) {
+        std::vector<SegmentName> names = TRY(list_segments(disk_, dir_));
+        const std::int64_t last = std::min(bound_.last_segment, bound_.end_offset - 1);
+        std::erase_if(names, [last](const SegmentName& name) { return name.base_offset > last; });
+        const auto first = std::ranges::upper_bound(names, offset, {}, &SegmentName::base_offset);
+        if (first == names.begin()) return false;
+        if (bound_.last_bytes > 0 && names.back().base_offset != last && names.back().end_offset < bound_.end_offset)
+            return false;
+        segments_.assign(first - 1, names.end());
+        at_segment_ = 0;
+        return true;
+    }
+
+    // Only who has a newer bound can tell whether retention did that.
+    Error missing(const std::string& what) {
+        Error error{Errc::not_found, what + " is missing", ENOENT};
+        if (range_.reports_damage) disk_.report_damage(error);
+        return error;
+    }
+
+    // The last entry that begins at or before the first offset, without reading the others: a consumer opens a reader
+    // for each fetch. nullopt: there is none, or it cannot be trusted.
+    std::optional<IndexEntry> bisect_index(std::uint64_t log_bytes) {
+        const auto read = [](os::File& file, std::uint64_t position, auto& out) {
+            const Result<bool> is_whole = detail::read_struct(file, position, out);
+            return is_whole && is_whole.value();
+        };
+        const auto index = disk_.open(index_path(dir_, segment()), os::OpenMode::read);
+        if (!index) return std::nullopt;
+        const auto bytes = index.value()->size();
+        std::optional<IndexEntry> found;
+        for (std::uint64_t low = 0, high = bytes ? bytes.value() / sizeof(IndexEntry) : 0; low < high;) {
+            const std::uint64_t middle = low + (high - low) / 2;
+            IndexEntry entry;
+            if (!read(*index.value(), middle * sizeof entry, entry) || entry.crc != entry.computed_crc())
+                return std::nullopt;
+            if (entry.base_offset > range_.from_offset || entry.position >= log_bytes) {
+                high = middle;
+            } else {
+                found = entry;
+                low = middle + 1;
+            }
+        }
+        be64 base_offset;
+        return found && read(*file_, found->position, base_offset) && base_offset == found->base_offset ? found
+                                                                                                        : std::nullopt;
+    }
+
+    Status plan_ranges(std::uint64_t log_bytes) {
+        const bool reads_on = range_.min_time_ms == INT64_MIN && range_.max_time_ms == INT64_MAX &&
+                              range_.to_offset == bound_.end_offset && range_.from_offset > segment().base_offset;
+        if (const auto first = reads_on ? bisect_index(log_bytes) : std::nullopt) {
+            ranges_.push_back({first->position, log_bytes, first->base_offset});
+            return {};
+        }
+        std::vector<IndexEntry> entries;
+        if (wants_index()) entries = TRY(read_index(disk_, dir_, segment(), log_bytes));
+        auto add = [&](std::uint64_t begin, std::uint64_t end, std::int64_t base_offset) {
+            if (!ranges_.empty() && ranges_.back().end == begin)
+                ranges_.back().end = end;
+            else
+                ranges_.push_back({begin, end, base_offset});
+        };
+        for (std::size_t i = 0; i < entries.size(); i++) {
+            const IndexEntry& entry = entries[i];
+            if (entry.base_offset >= range_.to_offset) return {};
+            // Where an entry's last offset is unknown (it is the last entry), it is read.
+            if (i + 1 < entries.size() && entries[i + 1].base_offset <= range_.from_offset) continue;
+            if (entry.max_time_ms < range_.min_time_ms || entry.min_time_ms > range_.max_time_ms) continue;
+            add(entry.position, entry.position + entry.bytes, entry.base_offset);
+        }
+        std::uint64_t covered = entries.empty() ? 0 : entries.back().position + entries.back().bytes;
+        if (covered == log_bytes) {
+            // A read by time that passed over the end of a segment would not see that the next one is missing.
+            if (at_segment_ + 1 < segments_.size() && (ranges_.empty() || ranges_.back().end < log_bytes))
+                ranges_.push_back({entries.back().position, log_bytes, entries.back().base_offset, false});
+            return {};
+        }
+        // The first offset of the part without an entry is known only when the range before it is read: -1 says so.
+        add(covered, log_bytes, covered == 0 ? segment().base_offset : -1);
+        return {};
+    }
+
+    Status open_segment() {
+        for (file_.reset(); !file_;) {  // ends: each turn needs another rewrite
+            const SegmentName name = segment();
+            path_ = segment_path(dir_, name);
+            auto file = log::open_segment(disk_, path_);
+            if (!file && file.error().code != Errc::not_found) return file.error();
+            if (file) {
+                file_ = std::move(file).value();
+                continue;
+            }
+            if (at_segment_ > 0) range_.from_offset = resumed_at_ = name.base_offset;
+            const Result<bool> listed = bound_.generation ? Result<bool>(false) : list_from(range_.from_offset);
+            if (!listed || !listed.value() || segment() == name || segment().end_offset <= range_.from_offset)
+                return missing(path_);
+        }
+        std::uint64_t bytes = TRY(file_->size());
+        if (segment().base_offset == bound_.last_segment && !may_pass_bound()) {
+            if (bytes < bound_.last_bytes)
+                return detail::corrupt_at(path_, bytes, "the file ends here, expected ", bound_.last_bytes, " bytes");
+            bytes = bound_.last_bytes;
+        }
+        if (bytes == 0) return detail::corrupt_at(path_, 0, "the file is empty");
+        ranges_.clear();
+        at_range_ = 0;
+        TRY(plan_ranges(bytes));
+        reached_end_ = !ranges_.empty() && ranges_.back().end == bytes;
+        return {};
+    }
+
+    // Moves on to the next range, over segments where needed. False: there is none.
+    Result<bool> next_range() {
+        if (file_) {
+            at_range_++;
+        } else {
+            TRY(open_segment());
+        }
+        while (at_range_ == ranges_.size()) {
+            const bool dense = reached_end_;
+            const std::int64_t end = expected_offset_;
+            const bool is_last = at_segment_ + 1 == segments_.size();
+            const std::int64_t next = is_last ? bound_.end_offset : segments_[at_segment_ + 1].base_offset;
+            if (dense && !is_last && end != next && std::min(end, next) < range_.to_offset)
+                return detail::corrupt_at(path_, position_ + at_, "the segment ends with offset ", end - 1,
+                                          ", but the next one begins with ", next);
+            // The bound of the scan may lie before the end of the segment.
+            if (next >= range_.to_offset) {
+                if (dense && is_last && end < next)
+                    return detail::corrupt_at(path_, position_ + at_, "the log ends with offset ", end - 1,
+                                              ", expected ", bound_.end_offset - 1);
+                return false;
+            }
+            at_segment_++;
+            TRY(open_segment());
+        }
+        const ByteRange& range = ranges_[at_range_];
+        position_ = range.begin;
+        have_ = at_ = 0;
+        expected_offset_ = range.base_offset;
+        return true;
+    }
+
+    // Makes `wanted` bytes from the present place readable; they lie within the range.
+    Status fill(std::size_t wanted) {
+        std::size_t rest = have_ - at_;
+        // No more than there is: a look-up reads a few KiB here and there.
+        const std::uint64_t unread = ranges_[at_range_].end - position_ - at_;
+        const std::size_t capacity =
+            std::max(static_cast<std::size_t>(std::min<std::uint64_t>(block_bytes_, unread)), wanted);
+        block_bytes_ = std::min(block_bytes_ * 4, std::max(range_.block_bytes, first_block_bytes));
+        if (buffer_.size() < capacity + read_padding_bytes) {
+            std::vector<char> larger(capacity + read_padding_bytes);
+            std::copy_n(buffer_.data() + at_, rest, larger.data());
+            buffer_ = std::move(larger);
+        } else {
+            std::memmove(buffer_.data(), buffer_.data() + at_, rest);
+        }
+        position_ += at_;
+        at_ = 0;
+        have_ = rest;
+        std::uint64_t left = ranges_[at_range_].end - position_ - rest;
+        std::size_t room = buffer_.size() - read_padding_bytes - rest;
+        std::size_t bytes = static_cast<std::size_t>(std::min<std::uint64_t>(left, room));
+        const std::span<char> out(buffer_.data() + rest, bytes);
+        const std::uint64_t position = position_ + rest;
+        have_ += TRY(range_.aside ? file_->read_aside(position, out) : file_->read_at(position, out));
+        if (have_ < wanted)
+            return detail::corrupt_at(path_, position_ + have_, "the file was truncated while it was being read");
+        return {};
+    }
+
+    Result<std::optional<std::string_view>> step() {
+        for (;;) {
+            if (done_) return std::optional<std::string_view>();
+            if (!file_ || position_ + at_ == ranges_[at_range_].end) {
+                if (file_ && at_range_ == ranges_.size()) return std::optional<std::string_view>();
+                if (!TRY(next_range())) return std::optional<std::string_view>();
+            }
+            const std::uint64_t position = position_ + at_;
+            const std::uint64_t left = ranges_[at_range_].end - position;
+            if (left < record::batch_header_bytes)
+                return detail::corrupt_at(path_, position, "the file ends within a batch");
+            if (have_ - at_ < record::batch_header_bytes) TRY(fill(record::batch_header_bytes));
+            record::BatchHeader header;
+            std::memcpy(&header, buffer_.data() + at_, sizeof header);
+            const std::int32_t length = header.batch_length;
+            // 12 bytes stand before what the length counts.
+            if (length < static_cast<std::int32_t>(record::batch_header_bytes - 12) ||
+                static_cast<std::size_t>(length) + 12 > limits::batch_bytes_max)
+                return detail::corrupt_at(path_, position, "a batch with length ", length);
+            const std::size_t bytes = static_cast<std::size_t>(length) + 12;
+            if (bytes > left) return detail::corrupt_at(path_, position, "a batch reaches beyond the end of the file");
+            if (have_ - at_ < bytes) TRY(fill(bytes));
+            std::string_view batch(buffer_.data() + at_, bytes);
+            const auto view = record::read_batch(batch);
+            if (!view) return detail::corrupt_at(path_, position, view.error().detail);
+            if (expected_offset_ >= 0 && header.base_offset != expected_offset_)
+                return detail::corrupt_at(path_, position, "a batch of offset ", header.base_offset, ", expected ",
+                                          expected_offset_);
+            const std::int64_t next_offset = view.value().next_offset();
+            if (header.base_offset < segment().base_offset || next_offset <= header.base_offset ||
+                next_offset > (may_pass_bound() ? segment().end_offset : bound_.end_offset))
+                return detail::corrupt_at(path_, position, "a batch of offsets ", header.base_offset, " to ",
+                                          next_offset - 1, " does not belong here");
+            at_ += bytes;
+            expected_offset_ = next_offset;
+            if (next_offset <= range_.from_offset || header.base_offset < resumed_at_ || !ranges_[at_range_].is_wanted)
+                continue;
+            if (header.base_offset >= range_.to_offset) return std::optional<std::string_view>();
+            if (const Status good = check_crc_ ? record::check_crc(view.value()) : Status(); !good)
+                return detail::corrupt_at(path_, position, good.error().detail);
+            return std::optional<std::string_view>(batch);
+        }
     }
 
     os::Disk& disk_;
@@ -456,314 +640,36 @@ class SegmentReader final : public PartitionReader {
     std::size_t have_ = 0, at_ = 0;
 };
 
-Status SegmentReader::find_segments() {
-    if (range_.from_offset >= range_.to_offset) {
-        done_ = true;
-        return {};
-    }
-    if (range_.from_offset >= bound_.last_segment) {
-        segments_ = {bound_.last_name()};
-        return {};
-    }
-    if (TRY(list_from(range_.from_offset))) return {};
-    return missing(dir_ + ": the segment of offset " + std::to_string(range_.from_offset));
+void segment_fields(auto& wire, auto& segments, bool has_rewrites) {
+    wire.list(segments, [&](auto& one) {
+        wire(one.base_offset, one.log_bytes, one.index_bytes, one.min_time_ms, one.max_time_ms, one.last_append_ms,
+             one.first_append_ms);
+        if (has_rewrites) wire(one.end_offset, one.generation, one.records);
+    });
 }
 
-// False: the first or the last one is missing.
-Result<bool> SegmentReader::list_from(std::int64_t offset) {
-    std::vector<SegmentName> names = TRY(list_segments(disk_, dir_));
-    const std::int64_t last = std::min(bound_.last_segment, bound_.end_offset - 1);
-    std::erase_if(names, [last](const SegmentName& name) { return name.base_offset > last; });
-    const auto first = std::ranges::upper_bound(names, offset, {}, &SegmentName::base_offset);
-    if (first == names.begin()) return false;
-    if (bound_.last_bytes > 0 && names.back().base_offset != last && names.back().end_offset < bound_.end_offset)
-        return false;
-    segments_.assign(first - 1, names.end());
-    at_segment_ = 0;
-    return true;
+// All but the removals that wait, which follow up to the end.
+void partition_state_fields(auto& wire, auto& state, bool has_rewrites) {
+    auto& range = state.open_index;
+    wire(state.start_offset, state.end_offset, range.base_offset, range.position, range.min_time_ms, range.max_time_ms);
+    segment_fields(wire, state.segments, has_rewrites);
+    if (!has_rewrites) return;
+    auto& rewrites = state.rewrites;
+    wire(rewrites.sealed_below, rewrites.removals, rewrites.compacted_below);
+    for (auto* mark : {&rewrites.expiring, &rewrites.expired})
+        wire(mark->offset, mark->append_ms, mark->index);
+    segment_fields(wire, rewrites.stated, false);
 }
 
-// Only who has a newer bound can tell whether retention did that.
-Error SegmentReader::missing(const std::string& what) {
-    Error error{Errc::not_found, what + " is missing", ENOENT};
-    if (range_.reports_damage) disk_.report_damage(error);
-    return error;
+void removal_fields(auto& wire, auto& removal) {
+    wire(removal.number, removal.index);
+    offset_range_fields(wire, removal.offsets);
+    wire(removal.compacted_below, removal.tombstones_below);
 }
 
-Result<std::optional<std::string_view>> SegmentReader::next() {
-    auto result = step();
-    if (!result && result.error().code == Errc::corrupt && range_.reports_damage) disk_.report_damage(result.error());
-    if (!result || !result.value()) {
-        done_ = true;
-        file_.reset();
-    }
-    return result;
-}
-
-// The index entries that check, form one run from the start of the log and end within `log_bytes` of it.
-Result<std::vector<IndexEntry>> read_index(os::Disk& disk, const std::string& dir, const SegmentName& name,
-                                           std::uint64_t log_bytes) {
-    std::vector<IndexEntry> entries;
-    auto file = disk.open(index_path(dir, name), os::OpenMode::read);
-    if (!file) {
-        if (file.error().code == Errc::not_found) return entries;
-        return file.error();
-    }
-    // Every entry covers a batch or more, which bounds what a damaged length of the file can cost.
-    std::uint64_t bytes = std::min(TRY(file.value()->size()), log_bytes);
-    entries.resize(static_cast<std::size_t>(bytes / sizeof(IndexEntry)));
-    std::size_t got = TRY(file.value()->read_at(
-        0, std::span(reinterpret_cast<char*>(entries.data()), entries.size() * sizeof(IndexEntry))));
-    entries.resize(got / sizeof(IndexEntry));
-    std::uint64_t covered = 0;
-    std::int64_t offset = name.base_offset;
-    std::size_t good = 0;
-    for (; good < entries.size(); good++) {
-        const IndexEntry& entry = entries[good];
-        if (entry.crc != entry.computed_crc() || entry.position != covered || entry.bytes == 0 ||
-            entry.bytes > log_bytes - covered ||
-            (good == 0 ? entry.base_offset != offset : entry.base_offset <= offset))
-            break;
-        covered += entry.bytes;
-        offset = entry.base_offset;
-    }
-    entries.resize(good);
-    return entries;
-}
-
-// The last entry that begins at or before the first offset, without reading the others: a consumer opens a reader for
-// each fetch. nullopt: there is none, or it cannot be trusted.
-std::optional<IndexEntry> SegmentReader::bisect_index(std::uint64_t log_bytes) {
-    const auto read = [](os::File& file, std::uint64_t position, auto& out) {
-        const auto got = file.read_at(position, std::span(reinterpret_cast<char*>(&out), sizeof out));
-        return got && got.value() == sizeof out;
-    };
-    const auto index = disk_.open(index_path(dir_, segment()), os::OpenMode::read);
-    if (!index) return std::nullopt;
-    const auto bytes = index.value()->size();
-    std::optional<IndexEntry> found;
-    for (std::uint64_t low = 0, high = bytes ? bytes.value() / sizeof(IndexEntry) : 0; low < high;) {
-        const std::uint64_t middle = low + (high - low) / 2;
-        IndexEntry entry;
-        if (!read(*index.value(), middle * sizeof entry, entry) || entry.crc != entry.computed_crc())
-            return std::nullopt;
-        if (entry.base_offset > range_.from_offset || entry.position >= log_bytes) {
-            high = middle;
-        } else {
-            found = entry;
-            low = middle + 1;
-        }
-    }
-    be64 base_offset;
-    return found && read(*file_, found->position, base_offset) && base_offset == found->base_offset ? found
-                                                                                                    : std::nullopt;
-}
-
-Status SegmentReader::plan_ranges(std::uint64_t log_bytes) {
-    const bool reads_on = range_.min_time_ms == INT64_MIN && range_.max_time_ms == INT64_MAX &&
-                          range_.to_offset == bound_.end_offset && range_.from_offset > segment().base_offset;
-    if (const auto first = reads_on ? bisect_index(log_bytes) : std::nullopt) {
-        ranges_.push_back({first->position, log_bytes, first->base_offset});
-        return {};
-    }
-    std::vector<IndexEntry> entries;
-    if (wants_index()) entries = TRY(read_index(disk_, dir_, segment(), log_bytes));
-    auto add = [&](std::uint64_t begin, std::uint64_t end, std::int64_t base_offset) {
-        if (!ranges_.empty() && ranges_.back().end == begin)
-            ranges_.back().end = end;
-        else
-            ranges_.push_back({begin, end, base_offset});
-    };
-    for (std::size_t i = 0; i < entries.size(); i++) {
-        const IndexEntry& entry = entries[i];
-        if (entry.base_offset >= range_.to_offset) return {};
-        // Where an entry's last offset is unknown (it is the last entry), it is read.
-        if (i + 1 < entries.size() && entries[i + 1].base_offset <= range_.from_offset) continue;
-        if (entry.max_time_ms < range_.min_time_ms || entry.min_time_ms > range_.max_time_ms) continue;
-        add(entry.position, entry.position + entry.bytes, entry.base_offset);
-    }
-    std::uint64_t covered = entries.empty() ? 0 : entries.back().position + entries.back().bytes;
-    if (covered == log_bytes) {
-        // A read by time that passed over the end of a segment would not see that the next one is missing.
-        if (at_segment_ + 1 < segments_.size() && (ranges_.empty() || ranges_.back().end < log_bytes))
-            ranges_.push_back({entries.back().position, log_bytes, entries.back().base_offset, false});
-        return {};
-    }
-    // The first offset of the part without an entry is known only when the range before it is read: -1 says so.
-    add(covered, log_bytes, covered == 0 ? segment().base_offset : -1);
-    return {};
-}
-
-Status SegmentReader::open_segment() {
-    for (file_.reset(); !file_;) {  // ends: each turn needs another rewrite
-        const SegmentName name = segment();
-        path_ = segment_path(dir_, name);
-        auto file = log::open_segment(disk_, path_);
-        if (!file && file.error().code != Errc::not_found) return file.error();
-        if (file) {
-            file_ = std::move(file).value();
-            continue;
-        }
-        if (at_segment_ > 0) range_.from_offset = resumed_at_ = name.base_offset;
-        const Result<bool> listed = bound_.generation ? Result<bool>(false) : list_from(range_.from_offset);
-        if (!listed || !listed.value() || segment() == name || segment().end_offset <= range_.from_offset)
-            return missing(path_);
-    }
-    std::uint64_t bytes = TRY(file_->size());
-    if (segment().base_offset == bound_.last_segment && !may_pass_bound()) {
-        if (bytes < bound_.last_bytes)
-            return detail::corrupt_at(path_, bytes,
-                                      "the file ends here, expected " + std::to_string(bound_.last_bytes) + " bytes");
-        bytes = bound_.last_bytes;
-    }
-    if (bytes == 0) return detail::corrupt_at(path_, 0, "the file is empty");
-    ranges_.clear();
-    at_range_ = 0;
-    TRY(plan_ranges(bytes));
-    reached_end_ = !ranges_.empty() && ranges_.back().end == bytes;
-    return {};
-}
-
-// Moves on to the next range, over segments where needed. False: there is none.
-Result<bool> SegmentReader::next_range() {
-    if (file_) {
-        at_range_++;
-    } else {
-        TRY(open_segment());
-    }
-    while (at_range_ == ranges_.size()) {
-        bool dense = reached_end_;
-        std::int64_t end = expected_offset_;
-        const bool is_last = at_segment_ + 1 == segments_.size();
-        const std::int64_t next = is_last ? bound_.end_offset : segments_[at_segment_ + 1].base_offset;
-        if (dense && !is_last && end != next && std::min(end, next) < range_.to_offset)
-            return detail::corrupt_at(path_, position_ + at_,
-                                      "the segment ends with offset " + std::to_string(end - 1) +
-                                          ", but the next one begins with " + std::to_string(next));
-        // The bound of the scan may lie before the end of the segment.
-        if (next >= range_.to_offset) {
-            if (dense && is_last && end < next)
-                return detail::corrupt_at(path_, position_ + at_,
-                                          "the log ends with offset " + std::to_string(end - 1) + ", expected " +
-                                              std::to_string(bound_.end_offset - 1));
-            return false;
-        }
-        at_segment_++;
-        TRY(open_segment());
-    }
-    const ByteRange& range = ranges_[at_range_];
-    position_ = range.begin;
-    have_ = at_ = 0;
-    expected_offset_ = range.base_offset;
-    return true;
-}
-
-// Makes `wanted` bytes from the present place readable; they lie within the range.
-Status SegmentReader::fill(std::size_t wanted) {
-    std::size_t rest = have_ - at_;
-    // No more than there is: a look-up reads a few KiB here and there.
-    const std::uint64_t unread = ranges_[at_range_].end - position_ - at_;
-    const std::size_t capacity =
-        std::max(static_cast<std::size_t>(std::min<std::uint64_t>(block_bytes_, unread)), wanted);
-    block_bytes_ = std::min(block_bytes_ * 4, std::max(range_.block_bytes, first_block_bytes));
-    if (buffer_.size() < capacity + read_padding_bytes) {
-        std::vector<char> larger(capacity + read_padding_bytes);
-        std::copy_n(buffer_.data() + at_, rest, larger.data());
-        buffer_ = std::move(larger);
-    } else {
-        std::memmove(buffer_.data(), buffer_.data() + at_, rest);
-    }
-    position_ += at_;
-    at_ = 0;
-    have_ = rest;
-    std::uint64_t left = ranges_[at_range_].end - position_ - rest;
-    std::size_t room = buffer_.size() - read_padding_bytes - rest;
-    std::size_t bytes = static_cast<std::size_t>(std::min<std::uint64_t>(left, room));
-    const std::span<char> out(buffer_.data() + rest, bytes);
-    const std::uint64_t position = position_ + rest;
-    have_ += TRY(range_.aside ? file_->read_aside(position, out) : file_->read_at(position, out));
-    if (have_ < wanted)
-        return detail::corrupt_at(path_, position_ + have_, "the file was truncated while it was being read");
-    return {};
-}
-
-Result<std::optional<std::string_view>> SegmentReader::step() {
-    for (;;) {
-        if (done_) return std::optional<std::string_view>();
-        if (!file_ || position_ + at_ == ranges_[at_range_].end) {
-            if (file_ && at_range_ == ranges_.size()) return std::optional<std::string_view>();
-            if (!TRY(next_range())) return std::optional<std::string_view>();
-        }
-        const std::uint64_t position = position_ + at_;
-        const std::uint64_t left = ranges_[at_range_].end - position;
-        if (left < record::batch_header_bytes)
-            return detail::corrupt_at(path_, position, "the file ends within a batch");
-        if (have_ - at_ < record::batch_header_bytes) TRY(fill(record::batch_header_bytes));
-        record::BatchHeader header;
-        std::memcpy(&header, buffer_.data() + at_, sizeof header);
-        const std::int32_t length = header.batch_length;
-        // 12 bytes stand before what the length counts.
-        if (length < static_cast<std::int32_t>(record::batch_header_bytes - 12) ||
-            static_cast<std::size_t>(length) + 12 > limits::batch_bytes_max)
-            return detail::corrupt_at(path_, position, "a batch with length " + std::to_string(length));
-        const std::size_t bytes = static_cast<std::size_t>(length) + 12;
-        if (bytes > left) return detail::corrupt_at(path_, position, "a batch reaches beyond the end of the file");
-        if (have_ - at_ < bytes) TRY(fill(bytes));
-        std::string_view batch(buffer_.data() + at_, bytes);
-        auto view = record::read_batch(batch);
-        if (!view) return detail::corrupt_at(path_, position, view.error().detail);
-        if (expected_offset_ >= 0 && header.base_offset != expected_offset_)
-            return detail::corrupt_at(path_, position,
-                                      "a batch of offset " + std::to_string(header.base_offset) + ", expected " +
-                                          std::to_string(expected_offset_));
-        const std::int64_t next_offset = view.value().next_offset();
-        if (header.base_offset < segment().base_offset || next_offset <= header.base_offset ||
-            next_offset > (may_pass_bound() ? segment().end_offset : bound_.end_offset))
-            return detail::corrupt_at(path_, position,
-                                      "a batch of offsets " + std::to_string(header.base_offset) + " to " +
-                                          std::to_string(next_offset - 1) + " does not belong here");
-        at_ += bytes;
-        expected_offset_ = next_offset;
-        if (next_offset <= range_.from_offset || header.base_offset < resumed_at_ || !ranges_[at_range_].is_wanted)
-            continue;
-        if (header.base_offset >= range_.to_offset) return std::optional<std::string_view>();
-        if (check_crc_) {
-            auto good = record::check_crc(view.value());
-            if (!good) return detail::corrupt_at(path_, position, good.error().detail);
-        }
-        return std::optional<std::string_view>(batch);
-    }
-}
-
-void write_segments(WireWriter& out, const std::vector<SegmentState>& segments, bool has_rewrites) {
-    out.u32(static_cast<std::uint32_t>(segments.size()));
-    for (const SegmentState& segment : segments) {
-        out.i64(segment.base_offset);
-        out.u64(segment.log_bytes);
-        out.u64(segment.index_bytes);
-        for (const std::int64_t ms :
-             {segment.min_time_ms, segment.max_time_ms, segment.last_append_ms, segment.first_append_ms})
-            out.i64(ms);
-        if (!has_rewrites) continue;
-        out.i64(segment.end_offset);
-        out.u64(segment.generation);
-        out.i64(segment.records);
-    }
-}
-
-// False: they are malformed.
-bool read_segments(WireReader& in, std::int64_t end_offset, bool has_rewrites, std::vector<SegmentState>& segments) {
-    const std::uint32_t count = in.u32();
-    if (!in.ok() || in.left() < std::size_t{count} * segment_state_bytes) return false;
-    segments.resize(count);
+bool are_sound(const std::vector<SegmentState>& segments, std::int64_t end_offset) {
     std::int64_t floor = -1;
-    for (SegmentState& segment : segments) {
-        segment = {in.i64(), in.u64(), in.u64(), in.i64(), in.i64(), in.i64(), in.i64()};
-        if (has_rewrites) {
-            segment.end_offset = in.i64();
-            segment.generation = in.u64();
-            segment.records = in.i64();
-        }
+    for (const SegmentState& segment : segments) {
         if (segment.base_offset <= floor || segment.log_bytes == 0 || segment.log_bytes > INT64_MAX ||
             segment.index_bytes > INT64_MAX)
             return false;
@@ -772,72 +678,35 @@ bool read_segments(WireReader& in, std::int64_t end_offset, bool has_rewrites, s
     return floor < end_offset;  // a segment covers an offset
 }
 
-void write_rewrites(WireWriter& out, const RewriteState& state) {
-    out.i64(state.sealed_below);
-    out.u64(state.removals);
-    out.i64(state.compacted_below);
-    for (const RewriteState::Mark& mark : {state.expiring, state.expired}) {
-        out.i64(mark.offset);
-        out.i64(mark.append_ms);
-        out.u64(mark.index.value);
-    }
-    write_segments(out, state.stated, false);
-    for (const Removal& removal : state.waiting) {
-        out.u64(removal.number);
-        out.u64(removal.index.value);
-        write_ranges(out, removal.offsets);
-        out.i64(removal.compacted_below);
-        out.i64(removal.tombstones_below);
-    }
-}
-
-bool read_rewrites(WireReader& in, RewriteState& state) {
-    state.sealed_below = in.i64();
-    state.removals = in.u64();
-    state.compacted_below = in.i64();
-    for (RewriteState::Mark* mark : {&state.expiring, &state.expired})
-        *mark = {in.i64(), in.i64(), LogIndex(in.u64())};
-    if (!read_segments(in, state.sealed_below, false, state.stated)) return false;
-    while (in.ok() && !in.at_end())
-        state.waiting.push_back({in.u64(), LogIndex(in.u64()), read_ranges(in), in.i64(), in.i64()});
-    return state.sealed_below > 0;
-}
-
 }  // namespace
 
 // ---- states ---------------------------------------------------------------------------------------------------------
 
 std::string PartitionState::encode() const {
     std::string out;
-    WireWriter w(out);
+    MessageWriter w(out);
     const bool has_rewrites = rewrites.sealed_below > 0;
     w.u8(has_rewrites ? rewritten_state_version : partition_state_version);
-    w.i64(start_offset);
-    w.i64(end_offset);
-    w.i64(open_index.base_offset);
-    w.u64(open_index.position);
-    w.i64(open_index.min_time_ms);
-    w.i64(open_index.max_time_ms);
-    write_segments(w, segments, has_rewrites);
-    if (has_rewrites) write_rewrites(w, rewrites);
+    partition_state_fields(w, *this, has_rewrites);
+    for (std::size_t i = 0; has_rewrites && i < rewrites.waiting.size(); i++)
+        removal_fields(w, rewrites.waiting[i]);
     return out;
 }
 
 Result<PartitionState> PartitionState::decode(std::string_view bytes) {
     const Error bad{Errc::corrupt, "cannot decode the checkpoint's partition state"};
-    WireReader r(bytes);
+    MessageReader r(bytes);
     PartitionState state;
     const std::uint8_t version = r.u8();
     const bool has_rewrites = version == rewritten_state_version;
     if (version != partition_state_version && !has_rewrites) return bad;
-    state.start_offset = r.i64();
-    state.end_offset = r.i64();
-    state.open_index.base_offset = r.i64();
-    state.open_index.position = r.u64();
-    state.open_index.min_time_ms = r.i64();
-    state.open_index.max_time_ms = r.i64();
-    if (!read_segments(r, state.end_offset, has_rewrites, state.segments)) return bad;
-    if ((has_rewrites && !read_rewrites(r, state.rewrites)) || !r.ok() || !r.at_end()) return bad;
+    partition_state_fields(r, state, has_rewrites);
+    while (has_rewrites && r.goes_on())
+        removal_fields(r, state.rewrites.waiting.emplace_back());
+    if (!r.is_whole() || !are_sound(state.segments, state.end_offset)) return bad;
+    if (has_rewrites &&
+        (state.rewrites.sealed_below <= 0 || !are_sound(state.rewrites.stated, state.rewrites.sealed_below)))
+        return bad;
     if (state.start_offset < 0 || std::max(state.start_offset, state.rewrites.sealed_below) > state.end_offset)
         return bad;
     if (state.segments.empty() ? state.open_index.position != 0 || state.start_offset != state.end_offset
@@ -869,33 +738,21 @@ ReadBound segment_bound(const PartitionState& state, std::size_t segment) {
 }
 
 ReadBound read_bound(const PartitionState& state) {
-    ReadBound bound;
-    bound.start_offset = state.start_offset;
-    bound.end_offset = state.end_offset;
-    bound.last_segment = state.has_open_segment() ? state.segments.back().base_offset : state.end_offset;
-    bound.last_bytes = state.has_open_segment() ? state.segments.back().log_bytes : 0;
-    return bound;
+    if (!state.has_open_segment()) return {state.start_offset, state.end_offset, state.end_offset, 0};
+    return {state.start_offset, state.end_offset, state.segments.back().base_offset, state.segments.back().log_bytes};
 }
 
 Result<std::unique_ptr<PartitionLog>> PartitionLog::open(os::Disk& disk, std::string dir, const PartitionState& state,
-                                                         PartitionOptions options) {
-    auto log = std::make_unique<SegmentedLog>(disk, std::move(dir), state, options);
-    TRY(log->make_real(false));
-    return std::unique_ptr<PartitionLog>(std::move(log));
-}
-
-Result<std::unique_ptr<PartitionLog>> PartitionLog::open_to_heal(os::Disk& disk, std::string dir,
-                                                                 const PartitionState& state,
-                                                                 PartitionOptions options) {
-    auto log = std::make_unique<SegmentedLog>(disk, std::move(dir), state, options);
-    TRY(log->make_real(true));
-    return std::unique_ptr<PartitionLog>(std::move(log));
+                                                         PartitionOptions options, bool can_heal) {
+    std::unique_ptr<PartitionLog> log(new PartitionLog(disk, std::move(dir), state, options));
+    TRY(log->make_real(can_heal));
+    return log;
 }
 
 std::unique_ptr<PartitionLog> PartitionLog::begin(os::Disk& disk, std::string dir, const PartitionState& state,
                                                   PartitionOptions options) {
     CHECK(state.segments.empty());
-    return std::make_unique<SegmentedLog>(disk, std::move(dir), state, options);
+    return std::unique_ptr<PartitionLog>(new PartitionLog(disk, std::move(dir), state, options));
 }
 
 Result<std::unique_ptr<PartitionReader>> PartitionReader::open(os::Disk& disk, std::string dir, const ReadBound& bound,
@@ -911,15 +768,13 @@ Status check_index(os::Disk& disk, const std::string& path, std::uint64_t bytes)
     for (std::uint64_t at = 0; at < bytes;) {
         const auto wanted = static_cast<std::size_t>(std::min<std::uint64_t>(block.size(), bytes - at));
         const std::size_t got = TRY(file->read_aside(at, std::span<char>(block.data(), wanted)));
-        if (got < wanted)
-            return Error{Errc::corrupt,
-                         path + " has " + std::to_string(at + got) + " bytes of " + std::to_string(bytes)};
+        if (got < wanted) return make_error(Errc::corrupt, path, " has ", at + got, " bytes of ", bytes);
         for (std::size_t in_block = 0; in_block + sizeof(IndexEntry) <= got; in_block += sizeof(IndexEntry)) {
             IndexEntry entry;
             std::memcpy(&entry, block.data() + in_block, sizeof entry);
             if (entry.crc != entry.computed_crc())
-                return Error{Errc::corrupt, path + ", byte " + std::to_string(at + in_block) +
-                                                ": the entry does not match its checksum"};
+                return make_error(Errc::corrupt, path, ", byte ", at + in_block,
+                                  ": the entry does not match its checksum");
         }
         at += got;
     }
@@ -957,18 +812,14 @@ Status rebuild_index(os::Disk& disk, const std::string& dir, ReadBound segment, 
     while (entries.size() < bytes)
         entries.append(bytes_of(empty));
     const auto file = TRY(disk.open(index_path(dir, segment.last_name()), os::OpenMode::create));
-    const std::string_view pieces[] = {std::string_view(entries).substr(0, bytes)};
-    TRY(file->write_at(0, pieces));
+    TRY(detail::write_bytes(*file, 0, std::string_view(entries).substr(0, bytes)));
     TRY(file->sync());
     return disk.sync_dir(dir);
 }
 
 Result<std::optional<std::string>> read_value(os::Disk& disk, const std::string& dir, const ReadBound& bound,
                                               std::int64_t offset) {
-    ReadRange range;
-    range.from_offset = offset;
-    range.to_offset = offset + 1;
-    range.block_bytes = 64 * limits::kib;
+    const ReadRange range{.from_offset = offset, .to_offset = offset + 1, .block_bytes = 64 * limits::kib};
     const auto batches = TRY(PartitionReader::open(disk, dir, bound, range, true));
     while (const auto bytes = TRY(batches->next())) {
         const auto batch = TRY(record::read_batch(*bytes));

@@ -118,51 +118,76 @@ struct PartitionOptions {
 class PartitionLog {
   public:
     // Makes `dir` real up to `state`: cuts, removes what is not listed. The folder itself comes with the first segment.
+    // If another node `can_heal`, a sealed segment that is cut or missing is only reported to `disk`.
     // Errors: corrupt (a file is shorter than listed), io.
     static Result<std::unique_ptr<PartitionLog>> open(os::Disk& disk, std::string dir, const PartitionState& state,
-                                                      PartitionOptions options);
-    // The same where another node can heal: a sealed segment that is cut or missing is only reported to `disk`.
-    static Result<std::unique_ptr<PartitionLog>> open_to_heal(os::Disk& disk, std::string dir,
-                                                              const PartitionState& state, PartitionOptions options);
+                                                      PartitionOptions options, bool can_heal = false);
     // The same where `dir` is known not to be there: asks nothing of the disk. `state` lists no segment.
     static std::unique_ptr<PartitionLog> begin(os::Disk& disk, std::string dir, const PartitionState& state,
                                                PartitionOptions options);
-    virtual ~PartitionLog() = default;
 
     // Queues one whole batch (offsets set; base = end_offset()). The bytes must stay valid until a flush() succeeds.
     // Errors (nothing is queued): invalid_argument (not base = end_offset(), no records, not a batch), too_large.
-    virtual Status append(std::string_view batch, std::int64_t base_offset, std::int32_t count,
-                          std::int64_t min_time_ms, std::int64_t max_time_ms, std::int64_t append_ms) = 0;
+    Status append(std::string_view batch, std::int64_t base_offset, std::int32_t count, std::int64_t min_time_ms,
+                  std::int64_t max_time_ms, std::int64_t append_ms);
     // Writes what is queued (page cache), one gathered write a segment and one for its index. On an error (disk_full,
     // io) nothing of it counts: state() is as before and the queue is kept, so that a later flush() tries the whole of
     // it again.
-    virtual Status flush() = 0;
+    Status flush();
     // For what is appended from here on. Flush before: what is queued is cut when it is written.
-    virtual void set_options(const PartitionOptions& options) = 0;
-    virtual Status sync() = 0;  // fdatasync of what was flushed since the last sync; new files' folder too
-    virtual std::int64_t start_offset() const = 0;
-    virtual std::int64_t end_offset() const = 0;      // what is queued included
-    virtual std::uint64_t bytes() const = 0;          // of the log in all segments, as of the last flush()
-    virtual const PartitionState& state() const = 0;  // as of the last flush()
+    void set_options(const PartitionOptions& options);
+    // fdatasync of what was flushed since the last sync; new files' folder too.
+    Status sync() { return take_unsynced().sync(disk_); }
+    std::int64_t start_offset() const { return state_.start_offset; }
+    std::int64_t end_offset() const { return end_offset_; }  // what is queued included
+    std::uint64_t bytes() const { return bytes_; }           // of the log in all segments, as of the last flush()
+    const PartitionState& state() const { return state_; }   // as of the last flush()
     // What a checkpoint of state() must sync. The files are open until then: how many, and to let go of them here. The
     // next flush() opens what it needs again.
-    virtual Unsynced take_unsynced() = 0;
-    virtual std::size_t unsynced_files() const = 0;
+    Unsynced take_unsynced();
+    std::size_t unsynced_files() const { return unsynced_.files.size(); }
     // Moves the log start to `offset` (never back, never beyond the end) and returns the paths of segments that lie
     // wholly below it; the caller unlinks them after the next checkpoint. At end_offset() the last segment goes too:
     // the next append begins a new one at that offset, whose name no path returned here ever has. Flush before: while
     // batches are queued the start goes no further than the last flush()'s end and the last segment stays, so where
     // segments begin would depend on when flush() ran.
-    virtual std::vector<std::string> advance_start(std::int64_t offset) = 0;
+    std::vector<std::string> advance_start(std::int64_t offset);
     // The offset below which retention may cut: the end of the last segment of those at the front whose records' append
     // times are all before `append_ms` (end_offset() when that is all of them); start_offset() when there is none. What
     // is queued does not count.
-    virtual std::int64_t offset_before(std::int64_t append_ms) const = 0;
+    std::int64_t offset_before(std::int64_t append_ms) const;
     // The next append begins a new segment. Flush before. Errors: as flush().
-    virtual Status seal() = 0;
-    virtual RewriteState& rewrites() = 0;
+    Status seal();
+    RewriteState& rewrites() { return state_.rewrites; }
     // A rewritten segment takes the place of those with its offsets. Returns paths, as advance_start() does.
-    virtual std::vector<std::string> adopt(const SegmentState& rewritten) = 0;
+    std::vector<std::string> adopt(const SegmentState& rewritten);
+
+  private:
+    struct Queued {
+        std::string_view batch;
+        std::int64_t base_offset, min_time_ms, max_time_ms, append_ms;
+    };
+    struct Tail;
+
+    PartitionLog(os::Disk& disk, std::string dir, const PartitionState& state, PartitionOptions options);
+    Status make_real(bool can_heal);
+    Status cut_segment(const SegmentState& segment, bool is_compressed);
+    void give_up(const SegmentState& segment, std::vector<std::string>& paths);
+    Result<Tail> open_last();
+    Result<Tail> make_segment(std::int64_t base_offset);
+    Status write(Tail& tail);
+
+    os::Disk& disk_;
+    const std::string dir_;
+    PartitionState state_;
+    PartitionOptions options_;
+    std::int64_t end_offset_ = state_.end_offset;
+    std::uint64_t bytes_ = log_bytes_of(state_.segments);
+    std::vector<Queued> queue_;
+    std::shared_ptr<os::File> log_, index_;  // of the last segment, from a flush() to the next take_unsynced()
+    std::uint64_t hinted_bytes_ = 0;
+    bool has_folder_ = !state_.segments.empty();  // for certain
+    Unsynced unsynced_;
 };
 
 // Where a reader may read up to: written with the applied index, so that one read sees one index.

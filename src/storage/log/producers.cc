@@ -1,6 +1,6 @@
 #include "log/producers.h"
 
-#include "base/wire.h"
+#include "base/message.h"
 
 #include <algorithm>
 #include <cstring>
@@ -14,6 +14,10 @@ struct ProducerKeyBytes {
     be64 producer;
 };
 static_assert(sizeof(ProducerKeyBytes) == 20);
+
+void producer_batch_fields(auto& wire, auto& batch) {
+    wire(batch.first_sequence, batch.last_sequence, batch.base_offset, batch.index);
+}
 
 std::uint64_t index_of_producer(std::int64_t id) {
     return static_cast<std::uint64_t>(id) & ((std::uint64_t{1} << producer_index_bits) - 1);
@@ -68,47 +72,38 @@ Producers::Pairs::iterator Producers::erase(Pairs::iterator pair, std::uint64_t&
 Status Producers::take_changes(const OnChange& on_change) {
     if (changed_.empty()) return {};
     for (const Key& key : std::exchange(changed_, {})) {
-        std::string name(producers_key);
-        name += bytes_of(beu64(key.stream.packed()));
-        name += bytes_of(be32(key.partition));
-        name += bytes_of(be64(key.producer));
+        std::string name =
+            concat(producers_key, bytes_of(ProducerKeyBytes{key.stream.packed(), key.partition, key.producer}));
         std::optional<std::string> value;
         if (const auto pair = pairs_.find(key); pair != pairs_.end()) {
-            WireWriter out(value.emplace());
-            out.u16(static_cast<std::uint16_t>(pair->second.epoch));
-            for (std::size_t i = 0; i < pair->second.count; i++) {
-                const Batch& batch = pair->second.batches[i];
-                out.i32(batch.first_sequence);
-                out.i32(batch.last_sequence);
-                out.i64(batch.base_offset);
-                out.u64(batch.index.value);
-            }
+            MessageWriter out(value.emplace());
+            out(pair->second.epoch);
+            for (std::size_t i = 0; i < pair->second.count; i++)
+                producer_batch_fields(out, pair->second.batches[i]);
         }
         TRY(on_change(std::move(name), std::move(value)));
     }
     std::string gone;
-    WireWriter out(gone);
-    out.u64(evicted_);
-    out.u64(dropped_);
+    MessageWriter out(gone);
+    out(evicted_, dropped_);
     return on_change(std::string(producers_key), std::move(gone));
 }
 
 Status Producers::restore(std::string_view key, std::string_view value) {
     const Error malformed{Errc::corrupt, "a Kafka producer's record in the checkpoint is malformed"};
-    WireReader in(value);
+    MessageReader in(value);
     if (key == producers_key) {
-        evicted_ = in.u64();
-        dropped_ = in.u64();
-        return in.ok() && in.at_end() ? Status() : malformed;
+        in(evicted_, dropped_);
+        return in.is_whole() ? Status() : malformed;
     }
     ProducerKeyBytes bytes;
     if (key.size() != producers_key.size() + sizeof bytes) return malformed;
     std::memcpy(&bytes, key.data() + producers_key.size(), sizeof bytes);
     Recent recent{static_cast<std::int16_t>(in.u16())};
-    while (in.ok() && !in.at_end() && recent.count < recent.batches.size())
-        recent.batches[recent.count++] = {in.i32(), in.i32(), in.i64(), LogIndex(in.u64())};
+    while (in.goes_on() && recent.count < recent.batches.size())
+        producer_batch_fields(in, recent.batches[recent.count++]);
     const Key pair{ObjectId::from_packed(bytes.stream), bytes.partition, bytes.producer};
-    if (!in.ok() || !in.at_end() || recent.count == 0 || !pairs_.emplace(pair, recent).second) return malformed;
+    if (!in.is_whole() || recent.count == 0 || !pairs_.emplace(pair, recent).second) return malformed;
     by_use_.emplace(recent.last().index, pair);
     return {};
 }

@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string_view>
 #include <unordered_map>
 #include <utility>
@@ -90,10 +89,9 @@ class RewrittenFile {
         unwritten_ += held_;
         if (unwritten_.size() < written_bytes_min) return {};
         if (TRY(disk_.free_bytes(dir_)) < options_.free_bytes_min + unwritten_.size())
-            return Error{Errc::disk_full, "the disk has no room to rewrite a segment of " + dir_};
-        const std::string_view piece = unwritten_;
-        TRY(file_.write_at(bytes_ - piece.size(), std::span(&piece, 1)));
-        file_.write_behind(bytes_ - piece.size(), piece.size());
+            return make_error(Errc::disk_full, "the disk has no room to rewrite a segment of ", dir_);
+        TRY(detail::write_bytes(file_, bytes_ - unwritten_.size(), unwritten_));
+        file_.write_behind(bytes_ - unwritten_.size(), unwritten_.size());
         unwritten_.clear();
         return {};
     }
@@ -159,7 +157,7 @@ class JournalThinner {
     Status note(const JournalRecord& record, const std::string& dir) {
         for (const JournalBatch& batch : record.batches) {
             if (batch.partition >= std::ssize(last_))
-                return Error{Errc::corrupt, dir + " names partition " + std::to_string(batch.partition)};
+                return make_error(Errc::corrupt, dir, " names partition ", batch.partition);
             if (batch.partition >= 0) last_[static_cast<std::size_t>(batch.partition)] = record.index;
         }
         return {};
@@ -294,7 +292,7 @@ Result<SegmentState> Rewrite::write(os::Disk& disk, std::size_t first, std::size
     made.generation = removal_.number;
     made.first_append_ms = state_.segments[first].first_append_ms;
     made.last_append_ms = state_.segments[end - 1].last_append_ms;
-    const std::string scratch = dir_ + "/" + std::string(detail::rewrite_scratch_name);
+    const std::string scratch = concat(dir_, "/", detail::rewrite_scratch_name);
     const auto file = TRY(disk.open(scratch, os::OpenMode::create_new));
     RewrittenFile out(disk, *file, dir_, options_);
     std::size_t number = removal_.is_compaction() ? first_records_[first] : 0;
@@ -318,8 +316,7 @@ Result<SegmentState> Rewrite::write(os::Disk& disk, std::size_t first, std::size
     made.log_bytes = out.bytes();
     made.index_bytes = index.size();
     const auto index_file = TRY(disk.open(index_path(dir_, made.name()), os::OpenMode::create));
-    const std::string_view piece = index;
-    Status done = index_file->write_at(0, std::span(&piece, 1));
+    Status done = detail::write_bytes(*index_file, 0, index);
     if (done) done = index_file->sync();
     if (done) done = disk.rename(scratch, segment_path(dir_, made.name()));
     if (!done) (void)disk.remove(index_path(dir_, made.name()));
@@ -350,7 +347,7 @@ Result<std::vector<SegmentState>> Rewrite::step(os::Disk& disk, const GoOn& go_o
     if (done && !made.empty()) done = disk.sync_dir(dir_);
     if (done) return made;
     // Nothing else would remove these before the next start, and they hold what later removals take out.
-    (void)disk.remove(dir_ + "/" + std::string(detail::rewrite_scratch_name));
+    (void)disk.remove(concat(dir_, "/", detail::rewrite_scratch_name));
     for (const SegmentState& segment : made) {
         (void)remove_log_file(disk, segment_path(dir_, segment.name()));
         (void)disk.remove(index_path(dir_, segment.name()));

@@ -157,14 +157,14 @@ Status write_compressed(os::File& from, os::File& to, const std::function<Status
 
 std::string file_name_of(const SegmentName& name, std::string_view suffix) {
     std::string text = detail::numbered_name(static_cast<std::uint64_t>(name.base_offset), "");
-    if (name.generation > 0) text += '_' + std::to_string(name.end_offset) + '_' + std::to_string(name.generation);
+    if (name.generation > 0) text += concat('_', name.end_offset, '_', name.generation);
     return text.append(suffix);
 }
 
 }  // namespace
 
 std::optional<SegmentName> SegmentName::parse(std::string_view file, std::string_view suffix) {
-    const auto base = detail::parse_numbered_name(file.substr(0, detail::number_digits), "");
+    const auto base = detail::number_of_name(file);
     if (!base) return std::nullopt;
     SegmentName name{static_cast<std::int64_t>(*base)};
     const char *at = file.data() + detail::number_digits, *const end = file.data() + file.size();
@@ -218,7 +218,7 @@ Result<std::unique_ptr<os::File>> open_segment(os::Disk& disk, const std::string
 
 Status compress_segment(os::Disk& disk, const std::string& path, const std::string& scratch_path,
                         const std::function<Status()>& go_on) {
-    const std::string compressed_path = path + std::string(compressed_suffix);
+    const std::string compressed_path = concat(path, compressed_suffix);
     const auto from = TRY(disk.open(path, os::OpenMode::read));
     Status done = write_compressed(*from, *TRY(disk.open(scratch_path, os::OpenMode::create)), go_on);
     if (done) done = disk.rename(scratch_path, compressed_path);
@@ -237,7 +237,7 @@ Status compress_segment(os::Disk& disk, const std::string& path, const std::stri
 Status remove_log_file(os::Disk& disk, const std::string& path) {
     Status removed = disk.remove(path);
     if (!path.ends_with(".log")) return removed;
-    Status compressed = disk.remove(path + std::string(compressed_suffix));
+    Status compressed = disk.remove(concat(path, compressed_suffix));
     return compressed || compressed.error().code != Errc::not_found ? compressed : removed;
 }
 

@@ -6,24 +6,18 @@
 namespace weir::log {
 namespace {
 
-void partition_fields(auto& wire, auto& partitions) {
-    wire.list(partitions, [&](auto& at) { wire(at.stream, at.partition); });
-}
-
 void transaction_fields(auto& wire, auto& t) {
     wire(t.name, t.term, t.state, t.producer, t.epoch, t.last_epoch, t.timeout_ms, t.started_ms);
-    partition_fields(wire, t.partitions);
+    group_partition_fields(wire, t.partitions);
     wire.list(t.commits, [&](auto& commit) {
         wire(commit.group);
-        wire.list(commit.offsets, [&](auto& one) {
-            wire(one.at.stream, one.at.partition, one.offset, one.leader_epoch, one.metadata);
-        });
+        group_offset_fields(wire, commit.offsets);
     });
 }
 
 void step_fields(auto& wire, auto& s) {
     wire(s.kind, s.producer, s.started_ms, s.name, s.epoch, s.has_offsets);
-    partition_fields(wire, s.partitions);
+    group_partition_fields(wire, s.partitions);
     wire(s.lane, s.from, s.to, s.end, s.records, s.bytes, s.last_sequence, s.base_offset);
 }
 

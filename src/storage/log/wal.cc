@@ -2,13 +2,13 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/message.h"
+#include "log/detail/folder.h"
 #include "log/detail/wal_format.h"
 #include "log/detail/wal_recovery.h"
-#include "log/detail/wal_synced.h"
 #include "record/json.h"
 
 #include <algorithm>
-#include <array>
 #include <atomic>
 #include <deque>
 #include <optional>
@@ -34,6 +34,31 @@ constexpr std::uint64_t zero_ahead_write_max = 256 * limits::kib;
 const std::string& zeros() {
     static const std::string bytes(static_cast<std::size_t>(zero_ahead_bytes + page_bytes), '\0');
     return bytes;
+}
+
+std::string encode_start(const ShardStart& start) {
+    std::string bytes;
+    MessageWriter out(bytes);
+    shard_start_fields(out, start);
+    return bytes;
+}
+
+std::uint64_t payload_bytes(const WalEntry& entry) {
+    std::uint64_t bytes = 0;
+    for (const std::string_view piece : entry.payload)
+        bytes += piece.size();
+    return bytes;
+}
+
+RecordHeader header_of(RecordType type, ShardId shard = {}, Term term = {}) {
+    return {0, 0, type, 0, shard.value, 0, term.value};
+}
+
+// Gives `header` its length, and its crc behind the record that has `crc`. Returns the new one.
+std::uint32_t chain_record(RecordHeader& header, std::string_view payload, std::uint32_t crc) {
+    header.length = static_cast<std::uint32_t>(payload.size());
+    header.crc = crc32c(record_crc(crc, header), payload);
+    return header.crc;
 }
 
 // What of a shard must be known to check and carry on.
@@ -91,11 +116,7 @@ class WalFiles final : public Wal {
         TRY(disk_.sync_dir(dir_));
         for (const auto& spare : recovered.spares)
             TRY(keep_or_remove(spare));
-        if (recovered.files.empty()) {
-            TRY(roll(0));
-        } else {
-            TRY(resume(recovered));
-        }
+        TRY(recovered.files.empty() ? roll(0) : resume(recovered));
         publish();
         return {};
     }
@@ -156,10 +177,8 @@ class WalFiles final : public Wal {
     Result<bool> leave_files(std::uint64_t sequence) override {
         TRY(check_alive());
         damaged_up_to_ = std::max(damaged_up_to_, sequence);
-        const bool is_needed = std::ranges::any_of(files_, [&](const LiveFile& file) {
-            ShardId ignored;
-            return file.sequence <= sequence && is_needed_by(file, ignored);
-        });
+        const bool is_needed = std::ranges::any_of(
+            files_, [&](const LiveFile& file) { return file.sequence <= sequence && needed_by(file); });
         if (files_.front().sequence <= sequence && (files_.back().sequence <= sequence || !is_needed)) {
             TRY(roll(0));
             note_synced();
@@ -185,7 +204,9 @@ class WalFiles final : public Wal {
         TRY(write_entries(entries, places));
         for (const auto& entry : entries) {
             auto& shard = shards_.at(entry.shard);
-            if (entry.index <= shard.last) supersede(entry.shard, entry.index);
+            if (entry.index <= shard.last)
+                for (LiveFile& file : files_)
+                    file.supersede(entry.shard, entry.index);
             shard.add(entry.index, entry.term);
             files_.back().highest[entry.shard] = entry.index;
         }
@@ -195,24 +216,19 @@ class WalFiles final : public Wal {
 
     Status append_start(ShardId shard, const ShardStart& start) override {
         if (start.membership.size() > membership_bytes_max) {
-            return Error{Errc::too_large,
-                         "a shard's membership of " + std::to_string(start.membership.size()) + " bytes"};
+            return make_error(Errc::too_large, "a shard's membership of ", start.membership.size(), " bytes");
         }
         auto found = shards_.find(shard);
         const bool is_same = found != shards_.end() && found->second.start.incarnation == start.incarnation;
         if (is_same && start.checkpoint_index < found->second.start.checkpoint_index) {
-            return Error{Errc::invalid_argument,
-                         "a checkpoint of shard " + std::to_string(shard.value) + " is older than the previous one"};
+            return make_error(Errc::invalid_argument, "a checkpoint of shard ", shard.value,
+                              " is older than the previous one");
         }
         // Entries above a checkpoint that was installed from elsewhere follow it only where its entry is ours too.
         const bool keeps = is_same && found->second.term_at(start.checkpoint_index) == start.checkpoint_term;
         const std::string payload = encode_start(start);
-        RecordHeader header;
-        header.type = static_cast<std::uint8_t>(RecordType::start);
+        RecordHeader header = header_of(RecordType::start, shard, start.term);
         header.entry_type = keeps ? 0 : 1;
-        header.shard = shard.value;
-        header.term = start.term.value;
-        TRY(make_room(sizeof header + payload.size()));
         TRY(write_one(header, payload));
         if (keeps) {
             found->second.start = start;
@@ -228,13 +244,9 @@ class WalFiles final : public Wal {
 
     Status append_tombstone(ShardId shard) override {
         if (!shards_.contains(shard)) {
-            return Error{Errc::not_found, "the write-ahead log has no shard " + std::to_string(shard.value)};
+            return make_error(Errc::not_found, "the write-ahead log has no shard ", shard.value);
         }
-        RecordHeader header;
-        header.type = static_cast<std::uint8_t>(RecordType::tombstone);
-        header.shard = shard.value;
-        TRY(make_room(sizeof header));
-        TRY(write_one(header, {}));
+        TRY(write_one(header_of(RecordType::tombstone, shard), {}));
         forget_entries(shard);
         shards_.erase(shard);
         publish();
@@ -298,25 +310,19 @@ class WalFiles final : public Wal {
         // Nothing says that what we read is on the disk: the process before may have died between a write and its
         // flush, or because of a flush that failed. Written again it is dirty again, and this sync means it.
         std::string buffer;
-        for (std::uint64_t at = recovered.proven;
-             at < end_;) {  // from 0, the header too, where no mark proves anything
+        // From 0, the header too, where no mark proves anything.
+        for (std::uint64_t at = recovered.proven; at < end_; at += buffer.size()) {
             buffer.resize(static_cast<std::size_t>(std::min<std::uint64_t>(window_bytes, end_ - at)));
-            std::span<char> part(buffer);
-            const std::size_t got = TRY(file_->read_at(at, part));
-            if (got != part.size()) {
-                return Error{Errc::io, "write-ahead log " + slot_path(dir_, files_.back().slot) +
-                                           " was truncated while it was being read"};
+            if (TRY(file_->read_at(at, buffer)) != buffer.size()) {
+                return make_error(Errc::io, "write-ahead log ", slot_path(dir_, files_.back().slot),
+                                  " was truncated while it was being read");
             }
-            const std::string_view pieces[] = {{part.data(), got}};
-            TRY(file_->write_at(at, pieces));
-            at += got;
+            TRY(write_bytes(*file_, at, buffer));
         }
         // In each file that is needed: without its other copy the log could not be read.
         for (const auto& [slot, header] : recovered.damaged_headers) {
             const auto file = TRY(disk_.open(slot_path(dir_, slot), os::OpenMode::write));
-            const std::string head = header_pages(header);
-            const std::string_view pieces[] = {head};
-            TRY(file->write_at(0, pieces));
+            TRY(write_bytes(*file, 0, header_pages(header)));
             TRY(sync_file(*file));
         }
         TRY(sync_file(*file_));
@@ -359,40 +365,28 @@ class WalFiles final : public Wal {
 
     // --- which files are needed
 
-    bool is_needed_by(const LiveFile& file, ShardId& which) const {
+    std::optional<ShardId> needed_by(const LiveFile& file) const {
         for (const auto& [shard, index] : file.highest) {
             auto found = shards_.find(shard);
-            if (found != shards_.end() && index > found->second.start.checkpoint_index) {
-                which = shard;
-                return true;
-            }
+            if (found != shards_.end() && index > found->second.start.checkpoint_index) return shard;
         }
-        return false;
+        return std::nullopt;
     }
 
     void publish() {
         std::uint64_t bytes = 0;
-        std::int32_t pinning = -1;
-        for (std::size_t i = 0; i < files_.size(); i++) {
-            ShardId which;
-            if (pinning < 0 && is_needed_by(files_[i], which)) pinning = which.value;
-            if (pinning >= 0 || i + 1 == files_.size()) bytes += files_[i].bytes;
+        std::optional<ShardId> pinning;
+        for (const LiveFile& file : files_) {
+            if (!pinning) pinning = needed_by(file);
+            if (pinning || &file == &files_.back()) bytes += file.bytes;
         }
         in_use_.store(bytes, std::memory_order_relaxed);
-        pinning_.store(pinning, std::memory_order_relaxed);
+        pinning_.store(pinning ? pinning->value : -1, std::memory_order_relaxed);
     }
 
     void forget_entries(ShardId shard) {
         for (auto& file : files_)
             file.highest.erase(shard);
-    }
-
-    // Entries from `index` on do not count any more: they must not pin the files that hold them.
-    void supersede(ShardId shard, LogIndex index) {
-        for (auto& file : files_) {
-            auto highest = file.highest.find(shard);
-            if (highest != file.highest.end() && highest->second >= index) highest->second = LogIndex(index.value - 1);
-        }
     }
 
     Status keep_or_remove(const SpareFile& spare) {
@@ -472,19 +466,13 @@ class WalFiles final : public Wal {
         std::string head = header_pages(header);
         std::uint32_t crc = chain_seed(header);
         for (const auto& [shard, payload] : starts) {
-            RecordHeader record;
-            record.type = static_cast<std::uint8_t>(RecordType::start);
-            record.shard = shard.value;
-            record.term = shards_.at(shard).start.term.value;
-            record.length = static_cast<std::uint32_t>(payload.size());
-            crc = crc32c(record_crc(crc, record), payload);
-            record.crc = crc;
+            RecordHeader record = header_of(RecordType::start, shard, shards_.at(shard).start.term);
+            crc = chain_record(record, payload, crc);
             head.append(bytes_of(record)).append(payload);
         }
         const std::uint64_t end = head.size();
         head.resize(static_cast<std::size_t>(round_up(end)), '\0');
-        const std::string_view pieces[] = {head};
-        auto written = next.file->write_at(0, pieces);
+        auto written = write_bytes(*next.file, 0, head);
         if (!written) {
             // The disk may hold a whole header that says where the old file was left: that must stay true.
             must_roll_ = file_ != nullptr;
@@ -524,13 +512,9 @@ class WalFiles final : public Wal {
         header.boot = boot_;
         header.file_bytes = file_bytes;
         header.start_count = start_count;
-        header.oldest_sequence = sequence_max_;
-        for (const auto& file : files_) {
-            ShardId ignored;
-            if (!is_needed_by(file, ignored)) continue;
-            header.oldest_sequence = file.sequence;
-            break;
-        }
+        const auto needed =
+            std::ranges::find_if(files_, [this](const LiveFile& file) { return needed_by(file).has_value(); });
+        header.oldest_sequence = needed == files_.end() ? sequence_max_ : needed->sequence;
         if (!files_.empty()) {
             header.previous_sequence = files_.back().sequence;
             header.previous_end = end_;
@@ -561,24 +545,19 @@ class WalFiles final : public Wal {
         for (const auto& entry : entries) {
             auto found = shards_.find(entry.shard);
             if (found == shards_.end()) {
-                return Error{Errc::invalid_argument,
-                             "an entry of shard " + std::to_string(entry.shard.value) + ", which has no start record"};
+                return make_error(Errc::invalid_argument, "an entry of shard ", entry.shard.value,
+                                  ", which has no start record");
             }
             const auto& state = found->second;
             LogIndex& before = last.try_emplace(entry.shard, state.last).first->second;
             if (entry.index <= state.start.checkpoint_index || entry.index.value > before.value + 1) {
-                return Error{Errc::invalid_argument, "entry " + std::to_string(entry.index.value) + " of shard " +
-                                                         std::to_string(entry.shard.value) + " cannot follow entry " +
-                                                         std::to_string(before.value) + " and checkpoint " +
-                                                         std::to_string(state.start.checkpoint_index.value)};
+                return make_error(Errc::invalid_argument, "entry ", entry.index.value, " of shard ", entry.shard.value,
+                                  " cannot follow entry ", before.value, " and checkpoint ",
+                                  state.start.checkpoint_index.value);
             }
             before = entry.index;
-            std::uint64_t length = 0;
-            for (auto piece : entry.payload)
-                length += piece.size();
-            if (length > limits::entry_bytes_max) {
-                return Error{Errc::too_large, "an entry of " + std::to_string(length) + " bytes"};
-            }
+            const std::uint64_t length = payload_bytes(entry);
+            if (length > limits::entry_bytes_max) return make_error(Errc::too_large, "an entry of ", length, " bytes");
             bytes += sizeof(RecordHeader) + length;
         }
         return bytes;
@@ -597,17 +576,14 @@ class WalFiles final : public Wal {
     }
 
     MarkRecord make_mark(std::uint32_t& crc, bool is_last) {
-        MarkRecord mark;
-        mark.header.type = static_cast<std::uint8_t>(RecordType::mark);
+        MarkRecord mark{header_of(RecordType::mark), {}};
         mark.header.entry_type = is_last ? 1 : 0;
-        mark.header.length = static_cast<std::uint32_t>(sizeof mark.payload);
         std::memcpy(mark.payload.magic, mark_magic.data(), mark_magic.size());
         mark.payload.boot = boot_;
         mark.payload.number = ++marks_;
         mark.payload.synced = synced_;
         mark.payload.check = mark_check(mark_key_, mark.payload, end_);
-        crc = crc32c(record_crc(crc, mark.header), bytes_of(mark.payload));
-        mark.header.crc = crc;
+        crc = chain_record(mark.header, bytes_of(mark.payload), crc);
         return mark;
     }
 
@@ -619,11 +595,10 @@ class WalFiles final : public Wal {
     }
 
     Status write_one(RecordHeader header, std::string_view payload) {
+        TRY(make_room(sizeof header + payload.size()));
         std::uint32_t crc = crc_;
         const auto mark = next_mark(crc);
-        header.length = static_cast<std::uint32_t>(payload.size());
-        crc = crc32c(record_crc(crc, header), payload);
-        header.crc = crc;
+        crc = chain_record(header, payload, crc);
         std::vector<std::string_view> pieces;
         if (mark) pieces.push_back(bytes_of(*mark));
         pieces.push_back(bytes_of(header));
@@ -642,15 +617,11 @@ class WalFiles final : public Wal {
         for (std::size_t i = 0; i < entries.size(); i++) {
             const WalEntry& entry = entries[i];
             RecordHeader& header = headers[i];
-            std::size_t length = 0;
-            for (auto piece : entry.payload)
-                length += piece.size();
+            header = header_of(RecordType::entry, entry.shard, entry.term);
+            const std::uint64_t length = payload_bytes(entry);
             header.length = static_cast<std::uint32_t>(length);
-            header.type = static_cast<std::uint8_t>(RecordType::entry);
             header.entry_type = entry.entry_type;
-            header.shard = entry.shard.value;
             header.index = entry.index.value;
-            header.term = entry.term.value;
             places.push_back({files_.back().slot, files_.back().sequence, at, header.length, crc});
             crc = record_crc(crc, header);
             pieces.push_back(bytes_of(header));
@@ -681,9 +652,7 @@ class WalFiles final : public Wal {
             // there is one a restart had better not find what the caller was told is not there.
             must_mark_ = true;
             is_dirty_ = true;
-            const RecordHeader blank;
-            const std::string_view nothing[] = {bytes_of(blank)};
-            if (status.error().code == Errc::disk_full) (void)file_->write_at(end_, nothing);
+            if (status.error().code == Errc::disk_full) (void)write_bytes(*file_, end_, bytes_of(RecordHeader()));
             return fatal_unless_full(std::move(status));
         }
         if (has_mark) {
@@ -746,9 +715,9 @@ Result<std::optional<SyncedPlace>> find_lost_end(os::Disk& disk, const std::stri
 }
 
 std::string describe_lost_end(const std::string& dir, const Recovery& log, const SyncedPlace& synced) {
-    return "write-ahead log " + (log.files.empty() ? dir : slot_path(dir, log.files.back().slot)) + ", offset " +
-           std::to_string(log.end) + ": the log ends here, but it was synced up to index " +
-           std::to_string(synced.last_index) + ", so acknowledged events may be damaged";
+    return concat("write-ahead log ", log.files.empty() ? dir : slot_path(dir, log.files.back().slot), ", offset ",
+                  log.end, ": the log ends here, but it was synced up to index ", synced.last_index,
+                  ", so acknowledged events may be damaged");
 }
 
 Result<std::unique_ptr<Wal>> open_recovered(os::Disk& disk, std::string dir, const WalOptions& options,
@@ -759,8 +728,8 @@ Result<std::unique_ptr<Wal>> open_recovered(os::Disk& disk, std::string dir, con
         recovered.shards.begin()->second.last_index() >= lost->last().index)
         lost.reset();
     if (lost && !options.may_lose_end) {
-        return Error{Errc::corrupt, describe_lost_end(dir, recovered, *lost) +
-                                        ". To fix it: restore a backup, or go on without them: rm " + synced_path(dir)};
+        return make_error(Errc::corrupt, describe_lost_end(dir, recovered, *lost),
+                          ". To fix it: restore a backup, or go on without them: rm ", synced_path(dir));
     }
     TRY(disk.make_dirs(dir));
     auto wal = std::make_unique<WalFiles>(disk, std::move(dir), options);
@@ -784,7 +753,7 @@ bool can_restart_wal(os::Disk& disk, const std::string& dir) {
 
 Status restart_wal(os::Disk& disk, const std::string& dir, ShardId shard, const WalOptions& options) {
     const std::optional<SyncedPlace> synced = TRY(read_synced(disk, dir));
-    if (!synced) return Error{Errc::corrupt, synced_path(dir) + " is missing or damaged"};
+    if (!synced) return make_error(Errc::corrupt, synced_path(dir), " is missing or damaged");
     for (const std::string& name : TRY(disk.list(dir)))
         if (name.ends_with(".wal")) TRY(disk.remove(dir + '/' + name));
     const auto wal = TRY(open_recovered(disk, dir, options, {}));
@@ -810,7 +779,7 @@ Status read_wal(os::Disk& disk, const std::string& dir, WalContents& found) {
         if (spare.is_damaged) found.damaged_spares.push_back(slot_path(dir, spare.slot));
     }
     if (TRY(ends_broken(recovered)))
-        found.broken_at = slot_path(dir, recovered.files.back().slot) + ", offset " + std::to_string(recovered.end);
+        found.broken_at = concat(slot_path(dir, recovered.files.back().slot), ", offset ", recovered.end);
     const auto lost = TRY(find_lost_end(disk, dir, recovered));
     if (lost && (found.shards.empty() || found.shards.begin()->second.last_index() < lost->last().index))
         found.lost_end = describe_lost_end(dir, recovered, *lost);
@@ -821,7 +790,7 @@ Status read_wal(os::Disk& disk, const std::string& dir, WalContents& found) {
 Result<std::string> read_entry(os::Disk& disk, const std::string& dir, const WalPlace& place) {
     const std::string path = slot_path(dir, place.slot);
     if (place.length > limits::entry_bytes_max) {
-        return Error{Errc::invalid_argument, "an entry of " + std::to_string(place.length) + " bytes in " + path};
+        return make_error(Errc::invalid_argument, "an entry of ", place.length, " bytes in ", path);
     }
     auto file = TRY(disk.open(path, os::OpenMode::read));
     std::string payload;
@@ -829,29 +798,23 @@ Result<std::string> read_entry(os::Disk& disk, const std::string& dir, const Wal
                     record::JsonDecoder::padding_bytes);  // whoever decodes it: no copy of 60 MB for that
     payload.resize(place.length);
     RecordHeader header;
-    std::array<char, sizeof header> head{};
-    const bool is_whole = TRY(file->read_at(place.offset, head)) == head.size() &&
-                          TRY(file->read_at(place.offset + head.size(), payload)) == payload.size();
-    std::memcpy(&header, head.data(), sizeof header);
-    if (is_whole && static_cast<RecordType>(header.type) == RecordType::entry && header.length == place.length &&
+    const bool is_whole = TRY(read_struct(*file, place.offset, header)) &&
+                          TRY(file->read_at(place.offset + sizeof header, payload)) == payload.size();
+    if (is_whole && header.type == RecordType::entry && header.length == place.length &&
         crc32c(record_crc(place.previous_crc, header), payload) == header.crc) {
         return payload;
     }
     // Only now: is it still the file that it was?
     FileHeader opened;
-    std::array<char, sizeof opened> first{};
     for (std::uint64_t copy : {std::uint64_t{0}, second_header_at}) {
-        if (TRY(file->read_at(copy, first)) != first.size()) continue;
-        std::memcpy(&opened, first.data(), sizeof opened);
-        if (std::string_view(opened.magic, sizeof opened.magic) == file_magic && opened.crc == header_crc(opened) &&
-            opened.sequence != place.sequence) {
-            return Error{Errc::not_found, "the entry at offset " + std::to_string(place.offset) + " of " + path +
-                                              " has been overwritten"};
+        if (TRY(read_struct(*file, copy, opened)) && is_intact(opened) && opened.sequence != place.sequence) {
+            return make_error(Errc::not_found, "the entry at offset ", place.offset, " of ", path,
+                              " has been overwritten");
         }
     }
-    return Error{Errc::corrupt,
-                 "write-ahead log " + path + ", offset " + std::to_string(place.offset) +
-                     ": an entry fails its checksum; restore this node from a backup or let it join its cluster again"};
+    return make_error(
+        Errc::corrupt, "write-ahead log ", path, ", offset ", place.offset,
+        ": an entry fails its checksum; restore this node from a backup or let it join its cluster again");
 }
 
 }  // namespace weir::log

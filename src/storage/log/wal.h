@@ -11,7 +11,7 @@
 // Torn tail: the log ends at the first record that does not check, in the newest file, unless a mark further on
 //   proves that the record was durable once: then the log is corrupt. A file that is not the newest must check up to
 //   the point at which its successor's header was written, else the log is corrupt.
-// Lost end: where the file `synced` (log/detail/wal_synced.h) says that the log reached further, it is damaged.
+// Lost end: where the file `synced` (log/detail/wal_format.h) says that the log reached further, it is damaged.
 // Damage while it is open: the log goes on in another file, and drops the damaged one once a checkpoint covers it.
 // Reuse: a file is needed while it, or an older one, holds an entry above its shard's checkpoint; once the header of
 //   a newer file that says so is durable it may be used again (at most four spare files are kept).

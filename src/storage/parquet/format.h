@@ -26,14 +26,8 @@ enum class Type : std::uint8_t {
     decimal
 };
 
-enum class Physical : std::uint8_t {
-    boolean = 0,
-    int32 = 1,
-    int64 = 2,
-    real = 5,
-    bytes = 6,
-    fixed = 7
-};  // Parquet's numbers
+// With Parquet's numbers.
+enum class Physical : std::uint8_t { boolean = 0, int32 = 1, int64 = 2, real = 5, bytes = 6, fixed = 7 };
 
 constexpr Physical physical_of(Type type) {
     if (type == Type::boolean) return Physical::boolean;

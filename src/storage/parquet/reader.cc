@@ -16,7 +16,7 @@ using detail::ThriftReader;
 constexpr std::size_t trailer_bytes = 8;
 
 Error broken_file(std::string_view what) {
-    return {Errc::corrupt, "a Parquet file has " + std::string(what)};
+    return {Errc::corrupt, concat("a Parquet file has ", what)};
 }
 
 // The bytes at `offset`, which stay in `buffer`.
@@ -39,7 +39,6 @@ Footer::Column get_column(ThriftReader& in) {
         if (id == 3) column.is_required = in.number() == 0;
         if (id == 4) column.name = in.binary();
         if (id == 2 || id == 9) (id == 2 ? column.fixed_bytes : column.id) = in.number();
-        return (id >= 1 && id <= 4) || id == 9;
     });
     return column;
 }
@@ -49,7 +48,6 @@ Footer::StoredChunk get_chunk(ThriftReader& in) {
     const auto statistics = [&](int id) {
         if (id == 3) chunk.statistics.nulls = in.number();
         if (id == 5 || id == 6) (id == 5 ? chunk.statistics.max : chunk.statistics.min) = in.binary();
-        return id == 3 || id == 5 || id == 6;
     };
     const auto metadata = [&](int id) {
         if (id == 4) chunk.codec = in.number();
@@ -57,11 +55,9 @@ Footer::StoredChunk get_chunk(ThriftReader& in) {
         if (id == 7) chunk.statistics.stored_bytes = in.number();
         if (id == 9 || id == 11) chunk.offset = static_cast<std::uint64_t>(in.number());  // the dictionary comes first
         if (id == 12) in.fields(statistics);
-        return id == 4 || id == 5 || id == 7 || id == 9 || id == 11 || id == 12;
     };
     in.fields([&](int id) {
         if (id == 3) in.fields(metadata);
-        return id == 3;
     });
     return chunk;
 }
@@ -71,17 +67,13 @@ Footer::RowGroup get_row_group(ThriftReader& in) {
     in.fields([&](int id) {
         if (id == 1) in.items([&] { group.chunks.push_back(get_chunk(in)); });
         if (id == 3) group.rows = static_cast<std::size_t>(in.number());
-        return id == 1 || id == 3;
     });
     return group;
 }
 
 std::pair<std::string, std::string> get_key_value(ThriftReader& in) {
     std::pair<std::string, std::string> pair;
-    in.fields([&](int id) {
-        (id == 1 ? pair.first : pair.second) = in.binary();
-        return true;
-    });
+    in.fields([&](int id) { (id == 1 ? pair.first : pair.second) = in.binary(); });
     return pair;
 }
 
@@ -100,7 +92,6 @@ Result<Footer> read_footer(const Source& source) {
         if (id == 2) in.items([&] { footer.columns.push_back(get_column(in)); });
         if (id == 4) in.items([&] { footer.row_groups.push_back(get_row_group(in)); });
         if (id == 5) in.items([&] { footer.metadata.push_back(get_key_value(in)); });
-        return id == 2 || id == 4 || id == 5;
     });
     if (!bytes.ok() || footer.columns.empty()) return broken_file("an unreadable footer");
     footer.columns.erase(footer.columns.begin());  // the schema's root

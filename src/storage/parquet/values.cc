@@ -108,20 +108,17 @@ class ColumnValues {
         Header page;
         const auto first = [&](int id) {
             if (id == 1 || id == 2) (id == 1 ? page.count : page.encoding) = reader.number();
-            return id == 1 || id == 2;
         };
         const auto second = [&](int id) {
             if (id == 1 || id == 4 || id == 5)
                 (id == 1 ? page.count : id == 4 ? page.encoding : page.level_bytes) = reader.number();
             if (id == 7)
                 page.is_compressed = (head[head.size() - in.left() - 1] & 15) == 1;  // a flag is in its field's head
-            return id == 1 || id == 4 || id == 5;
         };
         reader.fields([&](int id) {
             if (id == 1 || id == 3) (id == 1 ? page.kind : page.size) = reader.number();
             if (id == 5 || id == 7) reader.fields(first);
             if (id == 8) reader.fields(second);
-            return id == 1 || id == 3 || id == 5 || id == 7 || id == 8;
         });
         offset_ += head.size() - in.left();
         const bool is_known_type = column_.type <= Physical::int64 || column_.type >= Physical::real;

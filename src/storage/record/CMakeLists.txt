@@ -1,11 +1,9 @@
 set(record_sources
-    batch.cc calendar.cc columns.cc compress.cc csv.cc events_pool.cc fingerprint.cc identity.cc inflate.cc json.cc json_look_up.cc json_string.cc
-    json_syntax.cc path.cc schema.cc subtypes.cc text_encoding.cc time.cc time_math.cc time_rule.cc zstd_frame.cc
-    detail/cloud_envelope.cc detail/code_page.cc detail/csv_layout.cc detail/csv_number.cc detail/csv_profile.cc
-    detail/csv_splitter.cc detail/csv_values.cc detail/decimal.cc
-    detail/first_reader.cc detail/json_message.cc detail/json_plan.cc detail/json_scan.cc detail/json_value.cc
-    detail/number_format.cc detail/record_parts.cc detail/snappy.cc detail/time_advice.cc detail/time_forms.cc
-    detail/western_text.cc detail/zone.cc)
+    batch.cc calendar.cc columns.cc compress.cc csv.cc events_pool.cc fingerprint.cc inflate.cc json.cc
+    json_look_up.cc json_string.cc json_syntax.cc path.cc schema.cc subtypes.cc text_encoding.cc time.cc time_math.cc
+    time_rule.cc detail/csv_profile.cc detail/csv_splitter.cc detail/csv_values.cc
+    detail/decimal.cc detail/json_message.cc detail/json_plan.cc detail/json_scan.cc detail/json_value.cc
+    detail/number_format.cc detail/time_forms.cc detail/zone.cc)
 room(record LEVEL 1
   SOURCES ${record_sources}
   DECODERS ${record_sources}

@@ -53,8 +53,7 @@ std::int64_t length_or_null(std::string_view v) {
 // Reads varints from the front of `at`. false: cut off, longer than the type allows, or out of its range.
 bool take_varlong(std::string_view& at, std::int64_t& out) {
     if (!at.empty() && static_cast<unsigned char>(at[0]) < 0x80) {  // nearly all of them
-        const std::uint64_t raw = static_cast<unsigned char>(at[0]);
-        out = from_zigzag(raw);
+        out = from_zigzag(static_cast<unsigned char>(at[0]));
         at.remove_prefix(1);
         return true;
     }
@@ -95,7 +94,7 @@ bool take_nullable(std::string_view& at, std::string_view& out) {
 }
 
 Error corrupt(const char* what) {
-    return Error{Errc::corrupt, std::string("record batch: ") + what};
+    return make_error(Errc::corrupt, "record batch: ", what);
 }
 
 // Calls `on_header(Header)` for each. false: not well formed, or bytes left over.
@@ -111,6 +110,25 @@ bool walk_headers(std::string_view at, F&& on_header) {
         on_header(header);
     }
     return at.empty();
+}
+
+BatchHeader header_in(std::string_view batch) {
+    CHECK(batch.size() >= batch_header_bytes);
+    BatchHeader header;
+    std::memcpy(&header, batch.data(), sizeof header);
+    return header;
+}
+
+// No idempotent producer: -1 in all three fields, as Kafka's clients write it.
+BatchHeader own_header(std::int64_t base_offset, std::int32_t leader_epoch) {
+    BatchHeader header{};
+    header.base_offset = base_offset;
+    header.leader_epoch = leader_epoch;
+    header.magic = magic_v2;
+    header.producer_id = -1;
+    header.producer_epoch = -1;
+    header.base_sequence = -1;
+    return header;
 }
 
 // Writes the header, with the length and the CRC of what `batch` holds.
@@ -179,15 +197,11 @@ void BatchBuilder::add(std::int64_t timestamp_ms, std::optional<std::string_view
         headers_bytes += varint_bytes(to_zigzag(static_cast<std::int64_t>(h.key.size()))) + h.key.size() +
                          varint_bytes(to_zigzag(length_or_null(h.value))) + h.value.size();
     begin_record(timestamp_ms, key, value, headers_bytes, follows);
-    char lead[varint_bytes_max];
-    char* at = put_signed(lead, static_cast<std::int64_t>(headers.size()));
-    out_.append(lead, static_cast<std::size_t>(at - lead));
+    append_zigzag(out_, std::ssize(headers));
     for (const Header& h : headers) {
-        at = put_signed(lead, static_cast<std::int64_t>(h.key.size()));
-        out_.append(lead, static_cast<std::size_t>(at - lead));
+        append_zigzag(out_, std::ssize(h.key));
         out_.append(h.key);
-        at = put_signed(lead, length_or_null(h.value));
-        out_.append(lead, static_cast<std::size_t>(at - lead));
+        append_zigzag(out_, length_or_null(h.value));
         out_.append(h.value);
     }
 }
@@ -208,17 +222,11 @@ std::string_view BatchBuilder::finish(std::int64_t base_offset, std::int32_t lea
         const Status packed = deflate(codec, std::string_view(out_).substr(batch_header_bytes), packed_);
         CHECK(packed.has_value());
     }
-    BatchHeader header;
-    header.base_offset = base_offset;
-    header.leader_epoch = leader_epoch;
-    header.magic = magic_v2;
+    BatchHeader header = own_header(base_offset, leader_epoch);
     header.attributes = static_cast<std::int16_t>(static_cast<int>(codec) | static_cast<int>(reader) << 8);
     header.last_offset_delta = count_ - 1;
     header.base_timestamp_ms = base_ms_;
     header.max_timestamp_ms = max_ms_;
-    header.producer_id = -1;  // no idempotent producer: -1 in all three, as Kafka's clients write it
-    header.producer_epoch = -1;
-    header.base_sequence = -1;
     header.count = count_;
     put_header(header, batch);
     return batch;
@@ -233,8 +241,7 @@ std::string BatchBuilder::take() {
 
 Result<BatchView> read_batch(std::string_view bytes) {
     if (bytes.size() < batch_header_bytes) return corrupt("shorter than its header");
-    BatchView view;
-    std::memcpy(&view.header, bytes.data(), sizeof view.header);
+    BatchView view{header_in(bytes), {}};
     const BatchHeader& h = view.header;
     if (h.magic != magic_v2) return corrupt("the magic is not 2");
     const std::int32_t length = h.batch_length;
@@ -260,18 +267,14 @@ Status check_crc(const BatchView& batch) {
 }
 
 void adopt_batch(std::string& batch, std::int64_t max_timestamp_ms, ReaderVersion reader) {
-    CHECK(batch.size() >= batch_header_bytes);
-    BatchHeader header;
-    std::memcpy(&header, batch.data(), sizeof header);
+    BatchHeader header = header_in(batch);
     header.attributes = static_cast<std::int16_t>((header.attributes & 7) | static_cast<int>(reader) << 8);
     header.max_timestamp_ms = max_timestamp_ms;
     put_header(header, batch);
 }
 
 void mark_append_time(std::string& batch) {
-    CHECK(batch.size() >= batch_header_bytes);
-    BatchHeader header;
-    std::memcpy(&header, batch.data(), sizeof header);
+    BatchHeader header = header_in(batch);
     header.attributes = static_cast<std::int16_t>(header.attributes | log_append_time_bit);
     put_header(header, batch);
 }
@@ -307,31 +310,22 @@ Result<std::string> filter_batch(const BatchView& batch, const std::function<boo
 }
 
 std::string empty_batch(std::int64_t from, std::int64_t to, std::int32_t leader_epoch) {
-    BatchHeader header{};
-    header.base_offset = from;
-    header.leader_epoch = leader_epoch;
-    header.magic = magic_v2;
-    header.base_timestamp_ms = header.max_timestamp_ms = header.producer_id = -1;
-    header.producer_epoch = -1;
-    header.base_sequence = -1;
+    BatchHeader header = own_header(from, leader_epoch);
+    header.base_timestamp_ms = header.max_timestamp_ms = -1;
     std::string batch(bytes_of(header));
     extend_batch(batch, to);
     return batch;
 }
 
 void extend_batch(std::string& batch, std::int64_t to) {
-    CHECK(batch.size() >= batch_header_bytes);
-    BatchHeader header;
-    std::memcpy(&header, batch.data(), sizeof header);
+    BatchHeader header = header_in(batch);
     CHECK(to > header.base_offset && to - header.base_offset <= INT32_MAX);
     header.last_offset_delta = static_cast<std::int32_t>(to - header.base_offset - 1);
     put_header(header, batch);
 }
 
 void place_batch(std::string& batch, std::int64_t base_offset, std::int32_t leader_epoch) {
-    CHECK(batch.size() >= batch_header_bytes);
-    BatchHeader header;
-    std::memcpy(&header, batch.data(), sizeof header);
+    BatchHeader header = header_in(batch);
     header.base_offset = base_offset;
     header.leader_epoch = leader_epoch;
     std::memcpy(batch.data(), &header, sizeof header);

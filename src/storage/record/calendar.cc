@@ -14,10 +14,6 @@ namespace {
 constexpr std::int64_t calendar_years_max = 1'000'000;
 constexpr int epoch_year = 1970;
 
-std::int64_t divided_down(std::int64_t a, std::int64_t b) {
-    return a / b - (a % b < 0 ? 1 : 0);
-}
-
 }  // namespace
 
 Result<std::shared_ptr<const Calendar>> Calendar::make(Unit unit, const std::string& zone, std::string table,
@@ -37,7 +33,7 @@ std::int64_t Calendar::number_max() const {
 }
 
 std::int64_t Calendar::number_at(std::int64_t ms) const {
-    std::int64_t number = divided_down(ms, detail::day_ms) - offset_ms_ / detail::day_ms;
+    std::int64_t number = detail::floor_quotient(ms, detail::day_ms) - offset_ms_ / detail::day_ms;
     if (unit_ == Unit::month) {
         const detail::CivilDate date = detail::civil_date(number);
         number = (std::int64_t{date.year} - epoch_year) * 12 + date.month - 1;
@@ -56,7 +52,7 @@ std::int64_t Calendar::start_of(std::int64_t number) const {
     if (number > number_max()) return INT64_MAX;
     std::int64_t day = number;
     if (unit_ == Unit::month) {
-        const std::int64_t years = divided_down(number, 12);
+        const std::int64_t years = detail::floor_quotient(number, 12);
         day = detail::days_since_epoch(static_cast<int>(epoch_year + years), static_cast<int>(number - years * 12) + 1,
                                        1);
     }

@@ -21,6 +21,12 @@ struct Slice {
     std::uint32_t size = 0;
 };
 
+inline Slice append_slice(std::string& bytes, std::string_view text) {
+    const Slice slice{static_cast<std::uint32_t>(bytes.size()), static_cast<std::uint32_t>(text.size())};
+    bytes.append(text);
+    return slice;
+}
+
 struct ColumnData {
     std::vector<std::uint8_t> present;  // 0 null, 1 present
     std::vector<std::int64_t> number;   // fixed-width types

@@ -3,11 +3,10 @@
 #include "base/number_text.h"
 #include "base/utf8.h"
 #include "record/csv_fault.h"
-#include "record/detail/csv_layout.h"
-#include "record/detail/csv_number.h"
 #include "record/detail/csv_profile.h"
 #include "record/detail/csv_splitter.h"
 #include "record/detail/csv_values.h"
+#include "record/detail/number_format.h"
 #include "record/json_string.h"
 
 #include <algorithm>
@@ -43,8 +42,8 @@ struct Tally {
     std::int64_t rows = 0, first_line = 0;
     void add(std::int64_t line) { first_line = rows++ == 0 ? line : first_line; }
     std::string text(std::string_view what) const {
-        return std::to_string(rows) + (rows == 1 ? " row " : " rows ") + std::string(what) +
-               (rows == 1 ? " (line " : " (the first in line ") + std::to_string(first_line) + ")";
+        return concat(rows, rows == 1 ? " row " : " rows ", what, rows == 1 ? " (line " : " (the first in line ",
+                      first_line, ")");
     }
 };
 
@@ -58,7 +57,15 @@ struct HeldTotal {
 
 bool has_names_alone(const CsvColumn& column) {
     return !column.path.empty() &&
-           std::all_of(column.path.begin(), column.path.end(), [](const PathStep& step) { return step.index < 0; });
+           std::ranges::all_of(column.path, [](const PathStep& step) { return step.index < 0; });
+}
+
+// Of the columns that do not read the whole event.
+std::vector<std::string> member_columns(const CsvColumns& columns) {
+    std::vector<std::string> names;
+    for (const CsvColumn& column : columns)
+        if (!column.path.empty()) names.push_back(column.name);
+    return names;
 }
 
 // The column that a header means, by its name or by the name of the member that it reads.
@@ -101,7 +108,7 @@ void group(std::vector<Member>& members) {
 std::string listed(const std::vector<std::string>& items) {
     std::string out;
     for (std::size_t i = 0; i < std::min(items.size(), listed_max); ++i)
-        out += (i == 0 ? "" : ", ") + std::string(cut_utf8(items[i], name_bytes_shown));
+        out += concat(i == 0 ? "" : ", ", cut_utf8(items[i], name_bytes_shown));
     return out + (items.size() > listed_max ? ", ..." : "");
 }
 
@@ -134,9 +141,7 @@ std::optional<std::string> sure_value_in(std::vector<std::string> header, std::v
 }  // namespace
 
 Status CsvOptions::set(std::string_view name, std::string_view value) {
-    const auto bad = [name](const char* wanted) {
-        return Error{Errc::invalid_argument, std::string(name) + " takes " + wanted};
-    };
+    const auto bad = [name](const char* wanted) { return make_error(Errc::invalid_argument, name, " takes ", wanted); };
     if (name == "separator") {
         if (value == "tab" || value == "\\t") value = "\t";
         if (value.size() != 1 || value.find_first_of("\"\r\n") == 0 || static_cast<unsigned char>(value[0]) >= 0x80)
@@ -193,27 +198,353 @@ struct CsvReader::State {
     State(const CsvOptions& wanted, CsvColumns known, CsvSink& to)
         : options(wanted), columns(std::move(known)), sink(to) {}
 
-    Status begin(bool is_whole);
-    Status take(std::string_view text, bool is_whole);
-    Status end_row(std::string_view ahead, bool is_whole);
-    bool has_joined_rows() const;
-    Status take_names(std::string_view ahead, bool is_whole);
-    void make_up_names(std::size_t fields);
-    Status check_header(const std::vector<FieldProfile>& profiles);
-    Status name_members(const std::vector<FieldProfile>& profiles);
+    Status begin(bool is_whole) {
+        std::string_view text = sample;
+        if (!options.has_header && (text.starts_with("{\"") || text.starts_with("[{")))
+            return Error{Errc::corrupt,
+                         "line 1: this looks like JSON, not like a table; use weir produce --format ndjson, "
+                         "or application/json as Content-Type"};
+        const std::string_view told = separator_line(text);
+        if (!told.empty()) {
+            if (!options.separator) options.separator = told[told.find('=') + 1];
+            text.remove_prefix(told.size());
+        }
+        layout = layout_of(text, is_whole, options, columns);
+        const std::int64_t first_line = told.empty() ? 1 : 2;
+        layout->header_line += first_line - 1;
+        splitter.emplace(CsvDialect{layout->separator, layout->has_cr_ends}, first_line);
+        const std::string first = std::exchange(sample, {});
+        return take(std::string_view(first).substr(first.size() - text.size()), is_whole);
+    }
+
+    Status take(std::string_view text, bool is_whole) {
+        for (;;) {
+            Result<bool> has_row = splitter->next(text);
+            if (!has_row) TRY(release_held());
+            if (!TRY(std::move(has_row))) return {};
+            TRY(end_row(text, is_whole));
+        }
+    }
+
+    // `ahead`: what has arrived after the row; `is_whole`: the table ends with that.
+    Status end_row(std::string_view ahead, bool is_whole) {
+        const std::int64_t row = rows++;
+        if (!splitter->is_blank()) TRY(release_held());
+        if (held) ++held->blank_rows;
+        const bool is_first = !has_names && row >= layout->header_row && !splitter->is_blank();
+        if (is_first) {
+            TRY(take_names(ahead, is_whole));
+            layout->header_row = static_cast<std::int32_t>(row);
+        }
+        json.clear();
+        std::string fault;
+        if (splitter->is_blank()) {
+            if (splitter->size() > 1) skip(Skip::empty);
+        } else if (!has_names) {
+            skip(Skip::title);
+        } else if (!is_first || !layout->has_header) {
+            if (has_joined_rows()) TRY(splitter->cut());
+            fault = take_row();
+        }
+        if (!has_names || held) return {};
+        return sink.take({.number = row - layout->header_row, .line = splitter->line(), .json = json, .fault = fault});
+    }
+
+    // A quote that is not closed can pair up with a later one, as in 5". Then the row has too many fields, and one of
+    // them holds the separators of a row behind a line end.
+    bool has_joined_rows() const {
+        bool is_wide = false;
+        for (std::size_t i = names.size(); i < splitter->size(); ++i)
+            is_wide = is_wide || !splitter->field(i).text.empty();
+        for (std::size_t i = 0; is_wide && i < splitter->size(); ++i) {
+            const std::string_view text = splitter->field(i).text;
+            const std::size_t end = text.find_first_of("\r\n");
+            if (end != text.npos && std::ranges::count(text.substr(end), layout->separator) + 1 >= std::ssize(names))
+                return true;
+        }
+        return false;
+    }
+
+    // At the header, or at the first row of a table that has none.
+    Status take_names(std::string_view ahead, bool is_whole) {
+        if (splitter->size() > CsvSplitter::fields_max)
+            return make_error(Errc::corrupt, "line ", splitter->line(), ": the header has more than ",
+                              CsvSplitter::fields_max, " columns");
+        if (layout->has_header && splitter->uncut_line() > 0)
+            return make_error(Errc::corrupt, "line ", splitter->line(), ": a quote that is never closed");
+        has_quoted_header = layout->has_header;
+        for (std::size_t i = 0; layout->has_header && i < splitter->size(); ++i) {
+            names.emplace_back(splitter->field(i).text);
+            has_quoted_header = has_quoted_header && splitter->field(i).is_quoted;
+        }
+        table.separator = layout->separator;
+        table.given_mark = options.decimal_mark.value_or('\0');
+        std::vector<FieldProfile> profiles = profiles_of(*splitter, ahead, is_whole, names, table.given_mark);
+        if (layout->has_header) {
+            TRY(check_header(profiles));
+        } else {
+            names = member_columns(columns);
+            const std::size_t made_up = names.empty() ? std::min(profiles.size(), CsvSplitter::fields_max) : 0;
+            while (names.size() < made_up)
+                names.push_back(concat("column", names.size() + 1));
+        }
+        profiles.resize(names.size());
+        TRY(name_members(profiles));
+        settle_values();
+        has_names = true;
+        return {};
+    }
+
+    // A table without a header would lose its first row, and one with other names would be NULL in every column.
+    Status check_header(const std::vector<FieldProfile>& profiles) {
+        if (std::ranges::any_of(names, [&](const std::string& name) { return column_of(name, columns) != nullptr; }))
+            return {};
+        const std::string where = concat("line ", splitter->line(), ": ");
+        const std::vector<std::string> wanted = member_columns(columns);
+        // A column that reads the whole event keeps any member.
+        if (!wanted.empty() && wanted.size() == columns.size())
+            return make_error(Errc::corrupt, where, "the header names no column of the stream (", listed(wanted),
+                              "); correct the names, or ", without_header);
+        if (options.has_header) return {};
+        if (const std::optional<std::string> value = sure_value_in(names, profiles))
+            return make_error(Errc::corrupt, where, "this looks like data, not like a header (", listed({*value}),
+                              "); ", without_header, "; if this is the header, use --header or header=present");
+        if (value_in_header(names, profiles) || !has_name_above_values(names, profiles))
+            table.note(concat(where, "read as the header (", listed(names), "); ", without_header));
+        return {};
+    }
+
+    Status name_members(const std::vector<FieldProfile>& profiles) {
+        std::vector<std::string> unnamed, repeated;
+        std::unordered_set<std::string> leaves, objects;
+        // What is a column's name to the letter comes before what only resembles it.
+        for (const bool wants_exact : {true, false}) {
+            for (std::size_t i = 0; i < names.size(); ++i) {
+                const bool is_exact = std::ranges::find(columns, names[i], &CsvColumn::name) != columns.end();
+                if (is_exact != wants_exact) continue;
+                if (names[i].empty())
+                    unnamed.push_back(std::to_string(i + 1));
+                else if (!name_member(i, profiles[i], leaves, objects))
+                    repeated.push_back(concat(i + 1, " (", names[i], ")"));
+            }
+        }
+        if (members.empty())
+            return make_error(Errc::corrupt, "line ", splitter->line(), ": no column of the header has a name");
+        std::sort(members.begin(), members.end(), [](const Member& a, const Member& b) { return a.field < b.field; });
+        group(members);
+        const auto note = [&](const std::vector<std::string>& fields, const char* why) {
+            if (!fields.empty()) table.note((fields.size() == 1 ? "column " : "columns ") + listed(fields) + why);
+        };
+        note(unnamed, " of the table left out: no name in the header");
+        note(repeated, " of the table left out: the name is repeated in the header");
+        note_unmatched();
+        return {};
+    }
+
+    // False: there is a member of that name already.
     bool name_member(std::size_t field, const FieldProfile& profile, std::unordered_set<std::string>& leaves,
-                     std::unordered_set<std::string>& objects);
-    void note_unmatched();
-    void settle_values();
-    std::string take_row();
+                     std::unordered_set<std::string>& objects) {
+        const std::string& header = names[field];
+        const CsvColumn* column = column_of(header, columns);
+        std::vector<std::string> path;
+        if (column != nullptr && has_names_alone(*column)) {
+            for (const PathStep& step : column->path)
+                append_json_string(step.name, path.emplace_back());
+        } else {
+            append_json_string(header, path.emplace_back());
+        }
+        const auto is_taken = [&] {
+            const std::string whole = joined(path, path.size());
+            return leaves.contains(whole) || objects.contains(whole);
+        };
+        if (is_taken()) {
+            // "Order ID" beside "order_id" is a column of its own.
+            column = nullptr;
+            path.clear();
+            append_json_string(header, path.emplace_back());
+            if (is_taken()) return false;
+        }
+        for (std::size_t steps = 1; steps < path.size(); ++steps) {
+            if (leaves.contains(joined(path, steps))) return false;
+        }
+        for (std::size_t steps = 1; steps < path.size(); ++steps)
+            objects.insert(joined(path, steps));
+        leaves.insert(joined(path, path.size()));
+        for (const std::string& name : path)
+            names_bytes += name.size() + 4;
+        named_fields = std::max(named_fields, field + 1);
+        const std::optional<ColumnType> type = column != nullptr ? std::optional(column->type) : std::nullopt;
+        const NumberFormat format = column != nullptr ? column->format : NumberFormat::plain;
+        members.push_back({field, std::move(path), CsvValues(listed({header}), type, format, profile)});
+        return true;
+    }
+
+    // A column that the header spells in another way would be NULL in every row.
+    void note_unmatched() {
+        std::vector<std::string> unknown, unnamed;
+        std::unordered_set<const CsvColumn*> named;
+        for (const Member& member : members) {
+            named.insert(column_of(names[member.field], columns));
+            if (!member.values.is_declared()) unknown.push_back(names[member.field]);
+        }
+        for (const CsvColumn& column : columns)
+            if (!named.contains(&column) && !column.path.empty()) unnamed.push_back(column.name);
+        if (!unknown.empty() && !unnamed.empty())
+            table.note(concat("the header lacks the stream's ", listed(unnamed), ", and the stream has no column for ",
+                              listed(unknown)));
+    }
+
+    void settle_values() {
+        const auto shows = [this](char mark) {
+            return std::ranges::any_of(members,
+                                       [mark](const Member& member) { return member.values.shown_mark() == mark; });
+        };
+        if (shows('.') != shows(',')) table.shown_mark = shows('.') ? '.' : ',';
+        layout->decimal_mark = options.decimal_mark.value_or(table.shown_mark);
+        for (Member& member : members)
+            member.values.settle(table);
+    }
+
+    // Makes `json`, unless the row is skipped. Returns CsvRow::fault.
+    std::string take_row() {
+        if (is_too_long()) return "the event is longer than a request may be";
+        const auto bad = [this](std::string why) {
+            make_array();
+            return why;
+        };
+        if (splitter->uncut_line() > 0) return bad(open_quote_fault(splitter->uncut_line()));
+        if (splitter->has_stray_text())
+            return bad("text after a closing quote; a quote within a field is written twice (\"\")");
+        std::size_t fields = splitter->size();
+        while (fields > names.size() && splitter->field(fields - 1).text.empty())
+            --fields;  // separators at the end of each row
+        const auto widths = [this] {
+            return concat(splitter->size(), splitter->size() == 1 ? " field" : " fields",
+                          layout->has_header ? ", and the header has " : ", and there are columns for ", names.size());
+        };
+        if (fields > names.size()) return bad(widths());
+        if (layout->has_header && repeats_header(*splitter, names)) {
+            skip(Skip::header);
+            return {};
+        }
+        if (is_total()) {
+            make_event();
+            held = HeldTotal{rows - 1 - layout->header_row, splitter->line(), json, fields < named_fields, 0};
+            return {};
+        }
+        if (fields < named_fields) {
+            short_rows.add(splitter->line());
+            // Its last value may be a part of one, and a DEDUP KEY would then keep the whole row out for good.
+            if (!splitter->has_line_end() && events > 0 && short_rows.rows == 1)
+                return bad("the last row is cut off: " + widths());
+        }
+        make_event();
+        if (json.empty()) skip(Skip::empty);
+        events += json.empty() ? 0 : 1;
+        return {};
+    }
+
     void skip(Skip why) { skipped[static_cast<std::size_t>(why)].add(splitter->line()); }
-    bool is_total();
-    void note_kept_total(std::int64_t line);
-    Status release_held();
-    bool is_too_long() const;
-    void make_event();
-    void make_array();
-    bool append_value(Member& member);
+
+    // A company may be called Total, so the row has to hold only numbers, each the sum of two or more above it.
+    bool is_total() {
+        const std::optional<std::size_t> label = total_label_of(*splitter);
+        if (!label) return false;
+        bool has_number = false, has_only_sums = true;
+        for (Member& member : members) {
+            if (member.field == *label || member.field >= splitter->size()) continue;
+            const std::string_view text = splitter->field(member.field).text;
+            if (text.empty()) continue;
+            const auto number =
+                member.values.is_number() ? member.values.number_in(text, splitter->line(), table) : std::nullopt;
+            if (!number) return false;
+            has_number = true;
+            const double value = leading_number<double>(*number);
+            const bool is_sum = member.summed >= 2 && std::abs(value - member.sum) <= std::abs(value) * 1e-12;
+            has_only_sums = has_only_sums && is_sum;
+        }
+        if (has_number && has_only_sums) return true;
+        note_kept_total(splitter->line());
+        return false;
+    }
+
+    void note_kept_total(std::int64_t line) {
+        if (std::exchange(has_noted_total, true)) return;
+        table.note(concat(
+            "line ", line,
+            " may be a row of totals; it is kept, as is any such row but a last one with the sums of its columns"));
+    }
+
+    // The table does not end with the row that looked like its totals.
+    Status release_held() {
+        if (!held) return {};
+        const HeldTotal row = std::move(*held);
+        held.reset();
+        note_kept_total(row.line);
+        if (row.is_short) short_rows.add(row.line);
+        TRY(sink.take({.number = row.number, .line = row.line, .json = row.json, .fault = {}}));
+        for (std::int64_t i = 1; i <= row.blank_rows; ++i)
+            TRY(sink.take({.number = row.number + i, .line = row.line + i, .json = {}, .fault = {}}));
+        return {};
+    }
+
+    bool is_too_long() const {
+        // Six times its bytes is the most that a text can take.
+        std::size_t bytes = names_bytes + 3 * splitter->size();
+        if (bytes + 6 * splitter->text_bytes() <= event_bytes_max) return false;
+        for (std::size_t i = 0; i < splitter->size(); ++i)
+            bytes += json_string_bytes(splitter->field(i).text);
+        return bytes > event_bytes_max;
+    }
+
+    void make_event() {
+        const std::vector<std::string>* last = nullptr;
+        for (Member& member : members) {
+            if (member.field >= splitter->size()) continue;
+            const std::size_t before = json.size();
+            // Objects of the member before this one stay open as far as both are in them.
+            std::size_t shared = 0;
+            if (last != nullptr) {
+                const std::size_t most = std::min(last->size(), member.path.size()) - 1;
+                while (shared < most && (*last)[shared] == member.path[shared])
+                    ++shared;
+                json.append(last->size() - 1 - shared, '}');
+            }
+            json += last == nullptr ? '{' : ',';
+            for (std::size_t i = shared; i < member.path.size(); ++i) {
+                if (i > shared) json += '{';
+                json += member.path[i];
+                json += ':';
+            }
+            if (append_value(member))
+                last = &member.path;
+            else
+                json.resize(before);
+        }
+        if (last != nullptr) json.append(last->size(), '}');
+    }
+
+    // All that stands in a row that is no event, so that nothing of it is lost.
+    void make_array() {
+        for (std::size_t i = 0; i < splitter->size(); ++i) {
+            json += i == 0 ? '[' : ',';
+            append_json_string(splitter->field(i).text, json);
+        }
+        json += ']';
+    }
+
+    // False: the field is absent, and nothing was appended.
+    bool append_value(Member& member) {
+        const CsvSplitter::Field field = splitter->field(member.field);
+        if (field.text.empty() && (!field.is_quoted || has_quoted_header)) return false;
+        const std::size_t begin = json.size();
+        if (!member.values.append(field.text, splitter->line(), table, json)) return false;
+        const double value =
+            member.values.is_number() ? leading_number<double>(std::string_view(json).substr(begin)) : 0;
+        member.sum += value;
+        member.summed += value != 0 ? 1 : 0;
+        return true;
+    }
 };
 
 CsvReader::CsvReader(const CsvOptions& options, CsvColumns columns, CsvSink& sink)
@@ -278,358 +609,6 @@ Status CsvReader::finish() {
     if (s.held) s.skipped[static_cast<std::size_t>(Skip::total)].add(s.held->line);
     s.held.reset();
     return {};
-}
-
-Status CsvReader::State::begin(bool is_whole) {
-    std::string_view text = sample;
-    if (!options.has_header && (text.starts_with("{\"") || text.starts_with("[{")))
-        return Error{Errc::corrupt,
-                     "line 1: this looks like JSON, not like a table; use weir produce --format ndjson, "
-                     "or application/json as Content-Type"};
-    const std::string_view told = separator_line(text);
-    if (!told.empty()) {
-        if (!options.separator) options.separator = told[told.find('=') + 1];
-        text.remove_prefix(told.size());
-    }
-    layout = layout_of(text, is_whole, options, columns);
-    const std::int64_t first_line = told.empty() ? 1 : 2;
-    layout->header_line += first_line - 1;
-    splitter.emplace(CsvDialect{layout->separator, layout->has_cr_ends}, first_line);
-    const std::string first = std::exchange(sample, {});
-    return take(std::string_view(first).substr(first.size() - text.size()), is_whole);
-}
-
-Status CsvReader::State::take(std::string_view text, bool is_whole) {
-    for (;;) {
-        Result<bool> has_row = splitter->next(text);
-        if (!has_row) TRY(release_held());
-        if (!TRY(std::move(has_row))) return {};
-        TRY(end_row(text, is_whole));
-    }
-}
-
-// The table does not end with the row that looked like its totals.
-Status CsvReader::State::release_held() {
-    if (!held) return {};
-    const HeldTotal row = std::move(*held);
-    held.reset();
-    note_kept_total(row.line);
-    if (row.is_short) short_rows.add(row.line);
-    TRY(sink.take({.number = row.number, .line = row.line, .json = row.json, .fault = {}}));
-    for (std::int64_t i = 1; i <= row.blank_rows; ++i)
-        TRY(sink.take({.number = row.number + i, .line = row.line + i, .json = {}, .fault = {}}));
-    return {};
-}
-
-// `ahead`: what has arrived after the row; `is_whole`: the table ends with that.
-Status CsvReader::State::end_row(std::string_view ahead, bool is_whole) {
-    const std::int64_t row = rows++;
-    if (!splitter->is_blank()) TRY(release_held());
-    if (held) ++held->blank_rows;
-    const bool is_first = !has_names && row >= layout->header_row && !splitter->is_blank();
-    if (is_first) {
-        TRY(take_names(ahead, is_whole));
-        layout->header_row = static_cast<std::int32_t>(row);
-    }
-    json.clear();
-    std::string fault;
-    if (splitter->is_blank()) {
-        if (splitter->size() > 1) skip(Skip::empty);
-    } else if (!has_names) {
-        skip(Skip::title);
-    } else if (!is_first || !layout->has_header) {
-        if (has_joined_rows()) TRY(splitter->cut());
-        fault = take_row();
-    }
-    if (!has_names || held) return {};
-    return sink.take({.number = row - layout->header_row, .line = splitter->line(), .json = json, .fault = fault});
-}
-
-// A quote that is not closed can pair up with a later one, as in 5". Then the row has too many fields, and one of them
-// holds the separators of a row behind a line end.
-bool CsvReader::State::has_joined_rows() const {
-    bool is_wide = false, holds_row = false;
-    for (std::size_t i = names.size(); i < splitter->size(); ++i)
-        is_wide = is_wide || !splitter->field(i).text.empty();
-    for (std::size_t i = 0; is_wide && i < splitter->size(); ++i) {
-        const std::string_view text = splitter->field(i).text;
-        const std::size_t end = text.find_first_of("\r\n");
-        if (end != text.npos && std::ranges::count(text.substr(end), layout->separator) + 1 >= std::ssize(names))
-            holds_row = true;
-    }
-    return holds_row;
-}
-
-// Makes `json`, unless the row is skipped. Returns CsvRow::fault.
-std::string CsvReader::State::take_row() {
-    if (is_too_long()) return "the event is longer than a request may be";
-    const auto bad = [this](std::string why) {
-        make_array();
-        return why;
-    };
-    if (splitter->uncut_line() > 0) return bad(open_quote_fault(splitter->uncut_line()));
-    if (splitter->has_stray_text())
-        return bad("text after a closing quote; a quote within a field is written twice (\"\")");
-    std::size_t fields = splitter->size();
-    while (fields > names.size() && splitter->field(fields - 1).text.empty())
-        --fields;  // separators at the end of each row
-    const auto widths = [this] {
-        return std::to_string(splitter->size()) + (splitter->size() == 1 ? " field" : " fields") +
-               (layout->has_header ? ", and the header has " : ", and there are columns for ") +
-               std::to_string(names.size());
-    };
-    if (fields > names.size()) return bad(widths());
-    if (layout->has_header && repeats_header(*splitter, names)) {
-        skip(Skip::header);
-        return {};
-    }
-    if (is_total()) {
-        make_event();
-        held = HeldTotal{rows - 1 - layout->header_row, splitter->line(), json, fields < named_fields, 0};
-        return {};
-    }
-    if (fields < named_fields) {
-        short_rows.add(splitter->line());
-        // Its last value may be a part of one, and a DEDUP KEY would then keep the whole row out for good.
-        if (!splitter->has_line_end() && events > 0 && short_rows.rows == 1)
-            return bad("the last row is cut off: " + widths());
-    }
-    make_event();
-    if (json.empty()) skip(Skip::empty);
-    events += json.empty() ? 0 : 1;
-    return {};
-}
-
-// A company may be called Total, so the row has to hold only numbers, each the sum of two or more above it.
-bool CsvReader::State::is_total() {
-    const std::optional<std::size_t> label = total_label_of(*splitter);
-    if (!label) return false;
-    bool has_number = false, has_only_sums = true;
-    for (Member& member : members) {
-        if (member.field == *label || member.field >= splitter->size()) continue;
-        const std::string_view text = splitter->field(member.field).text;
-        if (text.empty()) continue;
-        const auto number =
-            member.values.is_number() ? member.values.number_in(text, splitter->line(), table) : std::nullopt;
-        if (!number) return false;
-        has_number = true;
-        const double value = leading_number<double>(*number);
-        const bool is_sum = member.summed >= 2 && std::abs(value - member.sum) <= std::abs(value) * 1e-12;
-        has_only_sums = has_only_sums && is_sum;
-    }
-    if (has_number && has_only_sums) return true;
-    note_kept_total(splitter->line());
-    return false;
-}
-
-void CsvReader::State::note_kept_total(std::int64_t line) {
-    if (std::exchange(has_noted_total, true)) return;
-    table.note("line " + std::to_string(line) +
-               " may be a row of totals; it is kept, as is any such row but a last one with the sums of its columns");
-}
-
-// At the header, or at the first row of a table that has none.
-Status CsvReader::State::take_names(std::string_view ahead, bool is_whole) {
-    if (splitter->size() > CsvSplitter::fields_max)
-        return Error{Errc::corrupt, "line " + std::to_string(splitter->line()) + ": the header has more than " +
-                                        std::to_string(CsvSplitter::fields_max) + " columns"};
-    if (layout->has_header && splitter->uncut_line() > 0)
-        return Error{Errc::corrupt, "line " + std::to_string(splitter->line()) + ": a quote that is never closed"};
-    has_quoted_header = layout->has_header;
-    for (std::size_t i = 0; layout->has_header && i < splitter->size(); ++i) {
-        names.emplace_back(splitter->field(i).text);
-        has_quoted_header = has_quoted_header && splitter->field(i).is_quoted;
-    }
-    table.separator = layout->separator;
-    table.given_mark = options.decimal_mark.value_or('\0');
-    std::vector<FieldProfile> profiles = profiles_of(*splitter, ahead, is_whole, names, table.given_mark);
-    if (layout->has_header)
-        TRY(check_header(profiles));
-    else
-        make_up_names(std::min(profiles.size(), CsvSplitter::fields_max));
-    profiles.resize(names.size());
-    TRY(name_members(profiles));
-    settle_values();
-    has_names = true;
-    return {};
-}
-
-void CsvReader::State::make_up_names(std::size_t fields) {
-    for (const CsvColumn& column : columns)
-        if (!column.path.empty()) names.push_back(column.name);
-    if (!names.empty()) return;
-    while (names.size() < fields)
-        names.push_back("column" + std::to_string(names.size() + 1));
-}
-
-// A table without a header would lose its first row, and one with other names would be NULL in every column.
-Status CsvReader::State::check_header(const std::vector<FieldProfile>& profiles) {
-    if (std::ranges::any_of(names, [&](const std::string& name) { return column_of(name, columns) != nullptr; }))
-        return {};
-    const std::string where = "line " + std::to_string(splitter->line()) + ": ";
-    std::vector<std::string> wanted;
-    for (const CsvColumn& column : columns)
-        if (!column.path.empty()) wanted.push_back(column.name);
-    // A column that reads the whole event keeps any member.
-    if (!wanted.empty() && wanted.size() == columns.size())
-        return Error{Errc::corrupt, where + "the header names no column of the stream (" + listed(wanted) +
-                                        "); correct the names, or " + without_header};
-    if (options.has_header) return {};
-    if (const std::optional<std::string> value = sure_value_in(names, profiles))
-        return Error{Errc::corrupt, where + "this looks like data, not like a header (" + listed({*value}) + "); " +
-                                        without_header + "; if this is the header, use --header or header=present"};
-    if (value_in_header(names, profiles) || !has_name_above_values(names, profiles))
-        table.note(where + "read as the header (" + listed(names) + "); " + without_header);
-    return {};
-}
-
-// False: there is a member of that name already.
-bool CsvReader::State::name_member(std::size_t field, const FieldProfile& profile,
-                                   std::unordered_set<std::string>& leaves, std::unordered_set<std::string>& objects) {
-    const std::string& header = names[field];
-    const CsvColumn* column = column_of(header, columns);
-    std::vector<std::string> path;
-    if (column != nullptr && has_names_alone(*column)) {
-        for (const PathStep& step : column->path)
-            append_json_string(step.name, path.emplace_back());
-    } else {
-        append_json_string(header, path.emplace_back());
-    }
-    const auto is_taken = [&] {
-        const std::string whole = joined(path, path.size());
-        return leaves.contains(whole) || objects.contains(whole);
-    };
-    if (is_taken()) {
-        // "Order ID" beside "order_id" is a column of its own.
-        column = nullptr;
-        path.clear();
-        append_json_string(header, path.emplace_back());
-        if (is_taken()) return false;
-    }
-    for (std::size_t steps = 1; steps < path.size(); ++steps) {
-        if (leaves.contains(joined(path, steps))) return false;
-    }
-    for (std::size_t steps = 1; steps < path.size(); ++steps)
-        objects.insert(joined(path, steps));
-    leaves.insert(joined(path, path.size()));
-    for (const std::string& name : path)
-        names_bytes += name.size() + 4;
-    named_fields = std::max(named_fields, field + 1);
-    const std::optional<ColumnType> type = column != nullptr ? std::optional(column->type) : std::nullopt;
-    const NumberFormat format = column != nullptr ? column->format : NumberFormat::plain;
-    members.push_back({field, std::move(path), CsvValues(listed({header}), type, format, profile)});
-    return true;
-}
-
-Status CsvReader::State::name_members(const std::vector<FieldProfile>& profiles) {
-    std::vector<std::string> unnamed, repeated;
-    std::unordered_set<std::string> leaves, objects;
-    // What is a column's name to the letter comes before what only resembles it.
-    for (const bool wants_exact : {true, false}) {
-        for (std::size_t i = 0; i < names.size(); ++i) {
-            const bool is_exact = std::ranges::find(columns, names[i], &CsvColumn::name) != columns.end();
-            if (is_exact != wants_exact) continue;
-            if (names[i].empty())
-                unnamed.push_back(std::to_string(i + 1));
-            else if (!name_member(i, profiles[i], leaves, objects))
-                repeated.push_back(std::to_string(i + 1) + " (" + names[i] + ")");
-        }
-    }
-    if (members.empty())
-        return Error{Errc::corrupt,
-                     "line " + std::to_string(splitter->line()) + ": no column of the header has a name"};
-    std::sort(members.begin(), members.end(), [](const Member& a, const Member& b) { return a.field < b.field; });
-    group(members);
-    const auto note = [&](const std::vector<std::string>& fields, const char* why) {
-        if (!fields.empty()) table.note((fields.size() == 1 ? "column " : "columns ") + listed(fields) + why);
-    };
-    note(unnamed, " of the table left out: no name in the header");
-    note(repeated, " of the table left out: the name is repeated in the header");
-    note_unmatched();
-    return {};
-}
-
-// A column that the header spells in another way would be NULL in every row.
-void CsvReader::State::note_unmatched() {
-    std::vector<std::string> unknown, unnamed;
-    std::unordered_set<const CsvColumn*> named;
-    for (const Member& member : members) {
-        named.insert(column_of(names[member.field], columns));
-        if (!member.values.is_declared()) unknown.push_back(names[member.field]);
-    }
-    for (const CsvColumn& column : columns)
-        if (!named.contains(&column) && !column.path.empty()) unnamed.push_back(column.name);
-    if (!unknown.empty() && !unnamed.empty())
-        table.note("the header lacks the stream's " + listed(unnamed) + ", and the stream has no column for " +
-                   listed(unknown));
-}
-
-void CsvReader::State::settle_values() {
-    const auto shows = [this](char mark) {
-        return std::ranges::any_of(members,
-                                   [mark](const Member& member) { return member.values.shown_mark() == mark; });
-    };
-    if (shows('.') != shows(',')) table.shown_mark = shows('.') ? '.' : ',';
-    layout->decimal_mark = options.decimal_mark.value_or(table.shown_mark);
-    for (Member& member : members)
-        member.values.settle(table);
-}
-
-bool CsvReader::State::is_too_long() const {
-    // Six times its bytes is the most that a text can take.
-    std::size_t bytes = names_bytes + 3 * splitter->size();
-    if (bytes + 6 * splitter->text_bytes() <= event_bytes_max) return false;
-    for (std::size_t i = 0; i < splitter->size(); ++i)
-        bytes += json_string_bytes(splitter->field(i).text);
-    return bytes > event_bytes_max;
-}
-
-// False: the field is absent, and nothing was appended.
-bool CsvReader::State::append_value(Member& member) {
-    const CsvSplitter::Field field = splitter->field(member.field);
-    if (field.text.empty() && (!field.is_quoted || has_quoted_header)) return false;
-    const std::size_t begin = json.size();
-    if (!member.values.append(field.text, splitter->line(), table, json)) return false;
-    const double value = member.values.is_number() ? leading_number<double>(std::string_view(json).substr(begin)) : 0;
-    member.sum += value;
-    member.summed += value != 0 ? 1 : 0;
-    return true;
-}
-
-void CsvReader::State::make_event() {
-    const std::vector<std::string>* last = nullptr;
-    for (Member& member : members) {
-        if (member.field >= splitter->size()) continue;
-        const std::size_t before = json.size();
-        // Objects of the member before this one stay open as far as both are in them.
-        std::size_t shared = 0;
-        if (last != nullptr) {
-            const std::size_t most = std::min(last->size(), member.path.size()) - 1;
-            while (shared < most && (*last)[shared] == member.path[shared])
-                ++shared;
-            json.append(last->size() - 1 - shared, '}');
-        }
-        json += last == nullptr ? '{' : ',';
-        for (std::size_t i = shared; i < member.path.size(); ++i) {
-            if (i > shared) json += '{';
-            json += member.path[i];
-            json += ':';
-        }
-        if (append_value(member))
-            last = &member.path;
-        else
-            json.resize(before);
-    }
-    if (last != nullptr) json.append(last->size(), '}');
-}
-
-// All that stands in a row that is no event, so that nothing of it is lost.
-void CsvReader::State::make_array() {
-    for (std::size_t i = 0; i < splitter->size(); ++i) {
-        json += i == 0 ? '[' : ',';
-        append_json_string(splitter->field(i).text, json);
-    }
-    json += ']';
 }
 
 }  // namespace weir::record

@@ -47,10 +47,7 @@ std::uint32_t murmur2(std::string_view key) {
     std::size_t left = key.size();
     std::uint32_t hash = 0x9747b28cu ^ static_cast<std::uint32_t>(left);
     for (; left >= 4; at += 4, left -= 4) {
-        std::uint32_t word = static_cast<std::uint8_t>(at[0]) |
-                             static_cast<std::uint32_t>(static_cast<std::uint8_t>(at[1])) << 8 |
-                             static_cast<std::uint32_t>(static_cast<std::uint8_t>(at[2])) << 16 |
-                             static_cast<std::uint32_t>(static_cast<std::uint8_t>(at[3])) << 24;
+        std::uint32_t word = WireReader({at, 4}).u32();
         word *= multiplier;
         word ^= word >> 24;
         word *= multiplier;
@@ -64,6 +61,32 @@ std::uint32_t murmur2(std::string_view key) {
     hash ^= hash >> 13;
     hash *= multiplier;
     return hash ^ hash >> 15;
+}
+
+bool guesses_id(const Schema& schema) {
+    return schema.lenient && schema.dedup_key.size() == 1;  // two: a CloudEvent's source and id
+}
+
+bool is_key(std::string_view typed_key_bytes, std::size_t columns) {
+    constexpr std::size_t empty_text_bytes = sizeof(std::uint8_t) + sizeof(std::uint32_t);
+    return typed_key_bytes.size() > columns * empty_text_bytes;
+}
+
+std::uint64_t content_hash(const FingerprintKey& key, std::string_view event) {
+    return XXH3_64bits_withSeed(event.data(), event.size(), key.seed) | 1;
+}
+
+Fingerprint event_fingerprint(const FingerprintKey& key, const Schema& schema, std::string_view typed_key_bytes,
+                              std::string_view event) {
+    Fingerprint id = fingerprint(key, typed_key_bytes);
+    if (guesses_id(schema)) id.lo = content_hash(key, event);
+    return id;
+}
+
+Fingerprint look_up_fingerprint(const FingerprintKey& key, const Schema& schema, std::string_view typed_key_bytes) {
+    Fingerprint id = fingerprint(key, typed_key_bytes);
+    if (guesses_id(schema)) id.lo = 0;
+    return id;
 }
 
 }  // namespace weir::record

@@ -7,13 +7,10 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/utf8.h"
-#include "record/detail/cloud_envelope.h"
-#include "record/detail/first_reader.h"
 #include "record/detail/json_message.h"
 #include "record/detail/json_plan.h"
 #include "record/detail/json_scan.h"
 #include "record/detail/json_value.h"
-#include "record/detail/record_parts.h"
 #include "record/identity.h"
 #include "record/registered_schemas.h"
 #include "record/time.h"
@@ -54,49 +51,41 @@ std::uint32_t size32(std::size_t size) {
 std::string_view value_text(const ColumnBatch& batch, std::size_t c, ColumnType type, std::size_t row,
                             std::string& buffer) {
     if (is_sliced(type)) return batch.text(c, row);
+    const std::int64_t number = batch.columns[c].number[row];
+    if (type == ColumnType::boolean) return number != 0 ? "true" : "false";
+    if (type == ColumnType::timestamp) return buffer = format_rfc3339(number);
     char digits[32];
-    const auto decimal = [&digits](auto value) {
-        return std::string_view(
-            digits, static_cast<std::size_t>(std::to_chars(digits, digits + sizeof digits, value).ptr - digits));
-    };
-    switch (type) {
-        case ColumnType::real:
-            buffer = decimal(batch.real(c, row));
-            break;
-        case ColumnType::boolean:
-            buffer = batch.columns[c].number[row] != 0 ? "true" : "false";
-            break;
-        case ColumnType::timestamp:
-            buffer = format_rfc3339(batch.columns[c].number[row]);
-            break;
-        case ColumnType::text:
-        case ColumnType::integer:
-        case ColumnType::json:
-        case ColumnType::blob:
-            buffer = decimal(batch.columns[c].number[row]);
-            break;
-    }
-    return buffer;
+    const std::to_chars_result written = type == ColumnType::real
+                                             ? std::to_chars(digits, std::end(digits), batch.real(c, row))
+                                             : std::to_chars(digits, std::end(digits), number);
+    return buffer.assign(digits, written.ptr);
 }
 
-void resize_rows(ColumnBatch& batch, const Schema& schema, std::size_t rows) {
-    for (std::size_t c = 0; c < batch.columns.size(); ++c) {
-        batch.columns[c].present.resize(rows);
+// Those with an entry for each row, beside the columns.
+void each_row_vector(auto& events, const auto& visit) {
+    visit(events.columns.event_time_ms);
+    visit(events.raw);
+    visit(events.index);
+    visit(events.fingerprint);
+    visit(events.partition);
+    visit(events.key);
+}
+
+// The same with the columns.
+void each_row_vector(DecodedEvents& events, const Schema& schema, const auto& visit) {
+    for (std::size_t c = 0; c < schema.columns.size(); ++c) {
+        ColumnData& column = events.columns.columns[c];
+        visit(column.present);
         if (is_sliced(schema.columns[c].type))
-            batch.columns[c].slice.resize(rows);
+            visit(column.slice);
         else
-            batch.columns[c].number.resize(rows);
+            visit(column.number);
     }
-    batch.event_time_ms.resize(rows);
+    each_row_vector(events, visit);
 }
 
 void resize_rows(DecodedEvents& out, const Schema& schema, std::size_t rows) {
-    resize_rows(out.columns, schema, rows);
-    out.raw.resize(rows);
-    out.index.resize(rows);
-    out.fingerprint.resize(rows);
-    out.partition.resize(rows);
-    out.key.resize(rows);
+    each_row_vector(out, schema, [rows](auto& vector) { vector.resize(rows); });
 }
 
 // What doubling made too much, of a request whose columns are megabytes: it lives until apply has them.
@@ -107,55 +96,21 @@ void drop_slack(DecodedEvents& out) {
         column.slice.shrink_to_fit();
     }
     out.columns.bytes.shrink_to_fit();
-    out.columns.event_time_ms.shrink_to_fit();
-    out.raw.shrink_to_fit();
-    out.index.shrink_to_fit();
-    out.fingerprint.shrink_to_fit();
-    out.partition.shrink_to_fit();
-    out.key.shrink_to_fit();
+    each_row_vector(out, [](auto& vector) { vector.shrink_to_fit(); });
     out.rejected.shrink_to_fit();
 }
 
-void copy_row(DecodedEvents& out, const Schema& schema, std::size_t from, std::size_t to) {
-    for (std::size_t c = 0; c < schema.columns.size(); ++c) {
-        ColumnData& column = out.columns.columns[c];
-        column.present[to] = column.present[from];
-        if (is_sliced(schema.columns[c].type))
-            column.slice[to] = column.slice[from];
-        else
-            column.number[to] = column.number[from];
-    }
-    out.columns.event_time_ms[to] = out.columns.event_time_ms[from];
-    out.raw[to] = out.raw[from];
-    out.index[to] = out.index[from];
-    out.fingerprint[to] = out.fingerprint[from];
-    out.partition[to] = out.partition[from];
-    out.key[to] = out.key[from];
-}
-
 // A column that is not in the event, or cannot be read there.
-void put_absent(ColumnBatch& batch, const Schema& schema, std::size_t c, std::size_t row, const PlannedColumn& planned,
-                bool takes_default) {
+void put_absent(ColumnBatch& batch, std::size_t c, std::size_t row, const PlannedColumn& planned, bool takes_default) {
     ColumnData& column = batch.columns[c];
-    if (!takes_default) {
-        column.present[row] = 0;
-        if (is_sliced(schema.columns[c].type))
-            column.slice[row] = {};
-        else
-            column.number[row] = 0;
-        return;
-    }
-    column.present[row] = planned.fallback.present ? 1 : 0;
-    if (!is_sliced(schema.columns[c].type)) {
-        column.number[row] = planned.fallback.number;
+    column.present[row] = takes_default && planned.fallback.present ? 1 : 0;
+    if (!is_sliced(planned.type)) {
+        column.number[row] = takes_default ? planned.fallback.number : 0;
         return;
     }
     // Thousands of rows may have it: those from before an ALTER that added the column.
-    if (column.fallback.size == 0) {
-        column.fallback = Slice{size32(batch.bytes.size()), size32(planned.fallback.text.size())};
-        batch.bytes.append(planned.fallback.text);
-    }
-    column.slice[row] = column.fallback;
+    if (takes_default && column.fallback.size == 0) column.fallback = append_slice(batch.bytes, planned.fallback.text);
+    column.slice[row] = takes_default ? column.fallback : Slice{};
 }
 
 // A DEFAULT stands for what is absent. What cannot be read is null, which a NOT NULL column has no room for.
@@ -211,38 +166,64 @@ const char* end_of_element(const char* at, const char* end) {
     return nullptr;
 }
 
+// Reads the columns of a record's key, of one of its headers or of its timestamp.
+class RecordParts {
+  public:
+    // The key or header as a JSON string would have it, for times and messages. Valid until the next call.
+    const Token& token(const Column& column, const StoredEvent& event) {
+        std::string_view part = part_of(column, event);
+        token_ = {};
+        if (part.data() == nullptr) return token_;
+        is_text_ = is_utf8(part);
+        if (!is_text_) part = "bytes that are not UTF-8";
+        quoted_.assign(1, '"').append(part).append(1, '"').append(JsonDecoder::padding_bytes, '\0');
+        token_ = {.begin = quoted_.data() + 1, .size = size32(part.size()), .kind = Kind::text};
+        return token_;
+    }
+
+    // As read_value().
+    Read read(const Column& column, const PlannedColumn& planned, const StoredEvent& event, std::string& bytes,
+              Cell& cell) {
+        if (column.source == ColumnSource::timestamp) {
+            cell.number = event.time_ms;
+            return Read::value;
+        }
+        const std::string_view part = part_of(column, event);
+        if (part.data() == nullptr) return Read::null;
+        if (column.type != ColumnType::blob) {
+            const Token& text = token(column, event);
+            if (!is_text_) return Read::wrong_type;
+            if (column.type != ColumnType::json) return read_value(planned, text, event.reader, bytes, scratch_, cell);
+            if (!scanner_.walk_whole({text.begin, text.size}, true)) return Read::wrong_type;
+        }
+        cell.slice = append_slice(bytes, part);
+        return Read::value;
+    }
+
+  private:
+    static std::string_view part_of(const Column& column, const StoredEvent& event) {
+        return column.source == ColumnSource::key ? event.key : find_header(event.headers, column.header);
+    }
+
+    Token token_;
+    bool is_text_ = false;  // of token_: it is UTF-8
+    std::string quoted_, scratch_;
+    detail::Scanner scanner_{Schema{}};
+};
+
+Reject reason_of(Fault fault) {
+    return fault == Fault::too_deep ? Reject::too_deep : Reject::malformed_json;
+}
+
 }  // namespace
 
 std::string_view reject_name(Reject reason) {
-    switch (reason) {
-        case Reject::none:
-            return "none";
-        case Reject::too_large:
-            return "too_large";
-        case Reject::malformed_json:
-            return "malformed_json";
-        case Reject::too_deep:
-            return "too_deep";
-        case Reject::not_an_object:
-            return "not_an_object";
-        case Reject::bad_cloudevent:
-            return "bad_cloudevent";
-        case Reject::missing_dedup_key:
-            return "missing_dedup_key";
-        case Reject::bad_event_time:
-            return "bad_event_time";
-        case Reject::future_event_time:
-            return "future_event_time";
-        case Reject::wrong_type:
-            return "wrong_type";
-        case Reject::not_null:
-            return "not_null";
-        case Reject::check_failed:
-            return "check_failed";
-        case Reject::schema_violation:
-            return "schema_violation";
-    }
-    return "none";
+    static constexpr std::string_view names[] = {
+        "none",           "too_large",         "malformed_json",  "too_deep",          "not_an_object",
+        "bad_cloudevent", "missing_dedup_key", "bad_event_time",  "future_event_time", "wrong_type",
+        "not_null",       "check_failed",      "schema_violation"};
+    static_assert(std::size(names) == static_cast<std::size_t>(Reject::schema_violation) + 1);
+    return names[reason <= Reject::schema_violation ? static_cast<std::size_t>(reason) : 0];
 }
 
 bool is_utf8(std::string_view text) {
@@ -254,13 +235,10 @@ bool is_shallow_json(std::string_view text) {
     bool in_string = false;
     for (std::size_t i = 0; i < text.size(); ++i) {
         const char c = text[i];
-        if (in_string) {
-            if (c == '\\')
-                ++i;
-            else if (c == '"')
-                in_string = false;
-        } else if (c == '"') {
-            in_string = true;
+        if (c == '"') {
+            in_string = !in_string;
+        } else if (in_string) {
+            if (c == '\\') ++i;
         } else if (c == '{' || c == '[') {
             if (++depth > limits::json_depth_max) return false;
         } else if ((c == '}' || c == ']') && depth > 0) {
@@ -271,34 +249,9 @@ bool is_shallow_json(std::string_view text) {
 }
 
 std::optional<JsonFault> json_fault(std::string_view text) {
-    struct Walker {
-        Walker() {
-            plan.build(Schema{}, {});
-            scanner.use(plan);
-        }
-        detail::Plan plan;
-        detail::Scanner scanner;
-    };
-    thread_local Walker walker;  // building one costs as much as walking an event
-    detail::Scanner& scanner = walker.scanner;
-    const char* const end = text.data() + text.size();
-    const char* behind = scanner.walk<false>(text.data(), end);
-    Fault fault = behind == nullptr ? scanner.fault() : Fault::none;
-    const char* fault_at = scanner.fault_at();
-    if (behind != nullptr && (behind = detail::skip_space(behind, end)) != end) {
-        fault = Fault::text_behind;
-        fault_at = behind;
-    }
-    if (!is_utf8(text)) {
-        const char* const bad = text.data() + detail::first_bad_utf8(text);
-        if (fault == Fault::none || bad <= fault_at) {
-            fault = Fault::bad_utf8;
-            fault_at = bad;
-        }
-    }
-    if (fault == Fault::none) return std::nullopt;
-    return JsonFault{fault == Fault::too_deep ? Reject::too_deep : Reject::malformed_json,
-                     detail::fault_message(fault, text, fault_at)};
+    thread_local detail::Scanner scanner{Schema{}};  // building one costs as much as walking an event
+    if (scanner.walk_whole(text, is_utf8(text))) return std::nullopt;
+    return JsonFault{reason_of(scanner.fault()), detail::fault_message(scanner.fault(), text, scanner.fault_at())};
 }
 
 ReaderVersion reader_of(const Schema& schema) {
@@ -312,7 +265,7 @@ std::string default_fault(ColumnType type, std::string_view literal) {
     const detail::DefaultValue value = detail::literal_default(type, literal);
     const std::string what = std::string(literal.substr(0, 60));
     if (!value.present) {
-        std::string fault = what + " is not a valid " + std::string(type_name(type));
+        std::string fault = concat(what, " is not a valid ", type_name(type));
         if (type == ColumnType::timestamp) fault += ": write '2026-01-31T12:00:00Z', or epoch milliseconds";
         if (type == ColumnType::blob) fault += ": write x'00ff'";
         return fault;
@@ -322,20 +275,16 @@ std::string default_fault(ColumnType type, std::string_view literal) {
         value.number > -epoch_ms_min)
         return what + " is too small for a TIMESTAMP: write epoch milliseconds, not seconds";
     if (type == ColumnType::json) {
-        const std::string padded = value.text + std::string(JsonDecoder::padding_bytes, '\0');
+        const std::string padded = concat(value.text, std::string(JsonDecoder::padding_bytes, '\0'));
         if (const auto fault = json_fault(std::string_view(padded).substr(0, value.text.size())))
-            return what + " is not valid JSON: " + fault->message + " (a JSON string is '\"text\"')";
+            return concat(what, " is not valid JSON: ", fault->message, " (a JSON string is '\"text\"')");
     }
     return {};
 }
 
 void DecodedEvents::reset(const Schema& schema) {
     columns.reset(schema);
-    raw.clear();
-    index.clear();
-    fingerprint.clear();
-    partition.clear();
-    key.clear();
+    each_row_vector(*this, [](auto& vector) { vector.clear(); });
     rejected.clear();
     lines = 0;
     too_many = unchecked = false;
@@ -347,20 +296,15 @@ void DecodedEvents::drop_columns() {
         bytes += slice.size;
     std::string keys;
     keys.reserve(bytes);
-    for (Slice& slice : key) {
-        const auto offset = static_cast<std::uint32_t>(keys.size());
-        keys.append(columns.bytes, slice.offset, slice.size);
-        slice.offset = offset;
-    }
+    for (Slice& slice : key)
+        slice = append_slice(keys, std::string_view(columns.bytes).substr(slice.offset, slice.size));
     columns.bytes = std::move(keys);
     columns.columns = {};
 }
 
 std::size_t DecodedEvents::memory_bytes() const {
-    std::size_t bytes = columns.bytes.capacity() + columns.event_time_ms.capacity() * sizeof(std::int64_t) +
-                        raw.capacity() * sizeof(Slice) + index.capacity() * sizeof(std::uint32_t) +
-                        fingerprint.capacity() * sizeof(Fingerprint) + partition.capacity() * sizeof(std::int32_t) +
-                        key.capacity() * sizeof(Slice) + rejected.capacity() * sizeof(Rejection);
+    std::size_t bytes = columns.bytes.capacity() + rejected.capacity() * sizeof(Rejection);
+    each_row_vector(*this, [&bytes](const auto& vector) { bytes += vector.capacity() * sizeof(vector[0]); });
     for (const ColumnData& column : columns.columns)
         bytes += column.present.capacity() + column.number.capacity() * sizeof(std::int64_t) +
                  column.slice.capacity() * sizeof(Slice);
@@ -385,7 +329,6 @@ struct JsonDecoder::State {
         bool forgives() const { return schema->lenient || schema->keeps_all(); }
     };
 
-    void prepare(const Schema& schema);
     void begin_call(const Call& next, ReaderVersion newest);
     void end_call(ColumnCheck* check);
     void take_record(const Record& record, std::uint32_t index);
@@ -403,7 +346,6 @@ struct JsonDecoder::State {
     void run_checks(ColumnCheck& check);
     void reject(const char* begin, const char* end, std::uint32_t index, Reject reason, std::int32_t column,
                 std::string message);
-    void reject_fault(const char* begin, const char* end, std::uint32_t index, Fault fault, const char* at);
     void take_stored(const Schema& schema, const StoredEvent& event, const std::vector<bool>& want, ColumnBatch& out);
     // Only one rejection, of the whole body.
     void reject_body(Reject reason, std::string message);
@@ -416,16 +358,15 @@ struct JsonDecoder::State {
         return {size32(static_cast<std::size_t>(raw.data() - call.body.data())), size32(raw.size())};
     }
     const Token& token(std::size_t c) {
-        if (plan.column(c).source == ColumnSource::value) return scanner.token(plan.column(c).node);
-        return parts.token(call.schema->columns[c], call.record);
+        const PlannedColumn& planned = scanner.plan().column(c);
+        return planned.source == ColumnSource::value ? scanner.token(planned.node)
+                                                     : parts.token(call.schema->columns[c], call.record);
     }
 
     Call call;
     void (*pause)() = nullptr;
-    detail::Plan plan;
     detail::Scanner scanner;
-    detail::RecordParts parts;
-    bool planned = false;
+    RecordParts parts;
     ReaderVersion plan_reader = reader_version;  // the latest that the schema's time zones allow
     std::size_t rows_made = 0;                   // the length of the vectors, at least columns.rows
     std::string scratch;
@@ -434,10 +375,7 @@ struct JsonDecoder::State {
     std::string key_part;
     std::vector<std::int32_t> failed;
 
-    std::unique_ptr<detail::CloudEnvelope> envelope;  // once there has been a CloudEvent
-
     // What reads stored events has its own: it may be asked for other columns than the door.
-    detail::Plan stored_plan;
     detail::Scanner stored_scanner;
     std::uint64_t stored_identity = 0;
     std::vector<bool> stored_want;
@@ -453,15 +391,10 @@ void JsonDecoder::decode(const Schema& schema, BodyShape shape, std::string_view
                          const FingerprintKey& hash_key, ColumnCheck* check, DecodedEvents& out, ReaderVersion newest) {
     State& s = *state_;
     s.begin_call({&schema, body, now_ms, hash_key, shape == BodyShape::cloudevents, &out}, newest);
-    switch (shape) {
-        case BodyShape::json:
-        case BodyShape::cloudevents:
-            s.decode_json();
-            break;
-        case BodyShape::ndjson:
-            s.decode_lines();
-            break;
-    }
+    if (shape == BodyShape::ndjson)
+        s.decode_lines();
+    else
+        s.decode_json();
     s.end_call(check);
 }
 
@@ -477,7 +410,10 @@ void JsonDecoder::decode_records(const Schema& schema, std::span<const Record> r
 
 void JsonDecoder::State::begin_call(const Call& next, ReaderVersion newest) {
     CHECK(next.body.size() <= limits::entry_bytes_max);
-    prepare(*next.schema);
+    if (!scanner.plan().fits(*next.schema)) {
+        scanner.use(*next.schema);
+        plan_reader = reader_of(*next.schema);
+    }
     call = next;
     call.out->reset(*call.schema);
     call.out->reader = call.record.reader = std::min(newest, plan_reader);
@@ -522,7 +458,7 @@ void JsonDecoder::State::take_encoded(std::string_view value, std::uint32_t inde
         take_event(begin, end, index);
     } else {
         reject(begin, end, index, schema.subject.empty() ? Reject::malformed_json : Reject::schema_violation, -1,
-               std::string(cut_utf8(read.error().detail, limits::dead_letter_message_bytes_max)));
+               detail::within_limit(read.error().detail));
     }
 }
 
@@ -531,8 +467,7 @@ bool JsonDecoder::State::satisfies_subject(const char* begin, const char* end, s
     if (begin == end || call.schema->registered == nullptr || call.schema->keeps_all()) return true;
     const Status valid = call.schema->registered->validate(call.encoded, {begin, end});
     if (valid) return true;
-    reject(begin, end, index, Reject::schema_violation, -1,
-           std::string(cut_utf8(valid.error().detail, limits::dead_letter_message_bytes_max)));
+    reject(begin, end, index, Reject::schema_violation, -1, detail::within_limit(valid.error().detail));
     return false;
 }
 
@@ -540,17 +475,9 @@ void JsonDecoder::refuse(const Schema& schema, std::string_view body, Reject rea
                          DecodedEvents& out) {
     out.reset(schema);
     out.reader = ReaderVersion::second;  // nothing was read, and any format takes this one
-    message.resize(cut_utf8(message, limits::dead_letter_message_bytes_max).size());
-    out.rejected.push_back(Rejection{0, reason, -1, std::move(message), Slice{0, size32(body.size())}});
+    out.rejected.push_back(
+        Rejection{0, reason, -1, detail::within_limit(std::move(message)), Slice{0, size32(body.size())}});
     out.lines = 1;
-}
-
-void JsonDecoder::State::prepare(const Schema& schema) {
-    if (planned && plan.fits(schema)) return;
-    plan.build(schema, {});
-    scanner.use(plan);
-    planned = true;
-    plan_reader = reader_of(schema);
 }
 
 void JsonDecoder::State::decode_lines() {
@@ -588,25 +515,10 @@ void JsonDecoder::State::take_line(const char* begin, const char* end, std::uint
     // A stream that keeps all must read here what it reads later from the stored bytes, whichever port they came by.
     if (call.schema->registered && call.schema->keeps_all() && call.encoded.empty() && has_schema_id({begin, size}))
         return take_encoded({begin, size}, index);
-    const char* behind = scanner.walk<false>(begin, end);
-    Fault fault = behind == nullptr ? scanner.fault() : Fault::none;
-    const char* fault_at = scanner.fault_at();
-    if (behind != nullptr && behind != end) {
-        behind = detail::skip_space(behind, end);
-        if (behind != end) {
-            fault = Fault::text_behind;
-            fault_at = behind;
-        }
-    }
-    if (!utf8_checked) [[unlikely]] {
-        const std::size_t bad = detail::first_bad_utf8({begin, size});
-        if (bad != std::string_view::npos && (fault == Fault::none || begin + bad <= fault_at)) {
-            fault = Fault::bad_utf8;
-            fault_at = begin + bad;
-        }
-    }
-    if (fault != Fault::none) {
-        if (!call.schema->keeps_all()) return reject_fault(begin, end, index, fault, fault_at);
+    if (!scanner.walk_whole({begin, size}, utf8_checked)) {
+        if (!call.schema->keeps_all())
+            return reject(begin, end, index, reason_of(scanner.fault()), -1,
+                          detail::fault_message(scanner.fault(), {begin, size}, scanner.fault_at()));
         scanner.forget();
     }
     take_event(begin, end, index);
@@ -622,20 +534,16 @@ void JsonDecoder::State::decode_json() {
     while (detail::is_space(trimmed[-1]))
         --trimmed;
     const bool utf8_checked = simdjson::validate_utf8(at, static_cast<std::size_t>(end - at));
-    if (*at != '[') {
-        take_line(at, trimmed, 0, utf8_checked);
-        for (Rejection& rejection : call.out->rejected)  // one at most
-            if (rejection.reason == Reject::malformed_json || rejection.reason == Reject::too_deep)
-                rejection.raw = Slice{0, size32(call.body.size())};
-        return;
-    }
-    decode_array(at, end, utf8_checked);
+    if (*at == '[') return decode_array(at, end, utf8_checked);
+    take_line(at, trimmed, 0, utf8_checked);
+    for (Rejection& rejection : call.out->rejected)  // one at most
+        if (rejection.reason == Reject::malformed_json || rejection.reason == Reject::too_deep)
+            rejection.raw = Slice{0, size32(call.body.size())};
 }
 
 void JsonDecoder::State::decode_array(const char* at, const char* end, bool utf8_checked) {
     const auto broken = [this](Fault fault, const char* where) {
-        reject_body(fault == Fault::too_deep ? Reject::too_deep : Reject::malformed_json,
-                    detail::fault_message(fault, call.body, where));
+        reject_body(reason_of(fault), detail::fault_message(fault, call.body, where));
     };
     at = detail::skip_space(at + 1, end);
     bool more = at == end || *at != ']';
@@ -672,8 +580,7 @@ void JsonDecoder::State::take_event(const char* begin, const char* end, std::uin
     if (root.kind != Kind::object && !schema.keeps_all())
         return reject(begin, end, index, Reject::not_an_object, -1, detail::not_an_object_message(root));
     if (call.cloudevents) [[unlikely]] {
-        if (!envelope) envelope = std::make_unique<detail::CloudEnvelope>();
-        if (std::string why = envelope->fault(begin, end); !why.empty())
+        if (std::string why = detail::cloud_event_fault(begin, end); !why.empty())
             return reject(begin, end, index, Reject::bad_cloudevent, -1, std::move(why));
     }
     if (!schema.subject.empty() && !satisfies_subject(begin, end, index)) return;
@@ -682,7 +589,8 @@ void JsonDecoder::State::take_event(const char* begin, const char* end, std::uin
             const Token& t = token(static_cast<std::size_t>(c));
             if (t.kind == Kind::absent || t.kind == Kind::null)
                 return reject(begin, end, index, Reject::missing_dedup_key, c,
-                              detail::missing_key_message(schema.columns[static_cast<std::size_t>(c)], t));
+                              detail::absent_message(schema.columns[static_cast<std::size_t>(c)],
+                                                     "a column of the DEDUP KEY is", t));
         }
         const auto is_empty = [this](int c) {
             const Token& t = token(static_cast<std::size_t>(c));
@@ -728,8 +636,7 @@ bool JsonDecoder::State::take_time(const char* begin, const char* end, std::uint
     const Column& column = schema.columns[static_cast<std::size_t>(schema.event_time)];
     std::int64_t ms = call.record.time_ms;
     if (column.source != ColumnSource::timestamp) {
-        const Token& t = column.source == ColumnSource::value ? scanner.token(plan.event_time_node())
-                                                              : parts.token(column, call.record);
+        const Token& t = token(static_cast<std::size_t>(schema.event_time));
         const Read read = detail::read_time(column.time_rule.get(), t, call.out->reader, scratch, ms);
         if (read != Read::value && call.forgives()) {
             if (read != Read::null) time_ms = event_time_unreadable;
@@ -737,7 +644,8 @@ bool JsonDecoder::State::take_time(const char* begin, const char* end, std::uint
         }
         if (read != Read::value) {
             reject(begin, end, index, Reject::bad_event_time, schema.event_time,
-                   detail::event_time_message(column, t, read));
+                   read == Read::null ? detail::absent_message(column, "the EVENT TIME is", t)
+                                      : detail::wrong_type_message(column, t));
             return false;
         }
     }
@@ -760,7 +668,7 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
     const Schema& schema = *call.schema;
     ColumnBatch& batch = call.out->columns;
     for (std::size_t c = 0; c < schema.columns.size(); ++c) {
-        const PlannedColumn& planned_column = plan.column(c);
+        const PlannedColumn& planned_column = scanner.plan().column(c);
         const bool is_event_time = static_cast<int>(c) == schema.event_time;
         if (is_event_time && !is_stamped(time_ms)) {
             put_value(batch.columns[c], false, row, Cell{time_ms, {}});  // has been read already
@@ -789,11 +697,11 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
                 call.out->rejected.back().fitting_type = detail::fitting_type(schema.columns[c], token(c));
                 return false;
             }
-            put_absent(batch, schema, c, row, planned_column, takes_default(schema.columns[c], read));
+            put_absent(batch, c, row, planned_column, takes_default(schema.columns[c], read));
         }
         if (schema.columns[c].not_null && batch.columns[c].present[row] == 0) {
             reject(begin, end, index, Reject::not_null, static_cast<std::int32_t>(c),
-                   detail::not_null_message(schema.columns[c], token(c)));
+                   detail::absent_message(schema.columns[c], "NOT NULL, but it is", token(c)));
             return false;
         }
     }
@@ -819,18 +727,13 @@ void JsonDecoder::State::take_key(std::size_t row) {
         out.key[row] = slice;
         out.partition[row] = static_cast<std::int32_t>((murmur2(text) & 0x7fffffff) % partitions);
     };
-    const auto set_text = [&](std::string_view text) {
-        const Slice slice{size32(batch.bytes.size()), size32(text.size())};
-        batch.bytes.append(text);
-        set_key(slice);
-    };
     const std::size_t by = static_cast<std::size_t>(schema.partition_by);
     const bool has_by = schema.partition_by >= 0 && batch.columns[by].present[row] != 0;
     if (has_by || (has_key && schema.dedup_key.size() == 1)) {
         const std::size_t c = has_by ? by : static_cast<std::size_t>(schema.dedup_key[0]);
-        const ColumnType type = plan.column(c).type;
+        const ColumnType type = schema.columns[c].type;
         if (is_sliced(type)) return set_key(batch.columns[c].slice[row]);
-        return set_text(value_text(batch, c, type, row, key_part));
+        return set_key(append_slice(batch.bytes, value_text(batch, c, type, row, key_part)));
     }
     if (!has_key) {
         out.key[row] = Slice{};
@@ -841,9 +744,9 @@ void JsonDecoder::State::take_key(std::size_t row) {
     for (const int key_column : schema.dedup_key) {
         const std::size_t c = static_cast<std::size_t>(key_column);
         if (key_column != schema.dedup_key.front()) key_bytes.push_back('|');
-        key_bytes.append(value_text(batch, c, plan.column(c).type, row, key_part));
+        key_bytes.append(value_text(batch, c, schema.columns[c].type, row, key_part));
     }
-    set_text(key_bytes);
+    set_key(append_slice(batch.bytes, key_bytes));
 }
 
 void JsonDecoder::State::run_checks(ColumnCheck& check) {
@@ -860,7 +763,7 @@ void JsonDecoder::State::run_checks(ColumnCheck& check) {
     const char* const body = call.body.data();
     for (std::size_t row = 0; row < rows; ++row) {
         if (status && failed[row] < 0) {
-            if (kept != row) copy_row(out, schema, row, kept);
+            if (kept != row) each_row_vector(out, schema, [kept, row](auto& vector) { vector[kept] = vector[row]; });
             ++kept;
             continue;
         }
@@ -869,8 +772,7 @@ void JsonDecoder::State::run_checks(ColumnCheck& check) {
         std::int32_t column = -1;
         if (!status) {
             // What cannot be decided cannot be called good; the bytes are kept, so nothing is lost.
-            message =
-                cut_utf8("CHECK cannot be evaluated: " + status.error().detail, limits::dead_letter_message_bytes_max);
+            message = detail::within_limit("CHECK cannot be evaluated: " + status.error().detail);
         } else if (const std::size_t c = static_cast<std::size_t>(failed[row]); c < schema.columns.size()) {
             column = failed[row];
             const bool present = out.columns.columns[c].present[row] != 0;
@@ -892,13 +794,6 @@ void JsonDecoder::State::reject(const char* begin, const char* end, std::uint32_
     call.out->rejected.push_back(Rejection{index, reason, column, std::move(message), raw_of(begin, end)});
 }
 
-void JsonDecoder::State::reject_fault(const char* begin, const char* end, std::uint32_t index, Fault fault,
-                                      const char* at) {
-    const std::string_view text(begin, static_cast<std::size_t>(end - begin));
-    reject(begin, end, index, fault == Fault::too_deep ? Reject::too_deep : Reject::malformed_json, -1,
-           detail::fault_message(fault, text, at));
-}
-
 void JsonDecoder::State::reject_body(Reject reason, std::string message) {
     call.out->reset(*call.schema);
     rows_made = 0;
@@ -912,11 +807,11 @@ bool JsonDecoder::State::is_full() {
     if (!many && !many_rejected && out.columns.bytes.size() <= column_bytes_max) return false;
     std::string why = "the columns of this request are too large together: send it in parts";
     if (many)
-        why = "more than " + std::to_string(events_max) + " events in one request: send it in parts";
+        why = concat("more than ", events_max, " events in one request: send it in parts");
     else if (many_rejected)
-        why = "more than " + std::to_string(rejected_max) +
-              " rejected events in one request, the last of them: " + out.rejected.back().message +
-              "; send it in parts";
+        why = concat("more than ", rejected_max,
+                     " rejected events in one request, the last of them: ", out.rejected.back().message,
+                     "; send it in parts");
     reject_body(Reject::too_large, std::move(why));
     call.out->too_many = true;
     return true;
@@ -928,17 +823,19 @@ void JsonDecoder::State::walk_stored(const Schema& schema, const StoredEvent& ev
                             schema.registered->to_json(event.bytes, event.partition, event.offset, decoded);
     const std::string_view text = is_decoded ? decoded : event.bytes;
     // Nobody has checked the value of a stream that keeps all.
-    if (schema.keeps_all()) return (void)detail::walk_whole(stored_scanner, text);
+    if (schema.keeps_all()) {
+        if (!stored_scanner.walk_whole(text, true) || !is_utf8(text)) stored_scanner.forget();
+        return;
+    }
     // A fault ends the walk; what was found before it is read, so that no column depends on which others are wanted.
     (void)stored_scanner.walk<true>(text.data(), text.data() + text.size());
 }
 
-// `want` empty: all columns, and the event time.
+// `want` empty: all columns.
 void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& event, const std::vector<bool>& want,
                                      ColumnBatch& out) {
     if (stored_identity != schema.identity.value() || stored_want != want) {
-        stored_plan.build(schema, want);
-        stored_scanner.use(stored_plan);
+        stored_scanner.use(schema, want);
         stored_identity = schema.identity.value();
         stored_want = want;
         stored_columns.clear();
@@ -947,13 +844,13 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
         }
     }
     CHECK(out.columns.size() == schema.columns.size());
-    if (stored_plan.places() > 0) walk_stored(schema, event);
+    if (stored_scanner.plan().places() > 0) walk_stored(schema, event);
     const bool is_first = event.reader == ReaderVersion::first;
     const auto read_value = is_first ? detail::first_read_value : detail::read_value;
     const std::size_t row = out.rows++;
     for (const std::size_t c : stored_columns) {
         ColumnData& column = out.columns[c];
-        const PlannedColumn& planned_column = stored_plan.column(c);
+        const PlannedColumn& planned_column = stored_scanner.plan().column(c);
         const bool sliced = is_sliced(planned_column.type);
         column.present.push_back(0);
         if (sliced)
@@ -973,7 +870,7 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
         if (read == Read::value)
             put_value(column, sliced, row, cell);
         else
-            put_absent(out, schema, c, row, planned_column, takes_default(schema.columns[c], read) || is_first);
+            put_absent(out, c, row, planned_column, takes_default(schema.columns[c], read) || is_first);
     }
 }
 

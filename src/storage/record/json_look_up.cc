@@ -2,7 +2,6 @@
 #include "record/json_look_up.h"
 
 #include "record/detail/decimal.h"
-#include "record/detail/json_plan.h"
 #include "record/detail/json_scan.h"
 #include "record/detail/json_value.h"
 #include "record/schema.h"
@@ -19,29 +18,13 @@ namespace {
 using detail::Kind;
 using detail::Token;
 
+// Of a token that is not absent.
 JsonPiece piece_of(const Token& token) {
-    const auto made = [&token](JsonPiece::Kind kind) { return JsonPiece{kind, token.raw()}; };
-    switch (token.kind) {
-        case Kind::absent:
-            break;
-        case Kind::null:
-            return made(JsonPiece::Kind::null);
-        case Kind::text:
-            return made(JsonPiece::Kind::text);
-        case Kind::integer:
-            return made(JsonPiece::Kind::integer);
-        case Kind::real:
-            return made(JsonPiece::Kind::real);
-        case Kind::yes:
-            return made(JsonPiece::Kind::yes);
-        case Kind::no:
-            return made(JsonPiece::Kind::no);
-        case Kind::object:
-            return made(JsonPiece::Kind::object);
-        case Kind::array:
-            return made(JsonPiece::Kind::array);
-    }
-    return {};
+    using enum JsonPiece::Kind;
+    // In the order of Kind.
+    static constexpr JsonPiece::Kind kinds[] = {absent, null, text, integer, real, yes, no, object, array};
+    static_assert(std::size(kinds) == static_cast<std::size_t>(Kind::array) + 1);
+    return {kinds[static_cast<std::size_t>(token.kind)], token.raw()};
 }
 
 // SQLite compares a name as it stands in the JSON text, escapes included, so paths were written that way. A backslash
@@ -72,8 +55,8 @@ std::optional<std::int32_t> take_index(std::string_view& text) {
 }  // namespace
 
 std::optional<std::vector<JsonStep>> parse_sql_path(std::string_view path) {
-    if (!path.starts_with('$')) return std::nullopt;
-    path.remove_prefix(1);
+    const auto take = [&path](char c) { return detail::take_char(path, c); };
+    if (!take('$')) return std::nullopt;
     std::vector<JsonStep> steps;
     while (!path.empty()) {
         JsonStep step;
@@ -87,22 +70,12 @@ std::optional<std::vector<JsonStep>> parse_sql_path(std::string_view path) {
             if (end == 1) return std::nullopt;
             step.name = name_of(path.substr(1, end - 1));
             path.remove_prefix(end);
-        } else if (path[0] == '[') {
-            path.remove_prefix(1);
-            step.kind = path.starts_with('#') ? JsonStep::Kind::from_end : JsonStep::Kind::element;
-            std::optional<std::int32_t> index = 0;
-            if (step.kind == JsonStep::Kind::element) {
-                index = take_index(path);
-            } else {
-                path.remove_prefix(1);
-                if (path.starts_with('-')) {
-                    path.remove_prefix(1);
-                    index = take_index(path);
-                }
-            }
-            if (!index || !path.starts_with(']')) return std::nullopt;
+        } else if (take('[')) {
+            step.kind = take('#') ? JsonStep::Kind::from_end : JsonStep::Kind::element;
+            const std::optional<std::int32_t> index =
+                step.kind == JsonStep::Kind::element || take('-') ? take_index(path) : 0;
+            if (!index || !take(']')) return std::nullopt;
             step.index = *index;
-            path.remove_prefix(1);
         } else {
             return std::nullopt;
         }
@@ -112,15 +85,13 @@ std::optional<std::vector<JsonStep>> parse_sql_path(std::string_view path) {
 }
 
 struct JsonLookUp::Part {
-    detail::Plan plan;
-    detail::Scanner scanner;
-    std::uint32_t node = 0;
+    detail::Scanner scanner;     // of one column
     std::int32_t from_end = -1;  // >= 0: and there so many elements from the end
 
     JsonPiece find(std::string_view json) {
         const char* const end = json.data() + json.size();
         const bool is_whole = scanner.walk<true>(json.data(), end) != nullptr;
-        const Token token = scanner.token(node);
+        const Token token = scanner.token(scanner.plan().column(0).node);
         if (token.kind == Kind::absent) return {is_whole ? JsonPiece::Kind::absent : JsonPiece::Kind::malformed, {}};
         if (from_end < 0) return piece_of(token);
         return token.kind == Kind::array ? element_from_end(token.raw()) : JsonPiece{};
@@ -130,10 +101,7 @@ struct JsonLookUp::Part {
     JsonPiece element_from_end(std::string_view array) {
         std::vector<std::string_view> elements;
         const char* const end = array.data() + array.size();
-        detail::Plan nothing;
-        nothing.build(Schema{}, {});
-        detail::Scanner values;
-        values.use(nothing);
+        detail::Scanner values{Schema{}};
         const char* at = detail::skip_space(array.data() + 1, end);
         while (*at != ']') {
             at = detail::skip_space(at, end);
@@ -155,16 +123,10 @@ JsonLookUp::JsonLookUp(const std::vector<JsonStep>& steps) {
     std::vector<PathStep> path;
     const auto end_part = [&](std::int32_t from_end) {
         Schema schema;
-        Column column;
-        column.type = ColumnType::json;
-        column.path = std::exchange(path, {});
-        schema.columns.push_back(std::move(column));
-        auto part = std::make_unique<Part>();
-        part->plan.build(schema, {});
-        part->scanner.use(part->plan);
-        part->node = part->plan.column(0).node;
-        part->from_end = from_end;
-        parts_.push_back(std::move(part));
+        schema.columns.emplace_back().path = std::exchange(path, {});
+        Part& part = *parts_.emplace_back(std::make_unique<Part>());
+        part.scanner.use(schema);
+        part.from_end = from_end;
     };
     for (const JsonStep& step : steps) {
         if (step.kind == JsonStep::Kind::from_end)

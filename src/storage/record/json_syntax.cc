@@ -1,5 +1,8 @@
 #include "record/json_syntax.h"
 
+#include "base/ascii.h"
+#include "record/detail/decimal.h"
+
 #include <bitset>
 #include <cstddef>
 
@@ -23,10 +26,9 @@ struct JsonText {
             ++at;
     }
     bool digits() {
-        const std::size_t from = at;
-        while (!end() && text[at] >= '0' && text[at] <= '9')
-            ++at;
-        return at > from;
+        const std::size_t count = detail::digits_at(text, at);
+        at += count;
+        return count > 0;
     }
     bool word(std::string_view w) {
         if (text.substr(at, w.size()) != w) return false;
@@ -45,7 +47,7 @@ struct JsonText {
             if (std::string_view("\"\\/bfnrt").find(e) != std::string_view::npos) continue;
             if (e != 'u' || text.size() - at < 4) return false;
             for (int i = 0; i < 4; ++i)
-                if (std::string_view("0123456789abcdefABCDEF").find(text[at++]) == std::string_view::npos) return false;
+                if (hex_value(text[at++]) < 0) return false;
         }
         return false;
     }
@@ -53,26 +55,23 @@ struct JsonText {
         take('-');
         if (!take('0') && !digits()) return false;
         if (take('.') && !digits()) return false;
-        if (peek() == 'e' || peek() == 'E') {
-            ++at;
-            if (!take('+')) take('-');
-            if (!digits()) return false;
-        }
-        return true;
+        if (!take('e') && !take('E')) return true;
+        if (!take('+')) take('-');
+        return digits();
     }
     bool scalar() {
-        switch (peek()) {
-            case '"':
-                return string();
-            case 't':
-                return word("true");
-            case 'f':
-                return word("false");
-            case 'n':
-                return word("null");
-            default:
-                return number();
-        }
+        const char first = peek();
+        if (first == '"') return string();
+        if (first == 't') return word("true");
+        if (first == 'f') return word("false");
+        return first == 'n' ? word("null") : number();
+    }
+    // With its colon.
+    bool name() {
+        space();
+        if (!string()) return false;
+        space();
+        return take(':');
     }
 };
 
@@ -83,26 +82,16 @@ bool is_json(std::string_view text) {
     JsonText in{text};
     std::bitset<depth_max> is_object;
     std::size_t depth = 0;
-    in.space();
     while (true) {
-        // Here a value begins.
-        if (in.take('{')) {
+        // Here a value begins, in an object after its name.
+        if (depth > 0 && is_object[depth - 1] && !in.name()) return false;
+        in.space();
+        const char first = in.peek();
+        if (in.take('{') || in.take('[')) {
             if (depth == depth_max) return false;
-            is_object[depth++] = true;
+            is_object[depth++] = first == '{';
             in.space();
-            if (!in.take('}')) {
-                if (!in.string()) return false;
-                in.space();
-                if (!in.take(':')) return false;
-                in.space();
-                continue;
-            }
-            --depth;
-        } else if (in.take('[')) {
-            if (depth == depth_max) return false;
-            is_object[depth++] = false;
-            in.space();
-            if (!in.take(']')) continue;
+            if (!in.take(first == '{' ? '}' : ']')) continue;
             --depth;
         } else if (!in.scalar()) {
             return false;
@@ -111,18 +100,8 @@ bool is_json(std::string_view text) {
         while (true) {
             in.space();
             if (depth == 0) return in.end();
-            if (in.take(',')) {
-                in.space();
-                if (is_object[depth - 1]) {
-                    if (!in.string()) return false;
-                    in.space();
-                    if (!in.take(':')) return false;
-                    in.space();
-                }
-                break;
-            }
-            if (!in.take(is_object[depth - 1] ? '}' : ']')) return false;
-            --depth;
+            if (in.take(',')) break;
+            if (!in.take(is_object[--depth] ? '}' : ']')) return false;
         }
     }
 }

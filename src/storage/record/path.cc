@@ -21,7 +21,7 @@ class PathParser {
         std::vector<PathStep> steps;
         while (at_ < text_.size()) {
             if (steps.size() == limits::path_steps_max)
-                return fail("a path has at most " + std::to_string(limits::path_steps_max) + " steps");
+                return fail(concat("a path has at most ", limits::path_steps_max, " steps"));
             if (text_[at_] == '.')
                 steps.push_back(TRY(member()));
             else if (text_[at_] == '[')
@@ -34,7 +34,7 @@ class PathParser {
 
   private:
     Error fail(std::string what) const {
-        return Error{Errc::invalid_argument, "JSON path, byte " + std::to_string(at_) + ": " + std::move(what), 0,
+        return Error{Errc::invalid_argument, concat("JSON path, byte ", at_, ": ", std::move(what)), 0,
                      static_cast<std::int64_t>(at_)};
     }
 

@@ -1,6 +1,6 @@
 // Which rules turned an event's JSON into columns. Each stored batch says it, and whoever reads its events again uses
 // the same: an event keeps the values that it had when it was accepted. New rules get a new version; the earlier ones
-// stay (detail/first_reader.h). A new table of time zones gets a new version, too (time_rule.h).
+// stay (detail/json_value.h). A new table of time zones gets a new version, too (time_rule.h).
 #pragma once
 
 #include <cstdint>

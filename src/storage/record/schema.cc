@@ -1,47 +1,26 @@
 #include "record/schema.h"
 
+#include "base/concat.h"
 #include "base/name_map.h"
 
 #include <algorithm>
 #include <atomic>
 
 namespace weir::record {
+
 std::string Column::declared_type() const {
-    switch (subtype) {
-        case Subtype::date:
-            return "DATE";
-        case Subtype::time:
-            return "TIME";
-        case Subtype::interval:
-            return "INTERVAL";
-        case Subtype::decimal:
-            return "DECIMAL(" + std::to_string(precision) + ", " + std::to_string(scale) + ")";
-        case Subtype::microseconds:
-            return "TIMESTAMP(6)";
-        case Subtype::none:
-            break;
-    }
+    if (subtype == Subtype::date) return "DATE";
+    if (subtype == Subtype::time) return "TIME";
+    if (subtype == Subtype::interval) return "INTERVAL";
+    if (subtype == Subtype::decimal) return concat("DECIMAL(", precision, ", ", scale, ")");
+    if (subtype == Subtype::microseconds) return "TIMESTAMP(6)";
     return std::string(is_untyped ? "ANY" : type_name(type));
 }
 
 std::string_view type_name(ColumnType type) {
-    switch (type) {
-        case ColumnType::text:
-            return "TEXT";
-        case ColumnType::integer:
-            return "INTEGER";
-        case ColumnType::real:
-            return "REAL";
-        case ColumnType::boolean:
-            return "BOOLEAN";
-        case ColumnType::timestamp:
-            return "TIMESTAMP";
-        case ColumnType::json:
-            return "JSON";
-        case ColumnType::blob:
-            return "BLOB";
-    }
-    return "TEXT";
+    static constexpr std::string_view names[] = {"TEXT", "INTEGER", "REAL", "BOOLEAN", "TIMESTAMP", "JSON", "BLOB"};
+    static_assert(std::size(names) == static_cast<std::size_t>(ColumnType::blob) + 1);
+    return names[type <= ColumnType::blob ? static_cast<std::size_t>(type) : 0];
 }
 
 std::string_view number_format_name(NumberFormat format) {

@@ -45,7 +45,7 @@ std::optional<std::string> date_of_text(std::string_view text) {
 }
 
 std::optional<std::string> time_of_day_of_text(std::string_view text) {
-    std::string time = (text.find(':') == 1 ? "0" : "") + std::string(text.substr(0, 19));
+    std::string time = concat(text.find(':') == 1 ? "0" : "", text.substr(0, 19));
     if (time.size() == 5) time += ":00";
     const auto is_below = [&time](std::size_t at, std::string_view limit) {
         const std::string_view part = std::string_view(time).substr(at, 2);

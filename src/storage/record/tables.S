@@ -1,4 +1,4 @@
-// Tables that are part of the program, as they are in their files: encodings (detail/code_page.cc), and time zones in
+// Tables that are part of the program, as they are in their files: encodings (text_encoding.cc), and time zones in
 // each of their versions (detail/zone.cc).
 .section .rodata
 .balign 16

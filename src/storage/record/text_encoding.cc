@@ -1,18 +1,179 @@
 #include "record/text_encoding.h"
 
 #include "base/ascii.h"
+#include "base/check.h"
 #include "base/limits.h"
 #include "base/utf8.h"
-#include "record/detail/code_page.h"
-#include "record/detail/western_text.h"
+#include "base/wire.h"
+#include "record/inflate.h"
 #include "record/json.h"
 
 #include <algorithm>
 #include <array>
+#include <cstddef>
 #include <utility>
+#include <vector>
+
+extern "C" {
+extern const char weir_encodings[];
+extern const char weir_encodings_end[];
+}
 
 namespace weir::record {
 namespace {
+
+// ---- Code pages
+
+constexpr std::size_t single_units = 128, second_bytes = 192;
+constexpr std::size_t double_units_end = single_units + 128 * second_bytes;
+constexpr std::size_t gb18030_planes_begin = 189'000;  // the number of the sequence that stands for U+10000
+
+// Encodings of one or two bytes a character. Their tables are part of the program (encodings/make.py writes them),
+// because a statically linked program cannot load the modules of iconv. Immutable; any thread.
+struct CodePage {
+    struct Character {
+        char32_t code = 0;      // 0: the bytes are no character
+        std::size_t bytes = 0;  // 0: more bytes are needed
+    };
+
+    std::vector<std::string> names;  // the first one is for people
+    std::u16string units;
+
+    // The character at the front of `text`, whose first byte is not ASCII.
+    Character read(std::string_view text) const {
+        const auto byte = [text](std::size_t i) -> std::size_t { return static_cast<unsigned char>(text[i]); };
+        const char16_t single = units[byte(0) - 0x80];
+        if (single != 0 || units.size() == single_units) return {single, 1};
+        if (text.size() < 2) return {};
+        if (byte(1) >= 0x40) return {units[single_units + (byte(0) - 0x80) * second_bytes + byte(1) - 0x40], 2};
+        if (units.size() == double_units_end) return {0, 2};
+        // GB18030 counts with a byte from 0x81 to 0xFE and a digit, twice.
+        if (text.size() < 4) return {};
+        std::size_t number = 0;
+        for (const std::size_t i : {std::size_t{0}, std::size_t{2}}) {
+            if (byte(i) < 0x81 || byte(i) > 0xFE || byte(i + 1) < '0' || byte(i + 1) > '9') return {0, 4};
+            number = (number * 126 + byte(i) - 0x81) * 10 + byte(i + 1) - '0';
+        }
+        if (double_units_end + number < units.size()) return {units[double_units_end + number], 4};
+        const bool is_in_planes = number >= gb18030_planes_begin && number - gb18030_planes_begin < 0x100000;
+        return {is_in_planes ? static_cast<char32_t>(0x10000 + number - gb18030_planes_begin) : U'\0', 4};
+    }
+};
+
+// In the order of make.py. The first call unpacks them: 350 KB.
+// The layout of the tables is described in encodings/make.py.
+const std::vector<CodePage>& code_pages() {
+    static const std::vector<CodePage> pages = [] {
+        const auto size = static_cast<std::size_t>(&weir_encodings_end[0] - &weir_encodings[0]);
+        const Result<std::string> tables = gunzip({weir_encodings, size}, limits::mib);
+        CHECK(tables.has_value());
+        std::vector<CodePage> made;
+        for (std::string_view rest = tables.value(); !rest.empty();) {
+            CodePage& page = made.emplace_back();
+            const std::size_t line_end = rest.find('\n');
+            for (std::size_t at = 0; at < line_end; at += page.names.back().size() + 1)
+                page.names.emplace_back(rest.substr(at, std::min(rest.find(',', at), line_end) - at));
+            WireReader in(rest.substr(line_end + 1));
+            page.units.resize(in.u32());
+            char16_t before = 0;
+            for (char16_t& unit : page.units)
+                unit = before = static_cast<char16_t>(before + in.u16());
+            rest = in.take(in.left());
+        }
+        return made;
+    }();
+    return pages;
+}
+
+// ---- Whether text that was decoded by a guess reads like a language of western Europe
+
+using Text16 = std::u16string_view;
+
+// The letters of one word belong to one of these: German, Nordic, French and Dutch, Iberian, Italian.
+constexpr std::array<Text16, 5> western_alphabets{u"äöüßé", u"åäöæøéü", u"àâçéèêëîïôöùûüœ", u"áàâãçéêíñóôõúü",
+                                                  u"àèéìòù"};
+// These may stand anywhere, and those only where no letter follows or precedes them: other code pages have letters
+// there.
+constexpr Text16 punctuation = u"€‚„…‘’“”•–—™\u00A0§©«®°´·»";
+constexpr Text16 before_words = u"¡¿µ£¥±", behind_words = u"²³ºª", between_words = u"¢¼½¾×÷‰";
+
+bool is_among(Text16 set, char16_t c) {
+    return set.find(c) != Text16::npos;
+}
+
+bool is_capital16(char16_t c) {
+    return (c >= 'A' && c <= 'Z') || (c >= 0xC0 && c <= 0xDE && c != 0xD7) || c == u'Œ';
+}
+
+bool is_letter16(char16_t c) {
+    return is_capital16(c) || (c >= 'a' && c <= 'z') || (c >= 0xDF && c <= 0xFF && c != 0xF7) || c == u'œ';
+}
+
+// Where the letters that Czech, Polish, Hungarian and Croatian have in these places do not stand in a western word.
+bool is_misplaced(Text16 word, std::size_t at) {
+    const char16_t next = at + 1 < word.size() ? word[at + 1] : u' ';
+    const char16_t c = word[at];
+    if (c == u'ì') return next != ' ';
+    if (c == u'õ') return next != 'e';
+    if (c == u'ñ') return at > 0 && !is_among(u"aeiouáéíóú", next);
+    if (c == u'æ') return next == ' ' && at > 0 && word[at - 1] == 'i';
+    return c == u'è' && at == 0 && word.size() > 3;
+}
+
+bool is_western_word(Text16 word) {
+    std::u16string small, accented;
+    std::size_t run = 0;
+    for (std::size_t i = 0; i < word.size(); ++i) {
+        const char16_t c = word[i];
+        small += !is_capital16(c) ? c : c == u'Œ' ? u'œ' : static_cast<char16_t>(c + 32);
+        run = c < 0x80 ? 0 : run + 1;
+        if (run == 0) continue;
+        accented += small.back();
+        const auto is_small = [word](std::size_t at) { return at < word.size() && word[at] >= 'a' && word[at] <= 'z'; };
+        if (run > 2 || (is_capital16(c) && i > 0 && (is_small(i - 1) || is_small(i + 1)))) return false;
+    }
+    if (accented.size() == word.size() && word.size() > 1) return false;
+    for (std::size_t i = 0; i < small.size(); ++i)
+        if (is_misplaced(small, i)) return false;
+    return std::ranges::any_of(western_alphabets, [&](Text16 alphabet) {
+        return accented.find_first_not_of(alphabet) == std::u16string::npos;
+    });
+}
+
+bool is_western_sign(Text16 text, std::size_t at) {
+    const char16_t c = text[at], before = at > 0 ? text[at - 1] : u' ',
+                   next = at + 1 < text.size() ? text[at + 1] : u' ';
+    if (before >= 0x80 && next >= 0x80 && c != 0xA0 && next != 0xA0 && before != 0xA0) return false;
+    const bool is_inside = is_letter16(before) && is_letter16(next);
+    if (is_among(u"•§®™", c) && is_letter16(next)) return false;
+    if (is_among(punctuation, c)) return !is_inside || is_among(u"‘’–—…\u00A0´·", c);
+    if (is_among(before_words, c)) return !is_letter16(before) && (!is_letter16(next) || is_among(u"¡¿µ", c));
+    if (is_among(behind_words, c)) return !is_letter16(next) && (!is_letter16(before) || is_among(u"mnN", before));
+    return is_among(between_words, c) && !is_letter16(before) && !is_letter16(next);
+}
+
+// Of the words and signs that are not plain ASCII.
+struct WesternFit {
+    std::size_t likely = 0;
+    std::size_t odd = 0;  // what other alphabets and code pages turn into: "Ïðèâåò", "Wa³êsa", "Dvoøák"
+    bool is_good() const { return odd * 20 <= likely; }
+};
+
+WesternFit western_fit(Text16 text) {
+    WesternFit fit;
+    for (std::size_t at = 0; at < text.size();) {
+        std::size_t end = at;
+        while (end < text.size() && is_letter16(text[end]))
+            ++end;
+        const Text16 part = text.substr(at, std::max<std::size_t>(end - at, 1));
+        if (std::ranges::any_of(part, [](char16_t c) { return c >= 0x80; }))
+            ++((end > at ? is_western_word(part) : is_western_sign(text, at)) ? fit.likely : fit.odd);
+        at += part.size();
+    }
+    return fit;
+}
+
+// ---- Guessing the encoding
 
 constexpr std::size_t looked_at_max = 64 * limits::kib;
 constexpr std::size_t sign_bytes = 4;  // that tell UTF-16: two characters
@@ -20,7 +181,7 @@ constexpr std::size_t sign_bytes = 4;  // that tell UTF-16: two characters
 constexpr auto first_code_page = static_cast<std::size_t>(TextEncoding::windows_1252);
 
 const CodePage& code_page_of(TextEncoding encoding) {
-    return CodePage::all().at(static_cast<std::size_t>(encoding) - first_code_page);
+    return code_pages().at(static_cast<std::size_t>(encoding) - first_code_page);
 }
 
 // Shift_JIS, shift-jis and "Shift JIS" are one name.
@@ -97,7 +258,7 @@ bool is_line_in(TextEncoding guessed, std::string_view line) {
         const auto is_defined = [guessed](const char& c) {
             return is_ascii(c) || code_page_of(guessed).read({&c, 1}).code >= 0xA0;  // not a control character
         };
-        return utf8_majority(std::string(line) + "   ") <= 0 && std::ranges::all_of(line, is_defined);
+        return utf8_majority(concat(line, "   ")) <= 0 && std::ranges::all_of(line, is_defined);
     }
     // "Spaß…" in Windows-1252 is valid UTF-8 by chance. Latin letters and punctuation in UTF-8 begin with these bytes.
     return line.find_first_of("\xC2\xC3\xC4\xC5\xE2") == line.npos && fit_of(line, guessed).is_good();
@@ -122,16 +283,16 @@ std::optional<TextEncoding> parse_text_encoding(std::string_view name) {
     const std::string folded = folded_encoding_name(name);
     for (const auto& [known, encoding] : unicode)
         if (known == folded) return encoding;
-    const std::vector<CodePage>& pages = CodePage::all();
+    const std::vector<CodePage>& pages = code_pages();
     for (std::size_t i = 0; i < pages.size(); ++i) {
-        for (const std::string& known : pages[i].names())
+        for (const std::string& known : pages[i].names)
             if (folded_encoding_name(known) == folded) return static_cast<TextEncoding>(first_code_page + i);
     }
     return std::nullopt;
 }
 
 std::string_view encoding_name(TextEncoding encoding) {
-    if (encoding >= TextEncoding::windows_1252) return code_page_of(encoding).names().front();
+    if (encoding >= TextEncoding::windows_1252) return code_page_of(encoding).names.front();
     return encoding == TextEncoding::utf8 ? "UTF-8" : "UTF-16";
 }
 
@@ -158,7 +319,7 @@ Status TextDecoder::settle(std::string& text) {
 Status TextDecoder::finish(std::string& text) {
     TRY(step(More::never, text));
     if (pending_.empty() || !encoding_) return {};
-    return Error{Errc::corrupt, "the " + std::string(encoding_name(*encoding_)) + " text ends within a character"};
+    return make_error(Errc::corrupt, "the ", encoding_name(*encoding_), " text ends within a character");
 }
 
 // By the first bytes. A mark in front of the text decides, and is no part of it.
@@ -252,7 +413,7 @@ Status TextDecoder::take_code_page(std::string& text) {
             is_ascii(rest[0]) ? CodePage::Character{static_cast<char32_t>(rest[0]), 1} : page.read(rest);
         if (c.bytes == 0) break;
         if (c.code == 0 && rest[0] != '\0')
-            return Error{Errc::corrupt, "the text is not valid " + page.names().front() + "; is that its encoding?"};
+            return make_error(Errc::corrupt, "the text is not valid ", page.names.front(), "; is that its encoding?");
         append_code_point(text, c.code);
         rest.remove_prefix(c.bytes);
     }
@@ -271,13 +432,11 @@ Status TextDecoder::take_utf16(std::string& text) {
     const auto is_within = [](char32_t c, char32_t first) { return c >= first && c < first + 0x400; };
     for (; at + 2 <= pending_.size(); at += 2) {
         char32_t c = unit(at);
-        if (is_within(c, 0xD800)) {
-            if (at + 4 > pending_.size()) break;
-            const char32_t low = unit(at + 2);
-            if (!is_within(low, 0xDC00)) return Error{Errc::corrupt, "the text is not valid UTF-16"};
-            c = 0x10000 + ((c - 0xD800) << 10) + (low - 0xDC00);
+        if (is_within(c, 0xD800) && at + 4 > pending_.size()) break;
+        if (is_within(c, 0xD800) && is_within(unit(at + 2), 0xDC00)) {
             at += 2;
-        } else if (is_within(c, 0xDC00)) {
+            c = 0x10000 + ((c - 0xD800) << 10) + (unit(at) - 0xDC00);
+        } else if (is_within(c, 0xD800) || is_within(c, 0xDC00)) {
             return Error{Errc::corrupt, "the text is not valid UTF-16"};
         }
         append_code_point(text, c);

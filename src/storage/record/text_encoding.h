@@ -17,7 +17,7 @@
 
 namespace weir::record {
 
-// The values after these are the other code pages (detail/code_page.h).
+// The values after these are the other code pages, in the order of encodings/make.py.
 enum class TextEncoding : std::uint8_t { utf8, utf16_le, utf16_be, windows_1252, mac_roman };
 
 // By the names that charset parameters and people use, in any letter case. nullopt: not one that is read here.

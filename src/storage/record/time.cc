@@ -1,7 +1,9 @@
 // RFC 3339 section 5.6, which most events have; the other ways to write a time are in detail/time_forms.cc.
 #include "record/time.h"
 
+#include "base/number_text.h"
 #include "record/detail/civil.h"
+#include "record/detail/decimal.h"
 #include "record/detail/time_forms.h"
 #include "record/stream.h"
 
@@ -10,11 +12,6 @@ namespace {
 
 using detail::day_ms;
 using detail::days_since_epoch;
-
-constexpr std::int64_t year_0_ms = -62'167'219'200'000;      // 0000-01-01T00:00:00Z
-constexpr std::int64_t year_10000_ms = 253'402'300'800'000;  // the first millisecond after 9999
-static_assert(days_since_epoch(0, 1, 1) * day_ms == year_0_ms &&
-              days_since_epoch(10'000, 1, 1) * day_ms == year_10000_ms);
 
 // Exactly `count` digits, or -1.
 template <int count>
@@ -35,18 +32,6 @@ std::optional<std::int64_t> parse_date(const char* at) {
     return days_since_epoch(year, month, day) * day_ms;
 }
 
-// ".fff..." at `i`, cut to milliseconds; leaves `i` behind it. False: a point without digits.
-bool parse_fraction(std::string_view text, std::size_t& i, std::int64_t& ms) {
-    if (i >= text.size() || text[i] != '.') return true;
-    const std::size_t begin = ++i;
-    std::int64_t unit = 100;
-    for (; i < text.size() && text[i] >= '0' && text[i] <= '9'; ++i) {
-        ms += (text[i] - '0') * unit;
-        unit /= 10;
-    }
-    return i > begin;
-}
-
 // "Z" or "+hh:mm" that must be the whole rest: what to subtract, in milliseconds.
 std::optional<std::int64_t> parse_zone(std::string_view rest) {
     if (rest == "Z" || rest == "z") return 0;
@@ -57,39 +42,9 @@ std::optional<std::int64_t> parse_zone(std::string_view rest) {
     return rest[0] == '-' ? -ms : ms;
 }
 
-char* put_digits(char* at, std::int64_t value, int count) {
-    for (int i = count; i-- > 0; value /= 10)
-        at[i] = static_cast<char>('0' + value % 10);
-    return at + count;
-}
-
-struct Unit {
-    std::string_view name;
-    std::int64_t ms;
-};
-constexpr Unit units[] = {{"w", 7 * day_ms}, {"d", day_ms}, {"h", 3'600'000}, {"m", 60'000}, {"s", 1'000}, {"ms", 1}};
-
-}  // namespace
-
-std::optional<std::int64_t> parse_rfc3339(std::string_view text) {
-    if (text.size() < 20) return std::nullopt;
-    const char* at = text.data();
-    const std::optional<std::int64_t> date = parse_date(at);
-    if (!date || (at[10] != 'T' && at[10] != 't' && at[10] != ' ')) return std::nullopt;
-    const int hour = digits<2>(at + 11), minute = digits<2>(at + 14), second = digits<2>(at + 17);
-    if (at[13] != ':' || at[16] != ':') return std::nullopt;
-    if (hour < 0 || hour > 23 || minute < 0 || minute > 59 || second < 0 || second > 60) return std::nullopt;
-    std::size_t i = 19;
-    std::int64_t ms = *date + ((hour * 60 + minute) * 60 + second) * 1000LL;
-    if (!parse_fraction(text, i, ms)) return std::nullopt;
-    const std::optional<std::int64_t> offset = parse_zone(text.substr(i));
-    if (!offset) return std::nullopt;
-    return ms - *offset;
-}
-
-std::optional<std::int64_t> parse_time_literal(std::string_view text) {
-    if (const std::optional<std::int64_t> full = parse_rfc3339(text)) return full;
-    if (text.size() < 10) return std::nullopt;
+// `is_literal`: it may also end after the date, the minutes, the seconds or their fraction.
+std::optional<std::int64_t> parse_date_and_time(std::string_view text, bool is_literal) {
+    if (text.size() < (is_literal ? 10 : 20)) return std::nullopt;
     const char* at = text.data();
     const std::optional<std::int64_t> date = parse_date(at);
     if (!date || text.size() == 10) return date;
@@ -101,9 +56,32 @@ std::optional<std::int64_t> parse_time_literal(std::string_view text) {
     const int second = text.size() >= 19 && at[16] == ':' ? digits<2>(at + 17) : -1;
     if (second < 0 || second > 60) return std::nullopt;
     ms += second * 1000LL;
-    std::size_t i = 19;
-    if (!parse_fraction(text, i, ms) || i != text.size()) return std::nullopt;
-    return ms;
+    text.remove_prefix(19);
+    if (detail::take_char(text, '.') && !detail::take_fraction_ms(text, ms)) return std::nullopt;
+    if (is_literal && text.empty()) return ms;
+    const std::optional<std::int64_t> offset = parse_zone(text);
+    return offset ? std::optional(ms - *offset) : std::nullopt;
+}
+
+void put_digits(char* at, std::int64_t value, int count) {
+    for (int i = count; i-- > 0; value /= 10)
+        at[i] = static_cast<char>('0' + value % 10);
+}
+
+struct Unit {
+    std::string_view name;
+    std::int64_t ms;
+};
+constexpr Unit units[] = {{"w", 7 * day_ms}, {"d", day_ms}, {"h", 3'600'000}, {"m", 60'000}, {"s", 1'000}, {"ms", 1}};
+
+}  // namespace
+
+std::optional<std::int64_t> parse_rfc3339(std::string_view text) {
+    return parse_date_and_time(text, false);
+}
+
+std::optional<std::int64_t> parse_time_literal(std::string_view text) {
+    return parse_date_and_time(text, true);
 }
 
 std::optional<std::int64_t> parse_time(std::string_view text) {
@@ -115,46 +93,27 @@ std::optional<std::int64_t> parse_time(std::string_view text) {
 }
 
 std::string format_rfc3339(std::int64_t epoch_ms) {
-    if (epoch_ms < year_0_ms || epoch_ms >= year_10000_ms) return std::to_string(epoch_ms);
-    std::int64_t days = epoch_ms / day_ms, ms = epoch_ms % day_ms;
-    if (ms < 0) {
-        ms += day_ms;
-        --days;
-    }
+    if (epoch_ms < detail::year_0_ms || epoch_ms >= detail::year_10000_ms) return std::to_string(epoch_ms);
+    const std::int64_t days = detail::floor_quotient(epoch_ms, day_ms), ms = epoch_ms - days * day_ms;
     const detail::CivilDate date = detail::civil_date(days);
 
-    std::string out(24, 'Z');
-    char* at = put_digits(out.data(), date.year, 4);
-    *at++ = '-';
-    at = put_digits(at, date.month, 2);
-    *at++ = '-';
-    at = put_digits(at, date.day, 2);
-    *at++ = 'T';
-    at = put_digits(at, ms / 3'600'000, 2);
-    *at++ = ':';
-    at = put_digits(at, ms / 60'000 % 60, 2);
-    *at++ = ':';
-    at = put_digits(at, ms / 1000 % 60, 2);
-    *at++ = '.';
-    put_digits(at, ms % 1000, 3);
+    std::string out = "YYYY-MM-DDThh:mm:ss.fffZ";
+    put_digits(&out[0], date.year, 4);
+    put_digits(&out[5], date.month, 2);
+    put_digits(&out[8], date.day, 2);
+    put_digits(&out[11], ms / 3'600'000, 2);
+    put_digits(&out[14], ms / 60'000 % 60, 2);
+    put_digits(&out[17], ms / 1000 % 60, 2);
+    put_digits(&out[20], ms % 1000, 3);
     return out;
 }
 
 std::optional<std::int64_t> parse_duration_ms(std::string_view text) {
     constexpr std::int64_t longest_ms = std::int64_t{1} << 62;
-    std::size_t i = 0;
-    std::int64_t count = 0;
-    for (; i < text.size() && text[i] >= '0' && text[i] <= '9'; ++i) {
-        const int digit = text[i] - '0';
-        if (count > (longest_ms - digit) / 10) return std::nullopt;
-        count = count * 10 + digit;
-    }
-    if (i == 0) return std::nullopt;
+    const std::size_t length = detail::digits_at(text);
+    const std::optional<std::int64_t> count = number_from<std::int64_t>(text.substr(0, length));
     for (const Unit& unit : units)
-        if (text.substr(i) == unit.name) {
-            if (count > longest_ms / unit.ms) return std::nullopt;
-            return count * unit.ms;
-        }
+        if (count && text.substr(length) == unit.name && *count <= longest_ms / unit.ms) return *count * unit.ms;
     return std::nullopt;
 }
 
@@ -162,8 +121,8 @@ std::string format_duration(std::int64_t ms) {
     if (ms == 0) return "0s";
     if (ms == retain_forever_ms) return "FOREVER";
     for (const Unit& unit : units)
-        if (unit.name != "w" && ms % unit.ms == 0) return std::to_string(ms / unit.ms) + std::string(unit.name);
-    return std::to_string(ms) + "ms";
+        if (unit.name != "w" && ms % unit.ms == 0) return concat(ms / unit.ms, unit.name);
+    return concat(ms, "ms");
 }
 
 }  // namespace weir::record

@@ -4,6 +4,7 @@
 #include "base/number_text.h"
 #include "base/utf8.h"
 #include "record/detail/civil.h"
+#include "record/detail/decimal.h"
 #include "record/detail/zone.h"
 
 #include <algorithm>
@@ -13,6 +14,8 @@
 
 namespace weir::record {
 namespace {
+
+using detail::floor_quotient;
 
 constexpr std::int64_t one_minute_ms = 60'000, one_hour_ms = 3'600'000, one_week_ms = 7 * detail::day_ms;
 constexpr std::int64_t first_monday_ms = 4 * detail::day_ms;
@@ -49,12 +52,6 @@ constexpr std::array<std::pair<std::string_view, TimeField>, 14> field_names = {
     {" epoch ", TimeField::epoch},
 }};
 
-constexpr std::array<std::string_view, 7> english_weekdays = {"Sunday",   "Monday", "Tuesday", "Wednesday",
-                                                              "Thursday", "Friday", "Saturday"};
-constexpr std::array<std::string_view, 12> english_months = {"January",   "February", "March",    "April",
-                                                             "May",       "June",     "July",     "August",
-                                                             "September", "October",  "November", "December"};
-
 template <class Table>
 auto named_in(const Table& table, std::string_view name) -> std::optional<typename Table::value_type::second_type> {
     if (name.find(' ') != std::string_view::npos) return std::nullopt;
@@ -62,10 +59,6 @@ auto named_in(const Table& table, std::string_view name) -> std::optional<typena
     for (const auto& [names, value] : table)
         if (names.find(word) != std::string_view::npos) return value;
     return std::nullopt;
-}
-
-std::int64_t floor_quotient(std::int64_t a, std::int64_t b) {
-    return a / b - (a % b < 0 ? 1 : 0);
 }
 
 // Cuts the longest front that has only these characters.
@@ -104,11 +97,11 @@ std::optional<std::string> letter_text(char letter, bool pads, std::int64_t ms) 
     const BrokenDown t(ms);
     const auto digits = [pads](std::int64_t number, std::size_t width, char fill = '0') {
         const std::string text = std::to_string(number);
-        return std::string(pads ? width - std::min(width, text.size()) : 0, fill) + text;
+        return concat(std::string(pads ? width - std::min(width, text.size()) : 0, fill), text);
     };
     const std::int64_t minute = t.of_day_ms / one_minute_ms % 60, second = t.of_day_ms / 1000 % 60;
-    const std::string_view weekday = english_weekdays[static_cast<std::size_t>(t.weekday)];
-    const std::string_view month = english_months[static_cast<std::size_t>(t.date.month - 1)];
+    const std::string_view weekday = detail::weekday_names[static_cast<std::size_t>(t.weekday)];
+    const std::string_view month = detail::month_names[static_cast<std::size_t>(t.date.month - 1)];
     // clang-format off
     switch (letter) {
         case 'Y': return digits(t.date.year, 4);
@@ -140,9 +133,9 @@ std::optional<std::string> letter_text(char letter, bool pads, std::int64_t ms) 
         case 'L': return digits(t.of_day_ms % 1000, 3);
         case 'f': return digits(second, 2) + "." + digits(t.of_day_ms % 1000, 3);
         case 's': return std::to_string(floor_quotient(ms, 1000));
-        case 'F': return digits(t.date.year, 4) + "-" + digits(t.date.month, 2) + "-" + digits(t.date.day, 2);
+        case 'F': return concat(digits(t.date.year, 4), "-", digits(t.date.month, 2), "-", digits(t.date.day, 2));
         case 'R': return digits(t.hour(), 2) + ":" + digits(minute, 2);
-        case 'T': return digits(t.hour(), 2) + ":" + digits(minute, 2) + ":" + digits(second, 2);
+        case 'T': return concat(digits(t.hour(), 2), ":", digits(minute, 2), ":", digits(second, 2));
         case '%': return "%";
         default: return std::nullopt;
     }
@@ -171,8 +164,7 @@ std::optional<Interval> parse_interval(std::string_view text) {
         if (rest.starts_with(':')) {  // hours:minutes[:seconds]
             ms += sign * *count * one_hour_ms;
             for (const double unit_ms : {60'000.0, 1'000.0}) {
-                if (!rest.starts_with(':')) break;
-                rest.remove_prefix(1);
+                if (!detail::take_char(rest, ':')) break;
                 const std::optional<double> part = take_count(rest);
                 if (!part || *part >= 60) return std::nullopt;
                 ms += sign * *part * unit_ms;
@@ -190,8 +182,7 @@ std::optional<Interval> parse_interval(std::string_view text) {
 }
 
 bool is_calendar_time(std::int64_t ms) {
-    return ms >= detail::days_since_epoch(0, 1, 1) * detail::day_ms &&
-           ms < detail::days_since_epoch(10'000, 1, 1) * detail::day_ms;
+    return ms >= detail::year_0_ms && ms < detail::year_10000_ms;
 }
 
 std::optional<std::int64_t> add_months(std::int64_t ms, std::int64_t months) {
@@ -268,10 +259,10 @@ Result<std::string> format_time(std::string_view format, std::int64_t ms) {
         if (!pads) ++at;
         const std::optional<std::string> text = letter_text(at < format.size() ? format[at] : '\0', pads, ms);
         if (!text) {
-            return Error{Errc::invalid_argument,
-                         "strftime() does not know " + std::string(cut_utf8(format.substr(from), at + 1 - from)) +
-                             ": it has %Y %y %m %d %e %j %H %I %p %M %S %f %L %s %F %T %R %a %A %b %B %u %w %G %V %U "
-                             "%W %q and %%"};
+            return make_error(Errc::invalid_argument, "strftime() does not know ",
+                              cut_utf8(format.substr(from), at + 1 - from),
+                              ": it has %Y %y %m %d %e %j %H %I %p %M %S %f %L %s %F %T %R %a %A %b %B %u %w %G %V %U "
+                              "%W %q and %%");
         }
         out += *text;
     }
@@ -291,25 +282,24 @@ Result<std::string> date_modifier(std::string_view text) {
             if (rest == unit) return folded;
     }
     const std::optional<Interval> interval = parse_interval(folded);
-    if (interval && interval->ms == 0) return std::to_string(interval->months) + " months";
+    if (interval && interval->ms == 0) return concat(interval->months, " months");
     if (interval && interval->months == 0) {
-        if (interval->ms % detail::day_ms == 0) return std::to_string(interval->ms / detail::day_ms) + " days";
+        if (interval->ms % detail::day_ms == 0) return concat(interval->ms / detail::day_ms, " days");
         const std::int64_t size = std::abs(interval->ms);
-        return (interval->ms < 0 ? "-" : "") + std::to_string(size / 1000) + "." +
-               std::to_string(1000 + size % 1000).substr(1) + " seconds";
+        return concat(interval->ms < 0 ? "-" : "", size / 1000, ".", std::to_string(1000 + size % 1000).substr(1),
+                      " seconds");
     }
-    return Error{Errc::invalid_argument,
-                 "'" + std::string(cut_utf8(text, 40)) +
-                     "' is not a modifier of a date: write '-7 days', '+1 month' or 'start of month', or use "
-                     "date_trunc('week', ts) or ts AT TIME ZONE 'Europe/Berlin'"};
+    return make_error(Errc::invalid_argument, "'", cut_utf8(text, 40),
+                      "' is not a modifier of a date: write '-7 days', '+1 month' or 'start of month', or use "
+                      "date_trunc('week', ts) or ts AT TIME ZONE 'Europe/Berlin'");
 }
 
 Result<LocalClock> LocalClock::of(const std::string& zone, std::string_view table) {
     LocalClock clock;
     clock.zone_ = Zone::find(table, zone);
     if (clock.zone_ != nullptr) return clock;
-    return Error{Errc::invalid_argument, "there is no time zone '" + std::string(cut_utf8(zone, 40)) +
-                                             "': write a name such as 'Europe/Berlin' or 'UTC'"};
+    return make_error(Errc::invalid_argument, "there is no time zone '", cut_utf8(zone, 40),
+                      "': write a name such as 'Europe/Berlin' or 'UTC'");
 }
 
 std::int64_t LocalClock::to_local(std::int64_t ms) const {

@@ -2,13 +2,13 @@
 
 #include "base/ascii.h"
 #include "base/name_map.h"
+#include "base/number_text.h"
 #include "record/detail/civil.h"
 #include "record/detail/decimal.h"
 #include "record/detail/time_forms.h"
 #include "record/detail/zone.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <utility>
 
@@ -25,8 +25,8 @@ constexpr Shorthand shorthands[] = {{'F', "%Y-%m-%d"}, {'T', "%H:%M:%S"}, {'D', 
                                     {'e', "%d"},       {'h', "%b"},       {'B', "%b"},       {'A', "%a"},
                                     {'n', " "},        {'t', " "}};
 
-Error bad(std::string what) {
-    return Error{Errc::invalid_argument, std::move(what)};
+Error bad(const auto&... parts) {
+    return make_error(Errc::invalid_argument, parts...);
 }
 
 // Without shorthands. Errors: invalid_argument where it does not say a date.
@@ -40,7 +40,7 @@ Result<std::string> expanded(std::string_view format) {
         const char letter = ++i < format.size() ? format[i] : '\0';
         if (letter == '\0') return bad("FORMAT ends with a %: a percent sign is %%");
         if (known_letters.find(letter) == std::string_view::npos)
-            return bad(std::string("FORMAT does not support %") + letter +
+            return bad("FORMAT does not support %", letter,
                        ": it takes %Y %y %m %b %d %e %j %a %H %I %p %M %S %f %z %Z %s %F %T %D %R and %%");
         const auto* const shorthand = std::ranges::find(shorthands, letter, &Shorthand::letter);
         if (shorthand == std::end(shorthands))
@@ -73,8 +73,7 @@ class Reader {
                 if (is_strict_ && is_within_digits()) return std::nullopt;
                 skip_blanks();
             } else if (steps_[i] != '%' || steps_[++i] == '%') {
-                if (!rest_.starts_with(steps_[i])) return std::nullopt;
-                rest_.remove_prefix(1);
+                if (!detail::take_char(rest_, steps_[i])) return std::nullopt;
             } else if (!step(steps_[i], has_zone)) {
                 return std::nullopt;
             }
@@ -98,7 +97,7 @@ class Reader {
     }
 
   private:
-    void skip_blanks() { rest_.remove_prefix(std::min(rest_.find_first_not_of(' '), rest_.size())); }
+    void skip_blanks() { rest_.remove_prefix(detail::blanks_at(rest_)); }
 
     bool is_within_digits() const {
         const std::size_t at = text_.size() - rest_.size();
@@ -116,8 +115,7 @@ class Reader {
     }
 
     std::string_view word() {
-        const std::string_view found =
-            rest_.substr(0, static_cast<std::size_t>(std::ranges::find_if_not(rest_, is_ascii_letter) - rest_.begin()));
+        const std::string_view found = detail::word_at(rest_);
         rest_.remove_prefix(found.size());
         return found;
     }
@@ -153,7 +151,7 @@ class Reader {
             case 'S':
                 return number(2, second_);
             case 'f':
-                return fraction();
+                return detail::take_fraction_ms(rest_, fraction_ms_);
             case 'z': {
                 const std::string_view before = rest_;
                 return detail::take_offset(rest_, offset_ms_) && rest_.size() < before.size();
@@ -165,15 +163,6 @@ class Reader {
             default:
                 return false;
         }
-    }
-
-    bool fraction() {
-        const std::size_t count = detail::digits_at(rest_);
-        std::int64_t unit_ms = 100;
-        for (std::size_t i = 0; i < count; ++i, unit_ms /= 10)
-            fraction_ms_ += (rest_[i] - '0') * unit_ms;
-        rest_.remove_prefix(count);
-        return count > 0;
     }
 
     // Without a ZONE nobody knows what CET means.
@@ -193,13 +182,10 @@ class Reader {
 
     bool epoch() {
         const std::size_t digits_max = is_strict_ ? 11 : 15;  // more are milliseconds
-        const bool is_negative = rest_.starts_with('-');
-        if (is_negative) rest_.remove_prefix(1);
+        const bool is_negative = detail::take_char(rest_, '-');
         const std::size_t count = detail::digits_at(rest_);
         if (count == 0 || count > digits_max) return false;
-        std::int64_t seconds = 0;
-        for (const char c : rest_.substr(0, count))
-            seconds = seconds * 10 + (c - '0');
+        const auto seconds = leading_number<std::int64_t>(rest_);
         rest_.remove_prefix(count);
         epoch_s_ = is_negative ? -seconds : seconds;
         return true;
@@ -220,9 +206,8 @@ constexpr std::int64_t serial_1904_days = detail::days_since_epoch(1904, 1, 1);
 std::optional<detail::LocalTime> read_serial(std::string_view text, std::int64_t epoch_days) {
     std::string number(text);
     std::ranges::replace(number, ',', '.');
-    double days = 0;
     if (!detail::Decimal::parse(number)) return std::nullopt;
-    std::from_chars(number.data(), number.data() + number.size(), days);
+    const auto days = leading_number<double>(number);
     const double least = epoch_days == serial_1900_days ? 61 : 1;
     const auto end = static_cast<double>(detail::days_since_epoch(10'000, 1, 1) - epoch_days);
     if (days < least || days >= end) return std::nullopt;
@@ -244,14 +229,14 @@ Result<std::shared_ptr<const TimeRule>> TimeRule::make(std::string format, const
     rule->first_table_ = first_table.empty() ? rule->table_ : first_table;
     for (const std::string& version : {rule->first_table_, rule->table_}) {
         if (!Zone::has_table(version))
-            return bad("this version of Weirhouse has no table " + version + " of time zones; its newest is " +
-                       std::string(newest_table()));
+            return bad("this version of Weirhouse has no table ", version, " of time zones; its newest is ",
+                       newest_table());
     }
     if (rule->table_ < rule->first_table_)
-        return bad("the table " + rule->table_ + " of time zones is older than " + rule->first_table_);
+        return bad("the table ", rule->table_, " of time zones is older than ", rule->first_table_);
     for (const std::string_view version : Zone::tables_between(rule->first_table_, rule->table_)) {
         if (rule->zones_.emplace_back(Zone::find(version, zone)) == nullptr)
-            return bad("there is no time zone '" + zone +
+            return bad("there is no time zone '", zone,
                        "': write its name in the IANA database, such as 'Europe/Berlin'");
     }
     rule->zone_name_ = rule->zones_.back()->name();
@@ -281,7 +266,7 @@ std::string TimeRule::format_fault() const {
     for (const auto& [some, part] : {Part{"Yy", "year"}, Part{"mbj", "month"}, Part{"dj", "day"}, Part{"HI", "hour"},
                                      Part{"M", "minute"}, Part{"S", "second"}, Part{"f", "fraction"}, Part{"s", "time"},
                                      Part{"p", "half of the day"}, Part{"z", "offset"}}) {
-        if (count(some) > 1) return "FORMAT has the " + std::string(part) + " twice" + hint;
+        if (count(some) > 1) return concat("FORMAT has the ", part, " twice", hint);
     }
     if (count("s") > 0 && count("YymbjdHIMS") > 0) return "FORMAT has %s beside other parts of a time" + hint;
     if (count("S") > count("M") || count("M") > count("HI"))

@@ -75,7 +75,7 @@ std::string member_step(std::string_view name) {
 }
 
 Result<const JsonNode*> JsonTree::parse(std::string_view text) {
-    const std::string padded = std::string(text) + std::string(record::JsonDecoder::padding_bytes, '\0');
+    const std::string padded = concat(text, std::string(record::JsonDecoder::padding_bytes, '\0'));
     if (auto fault = record::json_fault(std::string_view(padded).substr(0, text.size())))
         return Error{Errc::invalid_argument, std::move(fault->message)};
     return &read_valid(text);

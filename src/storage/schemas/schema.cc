@@ -45,17 +45,9 @@ Result<std::shared_ptr<const Schema>> Schema::compile(const Source& source) {
         model->text_bytes += import.text->size();
     if (model->text_bytes > 4 * text_bytes_max)
         return Error{Errc::too_large, "a schema with its references is limited to 1 MiB"};
-    switch (source.type) {
-        case Type::avro:
-            model->parsed = TRY(parse_avro(source));
-            break;
-        case Type::json:
-            model->parsed = TRY(parse_json_schema(source));
-            break;
-        case Type::protobuf:
-            model->parsed = TRY(parse_protobuf(source));
-            break;
-    }
+    if (source.type == Type::avro) model->parsed = TRY(parse_avro(source));
+    if (source.type == Type::json) model->parsed = TRY(parse_json_schema(source));
+    if (source.type == Type::protobuf) model->parsed = TRY(parse_protobuf(source));
     return std::shared_ptr<const Schema>(new Schema(std::move(model)));
 }
 
@@ -96,8 +88,7 @@ std::vector<std::string> Schema::cannot_read(const Schema& writer) const {
     Findings findings;
     if (type() != writer.type()) {
         findings.add("$", "SCHEMA_TYPE_CHANGED",
-                     "the reader is " + std::string(name_of(type())) + ", and the writer is " +
-                         std::string(name_of(writer.type())));
+                     concat("the reader is ", name_of(type()), ", and the writer is ", name_of(writer.type())));
         return findings.take();
     }
     std::visit(

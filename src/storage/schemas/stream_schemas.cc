@@ -22,7 +22,7 @@ class StreamSchemas final : public record::RegisteredSchemas {
     Status to_json(std::string_view value, std::int32_t partition, std::int64_t offset,
                    std::string& json) const override {
         if (!record::has_schema_id(value))
-            return Error{Errc::not_found, "the value has no schema id; use a serializer with subject " + subject_};
+            return make_error(Errc::not_found, "the value has no schema id; use a serializer with subject ", subject_);
         const auto at = versions_.find(id_of(value));
         const auto p = static_cast<std::size_t>(partition);
         if (at == versions_.end() || (p < at->second.stored.from.size() && offset < at->second.stored.from[p]))
@@ -42,7 +42,7 @@ class StreamSchemas final : public record::RegisteredSchemas {
         if (!has_id) TRY(takes_plain_json());
         const auto at = versions_.find(has_id ? id_of(value) : latest_);
         if (at == versions_.end())
-            return Error{Errc::invalid_argument, "subject " + subject_ + " has no version; register one"};
+            return make_error(Errc::invalid_argument, "subject ", subject_, " has no version; register one");
         if (at->second.stored.is_retired) return Error{Errc::invalid_argument, not_a_version(at->first)};
         return TRY(at->second.compiled())->validate(json);
     }
@@ -50,9 +50,8 @@ class StreamSchemas final : public record::RegisteredSchemas {
     Status takes_plain_json() const override {
         const auto at = versions_.find(latest_);
         if (at == versions_.end() || at->second.stored.source.type == Type::json) return {};
-        return Error{Errc::unsupported, "subject " + subject_ + " is " +
-                                            std::string(name_of(at->second.stored.source.type)) +
-                                            ", so this stream takes only Kafka records from a serializer"};
+        return make_error(Errc::unsupported, "subject ", subject_, " is ", name_of(at->second.stored.source.type),
+                          ", so this stream takes only Kafka records from a serializer");
     }
 
   private:
@@ -69,7 +68,7 @@ class StreamSchemas final : public record::RegisteredSchemas {
     };
 
     std::string not_a_version(std::int32_t id) const {
-        return "schema id " + std::to_string(id) + " is not a version of subject " + subject_;
+        return concat("schema id ", id, " is not a version of subject ", subject_);
     }
 
     static std::int32_t id_of(std::string_view value) {

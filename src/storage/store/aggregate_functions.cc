@@ -1,5 +1,11 @@
-// The aggregates of queries beyond SQLite's and the sums. All leave NULLs out, and all work with OVER.
+// The aggregates of queries, beyond SQLite's or in their place. All leave NULLs out, and all work with OVER but for
+// those of sums that were made before.
 //
+//   sum(x), total(x), avg(x)         REALs are rounded once (exact_sum.h): the same answer in whatever order rows come,
+//                                    and the one that a view has. Text that is not a number is left out
+//   weir_sum(p), weir_total(p), weir_avg(p, n)
+//                                    the same of sums that were made before: p is an integer, or ExactSum::encode() as
+//                                    a blob; n is how many numbers it has
 //   median(x), percentile_cont(x, q [, descending]), percentile_disc(x, q [, descending]), mode(x)
 //   approx_quantile(x, q)            percentile_disc as a REAL: in a query it is exact
 //   var_samp, var_pop, stddev_samp, stddev_pop, corr(y, x), covar_samp(y, x), covar_pop(y, x)
@@ -13,7 +19,7 @@
 #include "store/detail/function_table.h"
 #include "store/detail/kept_numbers.h"
 #include "store/detail/source_module.h"
-#include "store/detail/value_order.h"
+#include "store/exact_sum.h"
 #include "store/native_functions.h"
 
 #include <algorithm>
@@ -56,13 +62,8 @@ struct KeptOrder {
     using is_transparent = void;
     static const Value& of(const Value& value) { return value; }
     static Value of(const KeptValue& kept) { return kept.get(); }
-    bool operator()(const auto& a, const auto& b) const { return compare_values(of(a), of(b)) < 0; }
+    bool operator()(const auto& a, const auto& b) const { return order_of(of(a), of(b)) < 0; }
 };
-
-long double wide(const Value& number) {
-    return number.type == ValueType::real ? static_cast<long double>(number.real)
-                                          : static_cast<long double>(number.integer);
-}
 
 SourceRegistry& registry_of(sqlite3_context* context) {
     return *static_cast<AggregateContext*>(static_cast<Warnings*>(sqlite3_user_data(context)))->registry;
@@ -73,6 +74,57 @@ void report(sqlite3_context* context, const Status& status) {
     registry_of(context).error = status.error();
     fail_with(context, status.error().detail);
 }
+
+enum class SumShows : std::uint8_t { sum, total, average };
+
+// `adds_sums`: its arguments are sums that were made before.
+template <SumShows shows, bool adds_sums>
+class Sum {
+  public:
+    void add(sqlite3_context* context, Arguments arguments) {
+        if (!adds_sums) return add_number(number_argument(context, arguments[0]), 1);
+        const std::int64_t count = arguments.size() > 1 ? sqlite3_value_int64(arguments[1]) : 1;
+        if (!add_made(value_of(arguments[0]), count)) fail_with(context, "not a sum of a group");
+    }
+    void remove(sqlite3_context* context, Arguments arguments) {
+        add_number(number_argument(context, arguments[0]), -1);
+    }
+    void show(sqlite3_context* context) const {
+        if (count_ == 0 && shows != SumShows::total) return;
+        const std::uint64_t divisor = shows == SumShows::average ? static_cast<std::uint64_t>(count_) : 1;
+        if (shows != SumShows::sum || reals_ != 0) return sqlite3_result_double(context, real_.read(whole_, divisor));
+        if (whole_ < int128{INT64_MIN} || whole_ > int128{INT64_MAX}) return fail_with(context, "integer overflow");
+        sqlite3_result_int64(context, static_cast<std::int64_t>(whole_));
+    }
+
+  private:
+    void add_number(const Value& number, int times) {
+        if (number.type == ValueType::null) return;
+        count_ += times;
+        if (number.type == ValueType::integer) {
+            whole_ += int128{number.integer} * times;
+            return;
+        }
+        reals_ += times;
+        real_.add(number.real, times);
+    }
+    // False: it is no such sum.
+    bool add_made(const Value& made, std::int64_t count) {
+        if (made.type == ValueType::null) return true;
+        count_ += count;
+        if (made.type == ValueType::integer) {
+            whole_ += made.integer;
+            return true;
+        }
+        ++reals_;
+        return made.type == ValueType::blob && real_.add_encoded(made.text);
+    }
+
+    int128 whole_ = 0;
+    std::int64_t count_ = 0;
+    std::int64_t reals_ = 0;  // among them
+    ExactSum real_;
+};
 
 template <Rank rank>
 class Percentile {
@@ -103,7 +155,7 @@ class Percentile {
             if (!number) status = number.error();
             return number ? number.value() : 0;
         };
-        set_result(context, percentile_of(rank, share_, numbers_->size(), are_whole_, at), false);
+        set_result(context, percentile_of(rank, share_, numbers_->size(), are_whole_, at));
         report(context, status);
     }
 
@@ -228,7 +280,7 @@ class PickedRow {
   private:
     bool is_better(ArgumentValues row) const {
         for (std::size_t i = 1; i < row.size(); ++i) {
-            const int order = compare_values(row[i], row_[i].get());
+            const int order = order_of(row[i], row_[i].get());
             if (order != 0) return (order > 0) == (is_greatest && (!has_measure || i == 1));
         }
         return is_greatest && !has_measure;
@@ -245,7 +297,7 @@ class OnlyRow {
     }
     static void remove(sqlite3_context* context, Arguments) { refuse_moving_frame(context); }
     void show(sqlite3_context* context) const {
-        if (!row_.empty()) set_result(context, row_[0].get(), false);
+        if (!row_.empty()) set_result(context, row_[0].get());
     }
 
   private:
@@ -271,7 +323,7 @@ class OrderedJoin {
         const std::string_view directions = std::string_view(flags_).substr(flags_.starts_with('u') ? 1 : 0);
         std::ranges::stable_sort(items_, [directions](const Item& a, const Item& b) {
             for (std::size_t i = 0; i < std::min(a.keys.size(), directions.size()); ++i) {
-                const int order = compare_values(a.keys[i].get(), b.keys[i].get());
+                const int order = order_of(a.keys[i].get(), b.keys[i].get());
                 if (order != 0) return (order < 0) == (directions[i] == 'a');
             }
             return false;
@@ -279,7 +331,7 @@ class OrderedJoin {
         out.clear();
         for (const Item& item : items_)
             out += (&item == items_.data() ? "" : separator_) + item.text;
-        return Value::of(std::string_view(out));
+        return Value::of(out);
     }
     std::size_t bytes() const { return bytes_; }
 
@@ -303,7 +355,7 @@ class Concatenation {
         text_ += row[0].text;
         has_text_ = true;
     }
-    Value result(std::string&) const { return has_text_ ? Value::of(std::string_view(text_)) : Value::null(); }
+    Value result(std::string&) const { return has_text_ ? Value::of(text_) : Value::null(); }
     std::size_t bytes() const { return 2 * text_.size(); }
 
   private:
@@ -329,7 +381,7 @@ class CalledState {
     }
     void show(sqlite3_context* context) {
         std::string scratch;
-        set_result(context, state_.result(scratch), false);
+        set_result(context, state_.result(scratch));
     }
 
   private:
@@ -391,7 +443,8 @@ struct AggregateCalls {
         if (State* state = present(context)) state->remove(context, {arguments, static_cast<std::size_t>(count)});
     }
     static void value(sqlite3_context* context) {
-        if (State* state = present(context)) state->show(context);
+        if (State* state = present(context)) return state->show(context);
+        State().show(context);  // no row came
     }
     static void finish(sqlite3_context* context) {
         value(context);
@@ -400,31 +453,41 @@ struct AggregateCalls {
     }
 };
 
-template <class State>
-Status add_aggregate(sqlite3* db, Warnings* warnings, const char* name, std::initializer_list<int> argument_counts) {
+template <class State, bool works_with_over = true>
+Status add_aggregate(sqlite3* db, Warnings* warnings, const char* name, int arguments) {
     using Calls = AggregateCalls<State>;
-    constexpr int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS;
-    for (const int count : argument_counts) {
-        const int code = sqlite3_create_window_function(db, name, count, flags, warnings, Calls::step, Calls::finish,
-                                                        Calls::value, Calls::inverse, nullptr);
-        if (code != SQLITE_OK) return error_of(db, code, "register function");
-    }
-    return {};
+    const int code = sqlite3_create_window_function(db, name, arguments, pure_function, warnings, Calls::step,
+                                                    Calls::finish, works_with_over ? Calls::value : nullptr,
+                                                    works_with_over ? Calls::inverse : nullptr, nullptr);
+    return status_of(db, code, "register function");
 }
 
-struct SharedAggregate {
+struct AggregateFunction {
     const char* name;
     int arguments;  // -1: any number
-    Status (*add_to)(sqlite3*, Warnings*, const char*, std::initializer_list<int>);
-    std::unique_ptr<GroupStates> (*make_states)();
+    Status (*add_to)(sqlite3*, Warnings*, const char*, int);
+    std::unique_ptr<GroupStates> (*make_states)() = nullptr;  // null: scans have code of their own
 };
 
 template <class State>
-constexpr SharedAggregate shared_aggregate(const char* name, int arguments) {
+constexpr AggregateFunction shared_aggregate(const char* name, int arguments) {
     return {name, arguments, add_aggregate<CalledState<State>>, StatesOfGroups<State>::make};
 }
 
-constexpr SharedAggregate shared_aggregates[] = {
+constexpr AggregateFunction aggregate_functions[] = {
+    {"sum", 1, add_aggregate<Sum<SumShows::sum, false>>},
+    {"total", 1, add_aggregate<Sum<SumShows::total, false>>},
+    {"avg", 1, add_aggregate<Sum<SumShows::average, false>>},
+    {"weir_sum", 1, add_aggregate<Sum<SumShows::sum, true>, false>},
+    {"weir_total", 1, add_aggregate<Sum<SumShows::total, true>, false>},
+    {"weir_avg", 2, add_aggregate<Sum<SumShows::average, true>, false>},
+    {"median", 1, add_aggregate<Percentile<Rank::continuous>>},
+    {"percentile_cont", 2, add_aggregate<Percentile<Rank::continuous>>},
+    {"percentile_cont", 3, add_aggregate<Percentile<Rank::continuous>>},
+    {"percentile_disc", 2, add_aggregate<Percentile<Rank::discrete>>},
+    {"percentile_disc", 3, add_aggregate<Percentile<Rank::discrete>>},
+    {"approx_quantile", 2, add_aggregate<Percentile<Rank::discrete_real>>},
+    {"weir_only", 1, add_aggregate<OnlyRow>},
     shared_aggregate<MostFrequent>("mode", 1),
     shared_aggregate<Moments<Spread::covariance, true>>("var_samp", 1),
     shared_aggregate<Moments<Spread::covariance, true>>("covar_samp", 2),
@@ -443,13 +506,9 @@ constexpr SharedAggregate shared_aggregates[] = {
 }  // namespace
 
 Status register_aggregate_functions(sqlite3* db, AggregateContext* shared) {
-    TRY(add_aggregate<Percentile<Rank::continuous>>(db, shared, "median", {1}));
-    TRY(add_aggregate<Percentile<Rank::continuous>>(db, shared, "percentile_cont", {2, 3}));
-    TRY(add_aggregate<Percentile<Rank::discrete>>(db, shared, "percentile_disc", {2, 3}));
-    TRY(add_aggregate<Percentile<Rank::discrete_real>>(db, shared, "approx_quantile", {2}));
-    for (const SharedAggregate& each : shared_aggregates)
-        TRY(each.add_to(db, shared, each.name, {each.arguments}));
-    return add_aggregate<OnlyRow>(db, shared, "weir_only", {1});
+    for (const AggregateFunction& each : aggregate_functions)
+        TRY(each.add_to(db, shared, each.name, each.arguments));
+    return {};
 }
 
 }  // namespace weir::store::detail
@@ -457,8 +516,8 @@ Status register_aggregate_functions(sqlite3* db, AggregateContext* shared) {
 namespace weir::store {
 
 std::unique_ptr<GroupStates> GroupStates::make(std::string_view name) {
-    for (const detail::SharedAggregate& each : detail::shared_aggregates)
-        if (name == each.name) return each.make_states();
+    for (const detail::AggregateFunction& each : detail::aggregate_functions)
+        if (name == each.name && each.make_states != nullptr) return each.make_states();
     return name == "group_concat" ? detail::StatesOfGroups<detail::Concatenation>::make() : nullptr;
 }
 

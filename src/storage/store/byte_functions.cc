@@ -49,7 +49,7 @@ void sha256_bytes(sqlite3_context* context, int count, sqlite3_value** arguments
     if (has_null(count, arguments)) return;
     const std::string hash =
         hash_of<SHA2_CTX, SHA256_DIGEST_LENGTH, SHA256Init, SHA256Update, SHA256Final>(argument_text(arguments[0]));
-    set_result(context, Value::of_blob(hash), false);
+    set_result(context, Value::of_blob(hash));
 }
 
 void encode_bytes(sqlite3_context* context, int count, sqlite3_value** arguments) {
@@ -73,7 +73,7 @@ void address_bytes(sqlite3_context* context, int count, sqlite3_value** argument
     std::string bytes(16, '\0');
     bytes[10] = bytes[11] = '\xff';
     if (inet_pton(AF_INET, text.c_str(), &bytes[12]) == 1 || inet_pton(AF_INET6, text.c_str(), bytes.data()) == 1)
-        set_result(context, Value::of_blob(bytes), false);
+        set_result(context, Value::of_blob(bytes));
 }
 
 }  // namespace
@@ -81,7 +81,7 @@ void address_bytes(sqlite3_context* context, int count, sqlite3_value** argument
 Status register_byte_functions(sqlite3* db) {
     constexpr ScalarFunction functions[] = {
         {"encode", 2, encode_bytes}, {"inet", 1, address_bytes}, {"md5", 1, md5_in_hex}, {"sha256", 1, sha256_bytes}};
-    return register_scalars(db, functions, nullptr);
+    return register_scalars(db, functions);
 }
 
 }  // namespace weir::store::detail

@@ -1,14 +1,16 @@
-#include "store/detail/checked_vfs.h"
-
-#include "base/check.h"
+// The checksums of SQLite's pages:
+//
+//   the database  If its header reserves checksum_reserve_bytes in each page, the page ends with {s1 u32 | s2 u32}:
+//                 the checksum of SQLite's log over the bytes before, begun with the page's number. Programs that do
+//                 not write these must not write to such a database.
+//   its log       Each frame has SQLite's own checksum, which SQLite itself only reads after a crash.
+//
+// https://www.sqlite.org/fileformat2.html#checksum_algorithm
 #include "base/wire.h"
-#include "store/detail/sqlite.h"
-
-#include <sqlite3.h>
+#include "store/detail/vfs.h"
 
 #include <algorithm>
 #include <array>
-#include <atomic>
 #include <bit>
 #include <cstdint>
 #include <cstring>
@@ -54,9 +56,11 @@ bool is_page_size(int size) {
     return size >= 512 && std::has_single_bit(static_cast<unsigned>(size));
 }
 
-}  // namespace
+struct CheckedVfs : WrappingVfs {
+    explicit CheckedVfs(const std::string& base_name) : WrappingVfs(base_name, &open) {
+        szOsFile += static_cast<int>(sizeof(File));
+    }
 
-struct CheckedVfs::Vfs : sqlite3_vfs {
     // What SQLite holds for an open file; the file of `base` follows it.
     struct File : sqlite3_file {
         bool is_log = false, has_checksums = false;
@@ -78,7 +82,7 @@ struct CheckedVfs::Vfs : sqlite3_vfs {
     }
 
     static int open(sqlite3_vfs* vfs, const char* path, sqlite3_file* raw, int flags, int* out_flags) {
-        sqlite3_vfs* base = static_cast<Vfs*>(vfs)->base;
+        sqlite3_vfs* base = static_cast<CheckedVfs*>(vfs)->base;
         if ((flags & (SQLITE_OPEN_WAL | SQLITE_OPEN_MAIN_DB)) == 0)
             return base->xOpen(base, path, raw, flags, out_flags);
         File* file = new (raw) File();
@@ -179,41 +183,16 @@ struct CheckedVfs::Vfs : sqlite3_vfs {
                 nullptr};
     }
     static const sqlite3_io_methods unshared, shared;
-
-    sqlite3_vfs* base = nullptr;
-    std::string name;
 };
 
-const sqlite3_io_methods CheckedVfs::Vfs::unshared = methods(1);
-const sqlite3_io_methods CheckedVfs::Vfs::shared = methods(2);
+const sqlite3_io_methods CheckedVfs::unshared = methods(1);
+const sqlite3_io_methods CheckedVfs::shared = methods(2);
 
-std::shared_ptr<CheckedVfs::Vfs> CheckedVfs::make(const char* base) {
-    static std::atomic<std::uint64_t> made{0};
-    count_no_memory();
-    sqlite3_vfs* const found = sqlite3_vfs_find(base);
-    CHECK(found != nullptr);
-    std::shared_ptr<Vfs> vfs(new Vfs(), [](Vfs* unused) {
-        sqlite3_vfs_unregister(unused);
-        delete unused;
-    });
-    static_cast<sqlite3_vfs&>(*vfs) = *found;
-    vfs->base = found;
-    vfs->name = "checked-" + std::to_string(++made);
-    vfs->szOsFile += static_cast<int>(sizeof(Vfs::File));
-    vfs->pNext = nullptr;
-    vfs->zName = vfs->name.c_str();
-    vfs->xOpen = &Vfs::open;
-    CHECK(sqlite3_vfs_register(vfs.get(), 0) == SQLITE_OK);
-    return vfs;
-}
+}  // namespace
 
-CheckedVfs::CheckedVfs(const std::string& base) {
-    static const std::shared_ptr<Vfs> of_system = make(nullptr);  // readers come and go too often for one each
-    vfs_ = base.empty() ? of_system : make(base.c_str());
-}
-
-const std::string& CheckedVfs::name() const {
-    return vfs_->name;
+std::shared_ptr<const WrappingVfs> checked_vfs(const std::string& base) {
+    static const auto of_system = std::make_shared<CheckedVfs>("");  // readers come and go too often for one each
+    return base.empty() ? of_system : std::make_shared<CheckedVfs>(base);
 }
 
 }  // namespace weir::store::detail

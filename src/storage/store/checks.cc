@@ -17,6 +17,7 @@ struct Term {
     std::int64_t low = INT64_MIN;
     std::int64_t high = INT64_MAX;
     bool inside_fails = false;
+    std::int32_t owner = 0;  // the column whose CHECK this is
 };
 
 bool is_whole_number(record::ColumnType type) {
@@ -52,32 +53,27 @@ std::optional<Term> native_term(const record::Schema& schema, const syntax::Expr
 }
 
 // Such terms, joined by AND.
-std::optional<std::vector<Term>> native_terms(const record::Schema& schema, std::string_view sql) {
+std::optional<std::vector<Term>> native_terms(const record::Schema& schema, std::string_view sql, std::int32_t owner) {
     const auto parsed = syntax::read_expression(sql, syntax::Grammar::sqlite);
     if (!parsed) return std::nullopt;
     std::vector<Term> terms;
     for (const syntax::Expr* test : syntax::conjuncts(parsed.value().root)) {
         const std::optional<Term> term = native_term(schema, *test);
         if (!term) return std::nullopt;
-        terms.push_back(*term);
+        terms.emplace_back(*term).owner = owner;
     }
     return terms;
 }
 
 class SchemaCheck final : public record::ColumnCheck {
   public:
-    struct Native {
-        std::int32_t column = 0;  // whose CHECK this is
-        std::vector<Term> terms;
-    };
-
     // The CHECKs of one SEMANTICS.
     struct BySqlite {
         std::vector<std::int32_t> columns;  // whose CHECK is expression i
         std::unique_ptr<Expression> expression;
     };
 
-    std::vector<Native> native;
+    std::vector<Term> native;
     std::vector<BySqlite> by_sqlite;
     std::size_t text_bytes_max = SIZE_MAX;  // that those may read
 
@@ -86,10 +82,8 @@ class SchemaCheck final : public record::ColumnCheck {
         if (batch.rows == 0) return {};
         if (!by_sqlite.empty() && batch.bytes.size() > text_bytes_max && text_bytes(batch) > text_bytes_max)
             return Error{Errc::overloaded, "the CHECKs would read too much text at once"};
-        for (const Native& check : native) {
-            for (const Term& term : check.terms)
-                evaluate_term(batch, term, check.column, failed);
-        }
+        for (const Term& term : native)
+            evaluate_term(batch, term, failed);
         for (const BySqlite& checks : by_sqlite)
             TRY(evaluate_by_sqlite(batch, checks, failed));
         return {};
@@ -126,14 +120,13 @@ class SchemaCheck final : public record::ColumnCheck {
     }
 
     // NULL passes: a comparison with it is NULL, and `NULL AND x` is false only where x is.
-    static void evaluate_term(const record::ColumnBatch& batch, const Term& term, std::int32_t owner,
-                              std::vector<std::int32_t>& failed) {
+    static void evaluate_term(const record::ColumnBatch& batch, const Term& term, std::vector<std::int32_t>& failed) {
         const record::ColumnData& column = batch.columns[term.column];
         for (std::size_t row = 0; row < batch.rows; ++row) {
             const std::int64_t v = column.number[row];
             const bool is_inside = v >= term.low && v <= term.high;
             if (is_inside == term.inside_fails && column.present[row] != 0) [[unlikely]]
-                fail(failed[row], owner);
+                fail(failed[row], term.owner);
         }
     }
 
@@ -150,18 +143,14 @@ Result<std::unique_ptr<record::ColumnCheck>> compile_checks(const record::Schema
         const record::Column& column = schema.columns[i];
         if (column.check_sql.empty()) continue;
         const auto owner = static_cast<std::int32_t>(i);
-        if (auto terms = native_terms(schema, column.check_sql)) {
-            check->native.push_back({owner, std::move(*terms)});
+        if (const auto terms = native_terms(schema, column.check_sql, owner)) {
+            check->native.insert(check->native.end(), terms->begin(), terms->end());
             continue;
         }
         // Alone first, so that an error's position counts in the text as written.
         const auto semantics = static_cast<Semantics>(column.check_semantics);
-        auto alone = Expression::compile(schema, {column.check_sql}, Use::once, {}, semantics);
-        if (!alone) {
-            Error error = alone.error();
-            error.detail = "CHECK of column " + column.name + ": " + error.detail;
-            return error;
-        }
+        TRY(prefixed(Expression::compile(schema, {column.check_sql}, Use::once, {}, semantics), "CHECK of column ",
+                     column.name, ": "));
         owners[semantics].push_back(owner);
     }
     if (check->native.empty() && owners.empty()) return std::unique_ptr<record::ColumnCheck>();

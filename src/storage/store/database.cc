@@ -2,12 +2,12 @@
 
 #include "base/check.h"
 #include "base/encodings.h"
-#include "store/detail/checked_vfs.h"
-#include "store/detail/patient_vfs.h"
 #include "store/detail/sqlite.h"
+#include "store/detail/vfs.h"
 #include "store/functions.h"
 
 #include <algorithm>
+#include <optional>
 
 namespace weir::store {
 
@@ -32,13 +32,10 @@ class SqliteStatement final : public Statement {
     Result<bool> step() override {
         const int code = sqlite3_step(statement_.get());
         if (code == SQLITE_ROW) return true;
-        if (code == SQLITE_DONE) {
-            sqlite3_reset(statement_.get());
-            return false;
-        }
-        Error error = error_of(db_, code, "step");
+        Result<bool> has_row = false;
+        if (code != SQLITE_DONE) has_row = error_of(db_, code, "step");
         sqlite3_reset(statement_.get());
-        return error;
+        return has_row;
     }
 
     Value column(int index) const override { return detail::value_of(sqlite3_column_value(statement_.get(), index)); }
@@ -49,12 +46,6 @@ class SqliteStatement final : public Statement {
     sqlite3* db_;
     Prepared statement_;
 };
-
-bool reserves_checksums(sqlite3* db) {
-    int reserve_bytes = -1;  // only asks
-    sqlite3_file_control(db, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserve_bytes);
-    return reserve_bytes > 0;
-}
 
 void write_checksums(sqlite3* db) {
     CHECK(sqlite3_file_control(db, "main", detail::control_write_checksums, nullptr) == SQLITE_OK);
@@ -71,17 +62,18 @@ Status write_copy(sqlite3* source, const std::string& path, const std::string& v
     sqlite3_backup_finish(backup);
     if (code == SQLITE_CORRUPT || code == SQLITE_IOERR_SHORT_READ) {
         const char* const what = code == SQLITE_CORRUPT ? ": a page fails its checksum" : "-wal was deleted or cut";
-        return Error{Errc::corrupt, std::string(sqlite3_db_filename(source, "main")) + what};
+        return make_error(Errc::corrupt, sqlite3_db_filename(source, "main"), what);
     }
     return code == SQLITE_DONE ? Status() : Status(error_of(target.get(), code, "copy to " + path));
 }
 
 class SqliteDatabase final : public Database {
   public:
-    SqliteDatabase(std::shared_ptr<detail::CheckedVfs> checked, std::unique_ptr<detail::PatientVfs> vfs, Connection db)
-        : plain_vfs_(std::move(checked)), vfs_(std::move(vfs)), db_(std::move(db)) {}
-
-    Status set_up(const DatabaseOptions& options) {
+    Status set_up(const std::string& path, const DatabaseOptions& options) {
+        plain_vfs_ = detail::checked_vfs(options.vfs);
+        if (options.wait_for_disk_space) vfs_.emplace(plain_vfs_->name, options.wait_for_disk_space);
+        db_ = TRY(detail::open_connection(path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
+                                          vfs_ ? vfs_->name : plain_vfs_->name));
         sqlite3* db = db_.get();
         is_exclusive_ = options.exclusive;
         sqlite3_busy_timeout(db, busy_timeout_ms);
@@ -97,14 +89,15 @@ class SqliteDatabase final : public Database {
         }
         mode.reset();
         TRY(detail::execute(db,
-                            "PRAGMA synchronous=NORMAL; PRAGMA wal_autocheckpoint=0; PRAGMA secure_delete=OFF;"
-                            "PRAGMA mmap_size=0; PRAGMA temp_store=MEMORY; PRAGMA trusted_schema=OFF;"
-                            "PRAGMA cache_size=-" +
-                                std::to_string(options.cache_kib) +
-                                "; PRAGMA journal_size_limit=" + journal_size_limit));
+                            concat("PRAGMA synchronous=NORMAL; PRAGMA wal_autocheckpoint=0; PRAGMA secure_delete=OFF;"
+                                   "PRAGMA mmap_size=0; PRAGMA temp_store=MEMORY; PRAGMA trusted_schema=OFF;"
+                                   "PRAGMA cache_size=-",
+                                   options.cache_kib, "; PRAGMA journal_size_limit=", journal_size_limit)));
         // The first page is read here, so that what is not a database says so now.
         TRY(detail::execute(db, "SELECT count(*) FROM sqlite_schema"));
-        has_checksums_ = reserves_checksums(db);
+        int reserve_bytes = -1;  // only asks
+        sqlite3_file_control(db, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserve_bytes);
+        has_checksums_ = reserve_bytes > 0;
         if (has_checksums_) write_checksums(db);
         Prepared page_size = TRY(detail::prepare_own(db, "PRAGMA page_size"));
         if (sqlite3_step(page_size.get()) == SQLITE_ROW) {
@@ -126,11 +119,8 @@ class SqliteDatabase final : public Database {
 
     Status commit(bool durable) override {
         Status done = detail::execute(db_.get(), "COMMIT");
-        if (!done) {
-            rollback();
-            return done;
-        }
-        return durable ? sync_log() : done;
+        if (!done) rollback();
+        return done && durable ? sync_log() : done;
     }
 
     void rollback() override {
@@ -164,24 +154,24 @@ class SqliteDatabase final : public Database {
     }
 
     std::uint64_t growth_bytes() const override {
-        const std::uint64_t bytes = vfs_ ? vfs_->database_pages() * page_bytes_ : 0;
+        const std::uint64_t bytes = vfs_ ? vfs_->database_pages * page_bytes_ : 0;
         return bytes - std::min(bytes, file_bytes_);
     }
 
     Result<std::function<Status()>> pin_copy(const std::string& path) override {
         if (is_exclusive_) {  // there can be no second connection
-            TRY(write_copy(db_.get(), path, plain_vfs_->name(), has_checksums_));
+            TRY(write_copy(db_.get(), path, plain_vfs_->name, has_checksums_));
             return std::function<Status()>([] { return Status(); });
         }
         // Through SQLite, because closing any other descriptor of the file would release this process's locks on it.
         Connection opened = TRY(
-            detail::open_connection(sqlite3_db_filename(db_.get(), "main"), SQLITE_OPEN_READONLY, plain_vfs_->name()));
+            detail::open_connection(sqlite3_db_filename(db_.get(), "main"), SQLITE_OPEN_READONLY, plain_vfs_->name));
         const std::shared_ptr<sqlite3> reader(opened.release(),
                                               [vfs = plain_vfs_](sqlite3* db) { sqlite3_close_v2(db); });
         sqlite3_busy_timeout(reader.get(), busy_timeout_ms);
         TRY(detail::execute(reader.get(), "BEGIN; SELECT count(*) FROM sqlite_schema"));
         return std::function<Status()>([reader, path, vfs = plain_vfs_, has_checksums = has_checksums_] {
-            return write_copy(reader.get(), path, vfs->name(), has_checksums);
+            return write_copy(reader.get(), path, vfs->name, has_checksums);
         });
     }
 
@@ -221,16 +211,14 @@ class SqliteDatabase final : public Database {
         if (found != SQLITE_OK) return error_of(db_.get(), found, "find the log");
         if (log == nullptr || log->pMethods == nullptr) return {};  // nothing was ever written
         const int code = log->pMethods->xSync(log, SQLITE_SYNC_NORMAL);
-        if (code != SQLITE_OK) {
-            Error error = error_of(db_.get(), code, "sync the log");
-            error.code = (code & 0xff) == SQLITE_FULL ? Errc::disk_full : Errc::io;
-            return error;
-        }
-        return {};
+        if (code == SQLITE_OK) return {};
+        Error error = error_of(db_.get(), code, "sync the log");
+        error.code = (code & 0xff) == SQLITE_FULL ? Errc::disk_full : Errc::io;
+        return error;
     }
 
-    std::shared_ptr<detail::CheckedVfs> plain_vfs_;  // does not wait for room
-    std::unique_ptr<detail::PatientVfs> vfs_;        // null: nobody waits for room
+    std::shared_ptr<const detail::WrappingVfs> plain_vfs_;  // does not wait for room
+    std::optional<detail::PatientVfs> vfs_;                 // none: nobody waits for room
     Connection db_;
     bool is_exclusive_ = false, has_checksums_ = false;
     std::uint64_t page_bytes_ = 4096;
@@ -240,14 +228,8 @@ class SqliteDatabase final : public Database {
 }  // namespace
 
 Result<std::unique_ptr<Database>> Database::open(const std::string& path, const DatabaseOptions& options) {
-    auto checked = std::make_shared<detail::CheckedVfs>(options.vfs);
-    std::unique_ptr<detail::PatientVfs> vfs;
-    if (options.wait_for_disk_space)
-        vfs = std::make_unique<detail::PatientVfs>(checked->name(), options.wait_for_disk_space);
-    Connection db = TRY(
-        detail::open_connection(path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, vfs ? vfs->name() : checked->name()));
-    auto database = std::make_unique<SqliteDatabase>(std::move(checked), std::move(vfs), std::move(db));
-    TRY(database->set_up(options));
+    auto database = std::make_unique<SqliteDatabase>();
+    TRY(database->set_up(path, options));
     return std::unique_ptr<Database>(std::move(database));
 }
 

@@ -5,6 +5,7 @@
 #include "base/result.h"
 #include "store/value.h"
 
+#include <concepts>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -18,11 +19,25 @@ class Statement {
   public:
     virtual ~Statement() = default;
     virtual void bind(int parameter, const Value& value) = 0;
-    virtual Result<bool>
-    step() = 0;  // true: a row; false: done (and reset). Errors: io, disk_full, corrupt, invalid_argument
+    // True: a row; false: done (and reset). Errors: io, disk_full, corrupt, invalid_argument.
+    virtual Result<bool> step() = 0;
     virtual Value column(int index) const = 0;  // valid until the next step or reset
     virtual int columns() const = 0;
     virtual void reset() = 0;
+
+    // Binds ?1, ?2, ... to integers, doubles, texts or Values, and steps once.
+    Status run(const auto&... parameters) {
+        int number = 0;
+        (bind(++number, as_value(parameters)), ...);
+        TRY(step());
+        return {};
+    }
+
+  private:
+    static Value as_value(const Value& value) { return value; }
+    static Value as_value(std::string_view text) { return Value::of(text); }
+    static Value as_value(double real) { return Value::of(real); }
+    static Value as_value(std::integral auto integer) { return Value::of(static_cast<std::int64_t>(integer)); }
 };
 
 struct DatabaseOptions {
@@ -41,6 +56,7 @@ class Database {
     virtual ~Database() = default;
     virtual Status exec(const std::string& sql) = 0;  // DDL and friends; several statements
     virtual Result<std::unique_ptr<Statement>> prepare(std::string_view sql) = 0;
+    Status run(std::string_view sql, const auto&... parameters) { return TRY(prepare(sql))->run(parameters...); }
     virtual Status begin() = 0;  // IMMEDIATE
     // `durable`: synchronous=FULL for this commit (syncs SQLite's log whatever readers do). After an error the
     // transaction is rolled back. Errors: disk_full, io.
@@ -58,7 +74,7 @@ class Database {
     // without a sync. It may run on another thread, beside later commits; until it is destroyed, SQLite's log cannot be
     // reset. Errors of both: io, disk_full, corrupt.
     virtual Result<std::function<Status()>> pin_copy(const std::string& path) = 0;
-    // Whether its pages have checksums (detail/checked_vfs.h). Reads check them if so.
+    // Whether its pages have checksums (checked_vfs.cc). Reads check them if so.
     virtual bool has_checksums() const = 0;
     // Writes the whole database again through SQLite's log, with checksums and without the bytes of deleted rows.
     // Version 0.2 must not write to it afterwards. Outside of a transaction. Errors: io, corrupt; disk_full if it needs

@@ -7,10 +7,8 @@
 #include "store/database.h"
 #include "store/detail/function_table.h"
 #include "store/detail/guards.h"
-#include "store/detail/known_functions.h"
 #include "store/detail/pattern.h"
 #include "store/detail/sqlite.h"
-#include "store/detail/text_functions.h"
 #include "store/functions.h"
 #include "store/untyped.h"
 #include "syntax/tokens.h"
@@ -49,51 +47,31 @@ struct BatchTable : sqlite3_vtab {
 };
 
 struct BatchCursor : sqlite3_vtab_cursor {
-    const BatchSource* source = nullptr;
+    const BatchSource* source = nullptr;  // from the first xFilter on
     std::size_t at = 0;
+
+    bool is_at_end() const { return at >= source->end; }
+    static std::int64_t row_id() { return 0; }  // a row's place in its batch must not reach an expression
 };
 
 // The declared type decides the affinity in comparisons, as it does in a query: JSON that is a number compares as one.
 std::string_view declared_type(record::ColumnType type) {
-    switch (type) {
-        case record::ColumnType::text:
-            return "TEXT";
-        case record::ColumnType::json:
-            return "JSON";
-        case record::ColumnType::integer:
-        case record::ColumnType::boolean:
-        case record::ColumnType::timestamp:
-            return "INTEGER";
-        case record::ColumnType::real:
-            return "REAL";
-        case record::ColumnType::blob:
-            return "BLOB";
-    }
-    return "";
+    const bool is_whole = type == record::ColumnType::boolean || type == record::ColumnType::timestamp;
+    return record::type_name(is_whole ? record::ColumnType::integer : type);
 }
 
 int batch_connect(sqlite3* db, void* user_data, int, const char* const*, sqlite3_vtab** out, char**) {
     auto* source = static_cast<BatchSource*>(user_data);
     std::string sql = "CREATE TABLE batch(";
-    for (std::size_t i = 0; i < source->columns.size(); ++i) {
-        if (i > 0) sql += ", ";
-        sql += quote_name(source->columns[i].name);
-        sql += ' ';
-        sql += source->columns[i].is_untyped ? "" : declared_type(source->columns[i].type);
-    }
+    for (const record::Column& column : source->columns)
+        append_all(sql, &column == source->columns.data() ? "" : ", ", quote_name(column.name), ' ',
+                   column.is_untyped ? "" : declared_type(column.type));
     // A table needs a column; one without a name that anybody would write.
     if (source->columns.empty()) sql += "\"\x01\" INTEGER";
     sql += ")";
     const int code = sqlite3_declare_vtab(db, sql.c_str());
     if (code != SQLITE_OK) return code;
-    auto* table = new BatchTable{};
-    table->source = source;
-    *out = table;
-    return SQLITE_OK;
-}
-
-int batch_disconnect(sqlite3_vtab* table) {
-    delete static_cast<BatchTable*>(table);
+    *out = new BatchTable{{}, source};
     return SQLITE_OK;
 }
 
@@ -103,20 +81,9 @@ int batch_best_index(sqlite3_vtab*, sqlite3_index_info* plan) {
     return SQLITE_OK;
 }
 
-int batch_open(sqlite3_vtab* table, sqlite3_vtab_cursor** out) {
-    auto* cursor = new BatchCursor{};
-    cursor->source = static_cast<BatchTable*>(table)->source;
-    *out = cursor;
-    return SQLITE_OK;
-}
-
-int batch_close(sqlite3_vtab_cursor* cursor) {
-    delete static_cast<BatchCursor*>(cursor);
-    return SQLITE_OK;
-}
-
 int batch_filter(sqlite3_vtab_cursor* raw, int, const char*, int, sqlite3_value**) {
     auto* cursor = static_cast<BatchCursor*>(raw);
+    cursor->source = static_cast<BatchTable*>(raw->pVtab)->source;
     cursor->at = cursor->source->begin;
     return SQLITE_OK;
 }
@@ -124,11 +91,6 @@ int batch_filter(sqlite3_vtab_cursor* raw, int, const char*, int, sqlite3_value*
 int batch_next(sqlite3_vtab_cursor* raw) {
     ++static_cast<BatchCursor*>(raw)->at;
     return SQLITE_OK;
-}
-
-int batch_eof(sqlite3_vtab_cursor* raw) {
-    const auto* cursor = static_cast<BatchCursor*>(raw);
-    return cursor->at >= cursor->source->end ? 1 : 0;
 }
 
 int batch_column(sqlite3_vtab_cursor* raw, sqlite3_context* context, int index) {
@@ -174,27 +136,9 @@ int batch_column(sqlite3_vtab_cursor* raw, sqlite3_context* context, int index) 
     return SQLITE_OK;
 }
 
-int batch_rowid(sqlite3_vtab_cursor*, sqlite3_int64* out) {
-    *out = 0;  // a row's place in its batch must not reach an expression
-    return SQLITE_OK;
-}
-
-// Eponymous only (no xCreate): the table `batch` is there without a CREATE.
-constexpr sqlite3_module batch_module = [] {
-    sqlite3_module module{};  // a later SQLite has more members
-    module.iVersion = 1;
-    module.xConnect = batch_connect;
-    module.xBestIndex = batch_best_index;
-    module.xDisconnect = batch_disconnect;
-    module.xOpen = batch_open;
-    module.xClose = batch_close;
-    module.xFilter = batch_filter;
-    module.xNext = batch_next;
-    module.xEof = batch_eof;
-    module.xColumn = batch_column;
-    module.xRowid = batch_rowid;
-    return module;
-}();
+// The table `batch` is there without a CREATE.
+constexpr sqlite3_module batch_module =
+    detail::module_of<BatchTable, BatchCursor>(batch_connect, batch_best_index, batch_filter, batch_next, batch_column);
 
 // Why a text is not one expression, with the position; SQLite finds everything else. Parentheses that close more than
 // they open would end the ones that this room puts around the text.
@@ -272,8 +216,8 @@ class SqliteExpression final : public Expression {
             TRY(detail::register_fourth_semantics(db, nullptr));
             TRY(detail::register_rounded_math(db));
         }
-        const int code = sqlite3_create_module_v2(db, "batch", &batch_module, &source_, nullptr);
-        if (code != SQLITE_OK) return detail::error_of(db, code, "register batch");
+        TRY(detail::status_of(db, sqlite3_create_module_v2(db, "batch", &batch_module, &source_, nullptr),
+                              "register batch"));
         // The first use makes the table, which the authoriser would take for a CREATE.
         TRY(detail::execute(db, "SELECT 1 FROM batch LIMIT 0"));
         sqlite3_set_authorizer(db, authorise, this);
@@ -294,13 +238,9 @@ class SqliteExpression final : public Expression {
             sqlite3_create_function_v2(db, shorten, 1, SQLITE_UTF8 | SQLITE_DETERMINISTIC, &bounds_, shorten_value,
                                        nullptr, nullptr, nullptr);
         std::string all = "SELECT ";
-        for (std::size_t i = 0; i < sql_.size(); ++i) {
-            if (i > 0) all += ", ";
-            if (shortens) all += shorten;
-            all += "(" + guarded_[i] + "\n)";  // the line break ends a comment
-        }
-        all += " FROM batch";
-        all_ = TRY(prepare(all, "", ""));
+        for (std::size_t i = 0; i < sql_.size(); ++i)  // the line break ends a comment
+            append_all(all, i > 0 ? ", " : "", shortens ? shorten : "", "(", guarded_[i], "\n)");
+        all_ = TRY(prepare(all + " FROM batch", "", ""));
         CHECK(sqlite3_column_count(all_.get()) == static_cast<int>(sql_.size()));
         sqlite3_limit(db, SQLITE_LIMIT_LENGTH, static_cast<int>(made_bytes_max_));
         return {};
@@ -419,7 +359,7 @@ class SqliteExpression final : public Expression {
     }
 
     Result<Prepared> prepare(std::string_view prefix, std::string_view expression, std::string_view suffix) {
-        const std::string sql = std::string(prefix) + std::string(expression) + std::string(suffix);
+        const std::string sql = concat(prefix, expression, suffix);
         selects_ = 0;
         refused_.clear();
         refused_word_.clear();
@@ -427,10 +367,10 @@ class SqliteExpression final : public Expression {
         const int code = sqlite3_prepare_v3(db_.get(), sql.data(), static_cast<int>(sql.size()),
                                             SQLITE_PREPARE_PERSISTENT, &raw, nullptr);
         Prepared statement(raw);
-        if (code == SQLITE_OK && statement != nullptr && sqlite3_bind_parameter_count(raw) > 0) {
+        if (code == SQLITE_OK && statement != nullptr) {
+            if (sqlite3_bind_parameter_count(raw) == 0) return statement;
             return Error{Errc::invalid_argument, "an expression cannot contain parameters"};
         }
-        if (code == SQLITE_OK && statement != nullptr) return statement;
         Error error = detail::error_of(db_.get(), code, "");
         // Where something is missing it points behind the expression: that is its end.
         error.position = std::max<std::int64_t>(error.position - static_cast<std::int64_t>(prefix.size()), -1);
@@ -498,18 +438,6 @@ class SqliteExpression final : public Expression {
     std::vector<std::size_t> texts_;  // indices of text and blob values of this evaluation
 };
 
-}  // namespace
-
-Result<std::unique_ptr<Expression>> Expression::compile(const record::Schema& schema,
-                                                        const std::vector<std::string>& sql, Use use,
-                                                        ResultBounds bounds, Semantics semantics) {
-    auto expression = std::make_unique<SqliteExpression>(schema, sql, use, bounds, semantics);
-    TRY(expression->compile());
-    return std::unique_ptr<Expression>(std::move(expression));
-}
-
-namespace {
-
 // Where there is no column of these names, SQLite takes them for the row's number, which is always 0 here. Definitions
 // of earlier versions may have them, so they still compile.
 Status check_row_numbers(const record::Schema& schema, const std::string& sql) {
@@ -525,6 +453,14 @@ Status check_row_numbers(const record::Schema& schema, const std::string& sql) {
 }
 
 }  // namespace
+
+Result<std::unique_ptr<Expression>> Expression::compile(const record::Schema& schema,
+                                                        const std::vector<std::string>& sql, Use use,
+                                                        ResultBounds bounds, Semantics semantics) {
+    auto expression = std::make_unique<SqliteExpression>(schema, sql, use, bounds, semantics);
+    TRY(expression->compile());
+    return std::unique_ptr<Expression>(std::move(expression));
+}
 
 Status check_constants(const record::Schema& schema, const std::string& sql, Use use, Semantics semantics) {
     auto expression = TRY(Expression::compile(schema, {sql}, use, {}, semantics));
@@ -548,8 +484,8 @@ Status check_constants(const record::Schema& schema, const std::string& sql, Use
             return Error{Errc::invalid_argument, why, 0, std::max<std::int64_t>(position_of_word(sql, word), 0)};
         };
         if (failure.starts_with("LIKE or GLOB pattern"))
-            return refuse("a pattern of LIKE and GLOB has at most " + std::to_string(detail::Pattern::bytes_max) +
-                              " bytes: instr(x, 'text') > 0 finds a longer text",
+            return refuse(concat("a pattern of LIKE and GLOB has at most ", detail::Pattern::bytes_max,
+                                 " bytes: instr(x, 'text') > 0 finds a longer text"),
                           position_of_word(sql, "like") < 0 ? "glob" : "like");
         if (failure.starts_with(detail::regex_fault) || failure.starts_with("there is no time zone"))
             return refuse(failure, "");
@@ -571,26 +507,15 @@ Result<std::string> constant_literal(const std::string& sql) {
     if (!result.failure.empty()) return Error{Errc::invalid_argument, result.failure, 0, 0};
     const Value& value = result.values.at(0);
     if (value.text.size() > limits::sql_bytes_max)
-        return Error{Errc::too_large, "its value has more than " + std::to_string(limits::sql_bytes_max) + " bytes", 0,
-                     0};
+        return Error{Errc::too_large, concat("its value has more than ", limits::sql_bytes_max, " bytes"), 0, 0};
     if (value.type == ValueType::text && (!record::is_utf8(value.text) || value.text.find('\0') != std::string::npos))
         return Error{Errc::invalid_argument, "its text is not UTF-8 or contains a zero byte", 0, 0};
-    switch (value.type) {
-        case ValueType::null:
-            break;
-        case ValueType::integer:
-            return std::to_string(value.integer);
-        case ValueType::real: {
-            std::array<char, 32> digits;
-            const auto written = std::to_chars(digits.data(), digits.data() + digits.size(), value.real);
-            return std::string(digits.data(), written.ptr);
-        }
-        case ValueType::text:
-            return quote_text(value.text);
-        case ValueType::blob:
-            return "x'" + to_hex(value.text) + "'";
-    }
-    return std::string("NULL");
+    if (value.type == ValueType::integer) return std::to_string(value.integer);
+    if (value.type == ValueType::text) return quote_text(value.text);
+    if (value.type == ValueType::blob) return "x'" + to_hex(value.text) + "'";
+    if (value.type == ValueType::null) return std::string("NULL");
+    std::array<char, 32> digits;
+    return std::string(digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), value.real).ptr);
 }
 
 }  // namespace weir::store

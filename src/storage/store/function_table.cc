@@ -1,6 +1,7 @@
 #include "store/detail/function_table.h"
 
 #include "base/utf8.h"
+#include "record/json_look_up.h"
 
 #include <algorithm>
 #include <array>
@@ -12,31 +13,29 @@ void Warnings::add(Kind kind, std::string_view value) {
     if ((seen_ >> number & 1) != 0) return;
     seen_ |= 1U << number;
     if (kind == Kind::seconds) {
-        texts_.push_back("rfc3339() takes milliseconds, and " + std::string(value) +
-                         " looks like seconds; for seconds write CAST(x AS TIMESTAMP)");
+        texts_.push_back(concat("rfc3339() takes milliseconds, and ", value,
+                                " looks like seconds; for seconds write CAST(x AS TIMESTAMP)"));
         return;
     }
     if (kind == Kind::rows) {
         texts_.emplace_back(
             "a subquery that stands for one value gave several rows, and the first was taken; write IN (SELECT ...), "
-            "an "
-            "aggregate, or ORDER BY with LIMIT 1");
+            "an aggregate, or ORDER BY with LIMIT 1");
         return;
     }
     constexpr std::array<std::string_view, 3> kinds = {"a number", "a time", "true or false"};
-    std::string text = "text that is not " + std::string(kinds[number]) + " was left out as NULL, such as '" +
-                       std::string(cut_utf8(value, 40)) + "'";
+    std::string text =
+        concat("text that is not ", kinds[number], " was left out as NULL, such as '", cut_utf8(value, 40), "'");
     if (kind == Kind::number && value.find(',') != std::string_view::npos)
         text += "; replace(x, ',', '') removes thousands separators";
     texts_.push_back(std::move(text));
 }
 
-Status register_scalars(sqlite3* db, std::span<const ScalarFunction> functions, Warnings* warnings, int more_flags) {
-    const int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS | more_flags;
+Status register_scalars(sqlite3* db, std::span<const ScalarFunction> functions, void* user_data, int more_flags) {
     for (const ScalarFunction& f : functions) {
-        const int code =
-            sqlite3_create_function_v2(db, f.name, f.arguments, flags, warnings, f.call, nullptr, nullptr, nullptr);
-        if (code != SQLITE_OK) return error_of(db, code, "register function");
+        const int code = sqlite3_create_function_v2(db, f.name, f.arguments, pure_function | more_flags, user_data,
+                                                    f.call, nullptr, nullptr, nullptr);
+        TRY(status_of(db, code, "register function"));
     }
     return {};
 }
@@ -51,7 +50,8 @@ Status register_third_semantics(sqlite3* db, Warnings* warnings, bool bad_time_i
 Status register_fourth_semantics(sqlite3* db, Warnings* warnings) {
     TRY(register_byte_functions(db));
     TRY(register_json_predicates(db));
-    return register_later_string_functions(db, warnings);
+    TRY(register_later_string_functions(db));
+    return register_to_char(db, warnings);
 }
 
 void warn(sqlite3_context* context, Warnings::Kind kind, std::string_view value) {
@@ -63,7 +63,16 @@ void fail_with(sqlite3_context* context, std::string_view message) {
 }
 
 void give_string(sqlite3_context* context, std::string_view text) {
-    set_result(context, Value::of(text), false);
+    set_result(context, Value::of(text));
+}
+
+void give_made(sqlite3_context* context, const Result<std::string>& text) {
+    if (!text) return fail_with(context, text.error().detail);
+    give_string(context, text.value());
+}
+
+std::size_t made_bytes_limit(sqlite3_context* context) {
+    return static_cast<std::size_t>(sqlite3_limit(sqlite3_context_db_handle(context), SQLITE_LIMIT_LENGTH, -1));
 }
 
 bool has_null(int count, sqlite3_value** arguments) {
@@ -79,6 +88,12 @@ std::string_view argument_text(sqlite3_value* value) {
 
 std::string_view unquoted(std::string_view text) {
     return text.size() > 2 && text.front() == '"' && text.back() == '"' ? text.substr(1, text.size() - 2) : text;
+}
+
+Value said_number(std::string_view text) {
+    const auto number = record::number_of_text(text);
+    if (!number) return Value::null();
+    return number->is_integer ? Value::of(number->integer) : Value::of(number->real);
 }
 
 }  // namespace weir::store::detail

@@ -7,10 +7,8 @@
 #include "record/time.h"
 #include "record/time_math.h"
 #include "store/database.h"
-#include "store/detail/json_functions.h"
-#include "store/detail/real_round.h"
+#include "store/detail/function_table.h"
 #include "store/detail/real_text.h"
-#include "store/detail/sqlite.h"
 
 #include <algorithm>
 #include <array>
@@ -22,8 +20,11 @@ namespace weir::store {
 
 namespace {
 
+using detail::fail_with;
+using detail::give_string;
+using detail::has_null;
 using detail::real_literal;
-using detail::set_result;
+using detail::ScalarFunction;
 using detail::value_of;
 
 using ReadTime = std::optional<std::int64_t> (*)(std::string_view text);
@@ -31,20 +32,11 @@ using ReadTime = std::optional<std::int64_t> (*)(std::string_view text);
 // The time an argument means, in ms; nullopt: none.
 template <ReadTime read>
 std::optional<std::int64_t> time_of(const Value& value) {
-    switch (value.type) {
-        case ValueType::integer:
-            return value.integer;
-        case ValueType::real:
-            // Outside of int64 (or NaN, which SQLite never hands out) there is no such time.
-            if (!(value.real >= -9.2e18 && value.real <= 9.2e18)) return std::nullopt;
-            return static_cast<std::int64_t>(std::floor(value.real));
-        case ValueType::text:
-            return read(value.text);
-        case ValueType::null:
-        case ValueType::blob:
-            return std::nullopt;
-    }
-    return std::nullopt;
+    if (value.type == ValueType::integer) return value.integer;
+    if (value.type == ValueType::text) return read(value.text);
+    // Outside of int64 (or NaN, which SQLite never hands out) there is no such time.
+    if (value.type != ValueType::real || !(value.real >= -9.2e18 && value.real <= 9.2e18)) return std::nullopt;
+    return static_cast<std::int64_t>(std::floor(value.real));
 }
 
 template <ReadTime read>
@@ -54,10 +46,7 @@ void epoch_ms(sqlite3_context* context, int, sqlite3_value** arguments) {
 
 template <ReadTime read>
 void rfc3339(sqlite3_context* context, int, sqlite3_value** arguments) {
-    if (const auto ms = time_of<read>(value_of(arguments[0]))) {
-        const std::string text = record::format_rfc3339(*ms);
-        set_result(context, Value::of(std::string_view(text)), false);
-    }
+    if (const auto ms = time_of<read>(value_of(arguments[0]))) give_string(context, record::format_rfc3339(*ms));
 }
 
 // The duration of an argument; sets the error and yields nullopt when it is not one above zero.
@@ -93,19 +82,11 @@ void bucket(sqlite3_context* context, int, sqlite3_value** arguments) {
 template <ReadTime read, bool bad_is_null>
 void weir_time(sqlite3_context* context, int, sqlite3_value** arguments) {
     const Value value = value_of(arguments[0]);
-    if (value.type == ValueType::text) {
-        if (const auto ms = read(value.text)) {
-            sqlite3_result_int64(context, *ms);
-            return;
-        }
-        if (bad_is_null) return;
-        const std::string shown(cut_utf8(value.text, 40));
-        const std::string message =
-            "a TIMESTAMP is compared with '" + shown + "', which is not a time (such as '2015-05-18T00:00:00Z')";
-        sqlite3_result_error(context, message.data(), static_cast<int>(message.size()));
-        return;
-    }
-    sqlite3_result_value(context, arguments[0]);
+    if (value.type != ValueType::text) return sqlite3_result_value(context, arguments[0]);
+    if (const auto ms = read(value.text)) return sqlite3_result_int64(context, *ms);
+    if (bad_is_null) return;
+    fail_with(context, concat("a TIMESTAMP is compared with '", cut_utf8(value.text, 40),
+                              "', which is not a time (such as '2015-05-18T00:00:00Z')"));
 }
 
 void quote_value(sqlite3_context* context, int, sqlite3_value** arguments) {
@@ -115,13 +96,12 @@ void quote_value(sqlite3_context* context, int, sqlite3_value** arguments) {
     if (value.type == ValueType::real) text = real_literal(value.real);
     if (value.type == ValueType::text) text = quote_text(value.text.substr(0, value.text.find('\0')));
     if (value.type == ValueType::blob) text = "X'" + upper_ascii(to_hex(value.text)) + "'";
-    set_result(context, Value::of(std::string_view(text)), false);
+    give_string(context, text);
 }
 
 // round(x) and round(x, digits).
 void round_value(sqlite3_context* context, int count, sqlite3_value** arguments) {
-    for (int i = 0; i < count; ++i)
-        if (sqlite3_value_type(arguments[i]) == SQLITE_NULL) return;
+    if (has_null(count, arguments)) return;
     const int digits = count == 2 ? sqlite3_value_int(arguments[1]) : 0;
     sqlite3_result_double(context, detail::real_round(sqlite3_value_double(arguments[0]), digits));
 }
@@ -151,8 +131,7 @@ void hash_as_masked(sqlite3_context* context, int, sqlite3_value** arguments) {
     const auto* text = reinterpret_cast<const char*>(sqlite3_value_text(arguments[0]));
     if (text == nullptr) return;
     const auto size = static_cast<std::size_t>(sqlite3_value_bytes(arguments[0]));
-    const std::string hash = mask_hash(clock_of(context).mask_secret, {text, size});
-    sqlite3_result_text(context, hash.c_str(), -1, SQLITE_TRANSIENT);
+    give_string(context, mask_hash(clock_of(context).mask_secret, {text, size}));
 }
 
 void ago(sqlite3_context* context, int, sqlite3_value** arguments) {
@@ -168,23 +147,8 @@ void is_valid_json(sqlite3_context* context, int, sqlite3_value** arguments) {
     sqlite3_result_int(context, text != nullptr && record::is_json(text) ? 1 : 0);
 }
 
-}  // namespace
-
-std::optional<std::int64_t> bucket_start(std::int64_t ms, std::int64_t size_ms) {
-    return start_from(record::start_of_bucket(0, {0, size_ms}), ms, size_ms);
-}
-
-namespace {
-
-struct Function {
-    const char* name;
-    int arguments;
-    void (*call)(sqlite3_context*, int, sqlite3_value**);
-    bool needs_clock = false;
-};
-
 template <ReadTime read>
-std::array<Function, 4> time_functions(bool bad_time_is_null) {
+std::array<ScalarFunction, 4> time_functions(bool bad_time_is_null) {
     return {{{"epoch_ms", 1, epoch_ms<read>},
              {"rfc3339", 1, rfc3339<read>},
              {"bucket", 2, bucket<read>},
@@ -193,34 +157,26 @@ std::array<Function, 4> time_functions(bool bad_time_is_null) {
 
 }  // namespace
 
+std::optional<std::int64_t> bucket_start(std::int64_t ms, std::int64_t size_ms) {
+    return start_from(record::start_of_bucket(0, {0, size_ms}), ms, size_ms);
+}
+
 Status register_functions(sqlite3* db, const QueryClock* clock, bool bad_time_is_null, Semantics semantics) {
-    constexpr Function functions[] = {
-        {"quote", 1, quote_value},
-        {"round", 1, round_value},
-        {"round", 2, round_value},
-        {"weir_number", 1, weir_number},
-        {"now", 0, now, true},
-        {"ago", 1, ago, true},
-        {"mask_hash", 1, hash_as_masked, true},
-        {"weir_append_time", 0, append_time, true},
-    };
+    constexpr ScalarFunction functions[] = {{"quote", 1, quote_value},
+                                            {"round", 1, round_value},
+                                            {"round", 2, round_value},
+                                            {"weir_number", 1, weir_number}};
     // now() and ago() stand still during a statement, which is all that DETERMINISTIC claims: SQLite calls them once.
-    constexpr int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS;
-    const auto add = [&](const Function& f) -> Status {
-        if (f.needs_clock && clock == nullptr) return {};
-        const int code = sqlite3_create_function_v2(db, f.name, f.arguments, flags, const_cast<QueryClock*>(clock),
-                                                    f.call, nullptr, nullptr, nullptr);
-        if (code != SQLITE_OK) return detail::error_of(db, code, "register function");
-        return {};
-    };
-    for (const Function& f : functions)
-        TRY(add(f));
-    if (sqlite3_libversion_number() >= 3'042'000) TRY(add({"json_valid", 1, is_valid_json}));
-    const bool is_first = semantics == Semantics::first;
-    for (const Function& f : is_first ? time_functions<record::parse_time_literal>(bad_time_is_null)
-                                      : time_functions<record::parse_time>(bad_time_is_null))
-        TRY(add(f));
-    return is_first ? Status() : detail::register_json_functions(db);
+    constexpr ScalarFunction of_clock[] = {
+        {"now", 0, now}, {"ago", 1, ago}, {"mask_hash", 1, hash_as_masked}, {"weir_append_time", 0, append_time}};
+    constexpr ScalarFunction as_before[] = {{"json_valid", 1, is_valid_json}};
+    TRY(detail::register_scalars(db, functions));
+    if (clock != nullptr) TRY(detail::register_scalars(db, of_clock, const_cast<QueryClock*>(clock)));
+    if (sqlite3_libversion_number() >= 3'042'000) TRY(detail::register_scalars(db, as_before));
+    if (semantics == Semantics::first)
+        return detail::register_scalars(db, time_functions<record::parse_time_literal>(bad_time_is_null));
+    TRY(detail::register_scalars(db, time_functions<record::parse_time>(bad_time_is_null)));
+    return detail::register_json_functions(db);
 }
 
 }  // namespace weir::store

@@ -28,7 +28,7 @@ namespace weir::store {
 
 // What functions mean. A view keeps what it was created with; everything else has the present one.
 //   first   SQLite's own ->>, -> and json_extract(); text is a time only as RFC 3339 and its short forms write it
-//   second  those of detail/json_functions.h; text is a time in every form of record::parse_time()
+//   second  those of json_functions.cc; text is a time in every form of record::parse_time()
 //   third   PostgreSQL's functions of text and time, and Unicode's letter case
 //   fourth  the functions of today's queries; logarithms, powers and angles are correctly rounded
 enum class Semantics : std::uint8_t { first = 1, second = 2, third = 3, fourth = 4 };

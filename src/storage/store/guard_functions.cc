@@ -1,4 +1,5 @@
 // The guards that detail/guards.h puts into expressions, as SQLite calls them.
+#include "store/detail/function_table.h"
 #include "store/detail/guards.h"
 #include "store/detail/real_text.h"
 #include "syntax/tokens.h"
@@ -11,12 +12,6 @@ namespace {
 
 constexpr std::size_t path_bytes_max = 1000;
 constexpr std::size_t patch_bytes_max = 4096;  // some 250 ns for each byte of the document
-
-struct GuardFunction {
-    Guard guard;
-    const char* name;
-    void (*call)(sqlite3_context*, int, sqlite3_value**);
-};
 
 struct ClockWord {
     Guard guard;
@@ -33,57 +28,52 @@ constexpr ClockWord clock_words[] = {
 
 void write_text(sqlite3_context* context, int, sqlite3_value** arguments) {
     if (sqlite3_value_type(arguments[0]) != SQLITE_FLOAT) return sqlite3_result_value(context, arguments[0]);
-    const std::string text = real_text(sqlite3_value_double(arguments[0]));
-    set_result(context, Value::of(std::string_view(text)), false);
+    give_string(context, real_text(sqlite3_value_double(arguments[0])));
 }
 
 void write_json(sqlite3_context* context, int, sqlite3_value** arguments) {
     if (sqlite3_value_type(arguments[0]) != SQLITE_FLOAT) return sqlite3_result_value(context, arguments[0]);
-    const std::string text = real_json(sqlite3_value_double(arguments[0]));
-    set_result(context, Value::of(std::string_view(text)), false);
+    give_string(context, real_json(sqlite3_value_double(arguments[0])));
     sqlite3_result_subtype(context, 'J');  // a number, not a string that holds one
 }
 
 template <Guard guard>
 void pass_unless_fault(sqlite3_context* context, int, sqlite3_value** arguments) {
     const Value value = value_of(arguments[0]);
-    if (value.type == ValueType::text || value.type == ValueType::blob) {
-        const std::string why = guard_fault(guard, value.text);
-        if (!why.empty()) {
-            const bool is_time = guard != Guard::path && guard != Guard::patch;
-            if (is_time && sqlite3_user_data(context) != nullptr)
-                return;  // NULL in a view, as for any text that is none
-            return sqlite3_result_error(context, why.data(), static_cast<int>(why.size()));
-        }
-    }
-    sqlite3_result_value(context, arguments[0]);
+    const bool is_text = value.type == ValueType::text || value.type == ValueType::blob;
+    const std::string why = is_text ? guard_fault(guard, value.text) : std::string();
+    if (why.empty()) return sqlite3_result_value(context, arguments[0]);
+    const bool is_time = guard != Guard::path && guard != Guard::patch;
+    if (is_time && sqlite3_user_data(context) != nullptr) return;  // NULL in a view, as for any text that is none
+    fail_with(context, why);
 }
 
-constexpr GuardFunction guard_functions[] = {
-    {Guard::text, "weir_real_text", write_text},
-    {Guard::json, "weir_real_json", write_json},
-    {Guard::moment, "weir_moment", pass_unless_fault<Guard::moment>},
-    {Guard::modifier, "weir_modifier", pass_unless_fault<Guard::modifier>},
-    {Guard::time_format, "weir_time_format", pass_unless_fault<Guard::time_format>},
-    {Guard::path, "weir_path", pass_unless_fault<Guard::path>},
-    {Guard::patch, "weir_patch", pass_unless_fault<Guard::patch>},
+// In the order of Guard.
+constexpr ScalarFunction guard_functions[] = {
+    {"weir_real_text", 1, write_text},
+    {"weir_real_json", 1, write_json},
+    {"weir_moment", 1, pass_unless_fault<Guard::moment>},
+    {"weir_modifier", 1, pass_unless_fault<Guard::modifier>},
+    {"weir_time_format", 1, pass_unless_fault<Guard::time_format>},
+    {"weir_path", 1, pass_unless_fault<Guard::path>},
+    {"weir_patch", 1, pass_unless_fault<Guard::patch>},
 };
 
 }  // namespace
 
 std::string_view guard_name(Guard guard) {
-    return std::ranges::find(guard_functions, guard, &GuardFunction::guard)->name;
+    return guard_functions[static_cast<std::size_t>(guard)].name;
 }
 
 bool is_guard(std::string_view name) {
-    return std::ranges::any_of(guard_functions, [&](const GuardFunction& f) { return f.name == name; });
+    return std::ranges::any_of(guard_functions, [&](const ScalarFunction& f) { return f.name == name; });
 }
 
 std::string guard_fault(Guard guard, std::string_view text) {
     if (guard == Guard::path && text.size() > path_bytes_max)
-        return "a path in JSON has at most " + std::to_string(path_bytes_max) + " bytes here";
+        return concat("a path in JSON has at most ", path_bytes_max, " bytes here");
     if (guard == Guard::patch && text.size() > patch_bytes_max)
-        return "a patch that comes from an event has at most " + std::to_string(patch_bytes_max) + " bytes here";
+        return concat("a patch that comes from an event has at most ", patch_bytes_max, " bytes here");
     if (guard == Guard::path || guard == Guard::patch) return {};
     text = text.substr(0, text.find('\0'));  // SQLite reads no further
     if (guard == Guard::time_format) {
@@ -98,23 +88,14 @@ std::string guard_fault(Guard guard, std::string_view text) {
     if (begin == std::string_view::npos) return {};
     text = text.substr(begin, text.find_last_not_of(blanks) + 1 - begin);
     for (const ClockWord& clock : clock_words) {
-        if (clock.guard == guard && syntax::same_word(clock.word, text))
-            return "'" + std::string(clock.word) + "'" + std::string(clock.why);
+        if (clock.guard == guard && syntax::same_word(clock.word, text)) return concat("'", clock.word, "'", clock.why);
     }
     return {};
 }
 
 Status register_guards(sqlite3* db, Use use) {
-    constexpr int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS | gives_subtype;
-    const auto add = [&](const char* name, auto* call) -> Status {
-        void* is_view = use == Use::again ? db : nullptr;
-        const int code = sqlite3_create_function_v2(db, name, 1, flags, is_view, call, nullptr, nullptr, nullptr);
-        if (code != SQLITE_OK) return error_of(db, code, "register function");
-        return {};
-    };
-    for (const GuardFunction& f : guard_functions)
-        TRY(add(f.name, f.call));
-    return {};
+    void* const is_view = use == Use::again ? db : nullptr;
+    return register_scalars(db, guard_functions, is_view, gives_subtype);
 }
 
 }  // namespace weir::store::detail

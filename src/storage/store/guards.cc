@@ -2,11 +2,11 @@
 
 #include "base/ascii.h"
 #include "base/number_text.h"
-#include "store/detail/known_functions.h"
 #include "syntax/parser.h"
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <tuple>
 #include <utility>
 
@@ -39,11 +39,6 @@ struct Operand {
     std::vector<Operand> parts;     // of (a, b)
 };
 
-struct Inserted {
-    std::size_t position = 0;
-    std::string text;
-};
-
 class Walk {
   public:
     Walk(const std::vector<record::Column>& columns, std::string_view sql, const syntax::Tree& tree, Use use)
@@ -56,29 +51,25 @@ class Walk {
             return std::tuple(a.begin, b.end, a.guard) < std::tuple(b.begin, a.end, b.guard);
         });
         guarded_.erase(std::unique(guarded_.begin(), guarded_.end()), guarded_.end());
-        std::vector<Inserted> inserted;
+        std::multimap<std::size_t, std::string> inserted;  // by position. No operand ends where another begins
         for (const Guarded& one : guarded_) {
-            inserted.push_back({one.begin, std::string(guard_name(one.guard)) + "("});
-            inserted.push_back({one.end, ")"});
+            inserted.emplace(one.begin, concat(guard_name(one.guard), "("));
+            inserted.emplace(one.end, ")");
         }
-        // No operand ends where another begins.
-        std::ranges::stable_sort(inserted, {}, &Inserted::position);
         std::string out;
         std::size_t at = 0;
-        for (const Inserted& piece : inserted) {
-            out += sql_.substr(at, piece.position - at);
-            out += piece.text;
-            at = piece.position;
+        for (const auto& [position, text] : inserted) {
+            append_all(out, sql_.substr(at, position - at), text);
+            at = position;
         }
-        out += sql_.substr(at);
-        return out;
+        return concat(out, sql_.substr(at));
     }
 
   private:
     Error unknown(const Expr& expr) const {
         const syntax::Token& token = tree_.tokens[expr.token];
         return Error{Errc::forbidden,
-                     "this construct is not allowed in an expression, at " + std::string(token.text.substr(0, 40)), 0,
+                     concat("this construct is not allowed in an expression, at ", token.text.substr(0, 40)), 0,
                      static_cast<std::int64_t>(token.position)};
     }
 
@@ -101,17 +92,9 @@ class Walk {
         return is_literal(operand) && operand.literal->kind == kind;
     }
 
-    // SQLite has seen to it that rows are compared with rows of their size.
-    void compare(const Operand& a, const Operand& b) {
-        for (std::size_t i = 0; i < std::min(a.parts.size(), b.parts.size()); ++i)
-            compare(a.parts[i], b.parts[i]);
-        if (!a.parts.empty() || !b.parts.empty()) return;
-        if (a.pulls_text && !b.is_settled) read_as_text(b);
-        if (b.pulls_text && !a.is_settled) read_as_text(a);
-    }
-
     // `one` stands in the text once and is compared with each of `others`. As text it would be above all numbers, so it
     // is read as text only where all of them want that; else SQLite writes it for the one that does.
+    // SQLite has seen to it that rows are compared with rows of their size.
     void compare_with_each(const Operand& one, const std::vector<Operand>& others) {
         for (std::size_t i = 0; i < one.parts.size(); ++i) {
             std::vector<Operand> at_i;
@@ -207,7 +190,7 @@ class Walk {
             for (const Operand& part : parts)
                 read_as_text(part);
         } else if (binding == Binding::equality || binding == Binding::order) {
-            compare(parts[0], parts[1]);
+            compare_with_each(parts[0], {parts[1]});
         }
         // Arithmetic of integers may overflow into a REAL.
         result.may_be_real = binding == Binding::sum || binding == Binding::product || expr.is(Op::member_value);
@@ -302,12 +285,12 @@ class Walk {
                 if (columns_.empty()) return {};
                 if (arguments.size() == 1 && is_literal(arguments[0], syntax::Kind::number)) {
                     if (is_small(arguments[0].literal->text)) return {};
-                    return refused(std::string(function.name) + "() of more than " + std::to_string(made_bytes_max) +
-                                       " bytes is not allowed here, because it runs for every event",
+                    return refused(concat(function.name, "() of more than ", made_bytes_max,
+                                          " bytes is not allowed here, because it runs for every event"),
                                    arguments[0]);
                 }
                 return refused(
-                    std::string(function.name) + "() needs a constant size here, or an event could request megabytes",
+                    concat(function.name, "() needs a constant size here, or an event could request megabytes"),
                     arguments.empty() ? call : arguments[0]);
         }
         return {};
@@ -338,9 +321,10 @@ class Walk {
     Status take_time(const KnownFunction& function, const std::vector<Operand>& arguments, std::size_t first,
                      const Operand& call) {
         if (arguments.size() <= first)
-            return refused(std::string(function.name) +
-                               "() without a time depends on the machine's clock; pass a time as text or from a column",
-                           call);
+            return refused(
+                concat(function.name,
+                       "() without a time depends on the machine's clock; pass a time as text or from a column"),
+                call);
         for (std::size_t i = first; i < arguments.size(); ++i)
             TRY(check(i == first ? Guard::moment : Guard::modifier, arguments[i]));
         return {};
@@ -349,7 +333,7 @@ class Walk {
     // What printf writes as text, and what it must not be told by an event.
     Status take_format(const KnownFunction& function, const std::vector<Operand>& arguments) {
         if (arguments.empty() || columns_.empty()) return {};
-        const std::string name = std::string(function.name) + "()";
+        const std::string name = concat(function.name, "()");
         const std::string megabytes = ", or an event could request megabytes";
         if (!is_literal(arguments[0], syntax::Kind::string))
             return refused(name + " needs a constant format here" + megabytes, arguments[0]);
@@ -360,16 +344,16 @@ class Walk {
             at = format.find_first_not_of("-+ #!0123456789.,l", flags);
             if (at == std::string::npos) break;
             if (!is_small(std::string_view(format).substr(flags, at - flags)))
-                return refused(name + " with a width above " + std::to_string(made_bytes_max) +
-                                   " is not allowed here, because it runs for every event",
+                return refused(concat(name, " with a width above ", made_bytes_max,
+                                      " is not allowed here, because it runs for every event"),
                                arguments[0]);
             const std::string_view conversion = std::string_view(format).substr(at, 1);
             if (conversion == "*") return refused(name + " cannot use '*' here" + megabytes, arguments[0]);
             if (conversion == "%" || conversion == "n") continue;
             if (std::string_view("feEgG").find(conversion) != std::string_view::npos && use_ == Use::again) {
-                return refused("%" + std::string(conversion) + " of " + name +
-                                   " writes a REAL, whose digits depend on the version of SQLite, so replicas could "
-                                   "differ; round(x, 2) || '' does not",
+                return refused(concat("%", conversion, " of ", name,
+                                      " writes a REAL, whose digits depend on the version of SQLite, so replicas could "
+                                      "differ; round(x, 2) || '' does not"),
                                arguments[0]);
             }
             if (std::string_view("szqQwc").find(conversion) != std::string_view::npos && next < arguments.size())

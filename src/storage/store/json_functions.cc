@@ -1,5 +1,15 @@
-#include "store/detail/json_functions.h"
-
+// `->>`, `->` and json_extract() with one path, by our own reader. SQLite's finds no member whose name has an escape
+// or, behind `->>`, a dot; it rounds integers beyond 64 bits, ends a text at its first zero byte, and parses the whole
+// event.
+//
+//   x ->> 'name'   a member of this name; else a path below $, as in SQLite: 'a.b' is $.a.b where no member is called
+//                  a.b
+//   x ->> '$.a[0]', x ->> 0
+// An integer beyond 64 bits is text, with all its digits; objects and arrays are text without blanks.
+//
+//   weir_json_number(x)     a number as it is, of text the number that it says, else NULL
+//   weir_json_like(x, y)    that where y is a number, else x
+#include "base/ascii.h"
 #include "record/json_look_up.h"
 #include "store/detail/function_table.h"
 #include "store/native_functions.h"
@@ -46,23 +56,21 @@ std::unique_ptr<Access> access_by(sqlite3_value* operand, Gives gives) {
     }
     if (sqlite3_value_type(operand) != SQLITE_INTEGER)
         access->ways.emplace_back(std::vector<JsonStep>{{JsonStep::Kind::member, text, 0}});
-    const bool is_index = !text.empty() && text.find_first_not_of("0123456789") == std::string::npos;
-    if (is_index)
+    if (is_digits(text))
         add("$[" + text + "]");
     else if (text.find_first_of(".[") != std::string::npos)
         add((text.starts_with('[') ? "$" : "$.") + text);
     return access;
 }
 
-void give_text(sqlite3_context* context, std::string_view text, bool is_json = false) {
-    set_result(context, Value::of(text), false);
-    if (is_json) sqlite3_result_subtype(context, json_subtype);
-}
-
-void give_value(sqlite3_context* context, const JsonPiece& piece, Gives gives) {
+void give_piece(sqlite3_context* context, const JsonPiece& piece, Gives gives) {
     if (piece.kind == JsonPiece::Kind::malformed) return sqlite3_result_error(context, "malformed JSON", -1);
+    if (gives == Gives::json && piece.kind != JsonPiece::Kind::absent) {
+        give_string(context, record::compact_json(piece.raw));
+        return sqlite3_result_subtype(context, json_subtype);
+    }
     std::string scratch;
-    set_result(context, value_of_piece(piece, scratch), false);
+    set_result(context, value_of_piece(piece, scratch));
     const bool is_nested = piece.kind == JsonPiece::Kind::object || piece.kind == JsonPiece::Kind::array;
     if (is_nested && gives == Gives::extract) sqlite3_result_subtype(context, json_subtype);
 }
@@ -74,10 +82,8 @@ void read_json(sqlite3_context* context, int, sqlite3_value** arguments) {
     std::unique_ptr<Access> made;
     if (access == nullptr) {
         made = access_by(arguments[1], gives);
-        if (made == nullptr) {
-            const std::string message = "JSON path error near '" + std::string(text_of_value(arguments[1])) + "'";
-            return sqlite3_result_error(context, message.data(), static_cast<int>(message.size()));
-        }
+        if (made == nullptr)
+            return fail_with(context, concat("JSON path error near '", text_of_value(arguments[1]), "'"));
         access = made.get();
     }
     const std::string_view json = text_of_value(arguments[0]);
@@ -88,39 +94,21 @@ void read_json(sqlite3_context* context, int, sqlite3_value** arguments) {
         piece = way.find(std::string_view(access->padded).substr(0, json.size()));
         if (piece.kind != JsonPiece::Kind::absent) break;
     }
-    if (gives == Gives::json && piece.kind != JsonPiece::Kind::absent && piece.kind != JsonPiece::Kind::malformed)
-        give_text(context, record::compact_json(piece.raw), true);
-    else
-        give_value(context, piece, gives);
+    give_piece(context, piece, gives);
     if (made != nullptr)
         sqlite3_set_auxdata(context, 1, made.release(), [](void* old) { delete static_cast<Access*>(old); });
 }
 
-void number_or_null(sqlite3_context* context, sqlite3_value* value) {
-    const int type = sqlite3_value_type(value);
-    if (type == SQLITE_INTEGER || type == SQLITE_FLOAT) return sqlite3_result_value(context, value);
-    if (type != SQLITE_TEXT) return;
-    std::string_view text = text_of_value(value);
-    // A JSON column and `->` give a string with its quotes.
-    if (text.size() > 2 && text.front() == '"' && text.back() == '"') text = text.substr(1, text.size() - 2);
-    const auto number = record::number_of_text(text);
-    if (!number) return;
-    if (number->is_integer)
-        sqlite3_result_int64(context, number->integer);
-    else
-        sqlite3_result_double(context, number->real);
-}
-
 void json_number(sqlite3_context* context, int, sqlite3_value** arguments) {
-    number_or_null(context, arguments[0]);
+    const int type = sqlite3_value_type(arguments[0]);
+    if (type == SQLITE_INTEGER || type == SQLITE_FLOAT) return sqlite3_result_value(context, arguments[0]);
+    if (type == SQLITE_TEXT) set_result(context, said_number(unquoted(text_of_value(arguments[0]))));
 }
 
-void json_like(sqlite3_context* context, int, sqlite3_value** arguments) {
+void json_like(sqlite3_context* context, int count, sqlite3_value** arguments) {
     const int type = sqlite3_value_type(arguments[1]);
-    if (type == SQLITE_INTEGER || type == SQLITE_FLOAT)
-        number_or_null(context, arguments[0]);
-    else
-        sqlite3_result_value(context, arguments[0]);
+    if (type == SQLITE_INTEGER || type == SQLITE_FLOAT) return json_number(context, count, arguments);
+    sqlite3_result_value(context, arguments[0]);
 }
 
 }  // namespace

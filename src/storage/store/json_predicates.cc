@@ -3,10 +3,9 @@
 //   weir_json_has(j, name)     j ? name: an object has that member, or an array that string
 //   weir_json_contains(a, b)   a @> b, by PostgreSQL's rules
 //   weir_json_as(x, text)      `text` if it says the number x, where 'true' and 'false' say 1 and 0; else x
-#include "record/json_look_up.h"
 #include "schemas/json_tree.h"
 #include "store/detail/function_table.h"
-#include "store/detail/value_order.h"
+#include "store/native_functions.h"
 
 #include <cstddef>
 #include <string_view>
@@ -78,12 +77,10 @@ void contains_json(sqlite3_context* context, int count, sqlite3_value** argument
 void json_as_text(sqlite3_context* context, int, sqlite3_value** arguments) {
     const Value value = value_of(arguments[0]), other = value_of(arguments[1]);
     bool says_it = false;
-    if ((value.type == ValueType::integer || value.type == ValueType::real) && other.type == ValueType::text) {
+    if (value.is_number() && other.type == ValueType::text) {
         const std::string_view text = other.text == "true" ? "1" : other.text == "false" ? "0" : other.text;
         const bool is_padded = text.size() > 1 && text[0] == '0' && text[1] != '.';
-        const auto number = record::number_of_text(text);
-        says_it = number && !is_padded &&
-                  compare_values(number->is_integer ? Value::of(number->integer) : Value::of(number->real), value) == 0;
+        says_it = !is_padded && order_of(said_number(text), value) == 0;
     }
     sqlite3_result_value(context, arguments[says_it ? 1 : 0]);
 }
@@ -94,7 +91,7 @@ Status register_json_predicates(sqlite3* db) {
     constexpr ScalarFunction functions[] = {{"weir_json_as", 2, json_as_text},
                                             {"weir_json_contains", 2, contains_json},
                                             {"weir_json_has", 2, has_json_member}};
-    return register_scalars(db, functions, nullptr);
+    return register_scalars(db, functions);
 }
 
 }  // namespace weir::store::detail

@@ -1,5 +1,6 @@
-#include "store/detail/known_functions.h"
-
+// Which functions an expression over events may call, what they do with their arguments, and why others are refused.
+// All of it follows from types/functions.h.
+#include "store/detail/guards.h"
 #include "types/functions.h"
 
 #include <algorithm>
@@ -54,7 +55,7 @@ std::string why_refused(std::string_view name, Use use, Semantics semantics) {
     const types::Function* row = types::find_function(name, as_scalar);
     const types::Kind kind = row == nullptr ? types::Kind::scalar : row->kind;
     const types::Flows flows = row == nullptr ? types::Flows::never : row->flows;
-    const std::string call = std::string(name) + (name.starts_with("current_") ? "" : "()");
+    const std::string call = concat(name, name.starts_with("current_") ? "" : "()");
     if (kind == types::Kind::aggregate)
         return call + " is not allowed here: it is an aggregate, and this expression sees only one row";
     if (kind == types::Kind::window)
@@ -65,8 +66,8 @@ std::string why_refused(std::string_view name, Use use, Semantics semantics) {
     if (flows == types::Flows::never)
         return call + " is not allowed here: its result may depend on more than its arguments";
     if (types::is_allowed(*row, static_cast<int>(semantics), use == Use::again)) return {};
-    return call + " is not allowed in a view with SEMANTICS " + std::to_string(static_cast<int>(semantics)) +
-           ": its last digits depend on the machine's mathematics library there, so replicas could differ";
+    return concat(call, " is not allowed in a view with SEMANTICS ", static_cast<int>(semantics),
+                  ": its last digits depend on the machine's mathematics library there, so replicas could differ");
 }
 
 }  // namespace weir::store::detail

@@ -1,4 +1,6 @@
-#include "store/detail/letter_case.h"
+// The simple case mappings of Unicode 14, one character to one. The table is part of the program, so that a view gives
+// the same rows on every machine.
+#include "store/detail/characters.h"
 
 #include <algorithm>
 #include <cstdint>

@@ -70,12 +70,6 @@ double rounded_logarithm(double base, double x) {
 double quick_logarithm(double base, double x) {
     return static_cast<double>(std::log(static_cast<long double>(x)) / std::log(static_cast<long double>(base)));
 }
-double quick_log10(double x) {
-    return std::log10(x);
-}
-double quick_log2(double x) {
-    return std::log2(x);
-}
 
 std::optional<double> real_argument(sqlite3_value* argument) {
     const int type = sqlite3_value_numeric_type(argument);
@@ -122,17 +116,17 @@ Status register_rounded_math(sqlite3* db) {
         {"tan", 1, of_one_real<rounded_of_one<mpfr_tan>>},
         {"tanh", 1, of_one_real<rounded_of_one<mpfr_tanh>>},
     };
-    return register_scalars(db, functions, nullptr);
+    return register_scalars(db, functions);
 }
 
 Status register_quick_math(sqlite3* db) {
     constexpr ScalarFunction functions[] = {
-        {"log", 1, of_one_real<quick_log10, true>},
+        {"log", 1, of_one_real<::log10, true>},
         {"log", 2, of_two_reals<quick_logarithm, true>},
-        {"log10", 1, of_one_real<quick_log10, true>},
-        {"log2", 1, of_one_real<quick_log2, true>},
+        {"log10", 1, of_one_real<::log10, true>},
+        {"log2", 1, of_one_real<::log2, true>},
     };
-    return register_scalars(db, functions, nullptr);
+    return register_scalars(db, functions);
 }
 
 }  // namespace weir::store::detail

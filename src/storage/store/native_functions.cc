@@ -1,7 +1,6 @@
 #include "store/native_functions.h"
 
 #include "store/detail/pattern.h"
-#include "store/detail/value_order.h"
 
 #include <algorithm>
 #include <charconv>
@@ -9,10 +8,6 @@
 #include <cstring>
 
 namespace weir::store {
-
-int order_of(const Value& a, const Value& b) {
-    return detail::compare_values(a, b);
-}
 
 Value value_of_piece(const record::JsonPiece& piece, std::string& scratch) {
     using Kind = record::JsonPiece::Kind;
@@ -26,9 +21,8 @@ Value value_of_piece(const record::JsonPiece& piece, std::string& scratch) {
             return Value::of(std::int64_t{piece.kind == Kind::yes});
         case Kind::integer: {
             std::int64_t integer = 0;
-            const char* const end = piece.raw.data() + piece.raw.size();
-            return std::from_chars(piece.raw.data(), end, integer).ec == std::errc() ? Value::of(integer)
-                                                                                     : Value::of(piece.raw);
+            const std::errc fault = std::from_chars(piece.raw.data(), piece.raw.data() + piece.raw.size(), integer).ec;
+            return fault == std::errc() ? Value::of(integer) : Value::of(piece.raw);
         }
         case Kind::real:
             return Value::of(record::number_of_text(piece.raw).value_or(record::SaidNumber{}).real);
@@ -42,7 +36,7 @@ Value value_of_piece(const record::JsonPiece& piece, std::string& scratch) {
             scratch = record::compact_json(piece.raw);
             break;
     }
-    return Value::of(std::string_view(scratch));
+    return Value::of(scratch);
 }
 
 std::function<bool(std::string_view text)> like_matcher(std::string_view pattern) {

@@ -15,8 +15,25 @@
 
 namespace weir::store {
 
-// SQLite's order: NULL, numbers, text by its bytes, blobs. Below zero: `a` comes first.
-int order_of(const Value& a, const Value& b);
+// A long double holds every 64-bit integer.
+inline long double wide(const Value& number) {
+    return number.type == ValueType::real ? static_cast<long double>(number.real)
+                                          : static_cast<long double>(number.integer);
+}
+
+// SQLite's order of values: NULL, numbers, text by its bytes, blobs. Below zero: `a` comes first.
+inline int order_of(const Value& a, const Value& b) {
+    if (a.type == ValueType::integer && b.type == a.type) return (a.integer > b.integer) - (a.integer < b.integer);
+    const auto rank = [](const Value& v) {
+        return static_cast<int>(v.type == ValueType::real ? ValueType::integer : v.type);
+    };
+    if (rank(a) != rank(b)) return rank(a) - rank(b);
+    if (a.type == ValueType::text || a.type == ValueType::blob) {
+        const int order = a.text.compare(b.text);
+        return order < 0 ? -1 : order > 0 ? 1 : 0;
+    }
+    return wide(a) < wide(b) ? -1 : wide(a) > wide(b) ? 1 : 0;
+}
 
 // What `->>` gives for a piece that is not malformed. Text points into the piece or into `scratch`.
 Value value_of_piece(const record::JsonPiece& piece, std::string& scratch);

@@ -1,44 +1,41 @@
-#include "store/detail/patient_vfs.h"
-
-#include "base/check.h"
 #include "base/wire.h"
+#include "store/detail/vfs.h"
 
-#include <sqlite3.h>
-
-#include <atomic>
 #include <cerrno>
 #include <cstring>
+#include <memory>
 #include <utility>
 
 namespace weir::store::detail {
+namespace {
 
-struct PatientVfs::Vfs : sqlite3_vfs {
-    // An open file's: those of `base`, but for the ones that may find no room.
-    struct Methods : sqlite3_io_methods {
-        const sqlite3_io_methods* real = nullptr;
-        const Vfs* vfs = nullptr;
-    };
+// An open file's methods: those of the base VFS, but for the ones that may find no room.
+struct PatientMethods : sqlite3_io_methods {
+    const sqlite3_io_methods* real = nullptr;
+    PatientVfs* vfs = nullptr;
 
-    static int open(sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags, int* out_flags) {
-        const Vfs& self = *static_cast<const Vfs*>(vfs);
+    static int open(sqlite3_vfs* raw, const char* path, sqlite3_file* file, int flags, int* out_flags) {
+        PatientVfs& self = *static_cast<PatientVfs*>(raw);
         const int code = self.base->xOpen(self.base, path, file, flags, out_flags);
         const bool is_log = (flags & SQLITE_OPEN_WAL) != 0;
         if (code != SQLITE_OK || (!is_log && (flags & SQLITE_OPEN_MAIN_DB) == 0)) return code;
-        auto methods = std::make_unique<Methods>(Methods{*file->pMethods, file->pMethods, &self});
+        auto methods = std::make_unique<PatientMethods>(PatientMethods{*file->pMethods, file->pMethods, &self});
         methods->xClose = &close;
         methods->xWrite = is_log ? &write_log : &write;
         if (!is_log && methods->iVersion >= 2) methods->xShmMap = &map_shared;  // the log's index, which grows with it
         file->pMethods = methods.release();
         return code;
     }
-    static const Methods& methods_of(const sqlite3_file* file) { return *static_cast<const Methods*>(file->pMethods); }
+    static const PatientMethods& methods_of(sqlite3_file* file) {
+        return *static_cast<const PatientMethods*>(file->pMethods);
+    }
     static int close(sqlite3_file* file) {
-        const std::unique_ptr<const Methods> methods(&methods_of(file));
+        const std::unique_ptr<const PatientMethods> methods(&methods_of(file));
         file->pMethods = methods->real;
         return methods->real->xClose(file);
     }
     static int write(sqlite3_file* file, const void* bytes, int size, sqlite3_int64 offset) {
-        const Methods& methods = methods_of(file);
+        const PatientMethods& methods = methods_of(file);
         for (;;) {
             const int code = methods.real->xWrite(file, bytes, size, offset);
             if (code == SQLITE_OK || !is_full(file, code)) return code;
@@ -54,7 +51,7 @@ struct PatientVfs::Vfs : sqlite3_vfs {
         if (code != SQLITE_OK || size != frame_head_bytes || offset < log_head_bytes) return code;
         beu32 pages;
         std::memcpy(&pages, static_cast<const char*>(bytes) + sizeof pages, sizeof pages);
-        if (pages > 0) methods_of(file).vfs->pages = pages;
+        if (pages > 0) methods_of(file).vfs->database_pages = pages;
         return code;
     }
     // SQLite knows full disks. Where a quota is used up, it only reports that a write failed.
@@ -65,7 +62,7 @@ struct PatientVfs::Vfs : sqlite3_vfs {
         return code == SQLITE_IOERR_WRITE && known == SQLITE_OK && os_errno == EDQUOT;
     }
     static int map_shared(sqlite3_file* file, int page, int page_bytes, int extends, void volatile** at) {
-        const Methods& methods = methods_of(file);
+        const PatientMethods& methods = methods_of(file);
         for (;;) {
             errno = 0;
             const int code = methods.real->xShmMap(file, page, page_bytes, extends, at);
@@ -73,38 +70,11 @@ struct PatientVfs::Vfs : sqlite3_vfs {
             if (!is_full || !methods.vfs->wait_for_disk_space()) return code;
         }
     }
-
-    sqlite3_vfs* base = nullptr;
-    std::string name;
-    std::function<bool()> wait_for_disk_space;
-    mutable std::uint64_t pages = 0;
 };
 
-PatientVfs::PatientVfs(const std::string& base, std::function<bool()> wait_for_disk_space)
-    : vfs_(std::make_unique<Vfs>()) {
-    static std::atomic<int> made{0};
-    sqlite3_vfs* const found = sqlite3_vfs_find(base.empty() ? nullptr : base.c_str());
-    CHECK(found != nullptr);
-    static_cast<sqlite3_vfs&>(*vfs_) = *found;
-    vfs_->base = found;
-    vfs_->name = "patient-" + std::to_string(++made);
-    vfs_->wait_for_disk_space = std::move(wait_for_disk_space);
-    vfs_->pNext = nullptr;
-    vfs_->zName = vfs_->name.c_str();
-    vfs_->xOpen = &Vfs::open;
-    CHECK(sqlite3_vfs_register(vfs_.get(), 0) == SQLITE_OK);
-}
+}  // namespace
 
-PatientVfs::~PatientVfs() {
-    sqlite3_vfs_unregister(vfs_.get());
-}
-
-const std::string& PatientVfs::name() const {
-    return vfs_->name;
-}
-
-std::uint64_t PatientVfs::database_pages() const {
-    return vfs_->pages;
-}
+PatientVfs::PatientVfs(const std::string& base_name, std::function<bool()> wait)
+    : WrappingVfs(base_name, &PatientMethods::open), wait_for_disk_space(std::move(wait)) {}
 
 }  // namespace weir::store::detail

@@ -1,6 +1,6 @@
 #include "store/detail/pattern.h"
 
-#include "store/detail/letter_case.h"
+#include "store/detail/characters.h"
 
 #include <algorithm>
 
@@ -15,12 +15,11 @@ char32_t other_case(char32_t c) {
 }  // namespace
 
 char32_t read_character(const char*& at, const char* end) {
-    const auto continues = [&] { return at < end && (static_cast<unsigned char>(*at) & 0xc0) == 0x80; };
     const auto lead = static_cast<unsigned char>(*at++);
     if (lead < 0xc0) return lead;
     char32_t c = lead < 0xe0 ? lead & 0x1f : lead < 0xf0 ? lead & 0x0f : lead < 0xf8 ? lead & 0x07 : lead & 0x03;
     if (lead >= 0xfc) c = lead == 0xfd ? 1 : 0;
-    while (continues())
+    while (at < end && continues(*at))
         c = (c << 6) + (static_cast<unsigned char>(*at++) & 0x3f);
     return c < 0x80 || (c & 0xfffff800) == 0xd800 || (c & 0xfffffffe) == 0xfffe ? 0xfffd : c;
 }

@@ -4,18 +4,15 @@
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "store/database.h"
-#include "store/detail/checked_vfs.h"
 #include "store/detail/function_table.h"
 #include "store/detail/source_module.h"
-#include "store/detail/spill_vfs.h"
 #include "store/detail/sqlite.h"
-#include "store/detail/sum_functions.h"
-#include "store/detail/text_functions.h"
+#include "store/detail/vfs.h"
 #include "store/functions.h"
 #include "syntax/tokens.h"
 #include "types/functions.h"
 
-#include <cctype>
+#include <algorithm>
 #include <climits>
 #include <map>
 #include <optional>
@@ -53,54 +50,60 @@ constexpr struct {
     {SQLITE_LIMIT_WORKER_THREADS, 0},
 };
 
+bool starts_with_any(std::string_view name, std::initializer_list<std::string_view> prefixes) {
+    return std::ranges::any_of(prefixes, [name](std::string_view prefix) { return name.starts_with(prefix); });
+}
+
 // Functions that reach outside, or into SQLite's insides. What merely allocates is bounded by LIMIT_LENGTH.
 bool is_denied_function(std::string_view name) {
-    if (name == "load_extension" || name == "readfile" || name == "writefile" || name == "edit") return true;
-    for (const std::string_view prefix : {"sqlite_", "fts", "rtree", "icu_"}) {
-        if (name.substr(0, prefix.size()) == prefix) return true;
-    }
-    // Full-text functions work on a table's hidden column and mean nothing here.
-    for (const std::string_view one : {"snippet", "offsets", "matchinfo", "optimize", "bm25", "highlight", "changes",
-                                       "total_changes", "last_insert_rowid"}) {
-        if (name == one) return true;
-    }
-    // What SQLite has gained since 3.40, so that a query works with every build or with none.
-    for (const std::string_view one :
-         {"json_error_position", "json_pretty", "octet_length", "string_agg", "timediff", "unhex"}) {
-        if (name == one) return true;
-    }
-    return name.starts_with("jsonb");
+    constexpr std::string_view denied[] = {
+        "load_extension", "readfile", "writefile", "edit", "changes", "total_changes", "last_insert_rowid",
+        // Full-text functions work on a table's hidden column and mean nothing here.
+        "snippet", "offsets", "matchinfo", "optimize", "bm25", "highlight",
+        // What SQLite has gained since 3.40, so that a query works with every build or with none.
+        "json_error_position", "json_pretty", "octet_length", "string_agg", "timediff", "unhex"};
+    return std::ranges::count(denied, name) > 0 || starts_with_any(name, {"sqlite_", "fts", "rtree", "icu_", "jsonb"});
 }
 
 // Tables that SQLite itself offers. json_each and json_tree only look at their argument.
 bool is_engine_table(std::string_view name) {
-    for (const std::string_view prefix : {"sqlite_", "pragma_", "fts", "rtree", "dbstat", "bytecode", "tables_used"}) {
-        if (name.substr(0, prefix.size()) == prefix) return true;
-    }
-    return false;
+    return starts_with_any(name, {"sqlite_", "pragma_", "fts", "rtree", "dbstat", "bytecode", "tables_used"});
 }
 
-void replace_all(std::string& text, std::string_view from, std::string_view to) {
-    for (std::size_t at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size())) {
-        text.replace(at, from.size(), to);
-    }
+// Compiled statements by their text.
+using Statements = std::map<std::string, Prepared>;
+
+void keep_statement(Statements& kept, const std::string& sql, Prepared statement) {
+    sqlite3_reset(statement.get());  // else it would hold the snapshot
+    sqlite3_clear_bindings(statement.get());
+    if (kept.size() >= kept_statements_max) kept.clear();
+    kept.insert_or_assign(sql, std::move(statement));
+}
+
+// Returns SQLite's code.
+int bind_all(sqlite3_stmt* statement, const std::vector<Value>& parameters, bool live_on = true) {
+    int code = SQLITE_OK;
+    for (std::size_t i = 0; code == SQLITE_OK && i < parameters.size(); ++i)
+        code = detail::bind_value(statement, static_cast<int>(i) + 1, parameters[i], live_on);
+    return code;
 }
 
 // Why views hide behind a second, random name: SQLite tells the authoriser, for each column read, the name of the
 // innermost view. A user's `WITH v AS (SELECT * FROM _internal)` looks the same as the view v. So a view v is `SELECT *
 // FROM temp.<random>`, the text lives in the view <random>, and only what is read in that name's context passes.
 class SqliteReader final : public Reader {
-    detail::CheckedVfs vfs_{""};  // first, because it must outlive the connection
+    // First, because it must outlive the connection.
+    const std::shared_ptr<const detail::WrappingVfs> vfs_ = detail::checked_vfs("");
 
   public:
     SqliteReader(std::function<std::int64_t()> now_us, ReadMemory memory) : now_us_(std::move(now_us)) {
         registry_.spill = memory.spill != nullptr ? memory.spill : &only_memory_;
         registry_.kept_bytes_max = memory.join_bytes;
-        if (registry_.spill->has_disk()) spill_vfs_.emplace(vfs_.name(), *registry_.spill, registry_.error);
+        if (registry_.spill->has_disk()) spill_vfs_.emplace(vfs_->name, *registry_.spill, registry_.error);
     }
 
     Status set_up(const std::string& path) {
-        db_ = TRY(detail::open_connection(path, SQLITE_OPEN_READONLY, spill_vfs_ ? spill_vfs_->name() : vfs_.name()));
+        db_ = TRY(detail::open_connection(path, SQLITE_OPEN_READONLY, spill_vfs_ ? spill_vfs_->name : vfs_->name));
         sqlite3* db = db_.get();
         sqlite3_busy_timeout(db, reader_busy_timeout_ms);
         sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
@@ -116,7 +119,6 @@ class SqliteReader final : public Reader {
         TRY(detail::register_fourth_semantics(db, &warnings_));
         TRY(detail::register_quick_math(db));
         TRY(detail::register_series_table(db));
-        TRY(detail::register_sum_functions(db, &warnings_));
         TRY(detail::register_aggregate_functions(db, &warnings_));
         TRY(detail::register_source_module(db, &registry_));
         registry_.go_on = [this] { return may_go_on(); };
@@ -156,28 +158,23 @@ class SqliteReader final : public Reader {
         const Trusted trusted(*this);
         Prepared statement = TRY(take_own(sql));
         TRY(run_prepared(statement.get(), on_row, parameters));
-        keep_own(sql, std::move(statement));
+        keep_statement(own_statements_, sql, std::move(statement));
         return {};
     }
 
     Result<std::unique_ptr<Scan>> open_rows(const std::string& sql, const std::vector<Value>& parameters) override {
         const Trusted trusted(*this);
         Prepared statement = TRY(take_own(sql));
-        for (std::size_t i = 0; i < parameters.size(); ++i) {
-            const int code = detail::bind_value(statement.get(), static_cast<int>(i) + 1, parameters[i], false);
-            if (code != SQLITE_OK) return detail::error_of(db_.get(), code, "internal query");
-        }
+        TRY(detail::status_of(db_.get(), bind_all(statement.get(), parameters, false), "internal query"));
         return std::unique_ptr<Scan>(std::make_unique<OwnRows>(*this, sql, std::move(statement)));
     }
 
     Status add_source(const std::string& name, std::shared_ptr<TableSource> source) override {
-        const std::string key = lower_ascii(name);
-        TRY(make_room_for(key, name));
+        TRY(make_room_for(name));
         registry_.sources.push_back(std::move(source));
-        const std::string sql = "CREATE VIRTUAL TABLE temp." + quote_name(name) + " USING weir_source(" +
-                                std::to_string(registry_.sources.size() - 1) + ")";
-        TRY(change_names(sql));
-        names_.emplace(key, Name{name, "", "", {}, true});
+        TRY(change_names(concat("CREATE VIRTUAL TABLE temp.", quote_name(name), " USING weir_source(",
+                                registry_.sources.size() - 1, ")")));
+        names_.emplace(lower_ascii(name), Name{name, "", "", {}, true});
         return {};
     }
 
@@ -189,11 +186,11 @@ class SqliteReader final : public Reader {
             kept->second.in_use = true;
             return {};
         }
-        TRY(make_room_for(key, name));
+        TRY(make_room_for(name));
         const std::string hidden = random_name();
-        TRY(change_names("CREATE TEMP VIEW " + hidden + " AS " + select_sql));
+        TRY(change_names(concat("CREATE TEMP VIEW ", hidden, " AS ", select_sql)));
         auto [added, inserted] = names_.emplace(key, Name{name, hidden, select_sql, {}, true});
-        Status made = change_names("CREATE TEMP VIEW " + quote_name(name) + " AS SELECT * FROM temp." + hidden);
+        Status made = change_names(concat("CREATE TEMP VIEW ", quote_name(name), " AS SELECT * FROM temp.", hidden));
         // Compiling it shows that the text is sound and which tables it stands on.
         if (made) {
             const Trusted trusted(*this);
@@ -276,7 +273,7 @@ class SqliteReader final : public Reader {
       public:
         OwnRows(SqliteReader& reader, std::string sql, Prepared statement)
             : reader_(reader), sql_(std::move(sql)), statement_(std::move(statement)) {}
-        ~OwnRows() override { reader_.keep_own(sql_, std::move(statement_)); }
+        ~OwnRows() override { keep_statement(reader_.own_statements_, sql_, std::move(statement_)); }
 
         Result<bool> next() override {
             const Trusted trusted(reader_);
@@ -299,12 +296,6 @@ class SqliteReader final : public Reader {
         if (kept) return std::move(kept.mapped());
         return detail::prepare_own(db_.get(), sql);
     }
-    void keep_own(const std::string& sql, Prepared statement) {
-        sqlite3_reset(statement.get());  // else it would hold the snapshot
-        sqlite3_clear_bindings(statement.get());
-        if (own_statements_.size() >= kept_statements_max) own_statements_.clear();
-        own_statements_.insert_or_assign(sql, std::move(statement));
-    }
 
     Status run_own(const std::string& sql) {
         return query_while(sql, [](const std::vector<Value>&) { return true; }, {});
@@ -312,10 +303,7 @@ class SqliteReader final : public Reader {
 
     Status run_prepared(sqlite3_stmt* statement, const std::function<bool(const std::vector<Value>&)>& on_row,
                         const std::vector<Value>& parameters) {
-        for (std::size_t i = 0; i < parameters.size(); ++i) {
-            const int code = detail::bind_value(statement, static_cast<int>(i) + 1, parameters[i]);
-            if (code != SQLITE_OK) return detail::error_of(db_.get(), code, "internal query");
-        }
+        TRY(detail::status_of(db_.get(), bind_all(statement, parameters), "internal query"));
         std::vector<Value> values(static_cast<std::size_t>(sqlite3_column_count(statement)));
         while (true) {
             const int code = sqlite3_step(statement);
@@ -332,11 +320,7 @@ class SqliteReader final : public Reader {
         auto kept = limits.will_come_again ? users_statements_.extract(sql) : Statements::node_type();
         Prepared statement = kept ? std::move(kept.mapped()) : TRY(prepare_user(sql));
         const bool is_cut = TRY(run_compiled(statement, parameters, limits.rows_max, sink));
-        if (!limits.will_come_again) return is_cut;
-        sqlite3_reset(statement.get());  // else it would hold the snapshot
-        sqlite3_clear_bindings(statement.get());
-        if (users_statements_.size() >= kept_statements_max) users_statements_.clear();
-        users_statements_.insert_or_assign(sql, std::move(statement));
+        if (limits.will_come_again) keep_statement(users_statements_, sql, std::move(statement));
         return is_cut;
     }
 
@@ -344,13 +328,10 @@ class SqliteReader final : public Reader {
                               RowSink& sink) {
         const int wanted = sqlite3_bind_parameter_count(statement.get());
         if (static_cast<std::size_t>(wanted) != parameters.size()) {
-            return Error{Errc::invalid_argument, "the statement has " + std::to_string(wanted) + " parameters, but " +
-                                                     std::to_string(parameters.size()) + " values were given"};
+            return make_error(Errc::invalid_argument, "the statement has ", wanted, " parameters, but ",
+                              parameters.size(), " values were given");
         }
-        for (int i = 0; i < wanted; ++i) {
-            const int code = detail::bind_value(statement.get(), i + 1, parameters[static_cast<std::size_t>(i)]);
-            if (code != SQLITE_OK) return user_error(code);
-        }
+        if (const int code = bind_all(statement.get(), parameters); code != SQLITE_OK) return user_error(code);
 
         const auto count = static_cast<std::size_t>(sqlite3_column_count(statement.get()));
         std::vector<ResultColumn> columns(count);
@@ -397,12 +378,9 @@ class SqliteReader final : public Reader {
             return Error{Errc::invalid_argument, "one statement at a time", 0,
                          static_cast<std::int64_t>(rest.position)};
         // The authoriser sees to both; these are the second lock.
-        if (sqlite3_stmt_readonly(raw) == 0 || sqlite3_column_count(raw) == 0) {
-            return Error{Errc::forbidden, "only SELECT, WITH, VALUES and EXPLAIN QUERY PLAN can be run here"};
-        }
-        if (sqlite3_stmt_isexplain(raw) == 1) {
+        if (sqlite3_stmt_readonly(raw) == 0 || sqlite3_column_count(raw) == 0) return only_reads();
+        if (sqlite3_stmt_isexplain(raw) == 1)
             return Error{Errc::forbidden, "EXPLAIN shows the engine's program; use EXPLAIN QUERY PLAN"};
-        }
         if (sqlite3_stmt_isexplain(raw) == 0) TRY(check_joined_tables(sql));
         return statement;
     }
@@ -427,48 +405,47 @@ class SqliteReader final : public Reader {
                                    [&table](const std::vector<Value>& row) { table = lower_ascii(row[0].text); },
                                    {Value::of(page)}));
             }
-            if (!is_below_a_view(table)) return Error{Errc::not_found, "no such table: " + table};
+            if (!is_below_a_view(table)) return make_error(Errc::not_found, "no such table: ", table);
         }
         return {};
     }
 
     bool is_below_a_view(const std::string& table) const {
-        for (const auto& [key, name] : names_) {
-            if (name.in_use && name.tables.contains(table)) return true;
-        }
-        return false;
+        return std::ranges::any_of(
+            names_, [&](const auto& entry) { return entry.second.in_use && entry.second.tables.contains(table); });
     }
 
     static Error out_of_time() { return {Errc::deadline, "the query ran out of time"}; }
+    static Error only_reads() {
+        return {Errc::forbidden, "only SELECT, WITH, VALUES and EXPLAIN QUERY PLAN can be run here"};
+    }
+
+    // The user must not learn the names of the hidden views, which make them trusted.
+    std::string with_shown_names(std::string text) const {
+        for (const auto& [key, name] : names_) {
+            if (name.hidden.empty()) continue;
+            for (std::size_t at = 0; (at = text.find(name.hidden, at)) != std::string::npos; at += name.name.size())
+                text.replace(at, name.hidden.size(), name.name);
+        }
+        return text;
+    }
 
     // The last call on the connection failed under the user's statement.
     Error user_error(int code) {
         Error error = detail::error_of(db_.get(), code, "");
-        for (const auto& [key, name] : names_) {
-            if (!name.hidden.empty()) replace_all(error.detail, name.hidden, name.name);
-        }
-        if (!refused_.detail.empty()) {
-            error.code = refused_.code;
-            error.detail = refused_.detail;
-            return error;
-        }
+        if (!refused_.detail.empty()) return {refused_.code, refused_.detail, error.os_errno, error.position};
         if ((code & 0xff) == SQLITE_INTERRUPT) return out_of_time();  // progress() says when
-        if (registry_.error) {
-            Error from_source = *registry_.error;
-            from_source.position = -1;
+        if (const std::optional<Error>& of_source = registry_.error) {
+            if (of_source->code != Errc::not_found) return {of_source->code, of_source->detail, of_source->os_errno};
             // The table was found: what is missing now was removed while the query read it.
-            if (from_source.code == Errc::not_found)
-                return Error{Errc::deadline,
-                             "retention removed a part of the log while the query read it; query a smaller range, or "
-                             "newer events: " +
-                                 from_source.detail,
-                             from_source.os_errno};
-            return from_source;
+            constexpr const char* removed =
+                "retention removed a part of the log while the query read it; query a smaller range, or newer events: ";
+            return {Errc::deadline, removed + of_source->detail, of_source->os_errno};
         }
+        error.detail = with_shown_names(std::move(error.detail));
         if (error.detail == "no such function: generate_series") error.detail += "; write it in FROM, like a table";
-        for (const std::string_view missing : {"no such table", "no such column", "no such function"}) {
-            if (error.detail.rfind(missing, 0) == 0) error.code = Errc::not_found;
-        }
+        if (starts_with_any(error.detail, {"no such table", "no such column", "no such function"}))
+            error.code = Errc::not_found;
         return error;
     }
 
@@ -478,17 +455,12 @@ class SqliteReader final : public Reader {
         }
     }
 
-    // A query plan names the hidden views; the user must not learn what makes them trusted.
+    // A query plan names the hidden views.
     void show_names(std::vector<Value>& values, std::vector<std::string>& shown) {
         shown.reserve(values.size());
-        for (Value& value : values) {
-            if (value.type != ValueType::text) continue;
-            shown.emplace_back(value.text);
-            for (const auto& [key, name] : names_) {
-                if (!name.hidden.empty()) replace_all(shown.back(), name.hidden, name.name);
-            }
-            value.text = shown.back();
-        }
+        for (Value& value : values)
+            if (value.type == ValueType::text)
+                value.text = shown.emplace_back(with_shown_names(std::string(value.text)));
     }
 
     Status change_names(const std::string& sql) {
@@ -499,11 +471,11 @@ class SqliteReader final : public Reader {
         return changed;
     }
 
-    // `key` free for a new name. Errors: already_exists.
-    Status make_room_for(const std::string& key, const std::string& name) {
-        const auto known = names_.find(key);
+    // Frees the name for a new table or view. Errors: already_exists.
+    Status make_room_for(const std::string& name) {
+        const auto known = names_.find(lower_ascii(name));
         if (known == names_.end()) return {};
-        if (known->second.in_use) return Error{Errc::already_exists, "the name " + name + " is added already"};
+        if (known->second.in_use) return make_error(Errc::already_exists, "the name ", name, " is added already");
         drop(known->second);
         names_.erase(known);
         return {};
@@ -521,14 +493,10 @@ class SqliteReader final : public Reader {
     }
 
     void drop(const Name& name) {
-        const std::string quoted = quote_name(name.name);
         // Nothing refers to a temporary name but statements, and none is open: dropping cannot fail.
-        if (name.hidden.empty()) {
-            (void)change_names("DROP TABLE IF EXISTS temp." + quoted);
-        } else {
-            (void)change_names("DROP VIEW IF EXISTS temp." + quoted);
-            (void)change_names("DROP VIEW IF EXISTS temp." + name.hidden);
-        }
+        (void)change_names(
+            concat(name.hidden.empty() ? "DROP TABLE" : "DROP VIEW", " IF EXISTS temp.", quote_name(name.name)));
+        if (!name.hidden.empty()) (void)change_names("DROP VIEW IF EXISTS temp." + name.hidden);
     }
 
     static std::string random_name() {
@@ -557,8 +525,7 @@ class SqliteReader final : public Reader {
     static int progress(void* self) {
         auto& reader = *static_cast<SqliteReader*>(self);
         if (reader.trusted_ > 0) return 0;
-        const bool is_late = reader.deadline_us_ != 0 && reader.now_us_() >= reader.deadline_us_;
-        return is_late || --reader.steps_left_ <= 0 ? 1 : 0;
+        return !reader.may_go_on() || --reader.steps_left_ <= 0 ? 1 : 0;
     }
 
     static int authorise(void* self, int action, const char* first, const char* second, const char* schema,
@@ -582,11 +549,11 @@ class SqliteReader final : public Reader {
                 return true;
             case SQLITE_FUNCTION:
                 if (!is_denied_function(lower_ascii(second))) return true;
-                refused_ = {Errc::forbidden, "function " + std::string(second) + "() is not allowed"};
+                refused_ = {Errc::forbidden, concat("function ", second, "() is not allowed")};
                 return false;
             case SQLITE_READ:
                 if (may_read(lower_ascii(first), second, schema, view)) return true;
-                refused_ = {Errc::not_found, "no such table: " + std::string(first)};
+                refused_ = {Errc::not_found, concat("no such table: ", first)};
                 return false;
             case SQLITE_UPDATE:
                 // So begins the first use of a table that the engine makes itself: pragma_table_info(), dbstat.
@@ -596,7 +563,7 @@ class SqliteReader final : public Reader {
                 }
                 [[fallthrough]];
             default:
-                refused_ = {Errc::forbidden, "only SELECT, WITH, VALUES and EXPLAIN QUERY PLAN can be run here"};
+                refused_ = only_reads();
                 return false;
         }
     }
@@ -626,7 +593,6 @@ class SqliteReader final : public Reader {
     detail::SourceRegistry registry_;
     std::optional<detail::SpillVfs> spill_vfs_;
     Connection db_;
-    using Statements = std::map<std::string, Prepared>;
     Statements own_statements_, users_statements_;  // by their text; after db_, which they belong to
     std::map<std::string, Name> names_;             // lower case -> what was added
     std::set<std::string> internal_tables_;         // of main, lower case
@@ -639,10 +605,6 @@ class SqliteReader final : public Reader {
 };
 
 }  // namespace
-
-Result<std::unique_ptr<Reader>> Reader::open(const std::string& path, std::function<std::int64_t()> now_us) {
-    return open(path, std::move(now_us), {});
-}
 
 Result<std::unique_ptr<Reader>> Reader::open(const std::string& path, std::function<std::int64_t()> now_us,
                                              ReadMemory memory) {

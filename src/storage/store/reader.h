@@ -47,8 +47,7 @@ class Reader {
   public:
     // Opens view.db read-only. Errors: not_found, io, corrupt.
     static Result<std::unique_ptr<Reader>> open(const std::string& path, std::function<std::int64_t()> now_us,
-                                                ReadMemory memory);
-    static Result<std::unique_ptr<Reader>> open(const std::string& path, std::function<std::int64_t()> now_us);
+                                                ReadMemory memory = {});
     virtual ~Reader() = default;
 
     // One snapshot for everything until end_snapshot().

@@ -1,7 +1,7 @@
 // Follows roundFunc (func.c), the conversion %.*f (printf.c) and sqlite3AtoF (util.c) of SQLite 3.40.1 step by step: it
 // writes at most 16 significant digits, in long double, and reads them again. Each operation counts, because each
 // rounds.
-#include "store/detail/real_round.h"
+#include "store/detail/real_text.h"
 
 #include <algorithm>
 #include <array>

@@ -1,5 +1,7 @@
 #include "store/detail/real_text.h"
 
+#include "base/concat.h"
+
 #include <array>
 #include <charconv>
 #include <cmath>
@@ -25,7 +27,7 @@ Decimal decimal_of(double value, std::size_t digits_max) {
     const std::string_view all(text.data(), static_cast<std::size_t>(written.ptr - text.data()));
     const std::size_t e = all.find('e');
     Decimal out;
-    out.digits = std::string(1, all[0]) + std::string(all.substr(2, e - 2));
+    out.digits = concat(std::string(1, all[0]), all.substr(2, e - 2));
     const std::size_t sign = all[e + 1] == '+' ? 2 : 1;  // from_chars takes no plus
     std::from_chars(all.data() + e + sign, all.data() + all.size(), out.exponent);
     const bool is_up = out.digits[digits_max] >= '5';
@@ -46,12 +48,9 @@ Decimal decimal_of(double value, std::size_t digits_max) {
 }
 
 std::string scientific(const Decimal& decimal) {
-    std::string out = decimal.digits.substr(0, 1) + ".";
-    out += decimal.digits.size() > 1 ? decimal.digits.substr(1) : "0";
     const int size = std::abs(decimal.exponent);
-    out += decimal.exponent < 0 ? "e-" : "e+";
-    if (size < 10) out += '0';
-    return out + std::to_string(size);
+    return concat(decimal.digits[0], '.', decimal.digits.size() > 1 ? decimal.digits.substr(1) : "0",
+                  decimal.exponent < 0 ? "e-" : "e+", size < 10 ? "0" : "", size);
 }
 
 }  // namespace
@@ -64,9 +63,10 @@ std::string real_text(double value) {
     Decimal decimal = decimal_of(value, digits_max);
     if (decimal.exponent < -4 || decimal.exponent >= digits_max) return scientific(decimal);
     std::string& digits = decimal.digits;
-    if (decimal.exponent < 0) return "0." + std::string(static_cast<std::size_t>(-decimal.exponent - 1), '0') + digits;
+    if (decimal.exponent < 0)
+        return concat("0.", std::string(static_cast<std::size_t>(-decimal.exponent - 1), '0'), digits);
     const auto whole = static_cast<std::size_t>(decimal.exponent) + 1;
-    if (digits.size() <= whole) return digits + std::string(whole - digits.size(), '0') + ".0";
+    if (digits.size() <= whole) return concat(digits, std::string(whole - digits.size(), '0'), ".0");
     return digits.substr(0, whole) + "." + digits.substr(whole);
 }
 

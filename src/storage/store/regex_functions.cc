@@ -30,9 +30,7 @@ struct Regex {
 };
 
 Result<Regex> compile_regex(std::string_view pattern, std::string_view flags) {
-    const auto fault = [](const std::string& why) {
-        return Error{Errc::invalid_argument, std::string(regex_fault) + why};
-    };
+    const auto fault = [](const std::string& why) { return make_error(Errc::invalid_argument, regex_fault, why); };
     if (pattern.size() > regex_bytes_max) return fault("a pattern has at most 1000 bytes");
     if (flags.find_first_not_of("gicsm") != std::string_view::npos) return fault("the flags are g, i, c, s and m");
     std::string text;
@@ -43,8 +41,8 @@ Result<Regex> compile_regex(std::string_view pattern, std::string_view flags) {
     options.set_max_mem(1 << 20);
     Regex regex{std::make_unique<RE2>(text.append(pattern), options), std::string(flags)};
     if (!regex.compiled->ok()) {
-        return fault(std::string(cut_utf8(regex.compiled->error(), 100)) +
-                     " (the syntax is RE2's, without backreferences and lookaround)");
+        return fault(concat(cut_utf8(regex.compiled->error(), 100),
+                            " (the syntax is RE2's, without backreferences and lookaround)"));
     }
     if (regex.compiled->ProgramSize() > regex_program_max)
         return fault("the pattern is too complex; repeat less with {n}");
@@ -70,9 +68,8 @@ template <int pattern_index>
 void regex_matches(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(count, arguments)) return;
     const auto regex = regex_argument(context, arguments, pattern_index, count == 3 ? argument_text(arguments[2]) : "");
-    if (regex != nullptr)
-        sqlite3_result_int(context,
-                           RE2::PartialMatch(piece_of(arguments[1 - pattern_index]), *regex->compiled) ? 1 : 0);
+    if (regex == nullptr) return;
+    sqlite3_result_int(context, RE2::PartialMatch(piece_of(arguments[1 - pattern_index]), *regex->compiled) ? 1 : 0);
 }
 
 template <bool prefers_group>
@@ -82,8 +79,7 @@ void regex_extract(sqlite3_context* context, int count, sqlite3_value** argument
     if (regex == nullptr) return;
     const int groups = regex->compiled->NumberOfCapturingGroups();
     const int group = count == 3 ? sqlite3_value_int(arguments[2]) : prefers_group ? std::min(groups, 1) : 0;
-    if (group < 0 || group > groups)
-        return fail_with(context, std::string(regex_fault) + "the pattern has no group " + std::to_string(group));
+    if (group < 0 || group > groups) return fail_with(context, concat(regex_fault, "the pattern has no group ", group));
     const re2::StringPiece text = piece_of(arguments[0]);
     std::vector<re2::StringPiece> found(static_cast<std::size_t>(group) + 1);
     if (!regex->compiled->Match(text, 0, text.size(), RE2::UNANCHORED, found.data(), group + 1)) return;
@@ -99,9 +95,8 @@ void regex_replace(sqlite3_context* context, int count, sqlite3_value** argument
     const re2::StringPiece text = piece_of(arguments[0]), by = piece_of(arguments[2]);
     std::string fault = "a replacement has at most 1000 bytes";
     if (by.size() > regex_bytes_max || !compiled.CheckRewriteString(by, &fault))
-        return fail_with(context, std::string(regex_fault) + fault);
-    const auto bytes_max =
-        static_cast<std::size_t>(sqlite3_limit(sqlite3_context_db_handle(context), SQLITE_LIMIT_LENGTH, -1));
+        return fail_with(context, concat(regex_fault, fault));
+    const std::size_t bytes_max = made_bytes_limit(context);
     const auto references = static_cast<std::size_t>(std::count(by.begin(), by.end(), '\\'));
     std::vector<re2::StringPiece> found(static_cast<std::size_t>(RE2::MaxSubmatch(by)) + 1);
     const auto groups = static_cast<int>(found.size());
@@ -137,7 +132,7 @@ Status register_regex_functions(sqlite3* db) {
         {"regexp_replace", 4, regex_replace},
         {"weir_regexp_substring", 2, regex_extract<true>},
     };
-    return register_scalars(db, functions, nullptr);
+    return register_scalars(db, functions);
 }
 
 }  // namespace weir::store::detail

@@ -1,7 +1,6 @@
 // generate_series(first, last [, step]) in FROM: integers, REALs or times, as in PostgreSQL. A time is milliseconds, or
 // text that is a time. Its step is milliseconds, or text such as '1 month'. Rows are made as they are read, so the
 // query's deadline and its limit of rows bound a series of any length.
-#include "record/json_look_up.h"
 #include "record/time.h"
 #include "record/time_math.h"
 #include "store/detail/function_table.h"
@@ -25,6 +24,8 @@ struct SeriesCursor : sqlite3_vtab_cursor {
     record::Interval step;
     double real_first = 0, real_last = 0, real_step = 0;
 
+    bool is_at_end() const { return is_over; }
+    std::int64_t row_id() const { return row; }
     double real() const { return real_first + static_cast<double>(row) * real_step; }
     void check_end() {
         // 0.1 * 3 is a little more than 0.3.
@@ -39,11 +40,6 @@ int series_connect(sqlite3* db, void*, int, const char* const*, sqlite3_vtab** t
     if (code != SQLITE_OK) return code;
     sqlite3_vtab_config(db, SQLITE_VTAB_INNOCUOUS);
     *table = new sqlite3_vtab{};
-    return SQLITE_OK;
-}
-
-int series_disconnect(sqlite3_vtab* table) {
-    delete table;
     return SQLITE_OK;
 }
 
@@ -69,22 +65,11 @@ int series_plan(sqlite3_vtab* table, sqlite3_index_info* plan) {
     return SQLITE_OK;
 }
 
-int series_open(sqlite3_vtab*, sqlite3_vtab_cursor** cursor) {
-    *cursor = new SeriesCursor{};
-    return SQLITE_OK;
-}
-
-int series_close(sqlite3_vtab_cursor* cursor) {
-    delete static_cast<SeriesCursor*>(cursor);
-    return SQLITE_OK;
-}
-
 // Text that says a number is that number.
 Value series_argument(sqlite3_value* argument) {
     const Value value = value_of(argument);
-    const auto number = value.type == ValueType::text ? record::number_of_text(value.text) : std::nullopt;
-    if (!number) return value;
-    return number->is_integer ? Value::of(number->integer) : Value::of(number->real);
+    const Value number = value.type == ValueType::text ? said_number(value.text) : value;
+    return number.type == ValueType::null ? value : number;
 }
 
 int series_begin(sqlite3_vtab_cursor* raw, int, const char*, int count, sqlite3_value** arguments) {
@@ -98,14 +83,11 @@ int series_begin(sqlite3_vtab_cursor* raw, int, const char*, int count, sqlite3_
     const auto whole = [](const Value& end) {
         return end.type == ValueType::integer ? end.integer : record::parse_time(end.text);
     };
-    const auto real = [](const Value& v) {
-        return v.type == ValueType::real ? v.real : static_cast<double>(v.integer);
-    };
     cursor.is_real = has(ValueType::real) && !has(ValueType::text) && !has(ValueType::blob);
     if (cursor.is_real) {
-        cursor.real_first = real(first);
-        cursor.real_last = real(last);
-        cursor.real_step = real(step);
+        cursor.real_first = first.as_double();
+        cursor.real_last = last.as_double();
+        cursor.real_step = step.as_double();
     } else {
         const std::optional<std::int64_t> from = whole(first), to = whole(last);
         const std::optional<record::Interval> length =
@@ -139,46 +121,21 @@ int series_next(sqlite3_vtab_cursor* raw) {
     return SQLITE_OK;
 }
 
-int series_is_over(sqlite3_vtab_cursor* cursor) {
-    return static_cast<SeriesCursor*>(cursor)->is_over ? 1 : 0;
-}
-
 int series_column(sqlite3_vtab_cursor* raw, sqlite3_context* context, int column) {
     const auto& cursor = *static_cast<SeriesCursor*>(raw);
     if (column >= 1 && column <= series_arguments_max) return SQLITE_OK;
-    set_result(context, cursor.is_real ? Value::of(cursor.real()) : Value::of(cursor.at), false);
+    set_result(context, cursor.is_real ? Value::of(cursor.real()) : Value::of(cursor.at));
     return SQLITE_OK;
 }
 
-int series_row_id(sqlite3_vtab_cursor* cursor, sqlite3_int64* id) {
-    *id = static_cast<SeriesCursor*>(cursor)->row;
-    return SQLITE_OK;
-}
-
-constexpr sqlite3_module make_series_module() {
-    sqlite3_module module{};
-    module.iVersion = 1;
-    module.xConnect = series_connect;
-    module.xBestIndex = series_plan;
-    module.xDisconnect = series_disconnect;
-    module.xOpen = series_open;
-    module.xClose = series_close;
-    module.xFilter = series_begin;
-    module.xNext = series_next;
-    module.xEof = series_is_over;
-    module.xColumn = series_column;
-    module.xRowid = series_row_id;
-    return module;
-}
-
-constexpr sqlite3_module series_module = make_series_module();
+constexpr sqlite3_module series_module =
+    module_of<sqlite3_vtab, SeriesCursor>(series_connect, series_plan, series_begin, series_next, series_column);
 
 }  // namespace
 
 Status register_series_table(sqlite3* db) {
     const int code = sqlite3_create_module_v2(db, "generate_series", &series_module, nullptr, nullptr);
-    if (code != SQLITE_OK) return error_of(db, code, "register generate_series");
-    return {};
+    return status_of(db, code, "register generate_series");
 }
 
 }  // namespace weir::store::detail

@@ -1,9 +1,6 @@
-#include "store/detail/spill_vfs.h"
-
-#include "base/check.h"
+#include "store/detail/vfs.h"
 
 #include <algorithm>
-#include <atomic>
 #include <cstring>
 #include <new>
 #include <utility>
@@ -15,7 +12,7 @@ struct SpillVfs::File : sqlite3_file {
 
     static int open(sqlite3_vfs* raw, const char* path, sqlite3_file* file, int flags, int* out_flags) {
         auto& vfs = *static_cast<SpillVfs*>(raw);
-        if (path != nullptr) return vfs.base_->xOpen(vfs.base_, path, file, flags, out_flags);
+        if (path != nullptr) return vfs.base->xOpen(vfs.base, path, file, flags, out_flags);
         new (file) File(vfs);
         if (out_flags != nullptr) *out_flags = flags;
         return SQLITE_OK;
@@ -73,21 +70,9 @@ const sqlite3_io_methods SpillVfs::File::methods = [] {
     return all;
 }();
 
-SpillVfs::SpillVfs(const std::string& base, SpillSpace& space, std::optional<Error>& error)
-    : sqlite3_vfs{}, base_(sqlite3_vfs_find(base.c_str())), space_(space), error_(error) {
-    static std::atomic<std::uint64_t> made{0};
-    CHECK(base_ != nullptr);
-    static_cast<sqlite3_vfs&>(*this) = *base_;
-    name_ = "spill-" + std::to_string(++made);
+SpillVfs::SpillVfs(const std::string& base_name, SpillSpace& space, std::optional<Error>& error)
+    : WrappingVfs(base_name, &File::open), space_(space), error_(error) {
     szOsFile = std::max(szOsFile, static_cast<int>(sizeof(File)));
-    pNext = nullptr;
-    zName = name_.c_str();
-    xOpen = &File::open;
-    CHECK(sqlite3_vfs_register(this, 0) == SQLITE_OK);
-}
-
-SpillVfs::~SpillVfs() {
-    sqlite3_vfs_unregister(this);
 }
 
 }  // namespace weir::store::detail

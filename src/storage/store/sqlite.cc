@@ -1,7 +1,9 @@
 #include "store/detail/sqlite.h"
 
 #include "base/check.h"
+#include "store/detail/vfs.h"
 
+#include <atomic>
 #include <cerrno>
 #include <cstring>
 
@@ -41,12 +43,26 @@ Errc errc_of(int code, int os_errno) {
     }
 }
 
-}  // namespace
-
 // SQLite counts the bytes that it has allocated, under one lock for the whole process. Nobody asks for the count, and a
 // thread that reads would wait for one that writes and has lost its core meanwhile. Says no once a connection is open.
+// It must come before anything else that calls SQLite.
 void count_no_memory() {
     [[maybe_unused]] static const int configured = sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
+}
+
+}  // namespace
+
+WrappingVfs::WrappingVfs(const std::string& base_name, decltype(xOpen) open) : sqlite3_vfs{} {
+    static std::atomic<std::uint64_t> made{0};
+    count_no_memory();
+    base = sqlite3_vfs_find(base_name.empty() ? nullptr : base_name.c_str());
+    CHECK(base != nullptr);
+    static_cast<sqlite3_vfs&>(*this) = *base;
+    name = concat("weir-", ++made);
+    pNext = nullptr;
+    zName = name.c_str();
+    xOpen = open;
+    CHECK(sqlite3_vfs_register(this, 0) == SQLITE_OK);
 }
 
 Error error_of(sqlite3* db, int code, std::string_view doing) {
@@ -60,13 +76,15 @@ Error error_of(sqlite3* db, int code, std::string_view doing) {
     error.detail = damaged != nullptr && damaged[0] != '\0' ? damaged : std::string(doing);
     if (!error.detail.empty()) error.detail += ": ";
     error.detail += sqlite3_errmsg(db);
-    if (is_storage) {
-        error.detail += " (SQLite code " + std::to_string(code);
-        if (os_errno != 0) error.detail += std::string(", ") + std::strerror(os_errno);
-        error.detail += ")";
-    }
+    if (is_storage)
+        append_all(error.detail, " (SQLite code ", code, os_errno != 0 ? concat(", ", std::strerror(os_errno)) : "",
+                   ")");
     error.position = sqlite3_error_offset(db);
     return error;
+}
+
+Status status_of(sqlite3* db, int code, std::string_view doing) {
+    return code == SQLITE_OK ? Status() : error_of(db, code, doing);
 }
 
 Result<Connection> open_connection(const std::string& path, int flags, const std::string& vfs) {
@@ -78,18 +96,14 @@ Result<Connection> open_connection(const std::string& path, int flags, const std
                                      vfs.empty() ? nullptr : vfs.c_str());
     Connection db(raw);
     CHECK(db != nullptr);  // only an allocation can fail here
-    if (code != SQLITE_OK) {
-        Error error = error_of(raw, code, "open " + path);
-        if (sqlite3_system_errno(raw) == ENOENT) error.code = Errc::not_found;
-        return error;
-    }
-    return db;
+    if (code == SQLITE_OK) return db;
+    Error error = error_of(raw, code, "open " + path);
+    if (sqlite3_system_errno(raw) == ENOENT) error.code = Errc::not_found;
+    return error;
 }
 
 Status execute(sqlite3* db, const std::string& sql) {
-    const int code = sqlite3_exec(db, sql.c_str(), nullptr, nullptr, nullptr);
-    if (code != SQLITE_OK) return error_of(db, code, sql.substr(0, 60));
-    return {};
+    return status_of(db, sqlite3_exec(db, sql.c_str(), nullptr, nullptr, nullptr), std::string_view(sql).substr(0, 60));
 }
 
 Result<Prepared> prepare_own(sqlite3* db, std::string_view sql) {
@@ -127,20 +141,15 @@ void set_result(sqlite3_context* context, const Value& value, bool lives_on) {
     const char* bytes = value.text.data() == nullptr ? "" : value.text.data();
     switch (value.type) {
         case ValueType::null:
-            sqlite3_result_null(context);
-            return;
+            return sqlite3_result_null(context);
         case ValueType::integer:
-            sqlite3_result_int64(context, value.integer);
-            return;
+            return sqlite3_result_int64(context, value.integer);
         case ValueType::real:
-            sqlite3_result_double(context, value.real);
-            return;
+            return sqlite3_result_double(context, value.real);
         case ValueType::text:
-            sqlite3_result_text64(context, bytes, value.text.size(), lifetime, SQLITE_UTF8);
-            return;
+            return sqlite3_result_text64(context, bytes, value.text.size(), lifetime, SQLITE_UTF8);
         case ValueType::blob:
-            sqlite3_result_blob64(context, bytes, value.text.size(), lifetime);
-            return;
+            return sqlite3_result_blob64(context, bytes, value.text.size(), lifetime);
     }
 }
 

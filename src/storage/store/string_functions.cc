@@ -1,18 +1,12 @@
 // The text functions of PostgreSQL that SQLite lacks, and lower() and upper() for all of Unicode (SEMANTICS 3
 // and 4). Positions and lengths count characters.
 #include "base/utf8.h"
-#include "record/json_look_up.h"
-#include "record/time.h"
-#include "record/time_math.h"
+#include "store/detail/characters.h"
 #include "store/detail/function_table.h"
-#include "store/detail/letter_case.h"
 #include "store/detail/pattern.h"
-#include "store/detail/real_text.h"
-#include "store/detail/to_char.h"
+#include "store/native_functions.h"
 
 #include <algorithm>
-#include <cstring>
-#include <optional>
 #include <string>
 #include <utility>
 
@@ -21,19 +15,11 @@ namespace {
 
 constexpr std::int64_t padded_characters_max = 4'096;  // an event must not be able to request megabytes
 
-bool starts_character(char c) {
-    return (static_cast<unsigned char>(c) & 0xc0) != 0x80;
-}
-
-std::int64_t character_count(std::string_view text) {
-    return std::ranges::count_if(text, starts_character);
-}
-
 // The bytes of the first `count` characters.
 std::size_t front_bytes(std::string_view text, std::int64_t count) {
     std::size_t at = 0;
-    for (; at < text.size() && (!starts_character(text[at]) || count-- > 0); ++at) {
-    }
+    while (at < text.size() && (continues(text[at]) || count-- > 0))
+        ++at;
     return at;
 }
 
@@ -46,7 +32,7 @@ void give_changed(sqlite3_context* context, int count, sqlite3_value** arguments
     out.reserve(text.size());
     for (const char *at = text.data(), *const end = at + text.size(); at < end;) {
         const char* const from = at;
-        const bool is_stray = !starts_character(*at);
+        const bool is_stray = continues(*at);
         const char32_t c = read_character(at, end), changed = is_stray ? c : change(c);
         if (changed == c)
             out.append(from, at);
@@ -65,8 +51,7 @@ void change_case(sqlite3_context* context, int count, sqlite3_value** arguments)
 template <bool has_separator>
 void concatenate(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_separator && (count == 0 || has_null(1, arguments))) return;
-    const auto bytes_max =
-        static_cast<std::size_t>(sqlite3_limit(sqlite3_context_db_handle(context), SQLITE_LIMIT_LENGTH, -1));
+    const std::size_t bytes_max = made_bytes_limit(context);
     std::string out;
     bool is_first = true;
     for (int i = has_separator ? 1 : 0; i < count; ++i) {
@@ -84,7 +69,7 @@ template <bool is_left>
 void text_end(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(count, arguments)) return;
     const std::string_view text = argument_text(arguments[0]);
-    const std::int64_t all = character_count(text),
+    const std::int64_t all = length_of(text),
                        n = std::clamp<std::int64_t>(sqlite3_value_int64(arguments[1]), -all, all);
     const std::int64_t kept = n < 0 ? all + n : n;
     give_string(context,
@@ -99,11 +84,11 @@ void pad_text(sqlite3_context* context, int count, sqlite3_value** arguments) {
     std::string_view text = argument_text(arguments[0]);
     text = text.substr(0, front_bytes(text, length));
     const std::string_view fill = count == 3 ? argument_text(arguments[2]) : " ";
-    const std::int64_t step = character_count(fill);
+    const std::int64_t step = length_of(fill);
     std::string padding;
-    for (std::int64_t missing = length - character_count(text); missing > 0 && step > 0; missing -= step)
+    for (std::int64_t missing = length - length_of(text); missing > 0 && step > 0; missing -= step)
         padding += fill.substr(0, front_bytes(fill, missing));
-    give_string(context, is_left ? padding + std::string(text) : std::string(text) + padding);
+    give_string(context, is_left ? concat(padding, text) : concat(text, padding));
 }
 
 // split_part(text, separator, n): from 1, or from the end if n is negative; '' where there is no such part.
@@ -111,10 +96,7 @@ void split_part(sqlite3_context* context, int count, sqlite3_value** arguments) 
     if (has_null(count, arguments)) return;
     const std::string_view text = argument_text(arguments[0]), separator = argument_text(arguments[1]);
     const auto part_end = [&](std::size_t from) {
-        const void* found = separator.empty()
-                                ? nullptr
-                                : ::memmem(text.data() + from, text.size() - from, separator.data(), separator.size());
-        return found == nullptr ? text.size() : static_cast<std::size_t>(static_cast<const char*>(found) - text.data());
+        return separator.empty() ? text.size() : std::min(place_of(separator, text, from), text.size());
     };
     std::int64_t n = sqlite3_value_int64(arguments[2]);
     if (n == 0) return fail_with(context, "split_part() counts parts from 1");
@@ -143,9 +125,7 @@ void reverse_text(sqlite3_context* context, int count, sqlite3_value** arguments
     std::string_view text = argument_text(arguments[0]);
     std::string out;
     while (!text.empty()) {
-        std::size_t begin = text.size() - 1;
-        while (begin > 0 && !starts_character(text[begin]))
-            --begin;
+        const std::size_t begin = last_character(text);
         out += text.substr(begin);
         text = text.substr(0, begin);
     }
@@ -157,9 +137,7 @@ void repeat_text(sqlite3_context* context, int count, sqlite3_value** arguments)
     const std::string_view text = argument_text(arguments[0]);
     const auto times = static_cast<std::size_t>(std::max<std::int64_t>(sqlite3_value_int64(arguments[1]), 0));
     if (text.empty() || times == 0) return give_string(context, "");
-    const auto bytes_max =
-        static_cast<std::size_t>(sqlite3_limit(sqlite3_context_db_handle(context), SQLITE_LIMIT_LENGTH, -1));
-    if (times > bytes_max / text.size()) return sqlite3_result_error_toobig(context);
+    if (times > made_bytes_limit(context) / text.size()) return sqlite3_result_error_toobig(context);
     const std::size_t bytes = times * text.size();
     std::string out(text);
     out.reserve(bytes);
@@ -172,7 +150,7 @@ void character_of_code(sqlite3_context* context, int count, sqlite3_value** argu
     if (has_null(count, arguments)) return;
     const std::int64_t code = sqlite3_value_int64(arguments[0]);
     if (code < 1 || code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff))
-        return fail_with(context, "chr() takes a code point of Unicode, and " + std::to_string(code) + " is not one");
+        return fail_with(context, concat("chr() takes a code point of Unicode, and ", code, " is not one"));
     std::string out;
     append_code_point(out, static_cast<char32_t>(code));
     give_string(context, out);
@@ -192,40 +170,12 @@ void capitalise_words(sqlite3_context* context, int count, sqlite3_value** argum
     });
 }
 
-// A TIMESTAMP comes as its text. Text that says a number is one.
-template <bool is_interval>
-void to_char(sqlite3_context* context, int count, sqlite3_value** arguments) {
-    if (has_null(count, arguments)) return;
-    constexpr std::size_t format_bytes_max = 1000;
-    const std::string_view format = argument_text(arguments[1]);
-    if (format.size() > format_bytes_max) return fail_with(context, "a format of to_char() has at most 1000 bytes");
-    const bool is_real = sqlite3_value_type(arguments[0]) == SQLITE_FLOAT;
-    const std::string text =
-        is_real ? real_text(sqlite3_value_double(arguments[0])) : std::string(unquoted(argument_text(arguments[0])));
-    const auto give = [context](const Result<std::string>& made) {
-        if (!made) return fail_with(context, made.error().detail);
-        give_string(context, made.value());
-    };
-    if (is_interval) return give(interval_to_char(sqlite3_value_int64(arguments[0]), format));
-    if (is_real) return give(number_to_char(text, format));
-    if (const auto number = record::number_of_text(text))
-        return give(
-            number_to_char(number->is_integer ? std::to_string(number->integer) : real_text(number->real), format));
-    const bool is_time_of_day = text.size() > 2 && text[2] == ':';
-    const std::optional<std::int64_t> ms = record::parse_time(is_time_of_day ? "1970-01-01 " + text : text);
-    if (!ms || !record::is_calendar_time(*ms)) return warn(context, Warnings::Kind::time, text);
-    give(time_to_char(*ms, format));
-}
-
 }  // namespace
 
-Status register_later_string_functions(sqlite3* db, Warnings* warnings) {
-    constexpr ScalarFunction functions[] = {{"chr", 1, character_of_code},
-                                            {"initcap", 1, capitalise_words},
-                                            {"repeat", 2, repeat_text},
-                                            {"to_char", 2, to_char<false>},
-                                            {"weir_interval_to_char", 2, to_char<true>}};
-    return register_scalars(db, functions, warnings);
+Status register_later_string_functions(sqlite3* db) {
+    constexpr ScalarFunction functions[] = {
+        {"chr", 1, character_of_code}, {"initcap", 1, capitalise_words}, {"repeat", 2, repeat_text}};
+    return register_scalars(db, functions);
 }
 
 Status register_string_functions(sqlite3* db) {
@@ -238,7 +188,7 @@ Status register_string_functions(sqlite3* db) {
         {"starts_with", 2, has_end<true>},  {"upper", 1, change_case<upper_case>},
         {"weir_left", 2, text_end<true>},   {"weir_right", 2, text_end<false>},
     };
-    return register_scalars(db, functions, nullptr);
+    return register_scalars(db, functions);
 }
 
 }  // namespace weir::store::detail

@@ -3,11 +3,13 @@
 #include "store/table_source.h"
 
 #include "base/ascii.h"
+#include "base/number_text.h"
 #include "store/database.h"
 #include "store/detail/kept_rows.h"
 #include "store/detail/source_module.h"
 
 #include <algorithm>
+#include <bit>
 #include <charconv>
 #include <cmath>
 #include <cstring>
@@ -19,13 +21,10 @@ namespace weir::store::detail {
 
 namespace {
 
-// What a column's values are, for handing comparisons down.
-enum class Kind : unsigned char { whole, real, text, blob, other };
-
 struct SourceTable : sqlite3_vtab {
     SourceRegistry* registry = nullptr;
     std::shared_ptr<TableSource> source;
-    std::vector<Kind> kinds;
+    std::vector<ValueType> kinds;  // of each column's values, for handing comparisons down; null: unknown
 };
 
 // A plan's text, read once: a join asks for each row of the other table.
@@ -46,19 +45,21 @@ struct SourceCursor : sqlite3_vtab_cursor {
     Scan* scan = nullptr;          // one of those two
     std::int64_t* pays = nullptr;  // counts the rows of `scan`
     bool at_end = true;
+
+    bool is_at_end() const { return at_end; }
+    std::int64_t row_id() const { return scan->row_id(); }
 };
 
 SourceTable& table_of(sqlite3_vtab_cursor* cursor) {
     return *static_cast<SourceTable*>(cursor->pVtab);
 }
 
-Kind kind_of(std::string_view sql_type) {
+ValueType kind_of(std::string_view sql_type) {
     const std::string type = lower_ascii(sql_type);
-    if (type == "integer" || type == "timestamp" || type == "boolean") return Kind::whole;
-    if (type == "real") return Kind::real;
-    if (type == "text" || type == "json") return Kind::text;
-    if (type == "blob") return Kind::blob;
-    return Kind::other;
+    if (type == "integer" || type == "timestamp" || type == "boolean") return ValueType::integer;
+    if (type == "real") return ValueType::real;
+    if (type == "text" || type == "json") return ValueType::text;
+    return type == "blob" ? ValueType::blob : ValueType::null;
 }
 
 int fail(SourceTable& table, Error error) {
@@ -72,10 +73,8 @@ int fail(SourceTable& table, Error error) {
 int source_connect(sqlite3* db, void* user_data, int count, const char* const* arguments, sqlite3_vtab** out,
                    char** message) {
     auto* registry = static_cast<SourceRegistry*>(user_data);
-    std::size_t index = 0;
-    const char* text = count == 4 ? arguments[3] : "";
-    const auto [end, error] = std::from_chars(text, text + std::strlen(text), index);
-    if (error != std::errc() || *end != '\0' || index >= registry->sources.size()) {
+    const std::size_t index = number_from<std::size_t>(count == 4 ? arguments[3] : "").value_or(SIZE_MAX);
+    if (index >= registry->sources.size()) {
         *message = sqlite3_mprintf("no such source");
         return SQLITE_ERROR;
     }
@@ -83,11 +82,9 @@ int source_connect(sqlite3* db, void* user_data, int count, const char* const* a
     table->registry = registry;
     table->source = registry->sources[index];
     std::string sql = "CREATE TABLE source(";
-    bool is_first = true;
     for (const SourceColumn& column : table->source->columns()) {
-        if (!is_first) sql += ", ";
-        is_first = false;
-        sql += quote_name(column.name) + " " + column.sql_type + (column.hidden ? " HIDDEN" : "");
+        append_all(sql, table->kinds.empty() ? "" : ", ", quote_name(column.name), " ", column.sql_type,
+                   column.hidden ? " HIDDEN" : "");
         table->kinds.push_back(kind_of(column.sql_type));
     }
     sql += ")";
@@ -102,28 +99,13 @@ int source_connect(sqlite3* db, void* user_data, int count, const char* const* a
     return SQLITE_OK;
 }
 
-int source_disconnect(sqlite3_vtab* table) {
-    sqlite3_free(table->zErrMsg);
-    table->zErrMsg = nullptr;
-    delete static_cast<SourceTable*>(table);
-    return SQLITE_OK;
-}
-
 std::optional<Comparison> comparison_of(unsigned char op) {
-    switch (op) {
-        case SQLITE_INDEX_CONSTRAINT_EQ:
-            return Comparison::eq;
-        case SQLITE_INDEX_CONSTRAINT_GT:
-            return Comparison::gt;
-        case SQLITE_INDEX_CONSTRAINT_GE:
-            return Comparison::ge;
-        case SQLITE_INDEX_CONSTRAINT_LT:
-            return Comparison::lt;
-        case SQLITE_INDEX_CONSTRAINT_LE:
-            return Comparison::le;
-        default:
-            return std::nullopt;
-    }
+    constexpr unsigned char by_comparison[] = {SQLITE_INDEX_CONSTRAINT_EQ, SQLITE_INDEX_CONSTRAINT_GT,
+                                               SQLITE_INDEX_CONSTRAINT_GE, SQLITE_INDEX_CONSTRAINT_LT,
+                                               SQLITE_INDEX_CONSTRAINT_LE};
+    const auto* found = std::ranges::find(by_comparison, op);
+    if (found == std::end(by_comparison)) return std::nullopt;
+    return static_cast<Comparison>(found - by_comparison);
 }
 
 // More values of one IN than these are not handed down: a scan of everything serves them all at once.
@@ -174,7 +156,7 @@ int source_best_index(sqlite3_vtab* raw, sqlite3_index_info* plan) {
     const auto hand_down = [&](int i, auto op) {
         plan->aConstraintUsage[i].argvIndex = ++arguments;
         plan->aConstraintUsage[i].omit = 0;
-        text += ";" + std::to_string(plan->aConstraint[i].iColumn) + "," + std::to_string(static_cast<int>(op));
+        text += concat(";", plan->aConstraint[i].iColumn, ",", static_cast<int>(op));
     };
     const std::vector<int> key = bound_key(table, plan);
     bool any_list = false;
@@ -221,41 +203,28 @@ int source_best_index(sqlite3_vtab* raw, sqlite3_index_info* plan) {
 }
 
 // Makes a comparison fit the column's type without losing a row that SQLite would keep. Nothing: do not hand it down.
-std::optional<Constraint> fit(Kind kind, int column, Comparison op, const Value& value) {
+// `value` is not NULL.
+std::optional<Constraint> fit(ValueType kind, int column, Comparison op, const Value& value) {
     constexpr double exact_max = 9007199254740992.0;  // 2^53
-    switch (kind) {
-        case Kind::whole:
-            if (value.type == ValueType::integer) return Constraint{column, op, value};
-            if (value.type != ValueType::real || !(std::fabs(value.real) < exact_max)) return std::nullopt;
-            // c > 10.5 asks for more than c >= 10 gives; SQLite drops the rest.
-            if (op == Comparison::gt || op == Comparison::ge) {
-                return Constraint{column, Comparison::ge, Value::of(static_cast<std::int64_t>(std::floor(value.real)))};
-            }
-            if (op == Comparison::lt || op == Comparison::le) {
-                return Constraint{column, Comparison::le, Value::of(static_cast<std::int64_t>(std::ceil(value.real)))};
-            }
-            if (std::floor(value.real) != value.real) return std::nullopt;
-            return Constraint{column, op, Value::of(static_cast<std::int64_t>(value.real))};
-        case Kind::real:
-            if (value.type == ValueType::real) return Constraint{column, op, value};
-            if (value.type != ValueType::integer) return std::nullopt;
-            if (std::fabs(static_cast<double>(value.integer)) >= exact_max) return std::nullopt;
-            return Constraint{column, op, Value::of(static_cast<double>(value.integer))};
-        case Kind::text:
-            if (value.type != ValueType::text) return std::nullopt;
-            return Constraint{column, op, value};
-        case Kind::blob:
-            if (value.type != ValueType::blob) return std::nullopt;
-            return Constraint{column, op, value};
-        case Kind::other:
-            return std::nullopt;
+    if (value.type == kind) return Constraint{column, op, value};
+    if (kind == ValueType::real && value.type == ValueType::integer) {
+        if (std::fabs(static_cast<double>(value.integer)) >= exact_max) return std::nullopt;
+        return Constraint{column, op, Value::of(static_cast<double>(value.integer))};
     }
-    return std::nullopt;
+    if (kind != ValueType::integer || value.type != ValueType::real || !(std::fabs(value.real) < exact_max))
+        return std::nullopt;
+    // c > 10.5 asks for more than c >= 10 gives; SQLite drops the rest.
+    if (op == Comparison::gt || op == Comparison::ge)
+        return Constraint{column, Comparison::ge, Value::of(static_cast<std::int64_t>(std::floor(value.real)))};
+    if (op == Comparison::lt || op == Comparison::le)
+        return Constraint{column, Comparison::le, Value::of(static_cast<std::int64_t>(std::ceil(value.real)))};
+    if (std::floor(value.real) != value.real) return std::nullopt;
+    return Constraint{column, op, Value::of(static_cast<std::int64_t>(value.real))};
 }
 
 // The values of an IN as one constraint; their texts live in `texts`. Nothing: one of them does not fit, or they are
 // too many.
-std::optional<Constraint> fit_list(Kind kind, int column, sqlite3_value* list, std::list<std::string>& texts) {
+std::optional<Constraint> fit_list(ValueType kind, int column, sqlite3_value* list, std::list<std::string>& texts) {
     Constraint all{column, Comparison::one_of, {}};
     sqlite3_value* item = nullptr;
     for (int code = sqlite3_vtab_in_first(list, &item); code == SQLITE_OK; code = sqlite3_vtab_in_next(list, &item)) {
@@ -278,28 +247,14 @@ int advance(SourceTable& table, SourceCursor& cursor) {
     return SQLITE_OK;
 }
 
-int source_open(sqlite3_vtab*, sqlite3_vtab_cursor** out) {
-    *out = new SourceCursor{};
-    return SQLITE_OK;
-}
-
-int source_close(sqlite3_vtab_cursor* cursor) {
-    delete static_cast<SourceCursor*>(cursor);
-    return SQLITE_OK;
-}
-
 std::string text_of(const std::vector<Constraint>& constraints) {
     std::string out;
     const auto put = [&out](const Value& value) {
-        char numbers[sizeof value.integer + sizeof value.real];
-        std::memcpy(numbers, &value.integer, sizeof value.integer);
-        std::memcpy(numbers + sizeof value.integer, &value.real, sizeof value.real);
-        out.append(numbers, sizeof numbers);
-        out += std::to_string(value.text.size()) + ":";
-        out += value.text;
+        append_all(out, value.integer, ',', std::bit_cast<std::uint64_t>(value.real), ',', value.text.size(), ':',
+                   value.text);
     };
     for (const Constraint& constraint : constraints) {
-        out += std::to_string(constraint.column) + "," + std::to_string(static_cast<int>(constraint.op)) + ";";
+        out += concat(constraint.column, ",", static_cast<int>(constraint.op), ";");
         put(constraint.value);
         for (const Value& value : constraint.values)
             put(value);
@@ -395,7 +350,7 @@ int source_filter(sqlite3_vtab_cursor* raw, int, const char* text, int count, sq
             continue;
         }
         const auto op = static_cast<Comparison>(number);
-        const Kind kind = table.kinds[static_cast<std::size_t>(column)];
+        const ValueType kind = table.kinds[static_cast<std::size_t>(column)];
         std::optional<Constraint> fitted;
         if (op == Comparison::one_of) {
             fitted = fit_list(kind, column, arguments[i], texts);
@@ -430,45 +385,25 @@ int source_next(sqlite3_vtab_cursor* raw) {
     return advance(table_of(raw), *static_cast<SourceCursor*>(raw));
 }
 
-int source_eof(sqlite3_vtab_cursor* raw) {
-    return static_cast<SourceCursor*>(raw)->at_end ? 1 : 0;
-}
-
 int source_column(sqlite3_vtab_cursor* raw, sqlite3_context* context, int index) {
     // Copied: SQLite may keep a value beyond the row (a group's first text), and takes STATIC at its word.
-    set_result(context, static_cast<SourceCursor*>(raw)->scan->column(index), false);
-    return SQLITE_OK;
-}
-
-int source_rowid(sqlite3_vtab_cursor* raw, sqlite3_int64* out) {
-    *out = static_cast<SourceCursor*>(raw)->scan->row_id();
+    set_result(context, static_cast<SourceCursor*>(raw)->scan->column(index));
     return SQLITE_OK;
 }
 
 constexpr sqlite3_module source_module = [] {
-    sqlite3_module module{};  // a later SQLite has more members
-    module.iVersion = 1;
-    module.xCreate = source_connect;
-    module.xConnect = source_connect;
-    module.xBestIndex = source_best_index;
-    module.xDisconnect = source_disconnect;
-    module.xDestroy = source_disconnect;
-    module.xOpen = source_open;
-    module.xClose = source_close;
-    module.xFilter = source_filter;
-    module.xNext = source_next;
-    module.xEof = source_eof;
-    module.xColumn = source_column;
-    module.xRowid = source_rowid;
+    sqlite3_module module = module_of<SourceTable, SourceCursor>(source_connect, source_best_index, source_filter,
+                                                                 source_next, source_column);
+    module.xCreate = module.xConnect;
+    module.xDestroy = module.xDisconnect;
     return module;
 }();
 
 }  // namespace
 
 Status register_source_module(sqlite3* db, SourceRegistry* registry) {
-    const int code = sqlite3_create_module_v2(db, "weir_source", &source_module, registry, nullptr);
-    if (code != SQLITE_OK) return error_of(db, code, "register weir_source");
-    return {};
+    return status_of(db, sqlite3_create_module_v2(db, "weir_source", &source_module, registry, nullptr),
+                     "register weir_source");
 }
 
 }  // namespace weir::store::detail

@@ -51,7 +51,7 @@ class TableSource {
     virtual ~TableSource() = default;
     virtual const std::vector<SourceColumn>& columns() const = 0;
     // Columns worth handing down as constraints (others stay with SQLite). SQLite checks every constraint again.
-    virtual bool can_prune(int column, Comparison op) const = 0;
+    virtual bool can_prune(int /*column*/, Comparison) const { return false; }
     // Columns by which open_scan() finds the few rows that have their values, without a look at the others: handed down
     // where a query binds each of them by `eq` or `one_of`, else none of them. Empty: there are none.
     virtual std::vector<int> key() const { return {}; }

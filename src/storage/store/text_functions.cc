@@ -1,13 +1,14 @@
-#include "store/detail/text_functions.h"
-
+// instr, replace, trim, LIKE and GLOB as SQLite has them, in time that grows with the length of their arguments and not
+// with its square. SQLite's own take minutes for two texts of a megabyte that were made for it, within one call that
+// nothing can interrupt; and expressions run where others wait: CHECK at the door, WHERE in apply. But for
+// Semantics::first, also length, substr, LIKE and GLOB of a text go on behind its zero bytes.
+#include "store/detail/characters.h"
 #include "store/detail/function_table.h"
 #include "store/detail/pattern.h"
 #include "store/native_functions.h"
 
 #include <algorithm>
-#include <cstring>
 #include <memory>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,53 +21,34 @@ std::string_view before_nul(std::string_view text) {
     return text.substr(0, text.find('\0'));
 }
 
-bool continues(char c) {  // a character that began before
-    return (static_cast<unsigned char>(c) & 0xc0) == 0x80;
-}
-
-// Two-way for what is long: linear, where string_view::find is not.
-std::size_t place_of(std::string_view part, std::string_view text, std::size_t from) {
-    const void* found = ::memmem(text.data() + from, text.size() - from, part.data(), part.size());
-    return found == nullptr ? std::string_view::npos
-                            : static_cast<std::size_t>(static_cast<const char*>(found) - text.data());
-}
-
 // Its characters, each once, in order.
 std::vector<std::string_view> characters_of(std::string_view text) {
     std::vector<std::string_view> out;
-    for (std::size_t at = 0; at < text.size();) {
-        std::size_t end = at + 1;
-        while (end < text.size() && continues(text[end]))
-            ++end;
-        out.push_back(text.substr(at, end - at));
-        at = end;
-    }
+    for (std::size_t at = 0; at < text.size(); at += out.back().size())
+        out.push_back(text.substr(at, skip_characters(text, at, 1) - at));
     std::ranges::sort(out);
     out.erase(std::unique(out.begin(), out.end()), out.end());
     return out;
 }
 
-void trim(sqlite3_context* context, int count, sqlite3_value** arguments, bool left, bool right) {
+template <bool left, bool right>
+void trim(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(count, arguments)) return;
     std::string_view text = argument_text(arguments[0]);
     const std::vector<std::string_view> characters =
         characters_of(count == 1 ? " " : before_nul(argument_text(arguments[1])));
     const auto is_cut = [&](std::string_view c) { return std::ranges::binary_search(characters, c); };
     while (left && !text.empty()) {
-        std::size_t end = 1;
-        while (end < text.size() && continues(text[end]))
-            ++end;
+        const std::size_t end = skip_characters(text, 0, 1);
         if (!is_cut(text.substr(0, end))) break;
         text.remove_prefix(end);
     }
     while (right && !text.empty()) {
-        std::size_t begin = text.size() - 1;
-        while (begin > 0 && continues(text[begin]))
-            --begin;
+        const std::size_t begin = last_character(text);
         if (!is_cut(text.substr(begin))) break;
         text.remove_suffix(text.size() - begin);
     }
-    set_result(context, Value::of(text), false);
+    set_result(context, Value::of(text));
 }
 
 void find_text(sqlite3_context* context, int count, sqlite3_value** arguments) {
@@ -91,45 +73,19 @@ void replace_text(sqlite3_context* context, int count, sqlite3_value** arguments
     const std::string_view text = argument_text(arguments[0]), part = argument_text(arguments[1]);
     if (part.empty() || part[0] == '\0') {
         (void)sqlite3_value_text(arguments[0]);  // of a blob it makes a text
-        sqlite3_result_value(context, arguments[0]);
-        return;
+        return sqlite3_result_value(context, arguments[0]);
     }
     if (has_null(count, arguments)) return;
     const std::string_view by = argument_text(arguments[2]);
-    const auto most =
-        static_cast<std::size_t>(sqlite3_limit(sqlite3_context_db_handle(context), SQLITE_LIMIT_LENGTH, -1));
+    const std::size_t most = made_bytes_limit(context);
     std::string out;
     std::size_t from = 0;
     for (std::size_t at = place_of(part, text, 0); at != std::string_view::npos; at = place_of(part, text, from)) {
         out.append(text, from, at - from).append(by);
         from = at + part.size();
-        if (out.size() > most) {
-            sqlite3_result_error_toobig(context);
-            return;
-        }
+        if (out.size() > most) return sqlite3_result_error_toobig(context);
     }
-    out.append(text, from);
-    set_result(context, Value::of(std::string_view(out)), false);
-}
-
-void trim_both(sqlite3_context* context, int count, sqlite3_value** arguments) {
-    trim(context, count, arguments, true, true);
-}
-void trim_left(sqlite3_context* context, int count, sqlite3_value** arguments) {
-    trim(context, count, arguments, true, false);
-}
-void trim_right(sqlite3_context* context, int count, sqlite3_value** arguments) {
-    trim(context, count, arguments, false, true);
-}
-
-// Where the character `count` behind the one at `from` begins, or the end.
-std::size_t skip_characters(std::string_view text, std::size_t from, std::int64_t count) {
-    for (; count > 0 && from < text.size(); --count) {
-        ++from;
-        while (from < text.size() && continues(text[from]))
-            ++from;
-    }
-    return from;
+    give_string(context, out.append(text, from));
 }
 
 void count_characters(sqlite3_context* context, int, sqlite3_value** arguments) {
@@ -170,12 +126,11 @@ void cut_text(sqlite3_context* context, int count, sqlite3_value** arguments) {
     }
     if (is_blob) {
         const std::size_t begin = std::min(static_cast<std::size_t>(first), text.size());
-        return set_result(context,
-                          Value::of_blob(text.substr(begin, static_cast<std::size_t>(std::max<std::int64_t>(size, 0)))),
-                          false);
+        return set_result(
+            context, Value::of_blob(text.substr(begin, static_cast<std::size_t>(std::max<std::int64_t>(size, 0)))));
     }
     const std::size_t begin = skip_characters(text, 0, first);
-    set_result(context, Value::of(text.substr(begin, skip_characters(text, begin, size) - begin)), false);
+    set_result(context, Value::of(text.substr(begin, skip_characters(text, begin, size) - begin)));
 }
 
 // Nothing: it is no single character.
@@ -220,6 +175,7 @@ void match_pattern(sqlite3_context* context, int count, sqlite3_value** argument
 }  // namespace
 
 Status register_text_functions(sqlite3* db, Semantics semantics) {
+    constexpr auto trim_both = trim<true, true>, trim_left = trim<true, false>, trim_right = trim<false, true>;
     constexpr ScalarFunction text_functions[] = {
         {"instr", 2, find_text}, {"replace", 3, replace_text}, {"trim", 1, trim_both},   {"trim", 2, trim_both},
         {"ltrim", 1, trim_left}, {"ltrim", 2, trim_left},      {"rtrim", 1, trim_right}, {"rtrim", 2, trim_right}};
@@ -235,14 +191,12 @@ Status register_text_functions(sqlite3* db, Semantics semantics) {
                                                        {"substr", 3, cut_text},
                                                        {"substring", 2, cut_text},
                                                        {"substring", 3, cut_text}};
-    const auto add = [db](std::span<const ScalarFunction> functions) {
-        return register_scalars(db, functions, nullptr);
-    };
-    TRY(add(text_functions));
-    TRY(semantics == Semantics::first ? add(first_functions) : add(whole_text_functions));
+    TRY(register_scalars(db, text_functions));
+    if (semantics == Semantics::first) return register_scalars(db, first_functions);
+    TRY(register_scalars(db, whole_text_functions));
     constexpr ScalarFunction unicode_functions[] = {{"like", 2, match_pattern<PatternKind::unicode_like, false>},
                                                     {"like", 3, match_pattern<PatternKind::unicode_like, false>}};
-    return semantics >= Semantics::third ? add(unicode_functions) : Status();
+    return semantics >= Semantics::third ? register_scalars(db, unicode_functions) : Status();
 }
 
 }  // namespace weir::store::detail

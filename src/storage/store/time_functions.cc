@@ -41,9 +41,9 @@ std::optional<std::int64_t> rounded_ms(double ms) {
 // Smaller numbers than seconds_min are milliseconds.
 std::optional<std::int64_t> time_by_size(const Value& value, double seconds_min = epoch_seconds_min) {
     if (value.type == ValueType::text) return record::parse_time(unquoted(value.text));
-    if (value.type != ValueType::integer && value.type != ValueType::real) return std::nullopt;
+    if (!value.is_number()) return std::nullopt;
     const bool is_real = value.type == ValueType::real;
-    const double size = is_real ? value.real : static_cast<double>(value.integer);
+    const double size = value.as_double();
     if (size >= seconds_min && size < epoch_ms_min) return rounded_ms(size * 1000);
     const std::int64_t divisor = size >= epoch_ns_min ? 1'000'000 : size >= epoch_us_min ? 1'000 : 1;
     return is_real ? rounded_ms(size / static_cast<double>(divisor)) : value.integer / divisor;
@@ -81,9 +81,9 @@ void cast_to_timestamp(sqlite3_context* context, int, sqlite3_value** arguments)
     if (ms) return sqlite3_result_int64(context, *ms);
     if (value.type != ValueType::text) return sqlite3_result_value(context, arguments[0]);
     if (bad_is_null) return warn(context, Warnings::Kind::time, value.text);
-    fail_with(context, "a TIMESTAMP is compared with or cast from '" + std::string(cut_utf8(value.text, 40)) +
-                           "', which is not a time (such as '2015-05-18T00:00:00Z'); TRY_CAST(x AS TIMESTAMP) gives "
-                           "NULL instead");
+    fail_with(context, concat("a TIMESTAMP is compared with or cast from '", cut_utf8(value.text, 40),
+                              "', which is not a time (such as '2015-05-18T00:00:00Z'); TRY_CAST(x AS TIMESTAMP) gives "
+                              "NULL instead"));
 }
 
 void seconds_to_timestamp(sqlite3_context* context, int, sqlite3_value** arguments) {
@@ -115,8 +115,7 @@ void as_seconds(sqlite3_context* context, int, sqlite3_value** arguments) {
 
 void warn_of_seconds(sqlite3_context* context, int, sqlite3_value** arguments) {
     sqlite3_result_value(context, arguments[0]);
-    const Value value = value_of(arguments[0]);
-    if (value.type != ValueType::integer && value.type != ValueType::real) return;
+    if (!value_of(arguments[0]).is_number()) return;
     const double size = sqlite3_value_double(arguments[0]);
     if (size >= epoch_seconds_min && size < epoch_ms_min)
         warn(context, Warnings::Kind::seconds, std::to_string(static_cast<std::int64_t>(size)));
@@ -133,9 +132,9 @@ void cast_to_interval(sqlite3_context* context, int, sqlite3_value** arguments) 
     if (value.type != ValueType::text) return sqlite3_result_value(context, arguments[0]);
     const std::optional<Interval> interval = record::parse_interval(value.text);
     if (interval && interval->months == 0) return sqlite3_result_int64(context, interval->ms);
-    fail_with(context, "'" + std::string(cut_utf8(value.text, 40)) +
-                           "' is not an interval of a fixed length, such as '2 days'; for months write n * INTERVAL "
-                           "'1 month'");
+    fail_with(context, concat("'", cut_utf8(value.text, 40),
+                              "' is not an interval of a fixed length, such as '2 days'; for months write n * INTERVAL "
+                              "'1 month'"));
 }
 
 void shift_by_months(sqlite3_context* context, int count, sqlite3_value** arguments) {
@@ -171,9 +170,8 @@ void time_part(sqlite3_context* context, int count, sqlite3_value** arguments) {
         compiled_argument<TimeField>(context, arguments, 0, [](std::string_view name) -> Result<TimeField> {
             const std::optional<TimeField> known = record::time_field(name);
             if (known && (!is_duration || record::field_of_duration(*known, 0))) return *known;
-            return Error{Errc::invalid_argument, std::string(is_duration ? "a length of time" : "a time") +
-                                                     " has no field '" + std::string(cut_utf8(name, 40)) +
-                                                     "': use epoch, day, hour, minute or second"};
+            return make_error(Errc::invalid_argument, is_duration ? "a length of time" : "a time", " has no field '",
+                              cut_utf8(name, 40), "': use epoch, day, hour, minute or second");
         });
     if (field == nullptr) return;
     const auto ms = is_duration ? time_argument(context, arguments[1]) : calendar_argument(context, arguments[1]);
@@ -201,11 +199,6 @@ void change_clock(sqlite3_context* context, int count, sqlite3_value** arguments
     const auto clock = zone_argument(context, arguments, 1);
     const auto ms = calendar_argument(context, arguments[0]);
     if (clock != nullptr && ms) sqlite3_result_int64(context, to_local ? clock->to_local(*ms) : clock->to_utc(*ms));
-}
-
-void give_made(sqlite3_context* context, const Result<std::string>& text) {
-    if (!text) return fail_with(context, text.error().detail);
-    give_string(context, text.value());
 }
 
 void write_time(sqlite3_context* context, int count, sqlite3_value** arguments) {

@@ -1,7 +1,10 @@
-#include "store/detail/to_char.h"
-
+// The formats of PostgreSQL's to_char(), in English and UTC (its manual, "Data Type Formatting Functions"). A pattern
+// that we do not have is an error, never text.
 #include "base/ascii.h"
+#include "record/time.h"
 #include "record/time_math.h"
+#include "store/detail/function_table.h"
+#include "store/detail/real_text.h"
 
 #include <algorithm>
 #include <array>
@@ -52,7 +55,7 @@ std::vector<FormatPiece> format_pieces(std::string_view format, std::span<const 
 
 Error missing_pattern(std::string_view written) {
     return {Errc::invalid_argument,
-            "to_char() does not have the pattern " + std::string(written) + "; put text in double quotes"};
+            concat("to_char() does not have the pattern ", written, "; put text in double quotes")};
 }
 
 constexpr auto time_patterns = std::to_array<std::string_view>(
@@ -107,22 +110,11 @@ std::optional<TimeNumber> time_number(std::string_view pattern, std::int64_t ms)
 
 // A word, in the letter case of its pattern.
 Result<std::string> time_word(const FormatPiece& piece, std::int64_t ms, bool is_padded) {
-    constexpr std::array<std::pair<std::string_view, std::string_view>, 14> as_strftime = {{{"MONTH", "%B"},
-                                                                                            {"MON", "%b"},
-                                                                                            {"DAY", "%A"},
-                                                                                            {"DY", "%a"},
-                                                                                            {"AM", "%p"},
-                                                                                            {"PM", "%p"},
-                                                                                            {"A.M.", "%p"},
-                                                                                            {"P.M.", "%p"},
-                                                                                            {"AD", "AD"},
-                                                                                            {"BC", "AD"},
-                                                                                            {"TZ", "UTC"},
-                                                                                            {"TZH", "+00"},
-                                                                                            {"TZM", "00"},
-                                                                                            {"OF", "+00"}}};
+    constexpr std::pair<std::string_view, std::string_view> as_strftime[] = {
+        {"MONTH", "%B"}, {"MON", "%b"}, {"DAY", "%A"}, {"DY", "%a"},  {"AM", "%p"},   {"PM", "%p"},  {"A.M.", "%p"},
+        {"P.M.", "%p"},  {"AD", "AD"},  {"BC", "AD"},  {"TZ", "UTC"}, {"TZH", "+00"}, {"TZM", "00"}, {"OF", "+00"}};
     const auto* found = std::ranges::find(as_strftime, piece.pattern, [](const auto& row) { return row.first; });
-    if (found == as_strftime.end()) return missing_pattern(piece.written);
+    if (found == std::end(as_strftime)) return missing_pattern(piece.written);
     std::string word = TRY(record::format_time(found->second, ms));
     if (piece.pattern.ends_with('.')) word = {word[0], '.', word[1], '.'};
     constexpr std::size_t longest_name = 9;
@@ -202,7 +194,7 @@ std::string places_of(std::string digits, const NumberLayout& layout) {
     if (layout.after > 0 && digits.size() == layout.after + 1 && digits[0] == '0') digits.erase(0, 1);  // .5
     if (digits.size() > all) return std::string(all, '#');
     const std::size_t missing = all - digits.size(), blank = std::min(missing, layout.first_zero);
-    digits.insert(0, std::string(blank, ' ') + std::string(missing - blank, '0'));
+    digits.insert(0, concat(std::string(blank, ' '), std::string(missing - blank, '0')));
     if (!layout.is_trimmed) return digits;
     for (std::size_t i = all; i > std::max(layout.before, layout.zeros_end) && digits[i - 1] == '0'; --i)
         digits[i - 1] = ' ';
@@ -211,13 +203,12 @@ std::string places_of(std::string digits, const NumberLayout& layout) {
     return digits;
 }
 
-}  // namespace
-
+// `ms` is a calendar time (record::is_calendar_time).
 Result<std::string> time_to_char(std::int64_t ms, std::string_view format) {
     for (const std::string_view letters : {"%Y", "%y", "%m", "%d", "%H", "%M", "%S", "%F", "%T"})
         if (format.find(letters) != std::string_view::npos)
-            return Error{Errc::invalid_argument, "to_char() takes a format such as 'YYYY-MM-DD'; for " +
-                                                     std::string(letters) + ", write strftime(format, time)"};
+            return make_error(Errc::invalid_argument, "to_char() takes a format such as 'YYYY-MM-DD'; for ", letters,
+                              ", write strftime(format, time)");
     std::string out;
     bool is_padded = true;
     std::optional<TimeNumber> number;  // of the piece before
@@ -240,6 +231,7 @@ Result<std::string> time_to_char(std::int64_t ms, std::string_view format) {
     return out;
 }
 
+// The hours include the days unless the format has DD.
 Result<std::string> interval_to_char(std::int64_t ms, std::string_view format) {
     constexpr std::int64_t hour_ms = 3'600'000, day_ms = 24 * hour_ms;
     constexpr auto of_clock = std::to_array<std::string_view>({"MI", "SS", "MS", "US"});
@@ -252,19 +244,20 @@ Result<std::string> interval_to_char(std::int64_t ms, std::string_view format) {
         const bool pads = std::exchange(is_padded, pattern != "FM");
         if (pattern == "DD" || pattern == "HH24") {
             const std::int64_t number = pattern == "DD" ? days : rest_ms / hour_ms + (has_days ? 0 : days * 24);
-            out += (pads && number < 10 ? "0" : "") + std::to_string(number);
+            out += concat(pads && number < 10 ? "0" : "", number);
         } else if (std::ranges::count(of_clock, pattern) > 0) {
-            out += TRY(time_to_char(rest_ms, (pads ? "" : "FM") + std::string(pattern)));
+            out += TRY(time_to_char(rest_ms, concat(pads ? "" : "FM", pattern)));
         } else if (pattern.empty()) {
             out += written;
         } else if (is_padded) {
-            return Error{Errc::invalid_argument,
-                         "to_char() of an interval has DD, HH24, MI, SS, MS and US, but not " + std::string(written)};
+            return make_error(Errc::invalid_argument,
+                              "to_char() of an interval has DD, HH24, MI, SS, MS and US, but not ", written);
         }
     }
     return out;
 }
 
+// `number` is decimal: "-12.5", "1.0e+20".
 Result<std::string> number_to_char(std::string_view number, std::string_view format) {
     const std::vector<FormatPiece> pieces = format_pieces(format, number_patterns);
     const NumberLayout layout = TRY(layout_of(pieces));
@@ -303,6 +296,36 @@ Result<std::string> number_to_char(std::string_view number, std::string_view for
         if (pattern.empty()) out += written;
     }
     return out;
+}
+
+// A TIMESTAMP comes as its text. Text that says a number is one.
+template <bool is_interval>
+void to_char(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    constexpr std::size_t format_bytes_max = 1000;
+    const std::string_view format = argument_text(arguments[1]);
+    if (format.size() > format_bytes_max) return fail_with(context, "a format of to_char() has at most 1000 bytes");
+    const bool is_real = sqlite3_value_type(arguments[0]) == SQLITE_FLOAT;
+    const std::string text =
+        is_real ? real_text(sqlite3_value_double(arguments[0])) : std::string(unquoted(argument_text(arguments[0])));
+    if (is_interval) return give_made(context, interval_to_char(sqlite3_value_int64(arguments[0]), format));
+    if (is_real) return give_made(context, number_to_char(text, format));
+    if (const Value number = said_number(text); number.is_number()) {
+        const bool is_whole = number.type == ValueType::integer;
+        return give_made(context, number_to_char(is_whole ? concat(number.integer) : real_text(number.real), format));
+    }
+    const bool is_time_of_day = text.size() > 2 && text[2] == ':';
+    const std::optional<std::int64_t> ms = record::parse_time(is_time_of_day ? "1970-01-01 " + text : text);
+    if (!ms || !record::is_calendar_time(*ms)) return warn(context, Warnings::Kind::time, text);
+    give_made(context, time_to_char(*ms, format));
+}
+
+}  // namespace
+
+Status register_to_char(sqlite3* db, Warnings* warnings) {
+    constexpr ScalarFunction functions[] = {{"to_char", 2, to_char<false>},
+                                            {"weir_interval_to_char", 2, to_char<true>}};
+    return register_scalars(db, functions, warnings);
 }
 
 }  // namespace weir::store::detail

@@ -18,7 +18,7 @@ inline Value untyped_value(std::string_view token, std::string& scratch) {
     if (token[0] == '"') {
         if (token.find('\\') == std::string_view::npos) return Value::of(token.substr(1, token.size() - 2));
         scratch = record::json_text_of({record::JsonPiece::Kind::text, token});
-        return Value::of(std::string_view(scratch));
+        return Value::of(scratch);
     }
     const auto number = record::number_of_text(token);
     if (!number) return Value::null();

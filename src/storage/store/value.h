@@ -19,6 +19,9 @@ struct Value {
     static Value of(double v) { return {ValueType::real, 0, v, {}}; }
     static Value of(std::string_view v) { return {ValueType::text, 0, 0, v}; }
     static Value of_blob(std::string_view v) { return {ValueType::blob, 0, 0, v}; }
+
+    bool is_number() const { return type == ValueType::integer || type == ValueType::real; }
+    double as_double() const { return type == ValueType::real ? real : static_cast<double>(integer); }  // of a number
 };
 
 }  // namespace weir::store

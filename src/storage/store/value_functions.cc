@@ -12,10 +12,11 @@
 //   COLLATE weir_numbers      two texts that both say numbers are compared as those
 //   greatest(...), least(...) leave NULLs out
 //   round(x, -2)              rounds to hundreds
-#include "record/json_look_up.h"
+#include "base/encodings.h"
+#include "base/wire.h"
 #include "store/detail/function_table.h"
-#include "store/detail/real_round.h"
-#include "store/detail/value_order.h"
+#include "store/detail/real_text.h"
+#include "store/native_functions.h"
 #include "syntax/tokens.h"
 
 #include <algorithm>
@@ -28,20 +29,13 @@
 namespace weir::store::detail {
 namespace {
 
-// NULL: it says no number.
-Value said_number(std::string_view text) {
-    const auto number = record::number_of_text(text);
-    if (!number) return Value::null();
-    return number->is_integer ? Value::of(number->integer) : Value::of(number->real);
-}
-
 void cast_to_number(sqlite3_context* context, int, sqlite3_value** arguments) {
-    set_result(context, number_argument(context, arguments[0]), false);
+    set_result(context, number_argument(context, arguments[0]));
 }
 
 void cast_to_integer(sqlite3_context* context, int, sqlite3_value** arguments) {
     const Value number = number_argument(context, arguments[0]);
-    if (number.type != ValueType::real) return set_result(context, number, false);
+    if (number.type != ValueType::real) return set_result(context, number);
     if (!(std::abs(number.real) < 0x1p63)) return fail_with(context, "integer overflow");
     sqlite3_result_int64(context, std::llround(number.real));
 }
@@ -49,8 +43,7 @@ void cast_to_integer(sqlite3_context* context, int, sqlite3_value** arguments) {
 void cast_to_boolean(sqlite3_context* context, int, sqlite3_value** arguments) {
     const Value value = value_of(arguments[0]);
     if (value.type == ValueType::null) return;
-    if (value.type == ValueType::integer || value.type == ValueType::real)
-        return sqlite3_result_int(context, sqlite3_value_double(arguments[0]) != 0 ? 1 : 0);
+    if (value.is_number()) return sqlite3_result_int(context, sqlite3_value_double(arguments[0]) != 0 ? 1 : 0);
     for (const std::string_view word : {"true", "t", "yes", "y", "on", "1"})
         if (syntax::same_word(unquoted(value.text), word)) return sqlite3_result_int(context, 1);
     for (const std::string_view word : {"false", "f", "no", "n", "off", "0"})
@@ -65,7 +58,7 @@ void json_order(sqlite3_context* context, int, sqlite3_value** arguments) {
     // An integer beyond 64 bits keeps its digits.
     const bool is_long = number.type == ValueType::real && text.find_first_of(".eE") == std::string_view::npos;
     if (number.type == ValueType::null || is_long) return sqlite3_result_value(context, arguments[0]);
-    set_result(context, number, false);
+    set_result(context, number);
 }
 
 // A key is 'n', the number's place and the value, or the value alone. A value is a letter for its type and its bytes;
@@ -74,10 +67,7 @@ constexpr std::size_t key_word_size = 16;
 constexpr std::uint64_t key_sign = std::uint64_t{1} << 63;
 
 std::string key_word(std::uint64_t word) {
-    std::string out(key_word_size, '0');
-    for (std::size_t i = key_word_size; i-- > 0; word >>= 4)
-        out[i] = "0123456789abcdef"[word & 15];
-    return out;
+    return to_hex(bytes_of(WireInt<std::uint64_t, std::endian::big>(word)));
 }
 
 void json_key(sqlite3_context* context, int, sqlite3_value** arguments) {
@@ -85,9 +75,9 @@ void json_key(sqlite3_context* context, int, sqlite3_value** arguments) {
     if (value.type == ValueType::null) return;
     const Value number = value.type == ValueType::text ? said_number(unquoted(value.text)) : value;
     std::string key;
-    if (number.type == ValueType::integer || number.type == ValueType::real) {
+    if (number.is_number()) {
         const bool is_whole = number.type == ValueType::integer;
-        const double real = is_whole ? static_cast<double>(number.integer) : number.real;
+        const double real = number.as_double();
         const auto bits = std::bit_cast<std::uint64_t>(real == 0 ? 0.0 : real);
         // What an integer loses as a REAL is at most 512.
         const long double rest = is_whole ? static_cast<long double>(number.integer) - real : 0;
@@ -108,7 +98,7 @@ void json_key_value(sqlite3_context* context, int, sqlite3_value** arguments) {
     if (key.empty()) return;
     const std::string_view bytes = key.substr(1);
     if (key[0] == 't') return give_string(context, bytes);
-    if (key[0] == 'x') return set_result(context, {ValueType::blob, 0, 0, bytes}, false);
+    if (key[0] == 'x') return set_result(context, {ValueType::blob, 0, 0, bytes});
     std::uint64_t word = 0;
     std::from_chars(bytes.data(), bytes.data() + bytes.size(), word, 16);
     if (key[0] == 'i') sqlite3_result_int64(context, static_cast<std::int64_t>(word));
@@ -117,18 +107,18 @@ void json_key_value(sqlite3_context* context, int, sqlite3_value** arguments) {
 
 void json_like_other(sqlite3_context* context, int, sqlite3_value** arguments) {
     const Value value = value_of(arguments[0]), other = value_of(arguments[1]);
-    const bool is_number = value.type == ValueType::integer || value.type == ValueType::real;
-    if (!is_number && (other.type == ValueType::integer || other.type == ValueType::real)) {
-        if (value.type == ValueType::text) set_result(context, said_number(unquoted(value.text)), false);
+    if (!value.is_number() && other.is_number()) {
+        if (value.type == ValueType::text) set_result(context, said_number(unquoted(value.text)));
         return;
     }
-    for (std::string_view words = is_number && other.type == ValueType::text ? other.text : ""; !words.empty();) {
+    for (std::string_view words = value.is_number() && other.type == ValueType::text ? other.text : "";
+         !words.empty();) {
         const std::string_view word = words.substr(0, words.find(' '));
         words.remove_prefix(std::min(word.size() + 1, words.size()));
         const Value said = said_number(syntax::same_word(word, "true")    ? "1"
                                        : syntax::same_word(word, "false") ? "0"
                                                                           : word);
-        if (said.type != ValueType::null && compare_values(said, value) == 0) return give_string(context, word);
+        if (said.type != ValueType::null && order_of(said, value) == 0) return give_string(context, word);
     }
     sqlite3_result_value(context, arguments[0]);
 }
@@ -138,7 +128,7 @@ int collate_numbers(void*, int a_size, const void* a_bytes, int b_size, const vo
     const std::string_view b(static_cast<const char*>(b_bytes), static_cast<std::size_t>(b_size));
     const Value a_number = said_number(unquoted(a)), b_number = said_number(unquoted(b));
     const bool are_numbers = a_number.type != ValueType::null && b_number.type != ValueType::null;
-    return are_numbers ? compare_values(a_number, b_number) : a.compare(b);
+    return are_numbers ? order_of(a_number, b_number) : a.compare(b);
 }
 
 template <int direction>
@@ -146,7 +136,7 @@ void extreme_argument(sqlite3_context* context, int count, sqlite3_value** argum
     sqlite3_value* best = nullptr;
     for (sqlite3_value* argument : std::span(arguments, static_cast<std::size_t>(count))) {
         if (sqlite3_value_type(argument) == SQLITE_NULL) continue;
-        if (best == nullptr || compare_values(value_of(argument), value_of(best)) * direction > 0) best = argument;
+        if (best == nullptr || order_of(value_of(argument), value_of(best)) * direction > 0) best = argument;
     }
     if (best != nullptr) sqlite3_result_value(context, best);
 }
@@ -155,22 +145,20 @@ void round_to_digits(sqlite3_context* context, int count, sqlite3_value** argume
     if (has_null(count, arguments)) return;
     const Value number = number_argument(context, arguments[0]);
     if (number.type == ValueType::null) return;
-    const double real = number.type == ValueType::real ? number.real : static_cast<double>(number.integer);
     const int digits = count == 2 ? sqlite3_value_int(arguments[1]) : 0;
     double step = 1;
     for (int i = std::max(digits, -22); i < 0; ++i)  // 1e22 is the last exact one
         step *= 10;
-    sqlite3_result_double(context, real_round(real / step, digits) * step);
+    sqlite3_result_double(context, real_round(number.as_double() / step, digits) * step);
 }
 
 void cast_to_decimal(sqlite3_context* context, int count, sqlite3_value** arguments) {
     constexpr std::int64_t exact_max = std::int64_t{1} << 53;
     const Value number = number_argument(context, arguments[0]);
     if (number.type == ValueType::integer && (number.integer > exact_max || number.integer < -exact_max))
-        return set_result(context, number, false);
+        return set_result(context, number);
     if (count == 2) return round_to_digits(context, count, arguments);
-    set_result(context, number.type == ValueType::integer ? Value::of(static_cast<double>(number.integer)) : number,
-               false);
+    set_result(context, number.type == ValueType::integer ? Value::of(static_cast<double>(number.integer)) : number);
 }
 
 }  // namespace
@@ -207,8 +195,8 @@ Status register_value_functions(sqlite3* db, Warnings* warnings) {
         {"weir_decimal", 2, cast_to_decimal},   {"weir_json_key", 1, json_key},
         {"weir_json_value", 1, json_key_value},
     };
-    const int code = sqlite3_create_collation(db, "weir_numbers", SQLITE_UTF8, nullptr, collate_numbers);
-    if (code != SQLITE_OK) return error_of(db, code, "register collation");
+    TRY(status_of(db, sqlite3_create_collation(db, "weir_numbers", SQLITE_UTF8, nullptr, collate_numbers),
+                  "register collation"));
     return register_scalars(db, functions, warnings);
 }
 

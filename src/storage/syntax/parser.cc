@@ -3,7 +3,6 @@
 #include "syntax/parser.h"
 
 #include "base/ascii.h"
-#include "base/name_map.h"
 #include "base/number_text.h"
 #include "record/time_math.h"
 
@@ -20,17 +19,7 @@
 namespace weir::syntax {
 namespace {
 
-// The keywords that SQLite never takes for a name, in alphabetical order.
-constexpr auto never_names = std::to_array<std::string_view>(
-    {"add",     "all",     "alter",      "and",    "as",      "autoincrement", "between", "case",       "check",
-     "collate", "commit",  "constraint", "create", "default", "deferrable",    "delete",  "distinct",   "drop",
-     "else",    "escape",  "except",     "exists", "foreign", "from",          "group",   "having",     "in",
-     "index",   "insert",  "intersect",  "into",   "is",      "isnull",        "join",    "limit",      "not",
-     "nothing", "notnull", "null",       "on",     "or",      "order",         "primary", "references", "returning",
-     "select",  "set",     "table",      "then",   "to",      "transaction",   "union",   "unique",     "update",
-     "using",   "values",  "when",       "where"});
-static_assert(std::ranges::is_sorted(never_names));
-// Those of them that expressions are made of, and those that begin a clause.
+// The keywords that expressions are made of, and those that begin a clause.
 constexpr auto operator_words =
     std::to_array<std::string_view>({"and", "as", "between", "case", "collate", "distinct", "else", "escape", "exists",
                                      "from", "in", "is", "isnull", "not", "notnull", "null", "or", "then", "when"});
@@ -38,11 +27,7 @@ constexpr auto clause_words =
     std::to_array<std::string_view>({"group", "having", "join", "limit", "on", "order", "select", "union", "where"});
 constexpr auto join_words =
     std::to_array<std::string_view>({"cross", "full", "inner", "left", "natural", "outer", "right"});
-constexpr auto clock_words = std::to_array<std::string_view>({"current_date", "current_time", "current_timestamp"});
 constexpr auto frame_units = std::to_array<std::string_view>({"rows", "range", "groups"});
-constexpr auto literal_types = std::to_array<std::string_view>({"date", "timestamp", "timestamptz"});
-constexpr auto later_type_words =
-    std::to_array<std::string_view>({"precision", "varying", "character", "big", "int", "integer"});
 
 constexpr std::array<std::array<std::string_view, 3>, 3> missing_clauses = {{
     {"fetch", "first", "LIMIT n"},
@@ -130,8 +115,7 @@ bool reads(const Token& token, std::string_view text) {
 }
 
 bool is_identifier(const Token& token) {
-    return token.kind == TokenKind::quoted ||
-           (token.kind == TokenKind::word && !std::ranges::binary_search(never_names, token.text, NameLess{}));
+    return token.kind == TokenKind::quoted || (token.kind == TokenKind::word && !is_never_name(token.text));
 }
 
 // Where only a name can stand, SQLite takes a string for one.
@@ -191,14 +175,14 @@ class Parser {
         if (!fault_) fault_ = tree_.error(token, std::move(why));
     }
     void fail(std::size_t token, std::string_view why) {
-        if (!fault_) refuse(token, place_of(tree_.tokens[token]) + ": " + std::string(why));
+        if (!fault_) refuse(token, concat(place_of(tree_.tokens[token]), ": ", why));
     }
     void expected(std::string_view what) {
         for (const auto& [first, second, instead] : missing_clauses) {
             for (const std::size_t at : {at_, at_ - 1})  // the first word may have passed as a name
                 if (at < tree_.tokens.size() - 1 && reads(tree_.tokens[at], first) &&
                     reads(tree_.tokens[at + 1], second))
-                    fail(at, "this clause is not supported: write " + std::string(instead));
+                    fail(at, concat("this clause is not supported: write ", instead));
         }
         std::vector<std::size_t> open;
         for (std::size_t i = 0; !fault_ && i < tree_.tokens.size(); ++i) {
@@ -208,7 +192,7 @@ class Parser {
             if (!open.empty()) open.pop_back();
         }
         if (what == "')'" && !open.empty()) refuse(open.back(), "this '(' has no ')'");
-        fail(at_, "syntax error, expected " + std::string(what));
+        fail(at_, concat("syntax error, expected ", what));
     }
     bool sees(std::string_view text, std::size_t ahead = 0) const { return reads(peek(ahead), text); }
     const Token& next() {
@@ -222,7 +206,7 @@ class Parser {
         return true;
     }
     void expect(std::string_view text) {
-        if (!take(text)) expected(text.size() == 1 ? "'" + std::string(text) + "'" : std::string(text));
+        if (!take(text)) expected(text.size() == 1 ? concat("'", text, "'") : std::string(text));
     }
     bool take_with_by(std::string_view word) {
         if (!take(word)) return false;
@@ -239,12 +223,18 @@ class Parser {
         if (!can_be_name(peek()) && !(is_postgres_ && peek().kind == TokenKind::word)) expected("a name");
         return token_value(next());
     }
-    std::vector<std::string> names() {
-        std::vector<std::string> out;
-        expect("(");
+    // One or more, with commas between them.
+    template <class Part>
+    std::vector<Part> several(Part (Parser::*one)()) {
+        std::vector<Part> out;
         do
-            out.push_back(name());
+            out.push_back((this->*one)());
         while (take(","));
+        return out;
+    }
+    std::vector<std::string> names() {
+        expect("(");
+        std::vector<std::string> out = several(&Parser::name);
         expect(")");
         return out;
     }
@@ -253,8 +243,7 @@ class Parser {
         std::size_t open = 0;
         while (sees("(", open) && (open == 0 || is_postgres_))
             ++open;
-        if (open == 0 || !(sees("SELECT", open) || sees("WITH", open) || sees("VALUES", open) ||
-                           (is_postgres_ && sees("TABLE", open))))
+        if (open == 0 || !(peek(open).is_one_of({"SELECT", "WITH", "VALUES"}) || (is_postgres_ && sees("TABLE", open))))
             return false;
         // ((SELECT 1) UNION SELECT 2) is a query, and ((SELECT 1) + 2) is not.
         for (std::size_t ahead = open, depth = open; open > 1 && peek(ahead).kind != TokenKind::end; ++ahead) {
@@ -269,9 +258,9 @@ class Parser {
         const Token& token = peek(ahead);
         if (token.kind == TokenKind::op) return token.is("(") || token.is("-") || token.is("+") || token.is("~");
         if (token.kind != TokenKind::word) return token.kind != TokenKind::end;
-        if (reads(token, "NOT") || reads(token, "NULL") || reads(token, "CASE") || reads(token, "EXISTS")) return true;
+        if (token.is_one_of({"NOT", "NULL", "CASE", "EXISTS"})) return true;
         return is_identifier(token) || !(token.is_one_of(operator_words) || token.is_one_of(clause_words) ||
-                                         reads(token, "EXCEPT") || reads(token, "INTERSECT") || reads(token, "USING"));
+                                         token.is_one_of({"EXCEPT", "INTERSECT", "USING"}));
     }
 
     // Stored flows name columns such as `to`, `index` and `order` without quotes, and quote them before SQLite sees
@@ -305,9 +294,7 @@ class Parser {
         out.span.first = at_;
         if (take("WITH")) {
             out.is_recursive = take("RECURSIVE");
-            do
-                out.with.push_back(common_table());
-            while (take(","));
+            out.with = several(&Parser::common_table);
         }
         Compound compound = Compound::none;
         do {
@@ -317,7 +304,7 @@ class Parser {
                        : take("EXCEPT")    ? Compound::except
                                            : Compound::none;
         } while (compound != Compound::none);
-        if (take_with_by("ORDER")) out.order_by = sorts();
+        if (take_with_by("ORDER")) out.order_by = several(&Parser::sort);
         out.order_end = at_;
         if (is_postgres_) {
             limits(out);
@@ -384,9 +371,7 @@ class Parser {
         out.compound = compound;
         out.span.first = at_;
         if (take("VALUES")) {
-            do
-                out.rows.push_back(list_in_parentheses());
-            while (take(","));
+            out.rows = several(&Parser::list_in_parentheses);
         } else if (is_postgres_ && (sees_query() || take("TABLE"))) {  // both are SELECT * FROM it
             out.items.push_back({.span = {at_, at_}});
             source(out.from.emplace_back());
@@ -403,11 +388,7 @@ class Parser {
             out.is_distinct = !(has_additions_ && take("ON"));
             if (!out.is_distinct) out.distinct_on = list_in_parentheses();
         }
-        if (!is_postgres_ || !sees("FROM")) {
-            do
-                out.items.push_back(item());
-            while (take(","));
-        }
+        if (!is_postgres_ || !sees("FROM")) out.items = several(&Parser::item);
         out.items_end = at_;
         if (take("FROM")) out.from = tables();
         out.from_end = at_;
@@ -421,13 +402,7 @@ class Parser {
         }
         out.group_end = at_;
         if (take("HAVING")) out.having = expression();
-        if (take("WINDOW")) {
-            do {
-                std::string given = name();
-                expect("AS");
-                out.windows.push_back(window(std::move(given)));
-            } while (take(","));
-        }
+        if (take("WINDOW")) out.windows = several(&Parser::named_window);
         if (has_additions_ && take("QUALIFY")) out.qualify = expression();
     }
 
@@ -480,7 +455,7 @@ class Parser {
             source(entry);
             entry.alias = alias();
             if (has_additions_ && entry.alias && sees("(")) entry.columns = names();
-            if (take_with_by("INDEXED")) entry.indexed_by = name();
+            if (take_with_by("INDEXED")) name();
             entry.is_not_indexed = take("NOT");
             if (entry.is_not_indexed) expect("INDEXED");
             entry.end = at_;
@@ -553,15 +528,17 @@ class Parser {
         return joined;
     }
 
-    std::vector<Sort> sorts() {
-        std::vector<Sort> out;
-        do {
-            Sort sort{expression()};
-            sort.is_descending = !take("ASC") && take("DESC");
-            if (take("NULLS")) sort.has_nulls_first = one_of({"FIRST", "LAST"}, "FIRST or LAST") == "FIRST";
-            out.push_back(sort);
-        } while (take(","));
+    Sort sort() {
+        Sort out{expression()};
+        out.is_descending = !take("ASC") && take("DESC");
+        if (take("NULLS")) out.has_nulls_first = one_of({"FIRST", "LAST"}, "FIRST or LAST") == "FIRST";
         return out;
+    }
+
+    const Window* named_window() {
+        std::string given = name();
+        expect("AS");
+        return window(std::move(given));
     }
 
     const Window* window(std::string given) {
@@ -571,7 +548,7 @@ class Parser {
             out.base = name();
         if (!out.is_bare) {
             if (take_with_by("PARTITION")) list(out.partition_by);
-            if (take_with_by("ORDER")) out.order_by = sorts();
+            if (take_with_by("ORDER")) out.order_by = several(&Parser::sort);
             if (peek().is_one_of(frame_units)) frame(out);
             expect(")");
         }
@@ -620,15 +597,8 @@ class Parser {
     }
     const Expr* add(Expr& node) {
         node.span.last = at_;
-        node.id = static_cast<std::uint32_t>(tree_.exprs.size());
-        const auto rise_above = [&node](const std::vector<const Expr*>& parts) {
-            for (const Expr* part : parts)
-                node.height = std::max(node.height, part->height + 1);
-        };
-        if (node.kind == Kind::call)
-            rise_above(parts_of(node));
-        else
-            rise_above(node.args);
+        for (const Expr* part : parts_of(node))
+            node.height = std::max(node.height, part->height + 1);
         if (node.query != nullptr) node.height = std::max(node.height, node.query->height + 1);
         if (node.height > height_max) fail(node.token, "the expression is nested too deeply");
         highest_ = std::max(highest_, node.height);
@@ -853,7 +823,7 @@ class Parser {
         const std::size_t first = at_;
         if (!is_identifier(peek())) expected("a type");
         next();
-        while (peek().is_one_of(later_type_words))
+        while (peek().is_one_of({"precision", "varying", "character", "big", "int", "integer"}))
             ++at_;
         if (take("(")) {
             skip_to_close();
@@ -915,9 +885,10 @@ class Parser {
             expected("an expression");
             return leaf(Kind::null);
         }
-        if (token.is_one_of(clock_words)) return leaf(Kind::clock);
+        if (token.is_one_of({"current_date", "current_time", "current_timestamp"})) return leaf(Kind::clock);
         if (has_additions_ && sees("INTERVAL") && sees_interval()) return interval();
-        if (has_additions_ && peek(1).kind == TokenKind::string && token.is_one_of(literal_types))
+        if (has_additions_ && peek(1).kind == TokenKind::string &&
+            token.is_one_of({"date", "timestamp", "timestamptz"}))
             return typed_literal();
         if (is_postgres_ && sees("ARRAY")) return array();
         if (is_postgres_ &&
@@ -1023,12 +994,7 @@ class Parser {
         at_ += 2;
         node.is_distinct = !(begins_operand(1) && take("ALL")) && take("DISTINCT");
         node.has_star = take("*");
-        if (!node.has_star && !sees(")")) {
-            if (has_additions_)
-                arguments(node);
-            else
-                list(node.args);
-        }
+        if (!node.has_star && !sees(")")) arguments(node);
         expect(")");
         if (has_additions_ && node.text.starts_with("quantile") && node.args.size() == 1 && take("(")) {
             node.call_form = CallForm::two_lists;
@@ -1039,7 +1005,7 @@ class Parser {
             at_ += 3;
             node.is_within_group = true;
             if (!take_with_by("ORDER")) expected("ORDER BY");
-            node.order_by = sorts();
+            node.order_by = several(&Parser::sort);
             expect(")");
         }
         if (sees("FILTER") && sees("(", 1)) {
@@ -1057,6 +1023,7 @@ class Parser {
 
     // With the keywords that some functions have in place of commas.
     void arguments(Expr& node) {
+        if (!has_additions_) return list(node.args);
         if (node.text == "trim" &&
             (sees("FROM", 1) || (begins_operand(1) && !sees("-", 1) && !sees("+", 1) && !sees("NOT", 1))))
             node.call_form = take("BOTH")       ? CallForm::both
@@ -1081,7 +1048,7 @@ class Parser {
             if (!next().is(",") && node.call_form == CallForm::plain) node.call_form = CallForm::from;
             node.args.push_back(expression());
         }
-        if (take_with_by("ORDER")) node.order_by = sorts();
+        if (take_with_by("ORDER")) node.order_by = several(&Parser::sort);
     }
 
     Tree& tree_;

@@ -4,6 +4,7 @@
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/name_map.h"
+#include "base/number_text.h"
 #include "base/utf8.h"
 #include "record/calendar.h"
 #include "record/time.h"
@@ -22,10 +23,17 @@ bool is_space(char c) {
 }
 // Bytes above 0x7f are letters to SQLite, whatever they encode.
 bool begins_word(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || static_cast<unsigned char>(c) >= 0x80;
+    return is_ascii_letter(c) || c == '_' || static_cast<unsigned char>(c) >= 0x80;
 }
 bool continues_word(char c) {
     return begins_word(c) || is_digit(c) || c == '$';
+}
+
+// The first byte from `at` on that is not `wanted`.
+std::size_t skip_while(std::string_view text, std::size_t at, bool (*wanted)(char)) {
+    while (at < text.size() && wanted(text[at]))
+        ++at;
+    return at;
 }
 
 // The first byte that is neither white space nor comment.
@@ -77,37 +85,23 @@ Token make(TokenKind kind, std::string_view text, std::size_t from, std::size_t 
 
 Token number_token(std::string_view text, std::size_t from) {
     std::size_t at = from;
-    const auto digits = [&] {
-        while (at < text.size() && is_digit(text[at]))
-            ++at;
-    };
     if (text[at] == '0' && at + 2 < text.size() && lower_letter(text[at + 1]) == 'x' && is_hex(text[at + 2])) {
-        at += 2;
-        while (at < text.size() && is_hex(text[at]))
-            ++at;
+        at = skip_while(text, at + 2, is_hex);
     } else {
-        digits();
-        if (at < text.size() && text[at] == '.') {
-            ++at;
-            digits();
-        }
+        at = skip_while(text, at, is_digit);
+        if (at < text.size() && text[at] == '.') at = skip_while(text, at + 1, is_digit);
         if (at < text.size() && lower_letter(text[at]) == 'e') {
             std::size_t exponent = at + 1;
             if (exponent < text.size() && (text[exponent] == '+' || text[exponent] == '-')) ++exponent;
-            if (exponent < text.size() && is_digit(text[exponent])) {
-                at = exponent;
-                digits();
-            }
+            if (exponent < text.size() && is_digit(text[exponent])) at = skip_while(text, exponent, is_digit);
         }
     }
-    if (at >= text.size() || !continues_word(text[at])) return make(TokenKind::number, text, from, at);
-    while (at < text.size() && continues_word(text[at]))
-        ++at;
-    const Token whole = make(TokenKind::bad, text, from, at);
-    if (record::parse_duration_ms(whole.text) || record::parse_months(whole.text))
-        return make(TokenKind::duration, text, from, at);
-    if (parse_size_bytes(whole.text)) return make(TokenKind::size, text, from, at);
-    return whole;
+    const std::size_t end = skip_while(text, at, continues_word);
+    if (end == at) return make(TokenKind::number, text, from, end);
+    const std::string_view whole = text.substr(from, end - from);
+    if (record::parse_duration_ms(whole) || record::parse_months(whole))
+        return make(TokenKind::duration, text, from, end);
+    return make(parse_size_bytes(whole) ? TokenKind::size : TokenKind::bad, text, from, end);
 }
 
 Token quoted_token(std::string_view text, std::size_t from, std::size_t quote_at, char quote, TokenKind kind) {
@@ -117,47 +111,37 @@ Token quoted_token(std::string_view text, std::size_t from, std::size_t quote_at
 }
 
 Token parameter_token(std::string_view text, std::size_t from) {
-    std::size_t at = from + 1;
-    if (text[from] == '?') {
-        while (at < text.size() && is_digit(text[at]))
-            ++at;
-        return make(TokenKind::parameter, text, from, at);
-    }
-    while (at < text.size() && continues_word(text[at]))
-        ++at;
-    return make(at == from + 1 ? TokenKind::bad : TokenKind::parameter, text, from, at);
-}
-
-bool all_hex(std::string_view digits) {
-    return digits.size() % 2 == 0 && std::ranges::all_of(digits, is_hex);
+    if (text[from] == '?') return make(TokenKind::parameter, text, from, skip_while(text, from + 1, is_digit));
+    const std::size_t end = skip_while(text, from + 1, continues_word);
+    return make(end == from + 1 ? TokenKind::bad : TokenKind::parameter, text, from, end);
 }
 
 bool ends_with_array(const std::vector<Token>& tokens) {
-    if (tokens.size() < 3 || !tokens.back().is_word("array") || !tokens[tokens.size() - 2].is("(")) return false;
-    const Token& before = tokens[tokens.size() - 3];
-    return before.is_word("any") || before.is_word("some") || before.is_word("all");
+    return tokens.size() >= 3 && tokens.back().is_word("array") && tokens[tokens.size() - 2].is("(") &&
+           tokens[tokens.size() - 3].is_one_of({"any", "some", "all"});
 }
 
 constexpr std::array<std::string_view, 13> long_operators = {"!~*", "!~", "~*", "->>", "->", "||", "<<",
                                                              ">>",  "<=", ">=", "<>",  "!=", "=="};
 constexpr std::string_view short_operators = "+-*/%&|~<>=,().;^";
 
-// What SQLite, or this parser, would take for something else when it stands bare.
-constexpr std::array<std::string_view, 95> reserved_words = {
-    "add",    "all",          "alter",      "and",        "as",           "asc",          "autoincrement",
-    "begin",  "between",      "by",         "case",       "cast",         "check",        "collate",
-    "commit", "constraint",   "create",     "cross",      "current_date", "current_time", "current_timestamp",
-    "dedup",  "default",      "deferrable", "delete",     "desc",         "distinct",     "drop",
-    "else",   "end",          "escape",     "event",      "except",       "exists",       "explain",
-    "false",  "filter",       "foreign",    "from",       "full",         "glob",         "group",
-    "having", "if",           "in",         "index",      "inner",        "insert",       "intersect",
-    "into",   "is",           "isnull",     "join",       "left",         "like",         "limit",
-    "match",  "materialized", "natural",    "not",        "nothing",      "notnull",      "null",
-    "offset", "on",           "or",         "order",      "outer",        "over",         "partition",
-    "pragma", "primary",      "raise",      "references", "regexp",       "returning",    "right",
-    "select", "set",          "show",       "table",      "then",         "to",           "transaction",
-    "true",   "union",        "unique",     "update",     "using",        "values",       "view",
-    "when",   "where",        "window",     "with"};
+// In alphabetical order.
+constexpr auto never_names = std::to_array<std::string_view>(
+    {"add",     "all",     "alter",      "and",    "as",      "autoincrement", "between", "case",       "check",
+     "collate", "commit",  "constraint", "create", "default", "deferrable",    "delete",  "distinct",   "drop",
+     "else",    "escape",  "except",     "exists", "foreign", "from",          "group",   "having",     "in",
+     "index",   "insert",  "intersect",  "into",   "is",      "isnull",        "join",    "limit",      "not",
+     "nothing", "notnull", "null",       "on",     "or",      "order",         "primary", "references", "returning",
+     "select",  "set",     "table",      "then",   "to",      "transaction",   "union",   "unique",     "update",
+     "using",   "values",  "when",       "where"});
+static_assert(std::ranges::is_sorted(never_names));
+// What else SQLite, or this parser, would take for something other than a name when it stands bare.
+constexpr auto other_reserved_words = std::to_array<std::string_view>(
+    {"asc",    "begin", "by",    "cast",      "cross",   "current_date", "current_time", "current_timestamp",
+     "dedup",  "desc",  "end",   "event",     "explain", "false",        "filter",       "full",
+     "glob",   "if",    "inner", "left",      "like",    "match",        "materialized", "natural",
+     "offset", "outer", "over",  "partition", "pragma",  "raise",        "regexp",       "right",
+     "show",   "true",  "view",  "window",    "with"});
 
 }  // namespace
 
@@ -167,6 +151,10 @@ bool run_together(char left, char right) {
 
 bool same_word(std::string_view a, std::string_view b) {
     return a.size() == b.size() && compare_names(a, b) == 0;
+}
+
+bool is_never_name(std::string_view word) {
+    return std::ranges::binary_search(never_names, word, NameLess{});
 }
 
 bool Token::is_word(std::string_view word) const {
@@ -185,36 +173,18 @@ Token next_token(std::string_view text, std::size_t position) {
         return number_token(text, from);
     if (lower_letter(c) == 'x' && from + 1 < text.size() && text[from + 1] == '\'') {
         Token blob = quoted_token(text, from, from + 1, '\'', TokenKind::blob);
-        if (blob.kind == TokenKind::blob && !all_hex(blob.text.substr(2, blob.text.size() - 3)))
+        if (blob.kind == TokenKind::blob && !from_hex(blob.text.substr(2, blob.text.size() - 3)))
             blob.kind = TokenKind::bad;
         return blob;
     }
-    if (begins_word(c)) {
-        std::size_t at = from + 1;
-        while (at < text.size() && continues_word(text[at]))
-            ++at;
-        return make(TokenKind::word, text, from, at);
-    }
+    if (begins_word(c)) return make(TokenKind::word, text, from, skip_while(text, from + 1, continues_word));
     const std::string_view two = text.substr(from, 2);
     // In a <@b the @ begins a parameter.
     if (two == "::" || two == "@>" || (two == "<@" && (from + 2 == text.size() || !continues_word(text[from + 2]))))
         return make(TokenKind::op, text, from, from + 2);
-    switch (c) {
-        case '\'':
-            return quoted_token(text, from, from, '\'', TokenKind::string);
-        case '"':
-        case '`':
-            return quoted_token(text, from, from, c, TokenKind::quoted);
-        case '[':
-            return quoted_token(text, from, from, ']', TokenKind::quoted);
-        case '?':
-        case ':':
-        case '@':
-        case '$':
-            return parameter_token(text, from);
-        default:
-            break;
-    }
+    if (c == '\'') return quoted_token(text, from, from, c, TokenKind::string);
+    if (c == '"' || c == '`' || c == '[') return quoted_token(text, from, from, c == '[' ? ']' : c, TokenKind::quoted);
+    if (c == '?' || c == ':' || c == '@' || c == '$') return parameter_token(text, from);
     for (const std::string_view op : long_operators) {
         if (text.substr(from, op.size()) == op) return make(TokenKind::op, text, from, from + op.size());
     }
@@ -225,15 +195,15 @@ Token next_token(std::string_view text, std::size_t position) {
 std::string bad_token_reason(const Token& token) {
     const char c = token.text.empty() ? ' ' : token.text[0];
     if (c == '\'') return "the string that begins here has no closing '";
-    if (c == '"' || c == '`') return std::string("the name that begins here has no closing ") + c;
+    if (c == '"' || c == '`') return concat("the name that begins here has no closing ", c);
     if (c == '[') return "the name that begins here has no closing ]";
     if (lower_letter(c) == 'x') return "a blob is an even number of hexadecimal digits: x'00ff'";
     if (is_digit(c) || c == '.') {
-        return "'" + std::string(token.text.substr(0, 40)) +
-               "' is neither a number nor a duration (ms s m h d w) nor a size (B KB KiB MB MiB GB GiB TB TiB)";
+        return concat("'", token.text.substr(0, 40),
+                      "' is neither a number nor a duration (ms s m h d w) nor a size (B KB KiB MB MiB GB GiB TB TiB)");
     }
     const auto byte = static_cast<unsigned char>(c);
-    if (byte >= 0x20 && byte < 0x7f) return std::string("unexpected '") + c + "'";
+    if (byte >= 0x20 && byte < 0x7f) return concat("unexpected '", c, "'");
     return "unexpected byte 0x" + to_hex({&c, 1});
 }
 
@@ -241,20 +211,17 @@ std::string place_of(const Token& token) {
     if (token.kind == TokenKind::end) return "at the end";
     // Copied from a page or a document, it looks like a space and is part of a name.
     const bool holds_space = token.kind == TokenKind::word && token.text.find("\u00A0") != std::string_view::npos;
-    return "near '" + std::string(cut_utf8(token.text, 40)) +
-           (holds_space ? "', which contains a no-break space" : "'");
+    return concat("near '", cut_utf8(token.text, 40), holds_space ? "', which contains a no-break space" : "'");
 }
 
 Result<std::vector<Token>> tokenize(std::string_view text) {
     if (text.size() > limits::sql_bytes_max) {
-        return Error{Errc::too_large, "a statement may have " + std::to_string(limits::sql_bytes_max) +
-                                          " bytes, this one has " + std::to_string(text.size())};
+        return make_error(Errc::too_large, "a statement may have ", limits::sql_bytes_max, " bytes, this one has ",
+                          text.size());
     }
     // SQLite would stop reading there, quoted or not, and run half a statement.
-    if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos) {
-        return Error{Errc::invalid_argument, "a statement cannot contain a zero byte", 0,
-                     static_cast<std::int64_t>(zero)};
-    }
+    if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos)
+        return error_at(zero, "a statement cannot contain a zero byte");
     std::vector<Token> tokens;
     std::size_t at = 0;
     bool is_in_array = false;
@@ -264,9 +231,7 @@ Result<std::vector<Token>> tokenize(std::string_view text) {
             token = make(TokenKind::op, text, token.position, token.position + 1);
             is_in_array = !is_in_array;
         }
-        if (token.kind == TokenKind::bad) {
-            return Error{Errc::invalid_argument, bad_token_reason(token), 0, static_cast<std::int64_t>(token.position)};
-        }
+        if (token.kind == TokenKind::bad) return error_at(token.position, bad_token_reason(token));
         tokens.push_back(token);
         if (token.kind == TokenKind::end) return tokens;
         at = token.end();
@@ -289,26 +254,18 @@ std::string token_value(const Token& token) {
 
 std::optional<std::int64_t> parse_size_bytes(std::string_view text) {
     constexpr std::int64_t bytes_max = 1LL << 62;
-    std::int64_t number = 0;
-    std::size_t at = 0;
-    for (; at < text.size() && is_digit(text[at]); ++at) {
-        if (number > bytes_max / 10) return std::nullopt;
-        number = number * 10 + (text[at] - '0');
-    }
-    if (at == 0) return std::nullopt;
-    for (const Unit& unit : units) {
-        if (!same_word(text.substr(at), unit.name)) continue;
-        if (number > bytes_max / unit.bytes) return std::nullopt;
-        return number * unit.bytes;
-    }
-    return std::nullopt;
+    const std::size_t digits = skip_while(text, 0, is_digit);
+    const std::optional<std::int64_t> number = number_from<std::int64_t>(text.substr(0, digits));
+    const Unit* unit = find_named(units, text.substr(digits), &Unit::name);
+    if (!number || unit == nullptr || *number > bytes_max / unit->bytes) return std::nullopt;
+    return *number * unit->bytes;
 }
 
 std::string format_size(std::int64_t bytes) {
     for (const Unit& unit : units) {
-        if (bytes != 0 && bytes % unit.bytes == 0) return std::to_string(bytes / unit.bytes) + std::string(unit.name);
+        if (bytes != 0 && bytes % unit.bytes == 0) return concat(bytes / unit.bytes, unit.name);
     }
-    return std::to_string(bytes) + "B";
+    return concat(bytes, "B");
 }
 
 std::string quoted_name(std::string_view name) {
@@ -316,12 +273,8 @@ std::string quoted_name(std::string_view name) {
 }
 
 std::string quoted_if_needed(std::string_view name) {
-    const bool plain = !name.empty() && static_cast<unsigned char>(name[0]) < 0x80 && begins_word(name[0]) &&
-                       std::ranges::all_of(name, [](char c) {
-                           return continues_word(c) && c != '$' && static_cast<unsigned char>(c) < 0x80;
-                       });
-    const std::string folded = lower_ascii(name);
-    if (plain && std::ranges::find(reserved_words, folded) == reserved_words.end()) return std::string(name);
+    const bool is_plain = !name.empty() && !is_digit(name[0]) && is_word_with(name, "_");
+    if (is_plain && !is_never_name(name) && !find_named(other_reserved_words, name)) return std::string(name);
     return quoted_name(name);
 }
 

@@ -6,12 +6,15 @@
 
 #include "base/result.h"
 
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::syntax {
@@ -38,6 +41,7 @@ struct Token {
     bool is(std::string_view op_text) const { return kind == TokenKind::op && text == op_text; }
     bool is_word(std::string_view word) const;                      // a bare word, ASCII case-insensitive
     bool is_one_of(std::span<const std::string_view> words) const;  // whether it is any of these keywords
+    bool is_one_of(std::initializer_list<std::string_view> words) const { return is_one_of(std::span(words)); }
     bool is_name() const { return kind == TokenKind::word || kind == TokenKind::quoted; }
 };
 
@@ -47,6 +51,11 @@ struct TokenSpan {
     std::size_t last = 0;
     bool empty() const { return first == last; }
 };
+
+// About this byte of the text; -1: about none.
+Error error_at(std::integral auto position, std::string detail, Errc code = Errc::invalid_argument) {
+    return {code, std::move(detail), 0, static_cast<std::int64_t>(position)};
+}
 
 // The token at or after `position`. Never fails: what is wrong is a `bad` token, at least one byte long.
 Token next_token(std::string_view text, std::size_t position);
@@ -70,6 +79,14 @@ std::string format_size(std::int64_t bytes);  // the largest unit that divides: 
 bool run_together(char left, char right);
 
 bool same_word(std::string_view a, std::string_view b);  // ASCII case-insensitive
+// The first of `all` whose name is the same word. Null: none is.
+template <class Range, class NameOf = std::identity>
+const typename Range::value_type* find_named(const Range& all, std::string_view name, NameOf name_of = {}) {
+    for (const auto& one : all)
+        if (same_word(std::invoke(name_of, one), name)) return &one;
+    return nullptr;
+}
+bool is_never_name(std::string_view word);  // a keyword that SQLite never takes for a name
 
 std::string quoted_name(std::string_view name);  // "my ""x"""
 // As SQL wants a name: bare where that is safe, else in double quotes.

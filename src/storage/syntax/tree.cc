@@ -1,7 +1,5 @@
 #include "syntax/tree.h"
 
-#include <utility>
-
 namespace weir::syntax {
 namespace {
 
@@ -37,8 +35,17 @@ const Expr& Expr::bare() const {
     return *inner;
 }
 
-Error Tree::error(std::size_t token, std::string detail) const {
-    return {Errc::invalid_argument, std::move(detail), 0, static_cast<std::int64_t>(tokens[token].position)};
+const Item* Select::aliased(const Expr& name) const {
+    for (const Item& item : items)
+        if (name.path.size() == 1 && item.alias && same_word(*item.alias, name.path[0].text)) return &item;
+    return nullptr;
+}
+
+std::string dotted_name(std::span<const Name> path) {
+    std::string text;
+    for (const Name& name : path)
+        text += (&name == path.data() ? "" : ".") + name.text;
+    return text;
 }
 
 std::vector<const Expr*> parts_of(const Expr& expr) {

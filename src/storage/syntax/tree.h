@@ -116,10 +116,17 @@ enum class CallForm : std::uint8_t {
     two_lists,  // quantile(0.9)(x)
 };
 
+// The function that trim() of this form means: ltrim, rtrim or trim.
+inline std::string trim_function(CallForm form) {
+    if (form == CallForm::leading) return "ltrim";
+    return form == CallForm::trailing ? "rtrim" : "trim";
+}
+
 struct Name {
     std::string text = {};  // without quotes
     char quote = 0;         // the opening one. SQLite reads "x" as a string if there is no such column
 };
+std::string dotted_name(std::span<const Name> path);  // "sys.streams"
 
 struct TypeName {
     TokenSpan span = {};                    // all of it; empty in CAST(x AS), which SQLite accepts
@@ -159,7 +166,6 @@ struct Expr {
     bool is_within_group = false;  // `order_by` was written as WITHIN GROUP (ORDER BY ...)
     CastForm cast_form = CastForm::cast;
     CallForm call_form = CallForm::plain;
-    std::uint32_t id = 0;  // its place in Tree::exprs, for tables beside the tree
     std::uint32_t height = 1;
     std::uint32_t number = 0;
     TokenSpan span = {};
@@ -198,7 +204,6 @@ struct Table {
     std::optional<std::string> alias = {};
     std::vector<std::string> columns = {};  // AS t(a, b); not SQLite's
     bool is_not_indexed = false;
-    std::string indexed_by = {};
     // How it joins the tables before it; `comma` for the first.
     Join join = Join::comma;
     bool is_natural = false;
@@ -207,6 +212,8 @@ struct Table {
     std::size_t end = 0;       // the token behind the alias and INDEXED, where ON or USING would begin
     const Expr* on = nullptr;
     std::vector<std::string> using_columns = {};
+
+    std::string qualifier() const { return alias.value_or(name); }  // empty for a subquery without an alias
 };
 
 enum class Compound : std::uint8_t { none, union_distinct, union_all, intersect, except };
@@ -230,6 +237,8 @@ struct Select {
     bool groups_by_all = false;
     bool has_rollup = false;  // GROUP BY a, b WITH ROLLUP
     const Expr* qualify = nullptr;
+
+    const Item* aliased(const Expr& name) const;  // the item whose alias that is. Null: there is none
 };
 
 struct CommonTable {
@@ -263,7 +272,7 @@ struct Tree {
     std::size_t end(TokenSpan span) const { return tokens[span.last - 1].end(); }
     std::string_view text(TokenSpan span) const { return {tokens[span.first].text.data(), end(span) - begin(span)}; }
     // invalid_argument at the token.
-    Error error(std::size_t token, std::string detail) const;
+    Error error(std::size_t token, std::string why) const { return error_at(tokens[token].position, std::move(why)); }
 
     std::span<const Token> tokens;
     // A node comes after those below it.

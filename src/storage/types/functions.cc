@@ -1,6 +1,7 @@
 #include "types/functions.h"
 
-#include "types/detail/words.h"
+#include "base/concat.h"
+#include "types/words.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,25 +9,89 @@
 namespace weir::types {
 namespace {
 
-std::string_view kind_name(Kind kind) {
-    constexpr std::array<std::string_view, 4> names = {"scalar", "aggregate", "window", "table"};
-    return names[static_cast<std::size_t>(kind)];
+// What other databases call our functions.
+constexpr Alias alias_rows[] = {
+    {"today", 0, "weir_date(now())", "today's date in UTC"},
+    {"yesterday", 0, "weir_date(ago('1d'))", "yesterday's date in UTC"},
+    {"todate", 1, "weir_date($1)", "the same as a::date"},
+    {"todatetime", 1, "weir_timestamp($1)", "the same as a::timestamp"},
+    {"tostartofminute", 1, "bucket($1, '1m')"},
+    {"tostartoffiveminutes", 1, "bucket($1, '5m')"},
+    {"tostartofhour", 1, "bucket($1, '1h')"},
+    {"tostartofday", 1, "bucket($1, '1d')"},
+    {"tomonday", 1, "weir_date(bucket($1, '1w'))", "the date of the week's Monday"},
+    {"tostartofmonth", 1, "weir_date(bucket($1, '1mo'))", "the date of the month's first day"},
+    {"tostartofinterval", 2, "bucket($1, $2)"},
+    {"time_bucket date_trunc datetrunc", 2, "bucket($2, $1)"},
+    {"time_bucket date_trunc datetrunc", 3, "bucket($2, $1, $3)"},
+    {"extract datepart", 2, "date_part($1, $2)"},
+    {"datediff", 3, "date_diff($1, $2, $3)"},
+    {"timezone", 2, "weir_local($2, $1)", "the same as b AT TIME ZONE a"},
+    {"year toyear", 1, "date_part('year', $1)"},
+    {"month tomonth", 1, "date_part('month', $1)"},
+    {"week toisoweek", 1, "date_part('week', $1)"},
+    {"day todayofmonth", 1, "date_part('day', $1)"},
+    {"isodow todayofweek", 1, "date_part('isodow', $1)"},
+    {"hour tohour", 1, "date_part('hour', $1)"},
+    {"minute tominute", 1, "date_part('minute', $1)"},
+    {"epoch tounixtimestamp", 1, "date_part('epoch', $1)"},
+    {"if", 3, "iif($1, $2, $3)"},
+    {"tostring", 1, "CAST($1 AS TEXT)"},
+    {"toint32 toint64", 1, "CAST($1 AS INTEGER)"},
+    {"tofloat64", 1, "CAST($1 AS REAL)"},
+    {"char_length character_length", 1, "length($1)"},
+    {"strpos position", 2, "instr($1, $2)"},
+    {"btrim", 1, "trim($1)"},
+    {"btrim", 2, "trim($1, $2)"},
+    {"left", 2, "weir_left($1, $2)", "the first b characters of a"},
+    {"right", 2, "weir_right($1, $2)", "the last b characters of a"},
+    {"startswith", 2, "starts_with($1, $2)"},
+    {"endswith", 2, "ends_with($1, $2)"},
+    {"regexp_matches match", 2, "regexp_like($1, $2)"},
+    {"regexp_substr", 2, "regexp_extract($1, $2)"},
+    {"json_extract_string json_extract_path_text jsonb_extract_path_text jsonextractstring", 2, "(($1) ->> ($2))"},
+    {"jsonb_array_length", 1, "json_array_length($1)"},
+    {"count_if countif", 1, "count(CASE WHEN $1 THEN 1 END)"},
+    {"sumif", 2, "sum(CASE WHEN $2 THEN $1 END)"},
+    {"avgif", 2, "avg(CASE WHEN $2 THEN $1 END)"},
+    {"uniq uniqexact approx_count_distinct", 1, "count(DISTINCT $1)"},
+    {"bool_and every", 1, "min(NOT NOT ($1))"},
+    {"bool_or", 1, "max(NOT NOT ($1))"},
+    {"any_value", 1, "min($1)"},
+    {"argmax max_by", 2, "arg_max($1, $2)"},
+    {"argmin min_by", 2, "arg_min($1, $2)"},
+    {"stddev stddevsamp", 1, "stddev_samp($1)"},
+    {"stddevpop", 1, "stddev_pop($1)"},
+    {"variance varsamp", 1, "var_samp($1)"},
+    {"quantile_cont", 2, "percentile_cont($1, $2)"},
+    {"quantile quantile_disc", 2, "percentile_disc($1, $2)"},
+    {"string_agg", 2, "group_concat($1, $2)"},
+    {"array_agg json_agg jsonb_agg grouparray", 1, "json_group_array($1)"},
+};
+
+constexpr Alias missing_rows[] = {
+    {"formatdatetime date_format toyyyymm", 0, "strftime('%Y-%m-%d %H:%M', ts)"},
+    {"to_date strptime parsedatetimebesteffort make_date", 0, "CAST(x AS DATE) or CAST(x AS TIMESTAMP)"},
+    {"date_bin tostartofweek", 0, "bucket(ts, '15m'), or bucket(ts, '1w') for weeks from Monday"},
+    {"age", 0, "a - b, which is milliseconds, or date_diff('day', b, a)"},
+    {"date_add date_sub dateadd adddays subtractdays", 0, "ts + INTERVAL '1 day'"},
+    {"any", 0, "x IN (a, b) or x IN (SELECT ...)"},
+    {"multiif", 0, "CASE WHEN a THEN b ELSE c END"},
+    {"rollup cube", 0, "one query for each level, joined by UNION ALL"},
+    {"unnest jsonb_array_elements json_array_elements arrayjoin", 0, "FROM s, json_each(payload->'$.items')"},
+    {"json_build_object jsonb_build_object", 0, "json_object('name', value)"},
+};
+
+const Alias* find_in(std::span<const Alias> rows, std::string_view name, std::size_t arguments) {
+    for (const Alias& row : rows)
+        if (row.arguments == arguments && has_word(row.names, name)) return &row;
+    return nullptr;
 }
 
 std::string_view result_name(Gives gives) {
-    switch (gives.rule) {
-        case Rule::fixed:
-            return name_of(gives.type);
-        case Rule::common:
-        case Rule::first:
-        case Rule::number:
-            return "as its input";
-        case Rule::numeric:
-            return "a number";
-        case Rule::mean:
-            return "REAL, or a time";
-    }
-    return "";
+    if (gives.rule == Rule::fixed) return name_of(gives.type);
+    if (gives.rule == Rule::numeric) return "a number";
+    return gives.rule == Rule::mean ? "REAL, or a time" : "as its input";
 }
 
 // Whether new flows may call all the functions in an alias's form.
@@ -43,13 +108,13 @@ bool is_for_flows(std::string_view form) {
 Listed listed_alias(const Alias& alias, std::string_view name) {
     std::string arguments, form(alias.form);
     for (std::size_t i = 0; i < alias.arguments; ++i) {
-        const std::string letter(1, static_cast<char>('a' + i)), mark = "$" + std::to_string(i + 1);
+        const std::string letter(1, static_cast<char>('a' + i)), mark = concat("$", i + 1);
         arguments += (i == 0 ? "" : ", ") + letter;
         for (std::size_t at = form.find(mark); at != std::string::npos; at = form.find(mark))
             form.replace(at, mark.size(), letter);
     }
     std::string help = alias.help.empty() ? "the same as " + form : std::string(alias.help);
-    return {std::string(name), std::string(name) + "(" + arguments + ")", "alias", "", is_for_flows(alias.form),
+    return {std::string(name), concat(name, "(", arguments, ")"), "alias", "", is_for_flows(alias.form),
             std::move(help)};
 }
 
@@ -75,16 +140,27 @@ bool is_allowed(const Function& function, int semantics, bool in_flow) {
     return semantics >= static_cast<int>(function.flows);
 }
 
+const Alias* find_alias(std::string_view name, std::size_t arguments) {
+    return find_in(alias_rows, name, arguments);
+}
+
+std::string_view instead_of(std::string_view name) {
+    const Alias* row = find_in(missing_rows, name, 0);
+    return row == nullptr ? "" : row->form;
+}
+
 std::vector<Listed> list_functions() {
+    constexpr auto kinds = std::to_array<std::string_view>({"scalar", "aggregate", "window", "table"});
     std::vector<Listed> list;
     for (const Function& f : all_functions()) {
         if (f.help.empty()) continue;
-        list.push_back({std::string(f.name), std::string(f.name) + "(" + std::string(f.arguments) + ")",
-                        kind_name(f.kind), result_name(f.gives), f.flows < Flows::never, std::string(f.help)});
+        list.push_back({std::string(f.name), concat(f.name, "(", f.arguments, ")"),
+                        kinds[static_cast<std::size_t>(f.kind)], result_name(f.gives), f.flows < Flows::never,
+                        std::string(f.help)});
     }
-    for (const Alias& alias : all_aliases())
+    for (const Alias& alias : alias_rows)
         for (std::string_view names = alias.names; !names.empty();)
-            list.push_back(listed_alias(alias, detail::take_word(names)));
+            list.push_back(listed_alias(alias, take_word(names)));
     std::ranges::stable_sort(list, {}, &Listed::name);
     return list;
 }

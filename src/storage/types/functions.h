@@ -112,7 +112,6 @@ struct Alias {
     std::string_view help = {};  // where the form would not help
 };
 
-std::span<const Alias> all_aliases();
 const Alias* find_alias(std::string_view name, std::size_t arguments);
 
 // What to write in the place of another database's function that we do not have. Empty: there is no advice.

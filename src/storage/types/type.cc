@@ -1,7 +1,7 @@
 #include "types/type.h"
 
 #include "base/ascii.h"
-#include "types/detail/words.h"
+#include "types/words.h"
 
 #include <algorithm>
 #include <array>
@@ -46,9 +46,9 @@ std::string_view name_of(Type type) {
 }
 
 std::optional<Type> type_named(std::string_view name) {
-    const std::string word = lower_ascii(detail::take_word(name));
+    const std::string word = lower_ascii(take_word(name));
     for (const TypeRow& row : type_rows)
-        if (detail::has_word(row.usual_names, word)) return row.type;
+        if (has_word(row.usual_names, word)) return row.type;
     return std::nullopt;
 }
 

@@ -1,5 +1,7 @@
 #include "apply/checkpoint.h"
 
+#include "apply/group_store.h"
+#include "base/encodings.h"
 #include "base/prng.h"
 #include "dedup/run.h"
 #include "support/lying_disk.h"
@@ -181,7 +183,7 @@ TEST_CASE("rule: a checkpoint is one act: a power cut at any of its operations l
             REQUIRE(bytes[i] == static_cast<char>('a' + 1 + i / 1000));
         const auto record = StreamRecord::decode(*kept.value()->get(object_key('s', id)).value()).value();
         REQUIRE(record.runs.size() == index);
-        const auto runs = dedup::open_runs(disk, "s/dedup", record.runs, {}, SIZE_MAX);
+        const auto runs = dedup::open_runs(disk, "s/dedup", record.runs, SIZE_MAX);
         REQUIRE(runs);
         REQUIRE(std::ranges::none_of(runs.value(), [](const auto& run) { return run->is_damaged(); }));
         for (std::uint64_t i = 0; i < 300; i++)
@@ -250,6 +252,95 @@ TEST_CASE(
     b.jobs.clear();
     b.applier->checkpoint_done(std::move(done).value());
     CHECK(b.checkpointed == std::vector<LogIndex>{b.applier->applied()});
+}
+
+TEST_CASE("checkpoint: golden bytes of each record") {
+    const auto f = []<class Record>(const Record& record, const std::string& hex) {
+        CHECK(to_hex(record.encode()) == hex);
+        CHECK(to_hex(Record::decode(record.encode()).value().encode()) == hex);
+    };
+    const ObjectId a{ShardId(1), LogIndex(2)}, b{ShardId(3), LogIndex(4)};
+    const log::PartitionState plain{1, 9, {{0, 100, 40, 2, 3, 4, 5}}, {6, 70, 7, 8}};
+    log::PartitionState rewritten{1, 9, {{0, 100, 40, 2, 3, 4, 5, 9, 6, 7}}, {}};
+    rewritten.rewrites = {
+        9, plain.segments, 2, {{3, LogIndex(4), {{5, 6}}, 7, 8}}, 10, {11, 12, LogIndex(13)}, {14, 15, LogIndex(16)}};
+    const log::JournalState journal{{{LogIndex(1), 2, 3, 4}}, LogIndex(5)};
+    StreamRecord stream;
+    stream.version = 2;
+    stream.name = "n";
+    stream.statement = "s";
+    stream.created_at_ms = 3;
+    stream.partitions = {plain};
+    stream.journal = journal;
+    stream.counters = {4, 5, 6, 7, 8};
+    stream.runs = {{9, 10, 11}};
+    stream.next_run = 12;
+    stream.expired_bucket = 13;
+    stream.first_arrival_ms = 14;
+    stream.last_tick_ms = 15;
+    stream.last_arrival_ms = {16};
+    stream.waiting_ids = {{17, {{{18, 19}, {20}}}}};
+    stream.past_runs = {{21, 22, 23}};
+    stream.ids_from = {24};
+    stream.past_max_future_ms = 25;
+    stream.buckets_behind = 26;
+    stream.cut_by_max_ms = 27;
+    f(plain,
+      "01010000000000000009000000000000000600000000000000460000000000000007000000000000000800000000000000010000"
+      "00000000000000000064000000000000002800000000000000020000000000000003000000000000000400000000000000050000"
+      "0000000000");
+    f(rewritten,
+      "020100000000000000090000000000000000000000000000000000000000000000ffffffffffffff7f0000000000000080010000"
+      "00000000000000000064000000000000002800000000000000020000000000000003000000000000000400000000000000050000"
+      "0000000000090000000000000006000000000000000700000000000000090000000000000002000000000000000a000000000000"
+      "000b000000000000000c000000000000000d000000000000000e000000000000000f000000000000001000000000000000010000"
+      "00000000000000000064000000000000002800000000000000020000000000000003000000000000000400000000000000050000"
+      "00000000000300000000000000040000000000000001000000050000000000000006000000000000000700000000000000080000"
+      "0000000000");
+    f(journal, "010500000000000000010000000100000000000000020000000000000003000000000000000400000000000000");
+    f(log::JournalState{{{LogIndex(1), 2, 3, 4, 5}}, LogIndex(7), LogIndex(6)},
+      "02060000000000000007000000000000000100000001000000000000000200000000000000030000000000000004000000000000"
+      "000500000000000000");
+    f(dedup::KnownIds{{{1, 2, 3}}, {{4, 5}}},
+      "1d000000010100000001000000000000000200000000000000030000000000000001000000040000000000000005000000000000"
+      "00");
+    f(stream,
+      "02000000010000006e01000000730300000000000000010000006d00000001010000000000000009000000000000000600000000"
+      "00000046000000000000000700000000000000080000000000000001000000000000000000000064000000000000002800000000"
+      "00000002000000000000000300000000000000040000000000000005000000000000003500000001000000000000000000000000"
+      "0000000000000000000000000000000000000000ffffffffffffff7f0000000000000080000000002d0000000105000000000000"
+      "00010000000100000000000000020000000000000003000000000000000400000000000000040000000000000005000000000000"
+      "00060000000000000007000000000000001d000000010100000009000000000000000a000000000000000b000000000000000c00"
+      "0000000000000d000000000000000e000000000000000f0000000000000010000000000000000100000011000000000000000100"
+      "00001200000000000000130000000000000014000000000000001d00000001010000001500000000000000160000000000000017"
+      "00000000000000180000000000000019000000000000001a0000001b000000000000000800000000000000");
+    f(
+        AppliedRecord{
+            LogIndex(1), Term(2), 3, "e", 4, {{6, 5}}, Format::v4, {{{LogIndex(7), 8}}, true, Term(9), LogIndex(10)}},
+        "01000000000000000200000000000000030000000000000004000000010000006504000000000000000100000006000000000000"
+        "00050000000000000001000000070000000000000008000000000000000109000000000000000a00000000000000");
+    f(ViewRecord{a, "n", "s", 5, "live", LogIndex(6), true, 7, "e"},
+      "0200000000000100010000006e01000000730500000000000000040000006c697665060000000000000001070000000000000001"
+      "00000065");
+    f(ViewRecord{a,
+                 "n",
+                 "s",
+                 5,
+                 "live",
+                 LogIndex(6),
+                 false,
+                 7,
+                 "e",
+                 true,
+                 FlowKind::table,
+                 {LogIndex(8), LogIndex(9), {10, 11, 12}, true},
+                 {a, b}},
+      "0200000000000100010000006e01000000730500000000000000040000006c697665060000000000000000070000000000000001"
+      "000000650102080000000000000009000000000000000a000000000000000b000000000000000c00000000000000010200000002"
+      "000000000001000400000000000300");
+    f(CatalogRecord{log::ObjectKind::view, "n", "s", true, "o"}, "02010000006e010000007301010000006f");
+    f(GroupRecord{1, 2, 3, {{{a, 4}, {5, 6}}}},
+      "0100000000000000020000000300000000000000020000000000010004000000050000000000000006000000");
 }
 
 }  // namespace weir::apply

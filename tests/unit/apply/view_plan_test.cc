@@ -22,7 +22,9 @@ record::Stream a_stream() {
 Result<ViewPlan> plan(const std::string& text) {
     auto parsed = sql::parse(text);
     if (!parsed) return parsed.error();
-    return plan_view(a_stream(), std::get<sql::CreateView>(parsed.value()));
+    const auto& view = std::get<sql::CreateView>(parsed.value());
+    sql::FlowExpressions expressions(view.semantics, view.printed);
+    return plan_view(a_stream(), view, expressions);
 }
 
 }  // namespace

@@ -74,3 +74,17 @@ TEST_CASE("members and elements have their commas between them") {
     append_member(behind, "n", 1);
     CHECK(behind == ",\"n\":1");
 }
+
+TEST_CASE("objects are written from their members") {
+    std::string out = "[";
+    append_object(out,
+                  {{"a", "x\""}, {"b", -7}, {"c", true}, JsonMember("d", 1).only_if(false), {"e", RawJson{"[1]"}}});
+    append_object(out, {});
+    CHECK(out == R"([{"a":"x\"","b":-7,"c":true,"e":[1]},{})");
+    out = "{";
+    append_name(out, "inner");
+    append_object(out, {{"n", std::size_t{2}}});
+    append_members(out, {{"s", std::string("t")}});
+    CHECK(out == R"({"inner":{"n":2},"s":"t")");
+    CHECK(json_object({{"ok", false}}) == R"({"ok":false})");
+}

@@ -65,3 +65,29 @@ TEST_CASE("every code has its own name; timed_out says what it means") {
     CHECK(!names.contains("unknown"));
     CHECK(std::string(errc_name(Errc::timed_out)) == "outcome_unknown");
 }
+
+TEST_CASE("make_error joins its parts, and prefixed puts more before them") {
+    const Error error = make_error(Errc::too_large, "there are ", 12, " views");
+    CHECK(error.code == Errc::too_large);
+    CHECK(error.detail == "there are 12 views");
+    const Result<int> wrong = prefixed(parse(-1), "line ", 7, ": ");
+    CHECK(wrong.error().detail == "line 7: negative");
+    CHECK(wrong.error().position == 3);
+    CHECK(prefixed(parse(5), "line ", 7, ": ").value() == 5);
+}
+
+TEST_CASE("a Result is copied, moved and assigned in both states") {
+    Result<std::string> one = std::string(100, 'x');
+    Result<std::string> other = Error{Errc::io, std::string(100, 'e')};
+    const Result<std::string> copy = other;
+    std::swap(one, other);
+    CHECK(one.error().detail == copy.error().detail);
+    CHECK(other.value() == std::string(100, 'x'));
+    Status failed = check(0);
+    const Status taken = std::move(failed);
+    CHECK(taken.error().detail == "zero");
+    CHECK(failed.error().code == Errc::conflict);  // NOLINT(bugprone-use-after-move)
+    failed = {};
+    CHECK(failed.has_value());
+    CHECK(failed.error().detail.empty());
+}

@@ -29,7 +29,7 @@ std::string printed(const ConfigPrintOptions& options) {
     const std::string warning =
         "warning: the API keys are only a comment in this output; add them, or a server that uses it will not require "
         "a key\n";
-    CHECK(capture.err() == (options.format == PrintFormat::toml ? warning : ""));
+    CHECK(capture.err() == (options.format ? "" : warning));
     return capture.out();
 }
 
@@ -160,16 +160,16 @@ TEST_CASE("what is printed is a file that says the same") {
 }
 
 TEST_CASE("print for programs") {
-    CHECK(printed({.format = PrintFormat::csv}).starts_with("key,value,origin,source\n"));
-    CHECK(printed({.format = PrintFormat::csv}).find("\nnode.id,n2,file,w.toml:2\n") != std::string::npos);
-    const std::string json = printed({.format = PrintFormat::json});
+    CHECK(printed({.format = OutputFormat::csv}).starts_with("key,value,origin,source\n"));
+    CHECK(printed({.format = OutputFormat::csv}).find("\nnode.id,n2,file,w.toml:2\n") != std::string::npos);
+    const std::string json = printed({.format = OutputFormat::json});
     CHECK(json.starts_with("[\n{\"key\":\"node.data_dir\","));
     CHECK(json.ends_with("}\n]\n"));
     CHECK(json.find("\"origin\":\"env\",\"source\":\"WEIR_LIMITS_MEMORY\"},\n{") != std::string::npos);
-    CHECK(std::ranges::count(printed({.format = PrintFormat::ndjson}), '\n') ==
+    CHECK(std::ranges::count(printed({.format = OutputFormat::ndjson}), '\n') ==
           static_cast<std::ptrdiff_t>(server::setting_records().size()));
-    CHECK(printed({.format = PrintFormat::table}).find("limits.memory") != std::string::npos);
-    CHECK(parse_print_format("toml").value() == PrintFormat::toml);
+    CHECK(printed({.format = OutputFormat::table}).find("limits.memory") != std::string::npos);
+    CHECK(parse_print_format("toml").value() == std::nullopt);
     CHECK_FALSE(parse_print_format("yaml"));
 }
 

@@ -1,6 +1,5 @@
-#include "cli/client/histogram.h"
-
 #include "capture.h"
+#include "cli/client/status.h"
 #include "fake_server.h"
 
 #include <catch2/catch_test_macros.hpp>

@@ -1,5 +1,6 @@
 #include "cluster/hello.h"
 
+#include "base/encodings.h"
 #include "base/wire.h"
 #include "hellos.h"
 
@@ -105,6 +106,19 @@ TEST_CASE("nodes that cannot work together say why, and both come to the same") 
     CHECK(conflict(own, theirs).empty());
     theirs.node = "n9";
     CHECK(conflict(own, theirs).empty());  // it may be waiting for `weir node add`
+}
+
+TEST_CASE("hello: golden bytes") {
+    Hello hello{
+        "n", Members::parse("n@h:1").value(), "c", "d", 1, 2, 3, Architecture::arm64, 4, false, {{5, "m", "e"}}};
+    hello.format = Format::v3;
+    hello.format_max = Format::v4;
+    hello.advertise = os::HostPort{"a", 2};
+    hello.shard = ShardId(6);
+    hello.home_id = "o";
+    CHECK(to_hex(hello.encode()) ==
+          "010000006e050000006e40683a31010000006301000000640100000000000000020000000300010004000000000000000001"
+          "0000000500000000000000010000006d0100000065030000000400000003000000613a320600010000006f");
 }
 
 }  // namespace

@@ -23,6 +23,16 @@ TEST_CASE("a dead letter keeps any bytes, and tells an empty key from none") {
     CHECK_FALSE(decode_dead_letter(text.substr(0, text.size() - 4)));
 }
 
+TEST_CASE("a dead letter has the bytes that earlier versions stored") {
+    const DeadLetter letter{1, "e",  "o", "p",          2,    -3,  4,
+                            5, true, "k", std::nullopt, "{}", "h", {{"c", {store::ValueType::real, 6, 0.5, "t"}}}};
+    const std::string golden =
+        "AQAAAAAAAAABAAAAZQEAAABvAQAAAHACAAAAAAAAAP3///"
+        "8EAAAAAAAAAAUAAAAAAAAAAQEBAAAAawACAAAAe30BAAAAaAEAAABjAgYAAAAAAAAAAAAAAAAA4D8BAAAAdA==";
+    CHECK(encode_dead_letter(letter) == golden);
+    CHECK(encode_dead_letter(test::ok(decode_dead_letter(golden))) == golden);
+}
+
 TEST_CASE("dead letters are limited for each sink and for all") {
     apply::ObjectMap objects;
     const auto sink_of = [&objects](const std::string& id, std::size_t count, std::size_t bytes) {

@@ -1,3 +1,4 @@
+#include "base/encodings.h"
 #include "base/prng.h"
 #include "consensus/group.h"
 
@@ -102,4 +103,11 @@ TEST_CASE("decode refuses every cut, every addition and what check() refuses") {
         auto m = Membership::decode(damaged);
         if (m) CHECK(is_good(m.value()));
     }
+}
+
+TEST_CASE("the form of a membership with a roster and logs on disk (golden)") {
+    const Membership m{{{7, "x"}}, {}, 6, {{{"n", "a", 4, RosterNode::Role::replica}}, 5}, {{77, LogIndex(10)}}};
+    CHECK(to_hex(m.encode()) ==
+          "03010007000000000000000100000078000006000000000000000100010000006e0100000061040000000105000000010000"
+          "004d0000000a00000000000000");
 }

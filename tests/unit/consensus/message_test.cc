@@ -1,5 +1,6 @@
 #include "consensus/message.h"
 
+#include "base/encodings.h"
 #include "base/prng.h"
 
 #include <catch2/catch_test_macros.hpp>
@@ -120,4 +121,21 @@ TEST_CASE("cut, lengthened and damaged messages are refused or harmless") {
             damaged[prng.below(damaged.size())] = static_cast<char>(prng.next());
         (void)decode_message(damaged);
     }
+}
+
+TEST_CASE("the messages between nodes: golden bytes") {
+    const auto hex_of = [](MessageType type) {
+        return to_hex(encode_message({type, 2, 3, 4, 5, 6, 7, 8, true, false, true, 9}));
+    };
+    CHECK(hex_of(MessageType::append) ==
+          "0101020000000000000003000000000000000400000000000000050000000000000000000000");
+    CHECK(hex_of(MessageType::append_result) == "0102020000000000000006000000000000000700000000000000");
+    CHECK(hex_of(MessageType::vote) == "010302000000000000000700000000000000080000000000000001");
+    CHECK(hex_of(MessageType::vote_result) == "0104020000000000000003");
+    CHECK(hex_of(MessageType::confirm) == "010502000000000000000900000000000000");
+    CHECK(hex_of(MessageType::confirm_result) == "010602000000000000000900000000000000");
+    CHECK(hex_of(MessageType::take_over) == "0107020000000000000007000000000000000800000000000000");
+    std::string entry;
+    append_entry(entry, 2, EntryType::change, "x");
+    CHECK(to_hex(entry) == "0200000000000000030100000078");
 }

@@ -30,10 +30,12 @@ struct Engine {
             entries.push_back({t, entries.empty() ? RAFT_CORE_CHANGE : RAFT_CORE_COMMAND, three_servers});
         const raft_core_snapshot none{};
         REQUIRE(raft_core_start(core.get(), now_ms, term, 0, &none, 1, entries.data(),
-                                static_cast<unsigned>(entries.size()), &update) == RAFT_CORE_OK);
+                                static_cast<unsigned>(entries.size())) == RAFT_CORE_OK);
+        update = *raft_core_last_update(core.get());
     }
     void receive(const raft_core_message& m) {
-        REQUIRE(raft_core_receive(core.get(), now_ms, &m, &update) == RAFT_CORE_OK);
+        REQUIRE(raft_core_receive(core.get(), now_ms, &m) == RAFT_CORE_OK);
+        update = *raft_core_last_update(core.get());
     }
     void append(std::uint64_t from, std::uint64_t term, std::uint64_t prev, std::uint64_t prev_term,
                 std::uint64_t commit, const std::vector<raft_core_entry>& entries = {}) {
@@ -41,11 +43,11 @@ struct Engine {
         m.type = RAFT_CORE_APPEND;
         m.peer = from;
         m.term = term;
-        m.append.prev_index = prev;
-        m.append.prev_term = prev_term;
-        m.append.commit_index = commit;
-        m.append.entries = entries.data();
-        m.append.n = static_cast<unsigned>(entries.size());
+        m.prev_index = prev;
+        m.prev_term = prev_term;
+        m.commit_index = commit;
+        m.entries = entries.data();
+        m.n = static_cast<unsigned>(entries.size());
         receive(m);
     }
     void append_result(std::uint64_t from, std::uint64_t last) {
@@ -53,12 +55,13 @@ struct Engine {
         m.type = RAFT_CORE_APPEND_RESULT;
         m.peer = from;
         m.term = term();
-        m.append_result.last_index = last;
+        m.last_index = last;
         receive(m);
     }
     void timeout() {
         now_ms = raft_core_deadline_ms(core.get());
-        REQUIRE(raft_core_timeout(core.get(), now_ms, true, false, &update) == RAFT_CORE_OK);
+        REQUIRE(raft_core_timeout(core.get(), now_ms, true, false) == RAFT_CORE_OK);
+        update = *raft_core_last_update(core.get());
     }
     // Both rounds: the pre-vote, then the vote.
     void elect() {
@@ -68,8 +71,8 @@ struct Engine {
             m.type = RAFT_CORE_VOTE_RESULT;
             m.peer = 2;
             m.term = term() + (pre_vote ? 1 : 0);
-            m.vote_result.granted = true;
-            m.vote_result.pre_vote = pre_vote;
+            m.granted = true;
+            m.pre_vote = pre_vote;
             receive(m);
         }
         REQUIRE(raft_core_is_leader(core.get()));
@@ -79,21 +82,22 @@ struct Engine {
         m.type = RAFT_CORE_VOTE;
         m.peer = candidate;
         m.term = term;
-        m.vote.last_index = 9;
-        m.vote.last_term = 9;
-        m.vote.disrupt_leader = disrupt;
+        m.last_index = 9;
+        m.last_term = 9;
+        m.disrupt_leader = disrupt;
         receive(m);
         REQUIRE(update.n_messages == 1);
-        return update.messages[0].vote_result.granted;
+        return update.messages[0].granted;
     }
     void persisted(std::uint64_t index) {
-        REQUIRE(raft_core_persisted(core.get(), now_ms, index, &update) == RAFT_CORE_OK);
+        REQUIRE(raft_core_persisted(core.get(), now_ms, index) == RAFT_CORE_OK);
+        update = *raft_core_last_update(core.get());
     }
     std::uint64_t term() const { return raft_core_term(core.get()); }
     std::uint64_t commit() const { return raft_core_commit_index(core.get()); }
     std::uint64_t replied_last() const {
         REQUIRE(update.n_messages > 0);
-        return update.messages[update.n_messages - 1].append_result.last_index;
+        return update.messages[update.n_messages - 1].last_index;
     }
 };
 
@@ -151,7 +155,7 @@ TEST_CASE("T7: a write that ends under a new leader is acknowledged only as far 
     CHECK(e.replied_last() == 2);
     e.persisted(3);
     for (unsigned i = 0; i < e.update.n_messages; i++)
-        CHECK(e.update.messages[i].append_result.last_index <= 2);
+        CHECK(e.update.messages[i].last_index <= 2);
 }
 
 TEST_CASE("a late grant of a pre-vote is not a vote") {
@@ -162,8 +166,8 @@ TEST_CASE("a late grant of a pre-vote is not a vote") {
         m.type = RAFT_CORE_VOTE_RESULT;
         m.peer = from;
         m.term = 2;
-        m.vote_result.granted = true;
-        m.vote_result.pre_vote = true;
+        m.granted = true;
+        m.pre_vote = true;
         e.receive(m);
     };
     pre_vote_grant(2);
@@ -178,7 +182,7 @@ TEST_CASE("an append of an old term is refused without telling what stood in mem
     e.append(1, 4, 2, 1, 2, {command(4)});
     REQUIRE(e.update.n_messages == 1);
     CHECK(e.update.messages[0].term == 5);
-    CHECK(e.update.messages[0].append_result.last_index == 0);
+    CHECK(e.update.messages[0].last_index == 0);
     CHECK(e.update.n_entries == 0);
 }
 
@@ -188,8 +192,7 @@ TEST_CASE("G9: who is no voter votes, and stays what it was") {
     std::unique_ptr<raft_core, FreeCore> core(raft_core_new(&options));
     raft_core_entry first{1, RAFT_CORE_CHANGE, {others, 2}};
     const raft_core_snapshot none{};
-    raft_core_update update;
-    REQUIRE(raft_core_start(core.get(), 1000, 1, 0, &none, 1, &first, 1, &update) == RAFT_CORE_OK);
-    REQUIRE(raft_core_timeout(core.get(), raft_core_deadline_ms(core.get()), true, false, &update) == RAFT_CORE_OK);
+    REQUIRE(raft_core_start(core.get(), 1000, 1, 0, &none, 1, &first, 1) == RAFT_CORE_OK);
+    REQUIRE(raft_core_timeout(core.get(), raft_core_deadline_ms(core.get()), true, false) == RAFT_CORE_OK);
     CHECK(!raft_core_is_candidate(core.get()));
 }

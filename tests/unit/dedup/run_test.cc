@@ -159,7 +159,6 @@ TEST_CASE("the filter can be given back, and the run still answers") {
     CHECK(!run->filter());
     CHECK(run->may_hold(id_of(5000)));
     CHECK(ok(run->find(id_of(7))));
-    run->prefetch(id_of(7));
 }
 
 TEST_CASE("rule: time buckets of sorted runs: a run is in use as long as anybody may look up in it", "[rule]") {
@@ -362,7 +361,7 @@ TEST_CASE("tiers keep the number of times that an id is written low") {
     CHECK(written < added * 10);
 }
 
-TEST_CASE("open_runs loads the widest filters that fit, and keeps what is open") {
+TEST_CASE("open_runs loads the widest filters that fit") {
     Disk d;
     std::vector<RunState> states;
     for (std::int64_t bucket = 0; bucket < 4; bucket++)
@@ -374,19 +373,13 @@ TEST_CASE("open_runs loads the widest filters that fit, and keeps what is open")
             out += std::to_string(run->filter_width());
         return out;
     };
-    CHECK(filters(ok(open_runs(d.disk, "/d", states, {}, 0))) == "0000");
-    CHECK(filters(ok(open_runs(d.disk, "/d", states, {}, fences + one - 1))) == "0000");
-    CHECK(filters(ok(open_runs(d.disk, "/d", states, {}, fences + one))) == "0001");
-    CHECK(filters(ok(open_runs(d.disk, "/d", states, {}, fences + 3 * one))) == "0111");
-    CHECK(filters(ok(open_runs(d.disk, "/d", states, {}, fences + 4 * filter_bytes(1000) - 1))) == "4444");
-    auto cold = ok(open_runs(d.disk, "/d", states, {}, 0));
-    auto some = ok(open_runs(d.disk, "/d", states, cold, fences + 2 * one));
-    CHECK(filters(some) == "0011");
-    CHECK(some[0] == cold[0]);
-    CHECK(some[3] != cold[3]);
-    auto all = ok(open_runs(d.disk, "/d", states, some, SIZE_MAX));
-    CHECK(filters(all) == "8888");
-    CHECK(ok(open_runs(d.disk, "/d", states, all, SIZE_MAX)) == all);
+    CHECK(filters(ok(open_runs(d.disk, "/d", states, 0))) == "0000");
+    CHECK(filters(ok(open_runs(d.disk, "/d", states, fences + one - 1))) == "0000");
+    CHECK(filters(ok(open_runs(d.disk, "/d", states, fences + one))) == "0001");
+    CHECK(filters(ok(open_runs(d.disk, "/d", states, fences + 3 * one))) == "0111");
+    CHECK(filters(ok(open_runs(d.disk, "/d", states, fences + 4 * filter_bytes(1000) - 1))) == "4444");
+    CHECK(filters(ok(open_runs(d.disk, "/d", states, fences + 2 * one))) == "0011");
+    CHECK(filters(ok(open_runs(d.disk, "/d", states, SIZE_MAX))) == "8888");
 }
 
 TEST_CASE("a narrow filter holds every id of its run, and still turns away most others") {
@@ -395,7 +388,7 @@ TEST_CASE("a narrow filter holds every id of its run, and still turns away most 
     for (const auto& [width, passing_max] : {std::pair<std::size_t, int>{4, 250}, {2, 1'400}, {1, 3'700}}) {
         narrowed->narrow_filter(width);
         const std::size_t memory = fences_bytes(10'000) + filter_bytes(10'000, width);
-        for (const auto& run : {narrowed, ok(open_runs(d.disk, "/d", {narrowed->state()}, {}, memory))[0]}) {
+        for (const auto& run : {narrowed, ok(open_runs(d.disk, "/d", {narrowed->state()}, memory))[0]}) {
             CHECK(run->memory_bytes() == memory);
             int held = 0, passing = 0;
             for (std::uint64_t n = 0; n < 10'000; n++) {
@@ -413,7 +406,7 @@ TEST_CASE("a run whose file is missing or damaged stands among the others, and e
     const RunState missing = d.run(0, 1000)->state(), torn = d.run(0, 1000)->state(), whole = d.run(0, 1000)->state();
     ok(d.disk.remove(run_path("/d", missing.number)));
     ok(ok(d.disk.open(run_path("/d", torn.number), os::OpenMode::write))->truncate(5000));
-    auto runs = ok(open_runs(d.disk, "/d", {missing, torn, whole}, {}, SIZE_MAX));
+    auto runs = ok(open_runs(d.disk, "/d", {missing, torn, whole}, SIZE_MAX));
     REQUIRE(runs.size() == 3);
     for (std::size_t i = 0; i < 3; i++) {
         CHECK(runs[i]->is_damaged() == (i < 2));

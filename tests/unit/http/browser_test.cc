@@ -5,10 +5,11 @@
 using namespace weir::http;
 
 TEST_CASE("Host may be an IP literal, localhost or a configured name") {
-    const BrowserRules rules({"weir.example", "other:8080"}, {});
+    AccessRules rules;
+    rules.hosts = {"weir.example", "other:8080"};
     auto f = [&](std::string_view host, bool want) {
         INFO(host);
-        CHECK(rules.allows_host(host) == want);
+        CHECK(allows_host(rules, host) == want);
     };
     f("localhost", true);
     f("LOCALHOST:8080", true);
@@ -44,7 +45,8 @@ TEST_CASE("What a page of a configured origin may send, and read of an answer") 
 }
 
 TEST_CASE("A page of another origin is refused") {
-    const BrowserRules rules({}, {"https://app.example"});
+    AccessRules rules;
+    rules.origins = {"https://app.example"};
     auto f = [&](std::string_view origin, std::string_view site, std::string_view mode, bool page, int want) {
         INFO(origin << " " << site << " " << mode);
         RequestHead head;
@@ -52,7 +54,7 @@ TEST_CASE("A page of another origin is refused") {
         head.origin = origin;
         head.sec_fetch_site = site;
         head.sec_fetch_mode = mode;
-        const auto problem = rules.check(head, page);
+        const auto problem = check_browser(rules, head, page);
         CHECK((problem ? problem->status : 200) == want);
     };
     f("", "", "", false, 200);
@@ -74,13 +76,14 @@ TEST_CASE("A page of another origin is refused") {
 }
 
 TEST_CASE("Behind a proxy that replaces Host, the page is recognised or told what to configure") {
-    const BrowserRules rules({"known.example"}, {});
+    AccessRules rules;
+    rules.hosts = {"known.example"};
     auto f = [&](std::string_view origin, std::string_view site) {
         RequestHead head;
         head.host = "127.0.0.1:8080";
         head.origin = origin;
         head.sec_fetch_site = site;
-        const auto problem = rules.check(head, false);
+        const auto problem = check_browser(rules, head, false);
         return problem ? problem->detail : "";
     };
     CHECK(f("https://weir.example", "same-origin").empty());

@@ -40,10 +40,10 @@ TEST_CASE("parse_unsigned") {
 }
 
 TEST_CASE("Unknown parameters are named") {
-    CHECK_FALSE(check_known({{"a", "1"}}, {"a", "b"}));
-    const auto problem = check_known({{"a", "1"}, {"c", "2"}}, {"a", "b"});
-    REQUIRE(problem);
-    CHECK(problem->status == 400);
-    CHECK(problem->detail == "unknown parameter c; this route takes a, b");
-    CHECK(check_known({{"c", "2"}}, {})->detail == "unknown parameter c; this route takes none");
+    CHECK(check_known({{"a", "1"}}, {"a", "b"}));
+    const auto known = check_known({{"a", "1"}, {"c", "2"}}, {"a", "b"});
+    REQUIRE_FALSE(known);
+    CHECK(problem_of(known.error()).status == 400);
+    CHECK(known.error().detail == "unknown parameter c; this route takes a, b");
+    CHECK(check_known({{"c", "2"}}, {}).error().detail == "unknown parameter c; this route takes none");
 }

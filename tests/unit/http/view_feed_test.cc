@@ -46,7 +46,7 @@ struct SmallView {
         feed.add({{}, {key}, false}, LogIndex(2));
     }
     RowsInMemory rows;
-    ViewFeed feed{{{}, {{"c", "TEXT"}}}, ""};
+    ViewFeed feed{query::ViewShape{{}, {{"c", "TEXT"}}}};
 };
 
 // "ab c ": the keys of each batch; "a! " is one that was held back.

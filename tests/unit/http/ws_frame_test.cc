@@ -106,8 +106,7 @@ TEST_CASE("WebSocket frames that a client may not send end with the code that sa
 
 TEST_CASE("WebSocket frames of a server") {
     const auto head_of = [](std::size_t size) {
-        std::string out;
-        append_ws_frame(out, WsOpcode::text, std::string(size, 'x'));
+        const std::string out = ws_frame(WsOpcode::text, std::string(size, 'x'));
         return out.substr(0, out.size() - size);
     };
     CHECK(head_of(0) == std::string("\x81\x00", 2));
@@ -115,8 +114,7 @@ TEST_CASE("WebSocket frames of a server") {
     CHECK(head_of(126) == std::string("\x81\x7e\x00\x7e", 4));
     CHECK(head_of(65'535) == "\x81\x7e\xff\xff");
     CHECK(head_of(65'536) == std::string("\x81\x7f\x00\x00\x00\x00\x00\x01\x00\x00", 10));
-    std::string out;
-    append_ws_frame(out, WsOpcode::close, ws_close_payload(WsClose::going_away, "bye"));
+    const std::string out = ws_close_frame(WsClose::going_away, "bye");
     CHECK(out ==
           "\x88\x05\x03\xe9"
           "bye");

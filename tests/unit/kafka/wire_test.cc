@@ -85,11 +85,12 @@ TEST_CASE("wire: a response stops growing at its limit") {
 
 TEST_CASE("requests: only offered versions are read, except of ApiVersions") {
     const std::string heartbeat = "\0\1g\0\0\0\1\0\1m"s;
-    const std::string frame = frame_of(Key::heartbeat, 0, heartbeat + "trailing");
+    constexpr Key heartbeat_key{12};
+    const std::string frame = frame_of(heartbeat_key, 0, heartbeat + "trailing");
     const Request request = parse_request(frame).value();
     CHECK((request.header.correlation_id == 7 && request.header.client_id == "me"));
-    CHECK(parse_request(frame_of(Key::heartbeat, 0, "\0\1g"s)).error().code == Errc::invalid_argument);
-    CHECK(parse_request(frame_of(Key::heartbeat, 5, heartbeat)).error().code == Errc::unsupported);
+    CHECK(parse_request(frame_of(heartbeat_key, 0, "\0\1g"s)).error().code == Errc::invalid_argument);
+    CHECK(parse_request(frame_of(heartbeat_key, 5, heartbeat)).error().code == Errc::unsupported);
     CHECK(parse_request(frame_of(static_cast<Key>(71), 0, "")).error().code == Errc::unsupported);
     CHECK(parse_request("\0\22"s).error().code == Errc::invalid_argument);
     const std::string future = frame_of(Key::api_versions, 99, "");

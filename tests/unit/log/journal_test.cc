@@ -251,18 +251,6 @@ TEST_CASE("a journal's reader tells removed from damaged") {
     }
 }
 
-TEST_CASE("files below an index are given up, the last one never so") {
-    MadeJournal m;
-    const auto files = m.journal->state().files;
-    const std::string first = m.file(0), second = m.file(1);
-    CHECK(m.journal->advance_start(LogIndex(files[1].first_index.value - 1)).empty());
-    CHECK(m.journal->advance_start(files[2].first_index) == std::vector<std::string>{first, second});
-    CHECK(ok(read_records(m.disk, m.journal->state())) ==
-          text(m.records, m.records.size(), files[2].first_index.value));
-    m.journal->advance_start(LogIndex(UINT64_MAX));
-    CHECK(m.journal->state().files.size() == 1);
-}
-
 TEST_CASE("a journal's file ends when its first record is old enough, however records are flushed") {
     struct Row {
         std::int64_t file_ms;
@@ -342,7 +330,6 @@ TEST_CASE("files whose records are all old are given up, the last one too") {
                 CHECK(ok(disk.list(journal_dir)).empty());
             }
             CHECK(journal->advance_before(INT64_MAX).empty());
-            CHECK(journal->advance_start(LogIndex(100)).empty());
             ok(journal->flush());
             for (std::uint64_t index :
                  std::initializer_list<std::uint64_t>{4, 5})  // the name of a file that the caller has yet to unlink

@@ -62,8 +62,8 @@ TEST_CASE("a parameter takes the type of what it meets") {
           "timestamptz _int8 text int8 text");
     CHECK(parameter_types("SELECT at + $1, $2::date, date_trunc($3, at) FROM orders") == "interval date text");
     CHECK(described("SELECT $1 AS a, n = $1 AS b FROM orders") == "a:int8 b:bool");
-    CHECK(translated("SELECT $1", {{Type::text, true, "it's"}}).sql == "SELECT 'it''s' AS c0");
-    CHECK(translated("SELECT $1", {{Type::int8, true, "1 OR 1"}}).error.value_or(Problem()).state == "22P02");
+    CHECK(translated("SELECT $1", {{Type::text, "it's"}}).sql == "SELECT 'it''s' AS c0");
+    CHECK(translated("SELECT $1", {{Type::int8, "1 OR 1"}}).error.value_or(Problem()).state == "22P02");
 }
 
 TEST_CASE("an error has its SQLSTATE and its place") {

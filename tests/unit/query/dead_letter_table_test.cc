@@ -1,5 +1,4 @@
-#include "query/dead_letter_table.h"
-
+#include "query/stream_table.h"
 #include "small_shard.h"
 
 #include <catch2/catch_test_macros.hpp>

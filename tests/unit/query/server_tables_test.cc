@@ -1,4 +1,4 @@
-#include "query/server_tables.h"
+#include "query/tables.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -31,6 +31,13 @@ TEST_CASE("a member is found however its name is written") {
     CHECK(found_at("$.a", "") == "malformed");
 }
 
+TEST_CASE("half of a surrogate pair is not read beyond its end") {
+    CHECK(found_at(R"($.\ud83d\ude00)", R"({"\ud83d\ude00":1})") == "1");
+    CHECK(found_at(R"($.\ud800)", R"({"a":1})") == "absent");
+    CHECK(json_text_of({JsonPiece::Kind::text, R"("\ud800")"}) == "\xED\xA0\x80");
+    CHECK(json_text_of({JsonPiece::Kind::text, R"("\ud800, and more")"}) == "\xED\xA0\x80, and more");
+}
+
 TEST_CASE("elements count from either end") {
     const std::string_view json = R"({"a":[1, [2,3] ,{"b":[ 4 , "x" ]}]})";
     CHECK(found_at("$.a[0]", json) == "1");

@@ -1,6 +1,6 @@
 #include "record/detail/time_forms.h"
 
-#include "record/detail/time_advice.h"
+#include "record/detail/json_message.h"
 #include "record/time.h"
 
 #include <catch2/catch_test_macros.hpp>

@@ -166,4 +166,31 @@ TEST_CASE("request wire: golden bytes of an outcome") {
           "00000000000000000000");
 }
 
+TEST_CASE("request wire: golden bytes of a request") {
+    const auto stream = std::make_shared<record::Stream>();
+    stream->id = {ShardId(1), LogIndex(2)};
+    stream->name = "s";
+    IngestRequest request;
+    request.stream = stream;
+    request.body = "{}x";
+    request.content_type = "t";
+    request.key = std::make_unique<RequestKey>(RequestKey{{1, 3}, {5, 7}, nullptr});
+    request.events = record::EventsPtr(new record::DecodedEvents);
+    record::DecodedEvents& events = *request.events;
+    events.reader = record::ReaderVersion::second;
+    events.columns.bytes = "_k";
+    events.columns.event_time_ms = {10};
+    events.raw = {{0, 2}};
+    events.index = {4};
+    events.fingerprint = {{8, 9}};
+    events.partition = {-1};
+    events.key = {{1, 1}};
+    events.lines = 2;
+    events.rejected = {{6, record::Reject::malformed_json, -1, "m", {2, 1}}};
+    CHECK(to_hex(encode_request(request)) ==
+          "0200000000000100010000007301000000030000007b7d780100000074010000000000000003000000000000000500000000"
+          "0000000700000000000000010000006b0100000000000000020000000400000008000000000000000900000000000000ffff"
+          "ffff00000000010000000a0000000000000002000000010000000600000002ffffffff010000006d020000000100000000");
+}
+
 }  // namespace weir::replica::test

@@ -1,5 +1,4 @@
-#include "server/certificate_watch.h"
-
+#include "server/reloader.h"
 #include "support/certificate.h"
 #include "support/ok.h"
 #include "support/temp_dir.h"

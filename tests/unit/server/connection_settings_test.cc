@@ -1,6 +1,6 @@
-#include "server/connection_settings.h"
-
+#include "connection/connection.h"
 #include "server/current_settings.h"
+#include "server/settings_parts.h"
 #include "support/ok.h"
 #include "support/temp_dir.h"
 

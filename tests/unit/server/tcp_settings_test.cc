@@ -1,6 +1,5 @@
-#include "server/tcp_settings.h"
-
 #include "server/settings.h"
+#include "server/settings_parts.h"
 #include "support/ok.h"
 
 #include <catch2/catch_test_macros.hpp>
@@ -14,9 +13,8 @@ TEST_CASE("listeners are read from the file and from a variable, and shown as th
         R"({ address = "127.0.0.1:7001", stream = "a", format = "lines", proxy_protocol = true }, )"
         R"({ address = "[::]:5514", stream = "b.c", format = "syslog", from = ["10.0.0.0/8", "::1"] }])";
     const ConfigFile file = ::weir::test::ok(parse_config("[tcp]\nlisteners = " + text, "w.toml"));
-    CHECK(listeners_text(::weir::test::ok(load_settings({}, {}, file)).settings.tcp_listeners) == text);
-    CHECK(listeners_text(::weir::test::ok(load_settings({}, {{"WEIR_TCP_LISTENERS", text}})).settings.tcp_listeners) ==
-          text);
+    CHECK(show_listeners(::weir::test::ok(load_settings({}, {}, file)).settings) == text);
+    CHECK(show_listeners(::weir::test::ok(load_settings({}, {{"WEIR_TCP_LISTENERS", text}})).settings) == text);
     CHECK(::weir::test::ok(load_settings({}, {{"WEIR_TCP_LISTENERS", ""}}, file)).settings.tcp_listeners.empty());
 }
 

@@ -1,6 +1,7 @@
 #include "shard/copy.h"
 
 #include "base/crc32c.h"
+#include "base/encodings.h"
 #include "base/wire.h"
 #include "copy_bench.h"
 #include "support/power_cut.h"
@@ -175,6 +176,18 @@ TEST_CASE("copy: after a power cut at any operation a start finds the old files 
         };
         CHECK(weir::test::cut_power_at_every_operation({survival, survival}, round) > 30);
     }
+}
+
+TEST_CASE("a copy's manifest and request: golden bytes") {
+    const CopyManifest manifest{
+        {LogIndex(1), Term(2), 3, Format::v3}, 4, {{{7, "x"}}}, {{"view.db", 5, 6}}, ShardId(8), "h"};
+    CHECK(to_hex(manifest.encode()) ==
+          "77656972636f7079030000000100000000000000020000000000000003000000000000000400000000000000100000000101"
+          "00070000000000000001000000780100000007000000766965772e6462050000000000000006000000000000000800010000"
+          "00688c48c9cb");
+    CHECK(ok(CopyManifest::decode(manifest.encode())).encode() == manifest.encode());
+    CHECK(to_hex(CopyRequest{CopyRequest::Kind::read, "c", LogIndex(1), 2, 3}.encode()) ==
+          "0201000000630100000000000000020000000300000000000000");
 }
 
 }  // namespace weir::shard::test

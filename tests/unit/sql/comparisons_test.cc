@@ -75,7 +75,7 @@ TEST_CASE("a column of a subquery that comes from JSON is compared as JSON is") 
 
 TEST_CASE("an expression of before that keeps its text") {
     const std::string text = "payload ->> 'x' >= 500";
-    CHECK(rewrite_expression(text, events_shape(), nullptr, 1).value() == text);
+    CHECK(rewrite_expression(text, events_shape(), 1).value() == text);
     const std::string now = rewrite_expression(text, events_shape()).value();
     CHECK(now == "weir_json_number(payload ->> 'x') >= 500");
     CHECK(rewrite_expression(now, events_shape()).value() == now);

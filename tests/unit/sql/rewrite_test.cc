@@ -614,9 +614,9 @@ TEST_CASE("rewrite: an expression that was rewritten stays as it is") {
              "ts LIKE '2015%' OR ts > '2015-05-18'",
          }) {
         INFO(text);
-        const std::string once = rewrite_expression(text, shape, nullptr, 2).value();
+        const std::string once = rewrite_expression(text, shape, 2).value();
         CHECK(once.find("weir_time") != std::string::npos);
-        CHECK(rewrite_expression(once, shape, nullptr, 2).value() == once);
+        CHECK(rewrite_expression(once, shape, 2).value() == once);
     }
 }
 
@@ -627,10 +627,10 @@ TEST_CASE("rewrite: whatever expression was rewritten stays as it is") {
     int changed = 0;
     for (int i = 0; i < 10'000; ++i) {
         const std::string text = chance.condition(2);
-        const auto once = rewrite_expression(text, shape, nullptr, 2);
+        const auto once = rewrite_expression(text, shape, 2);
         if (!once) continue;  // refused: nothing is stored
         changed += once.value() == text ? 0 : 1;
-        const auto twice = rewrite_expression(once.value(), shape, nullptr, 2);
+        const auto twice = rewrite_expression(once.value(), shape, 2);
         INFO(text);
         REQUIRE(twice);
         REQUIRE(twice.value() == once.value());

@@ -1,5 +1,4 @@
-#include "store/detail/json_functions.h"
-
+#include "store/detail/function_table.h"
 #include "unit/store/batch_builder.h"
 
 #include <catch2/catch_test_macros.hpp>

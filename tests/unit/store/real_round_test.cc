@@ -1,6 +1,5 @@
-#include "store/detail/real_round.h"
-
 #include "base/prng.h"
+#include "store/detail/real_text.h"
 #include "store/detail/sqlite.h"
 
 #include <catch2/catch_test_macros.hpp>

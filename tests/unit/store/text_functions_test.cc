@@ -1,6 +1,5 @@
-#include "store/detail/text_functions.h"
-
 #include "base/prng.h"
+#include "store/detail/function_table.h"
 #include "unit/store/batch_builder.h"
 
 #include <catch2/catch_test_macros.hpp>

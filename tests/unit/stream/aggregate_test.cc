@@ -1,7 +1,7 @@
 #include "stream/detail/aggregate.h"
 
 #include "base/prng.h"
-#include "stream/detail/group_layout.h"
+#include "stream/detail/aggregate_value.h"
 #include "unit/store/batch_builder.h"
 
 #include <catch2/catch_test_macros.hpp>

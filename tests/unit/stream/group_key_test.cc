@@ -1,6 +1,7 @@
 #include "stream/detail/group_key.h"
 
 #include "base/prng.h"
+#include "stream/row_key.h"
 #include "unit/store/batch_builder.h"
 
 #include <catch2/catch_test_macros.hpp>
@@ -26,7 +27,7 @@ std::string encode(const std::vector<Value>& values, std::int64_t window = 0) {
 std::string round_trip(const std::string& key) {
     std::vector<Value> values;
     std::vector<std::string> scratch;
-    if (!decode_key(key, values, scratch)) return "broken";
+    if (!row_key_values(key, values, scratch)) return "broken";
     std::string out;
     for (const Value& value : values)
         out += (out.empty() ? "" : " ") + show(value);

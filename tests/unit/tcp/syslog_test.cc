@@ -1,7 +1,5 @@
 #include "tcp/detail/syslog.h"
 
-#include "tcp/detail/syslog_header.h"
-
 #include <catch2/catch_test_macros.hpp>
 
 namespace weir::tcp {

@@ -1,6 +1,5 @@
 #include "cli/bench/bench.h"
 
-#include "cli/bench/bench_kinds.h"
 #include "cli/bench/bench_parts.h"
 #include "cli/bench/load_run.h"
 #include "cli/client/rows.h"
@@ -10,12 +9,10 @@
 #include "record/time.h"
 
 #include <algorithm>
-#include <cerrno>
+#include <array>
 #include <cstdio>
 #include <cstdlib>
-#include <fcntl.h>
-#include <sys/resource.h>
-#include <unistd.h>
+#include <iterator>
 
 namespace weir::cli {
 namespace {
@@ -25,12 +22,10 @@ constexpr int query_samples = 20;
 struct Figures {
     double events_per_s = 0;
     double mb_per_s = 0;
-    double p50_ms = 0, p95_ms = 0, p99_ms = 0, p999_ms = 0, max_ms = 0;
-    double lag_p50_ms = 0, lag_p95_ms = 0, lag_p99_ms = 0, lag_p999_ms = 0, lag_max_ms = 0;
-    std::int64_t lag_samples = 0;
-    double view_caught_up_ms = 0;  // from the last acknowledgement to the view that holds everything
-    double query_p50_ms = 0;       // the view's sum, with nothing to wait for: part of every lag
-    double server_cpu_ns = 0;      // an event; 0: not known
+    std::vector<double> ack_ms, lag_ms;  // sorted
+    double view_caught_up_ms = 0;        // from the last acknowledgement to the view that holds everything
+    double query_p50_ms = 0;             // the view's sum, with nothing to wait for: part of every lag
+    double server_cpu_ns = 0;            // an event; 0: not known
     double client_cpu_ns = 0;
     double cpu_share = 0;  // of the machine, both together
     double seconds = 0;
@@ -53,22 +48,16 @@ std::string groups_sql(const std::string& stream) {
 }
 
 void compare(const Context& context, const LoadRunResult& run, const GroupSums& view, std::vector<std::string>& out) {
-    const auto check = [&](const std::string& what, std::int64_t got, std::int64_t want) {
-        if (got != want) out.push_back(what + ": " + people_count(got) + " instead of " + people_count(want));
-    };
-    check("accepted", run.accepted, context.load.distinct);
-    check("duplicates", run.duplicates, context.load.events - context.load.distinct);
-    check("rejected", run.rejected, 0);
+    compare_counts(context.load, run, out);
     if (view == context.load.groups) return;
     GroupSum got, want;
     for (const auto& [key, sum] : view)
         got = {got.count + sum.count, got.bytes + sum.bytes};
     for (const auto& [key, sum] : context.load.groups)
         want = {want.count + sum.count, want.bytes + sum.bytes};
-    check("rows of the view", static_cast<std::int64_t>(view.size()),
-          static_cast<std::int64_t>(context.load.groups.size()));
-    check("the view's events", got.count, want.count);
-    check("the view's sum of bytes", got.bytes, want.bytes);
+    compare_count("rows of the view", std::ssize(view), std::ssize(context.load.groups), out);
+    compare_count("the view's events", got.count, want.count, out);
+    compare_count("the view's sum of bytes", got.bytes, want.bytes, out);
     if (got == want) out.push_back("the view's totals are right, but its sums per window and status are not");
 }
 
@@ -78,16 +67,16 @@ void show_load_progress(const Console& console, const Load& load, std::size_t re
     const std::size_t done = requests * width / load.requests();
     const double events =
         static_cast<double>(load.events) * static_cast<double>(requests) / static_cast<double>(load.requests());
-    const std::string line = "[" + std::string(done, '#') + std::string(width - done, '-') + "]  " +
-                             people_duration_ms(seconds * 1000) + "   " +
-                             people_count(std::llround(events / std::max(seconds, 0.001))) + " ev/s";
+    const std::string line =
+        concat("[", std::string(done, '#'), std::string(width - done, '-'), "]  ", people_duration_ms(seconds * 1000),
+               "   ", people_count(std::llround(events / std::max(seconds, 0.001))), " ev/s");
     std::fprintf(console.err, "\r%s\033[K", line.c_str());
     std::fflush(console.err);
 }
 
 Result<std::int64_t> find_out_of_order(Client& client, const Load& load, const LoadRunResult& run,
                                        const std::string& stream) {
-    const RowSet rows = TRY(parse_sql_answer(TRY(bench_query(client, load_followed_sql(stream), run.applied_index))));
+    const RowSet rows = TRY(bench_rows(client, load_followed_sql(stream), run.applied_index));
     std::vector<StoredEvent> stored;
     for (const std::vector<Cell>& row : rows.rows) {
         if (row.size() != 2) return Error{Errc::corrupt, "the stream's rows have unexpected columns"};
@@ -105,12 +94,11 @@ Status compare_nodes(const Context& context, const OwnNodes& nodes, const LoadRu
         const std::string name = OwnNodes::name_of(i);
         if (TRY(parse_groups(TRY(bench_query(client, groups_sql(stream), run.applied_index)))) != context.load.groups)
             out.push_back(name + ": the view's rows differ from what was sent");
-        const RowSet count =
-            TRY(parse_sql_answer(TRY(bench_query(client, "SELECT count(*) FROM " + stream, run.applied_index))));
+        const RowSet count = TRY(bench_rows(client, "SELECT count(*) FROM " + stream, run.applied_index));
         const std::int64_t stored = count.rows.empty() ? 0 : std::strtoll(count.rows[0][0].text.c_str(), nullptr, 10);
         if (stored != context.load.distinct)
-            out.push_back(name + ": " + people_count_of(stored, "event") + " instead of " +
-                          people_count(context.load.distinct));
+            out.push_back(concat(name, ": ", people_count_of(stored, "event"), " instead of ",
+                                 people_count(context.load.distinct)));
     }
     return {};
 }
@@ -120,32 +108,25 @@ Result<Figures> one_run(const Context& context, std::int64_t number) {
     Clock& clock = *context.console.clock;
     std::optional<OwnNodes> own;
     std::size_t leader = 0;
-    ServerChoice server;
-    if (options.server) {
-        server = *options.server;
-    } else {
-        own.emplace(
-            TRY(OwnNodes::start(bench_server_options(context.console, options.program, options.dir), context.nodes)));
+    ServerChoice server = options.server.value_or(ServerChoice());
+    if (!options.server) {
+        own.emplace(TRY(OwnNodes::start(bench_server_options(context.console, options), context.nodes)));
         leader = TRY(own->wait_for_leader());
         server.address = (*own)[leader].address();
     }
     // On a server that goes on living each run needs a stream of its own.
     std::string stream = "bench";
-    if (options.server) stream += "_" + std::to_string(clock.wall_ms()) + "_" + std::to_string(number);
+    if (options.server) stream += concat("_", clock.wall_ms(), "_", number);
     Client client(server);
     client.set_read_timeout_ms(bench_deadline_ms + 10'000);
-    TRY(bench_query(client, load_stream_sql(stream), ""));
-    TRY(bench_query(client, load_view_sql(stream), ""));
-    TRY(bench_query(client, "SELECT count(*) FROM " + stream + "_1h",
-                    ""));  // the query worker starts now, not in the run
+    TRY(bench_query(client, load_stream_sql(stream)));
+    TRY(bench_query(client, load_view_sql(stream)));
+    TRY(bench_query(client, "SELECT count(*) FROM " + stream + "_1h"));  // the query worker starts now, not in the run
 
     const std::string view_sum = "SELECT sum(n) FROM " + stream + "_1h";
-    LoadRunOptions run_options;
-    run_options.stream = stream;
-    run_options.connections = options.connections;
+    LoadRunOptions run_options = sending_to(stream, options);
     run_options.events_per_s = options.events_per_s;
     if (options.kind == BenchKind::e2e) run_options.lag_query = view_sum;
-    run_options.stop_fd = options.stop_fd;
     if (context.console.err_is_terminal) {
         run_options.progress = [&context](std::size_t requests, double seconds) {
             show_load_progress(context.console, context.load, requests, seconds);
@@ -168,7 +149,7 @@ Result<Figures> one_run(const Context& context, std::int64_t number) {
     const std::string rows = TRY(bench_query(client, groups_sql(stream), run.applied_index));
 
     Figures figures;
-    figures.view_caught_up_ms = static_cast<double>(clock.monotonic_us() - loaded_us) / 1000;
+    figures.view_caught_up_ms = ms_since(clock, loaded_us);
     if (own) {
         figures.processes = own->processes();
         subtract_cpu(figures.processes, before);
@@ -178,15 +159,14 @@ Result<Figures> one_run(const Context& context, std::int64_t number) {
     std::vector<double> queries;
     for (int i = 0; i < query_samples; ++i) {
         const std::int64_t start_us = clock.monotonic_us();
-        TRY(bench_query(client, view_sum, ""));
-        queries.push_back(static_cast<double>(clock.monotonic_us() - start_us) / 1000);
+        TRY(bench_query(client, view_sum));
+        queries.push_back(ms_since(clock, start_us));
     }
     // Last: it reads the whole stream, and no figure is to know of that.
     figures.out_of_order = TRY(find_out_of_order(client, context.load, run, stream));
     if (figures.out_of_order > 0)
-        figures.differences.push_back(people_count_of(figures.out_of_order, "event") + " out of order, of " +
-                                      people_count(static_cast<std::int64_t>(context.load.followed.size())) +
-                                      " checked");
+        figures.differences.push_back(concat(people_count_of(figures.out_of_order, "event"), " out of order, of ",
+                                             people_count(std::ssize(context.load.followed)), " checked"));
     for (std::vector<double>* values : {&run.ack_ms, &run.lag_ms, &queries})
         std::ranges::sort(*values);
 
@@ -194,22 +174,11 @@ Result<Figures> one_run(const Context& context, std::int64_t number) {
     figures.seconds = run.seconds;
     figures.events_per_s = events / run.seconds;
     figures.mb_per_s = static_cast<double>(context.load.bodies.size()) / 1e6 / run.seconds;
-    figures.p50_ms = percentile(run.ack_ms, 0.5);
-    figures.p95_ms = percentile(run.ack_ms, 0.95);
-    figures.p99_ms = percentile(run.ack_ms, 0.99);
-    figures.p999_ms = percentile(run.ack_ms, 0.999);
-    figures.max_ms = percentile(run.ack_ms, 1);
-    figures.lag_p50_ms = percentile(run.lag_ms, 0.5);
-    figures.lag_p95_ms = percentile(run.lag_ms, 0.95);
-    figures.lag_p99_ms = percentile(run.lag_ms, 0.99);
-    figures.lag_p999_ms = percentile(run.lag_ms, 0.999);
-    figures.lag_max_ms = percentile(run.lag_ms, 1);
-    figures.lag_samples = static_cast<std::int64_t>(run.lag_ms.size());
+    figures.ack_ms = std::move(run.ack_ms);
+    figures.lag_ms = std::move(run.lag_ms);
     figures.query_p50_ms = percentile(queries, 0.5);
     figures.refused = run.refused;
-    double server_cpu = 0;
-    for (const ProcessUse& use : figures.processes)
-        server_cpu += static_cast<double>(use.cpu_ns);
+    const double server_cpu = cpu_ns_of(figures.processes);
     figures.server_cpu_ns = server_cpu / events;
     figures.client_cpu_ns = static_cast<double>(own_cpu) / events;
     const double wall_ns = run.seconds * 1e9 + figures.view_caught_up_ms * 1e6;
@@ -222,7 +191,7 @@ std::string bound_by(const Context& context, const Figures& figures) {
     if (figures.cpu_share >= cpu_bound_share) return "cpu";
     if (context.options.events_per_s > 0 && figures.events_per_s >= 0.98 * context.options.events_per_s) return "rate";
     // The cpu idles: what is left to wait for is the flush under way and the one behind it, and their queue.
-    if (figures.p50_ms < flushes_max * context.fdatasync_ms) return "fdatasync";
+    if (percentile(figures.ack_ms, 0.5) < flushes_max * context.fdatasync_ms) return "fdatasync";
     return "latency: more connections or larger batches would use the idle cpu";
 }
 
@@ -235,17 +204,10 @@ double megabytes(std::int64_t bytes) {
     return static_cast<double>(hundredths) / 100;
 }
 
-Json process_list(const Context& context, const Figures& figures) {
-    Json list = Json::array();
-    for (const ProcessUse& use : figures.processes) {
-        Json entry = Json::object();
-        entry["name"] = use.name;
-        entry["cpu_ns_per_event"] = per_event(context, use.cpu_ns);
-        entry["rss_mb"] = megabytes(use.rss_bytes);
-        entry["rss_peak_mb"] = megabytes(use.rss_peak_bytes);
-        list.push_back(std::move(entry));
-    }
-    return list;
+void add_percentiles(Json& out, const std::string& prefix, const std::vector<double>& ms) {
+    for (const auto& [name, share] :
+         {std::pair{"p50", 0.5}, {"p95", 0.95}, {"p99", 0.99}, {"p999", 0.999}, {"max", 1.0}})
+        out[prefix + name + "_ms"] = rounded(percentile(ms, share));
 }
 
 Json document(const Context& context, const Figures& figures, const std::vector<double>& rates) {
@@ -255,25 +217,21 @@ Json document(const Context& context, const Figures& figures, const std::vector<
     out["ok"] = figures.differences.empty();
     out["events_per_s"] = std::llround(figures.events_per_s);
     out["mb_per_s"] = rounded(figures.mb_per_s);
-    out["p50_ms"] = rounded(figures.p50_ms);
-    out["p95_ms"] = rounded(figures.p95_ms);
-    out["p99_ms"] = rounded(figures.p99_ms);
-    out["p999_ms"] = rounded(figures.p999_ms);
-    out["max_ms"] = rounded(figures.max_ms);
-    if (figures.lag_samples > 0) {
-        out["view_lag_p50_ms"] = rounded(figures.lag_p50_ms);
-        out["view_lag_p95_ms"] = rounded(figures.lag_p95_ms);
-        out["view_lag_p99_ms"] = rounded(figures.lag_p99_ms);
-        out["view_lag_p999_ms"] = rounded(figures.lag_p999_ms);
-        out["view_lag_max_ms"] = rounded(figures.lag_max_ms);
-        out["view_lag_samples"] = figures.lag_samples;
+    add_percentiles(out, "", figures.ack_ms);
+    if (!figures.lag_ms.empty()) {
+        add_percentiles(out, "view_lag_", figures.lag_ms);
+        out["view_lag_samples"] = figures.lag_ms.size();
     }
     out["view_caught_up_ms"] = rounded(figures.view_caught_up_ms);
     out["query_p50_ms"] = rounded(figures.query_p50_ms);
     if (!figures.processes.empty()) {
         out["cpu_ns_per_event"] = std::llround(figures.server_cpu_ns);
         out["rss_mb"] = resident_mb(figures.processes);
-        out["processes"] = process_list(context, figures);
+        for (const ProcessUse& use : figures.processes)
+            out["processes"].push_back({{"name", use.name},
+                                        {"cpu_ns_per_event", per_event(context, use.cpu_ns)},
+                                        {"rss_mb", megabytes(use.rss_bytes)},
+                                        {"rss_peak_mb", megabytes(use.rss_peak_bytes)}});
     }
     out["client_cpu_ns_per_event"] = std::llround(figures.client_cpu_ns);
     out["fdatasync_p50_ms"] = rounded(context.fdatasync_ms);
@@ -300,62 +258,34 @@ Json document(const Context& context, const Figures& figures, const std::vector<
 
 std::string table(const Context& context, const Figures& figures) {
     const BenchOptions& options = context.options;
-    std::vector<std::pair<std::string, std::vector<double>>> latency{
-        {"acknowledged", {figures.p50_ms, figures.p95_ms, figures.p99_ms, figures.p999_ms, figures.max_ms}}};
-    if (figures.lag_samples > 0)
-        latency.push_back(
-            {"durable to visible",
-             {figures.lag_p50_ms, figures.lag_p95_ms, figures.lag_p99_ms, figures.lag_p999_ms, figures.lag_max_ms}});
-    std::string out =
-        people_count(std::llround(figures.events_per_s)) + " ev/s   " + milliseconds(figures.mb_per_s) + " MB/s   " +
-        people_count_of(context.load.events, "event") + " of about " +
-        std::to_string(per_event(context, static_cast<std::int64_t>(context.load.bodies.size()))) + " B in " +
-        people_duration_ms(figures.seconds * 1000) + "\n" + people_count(options.load.batch) + " per request, " +
-        people_count_of(options.connections, "connection") + ", " +
-        (options.events_per_s > 0 ? "open loop at " + people_count(std::llround(options.events_per_s)) + " ev/s"
-                                  : std::string("closed loop")) +
-        "\n\n";
-    out += latency_table({"p50 ms", "p95 ms", "p99 ms", "p99.9 ms", "max ms"}, latency) + "\n";
-    for (const ProcessUse& use : figures.processes) {
-        out += "cpu " + people_count(per_event(context, use.cpu_ns)) + " ns/event   rss " +
-               people_bytes(static_cast<double>(use.rss_bytes)) + " (peak " +
-               people_bytes(static_cast<double>(use.rss_peak_bytes)) + ")   " + printable(use.name) + "\n";
-    }
+    Latencies latency{{"acknowledged", &figures.ack_ms}};
+    if (!figures.lag_ms.empty()) latency.emplace_back("durable to visible", &figures.lag_ms);
+    std::string out = concat(
+        people_count(std::llround(figures.events_per_s)), " ev/s   ", milliseconds(figures.mb_per_s), " MB/s   ",
+        people_count_of(context.load.events, "event"), " of about ",
+        per_event(context, std::ssize(context.load.bodies)), " B in ", people_duration_ms(figures.seconds * 1000), "\n",
+        people_count(options.load.batch), " per request, ", people_count_of(options.connections, "connection"), ", ",
+        options.events_per_s > 0 ? "open loop at " + people_count(std::llround(options.events_per_s)) + " ev/s"
+                                 : std::string("closed loop"),
+        "\n\n");
+    out += latency_table({{"p50 ms", 0.5}, {"p95 ms", 0.95}, {"p99 ms", 0.99}, {"p99.9 ms", 0.999}, {"max ms", 1}},
+                         latency) +
+           "\n";
+    for (const ProcessUse& use : figures.processes)
+        append_all(out, "cpu ", people_count(per_event(context, use.cpu_ns)), " ns/event   ", memory_line(use));
     out += "cpu " + people_count(std::llround(figures.client_cpu_ns)) + " ns/event   generator\n";
-    out += "view caught up " + people_duration_ms(figures.view_caught_up_ms) +
-           " after the last answer; its query alone takes " + people_duration_ms(figures.query_p50_ms) + "\n";
+    out += concat("view caught up ", people_duration_ms(figures.view_caught_up_ms),
+                  " after the last answer; its query alone takes ", people_duration_ms(figures.query_p50_ms), "\n");
     if (context.fdatasync_ms > 0)
         out += "bare fdatasync p50 " + people_duration_ms(context.fdatasync_ms) + " on the same disk\n";
     if (figures.refused > 0) out += people_count_of(figures.refused, "request") + " answered 503 and sent again\n";
     out += "bound by " + bound_by(context, figures) + "\n";
-    out += figures.differences.empty()
-               ? "counts agree: " + people_count(context.load.distinct) + " accepted, " +
-                     people_count_of(context.load.events - context.load.distinct, "duplicate") + ", " +
-                     people_count_of(static_cast<std::int64_t>(context.load.groups.size()), "row") +
-                     " of the view;\n0 out of order, of " +
-                     people_count_of(static_cast<std::int64_t>(context.load.followed.size()), "event") + " checked\n"
-               : std::string();
-    return out;
+    if (!figures.differences.empty()) return out;
+    return concat(out, "counts agree: ", people_count(context.load.distinct), " accepted, ",
+                  people_count_of(context.load.events - context.load.distinct, "duplicate"), ", ",
+                  people_count_of(std::ssize(context.load.groups), "row"), " of the view;\n0 out of order, of ",
+                  people_count_of(std::ssize(context.load.followed), "event"), " checked\n");
 }
-
-}  // namespace
-
-Result<GroupSums> parse_groups(std::string_view answer_body) {
-    const RowSet rows = TRY(parse_sql_answer(answer_body));
-    GroupSums groups;
-    for (const std::vector<Cell>& row : rows.rows) {
-        if (row.size() != 4) return Error{Errc::corrupt, "the view's rows have unexpected columns"};
-        const auto number = [&](std::size_t column) { return std::strtoll(row[column].text.c_str(), nullptr, 10); };
-        const std::optional<std::int64_t> start = row[0].kind == Cell::Kind::number
-                                                      ? std::optional<std::int64_t>(number(0))
-                                                      : record::parse_rfc3339(row[0].text);
-        if (!start) return Error{Errc::corrupt, "window_start is not a time: " + printable(row[0].text)};
-        groups[{*start, number(1)}] = {number(2), number(3)};
-    }
-    return groups;
-}
-
-namespace {
 
 // The runs against one number of nodes.
 struct RunSeries {
@@ -372,7 +302,6 @@ struct RunSeries {
     }
     Json as_json() const {
         std::vector<double> rates;
-        rates.reserve(runs.size());
         for (const Figures& run : runs)
             rates.push_back(static_cast<double>(std::llround(run.events_per_s)));
         return document(context, shown(), rates);
@@ -388,32 +317,26 @@ std::string cluster_comparison(const RunSeries& one, const RunSeries& three, boo
         out["single_node"] = one.as_json();
         return to_text(out) + "\n";
     }
-    return "ONE NODE: an acknowledgement waits for its disk\n" + table(one.context, one.shown()) +
-           "\nTHREE NODES: an acknowledgement waits for the disks of two\n" + table(three.context, three.shown()) +
-           (three.is_wrong() ? "" : "n1, n2 and n3 each hold all events and the same view\n") + "\nthree nodes reach " +
-           milliseconds(ratio) + " of one node's throughput; all share this machine's " +
-           people_count_of(core_count(), "core") + " and one disk\n";
+    return concat("ONE NODE: an acknowledgement waits for its disk\n", table(one.context, one.shown()),
+                  "\nTHREE NODES: an acknowledgement waits for the disks of two\n", table(three.context, three.shown()),
+                  three.is_wrong() ? "" : "n1, n2 and n3 each hold all events and the same view\n",
+                  "\nthree nodes reach ", milliseconds(ratio), " of one node's throughput; all share this machine's ",
+                  people_count_of(core_count(), "core"), " and one disk\n");
 }
 
-Exit run_load_bench(const Console& console, const BenchOptions& options) {
+Result<Exit> run_load_bench(const Console& console, const BenchOptions& options) {
     if (options.server) {
         // Before the events are made, which takes seconds.
         const Client::Outcome there = Client(*options.server).get("/v1/streams?limit=1");
-        if (!there.ok()) {
-            console.error(printable(there.problem.detail), there.problem.next);
-            return there.problem.exit;
-        }
+        if (!there.ok()) return tell_problem(console, there.problem);
     }
     console.say("generating " + people_count_of(options.load.events, "event") + " ...");
     const Load load = make_load(options.load);
-    if (is_stopped(options.stop_fd)) return bench_failed(console, Error{Errc::cancelled, "interrupted"}, options);
+    TRY(check_stop(options.stop_fd));
     Context context{console, options, load};
     if (!options.server) {
         const auto floor = fdatasync_ms(options.dir, 4096, 200, *console.clock);
-        if (!floor) {
-            console.error(floor.error().detail, "weir bench ingest --dir DIR");
-            return Exit::disk;
-        }
+        if (!floor) return console.fail(Exit::disk, floor.error().detail, "weir bench ingest --dir DIR");
         context.fdatasync_ms = percentile(floor.value(), 0.5);
     }
     std::vector<RunSeries> all{{context, {}}};
@@ -424,85 +347,68 @@ Exit run_load_bench(const Console& console, const BenchOptions& options) {
     // In turn, so that a machine that gets busier slows both alike.
     for (std::int64_t i = 0; i < options.runs && std::ranges::none_of(all, &RunSeries::is_wrong); ++i) {
         for (RunSeries& series : all) {
-            const Result<Figures> run = one_run(series.context, i);
-            if (!run) return bench_failed(console, run.error(), options);
+            const Figures& run = series.runs.emplace_back(TRY(one_run(series.context, i)));
             const auto nodes = static_cast<std::int64_t>(series.context.nodes);
             if (options.runs > 1 || all.size() > 1) {
-                console.say("run " + std::to_string(i + 1) +
-                            (all.size() > 1 ? ", " + people_count_of(nodes, "node") : "") + ": " +
-                            people_count(std::llround(run.value().events_per_s)) + " ev/s, p99 " +
-                            people_duration_ms(run.value().p99_ms));
+                console.say("run ", i + 1, all.size() > 1 ? ", " + people_count_of(nodes, "node") : "", ": ",
+                            people_count(std::llround(run.events_per_s)), " ev/s, p99 ",
+                            people_duration_ms(percentile(run.ack_ms, 0.99)));
             }
-            series.runs.push_back(run.value());
         }
     }
-    if (all.size() > 1) {
-        console.write(cluster_comparison(all[0], all[1], options.json));
-    } else {
-        console.write(options.json ? to_text(all[0].as_json()) + "\n" : table(context, all[0].shown()));
-    }
-    console.flush();
+    std::vector<std::string> differences;
     for (const RunSeries& series : all)
-        for (const std::string& difference : series.runs.back().differences)
-            console.error(difference);
-    return std::ranges::any_of(all, &RunSeries::is_wrong) ? Exit::failed : Exit::ok;
+        std::ranges::copy(series.runs.back().differences, std::back_inserter(differences));
+    if (all.size() > 1) return bench_done(console, cluster_comparison(all[0], all[1], options.json), differences);
+    return bench_done(console, options.json ? to_text(all[0].as_json()) : table(context, all[0].shown()), differences);
 }
 
-// What the user did not say. Of wal, events are appends.
-void put_defaults(BenchOptions& options) {
-    LoadOptions& load = options.load;
-    if (load.duplicates_percent < 0) load.duplicates_percent = options.kind == BenchKind::dedup ? 5 : 2;
-    if (load.events > 0) return;
-    switch (options.kind) {
-        case BenchKind::ingest:
-        case BenchKind::e2e:
-        case BenchKind::cluster:
-        case BenchKind::nexmark:
-            load.events = 1'000'000;
-            return;
-        case BenchKind::sql:
-        case BenchKind::kafka:
-            load.events = 4'000'000;
-            return;
-        case BenchKind::dedup:
-            load.events = 10'000'000;
-            return;
-        case BenchKind::wal:
-            load.events = 2'000;
-            return;
-    }
-}
+struct Measurement {
+    BenchKind kind;
+    std::int64_t events;  // unless the user says. Of wal, events are appends
+    Result<Exit> (*run)(const Console&, const BenchOptions&);
+};
+constexpr auto measurements = std::to_array<Measurement>({
+    {BenchKind::ingest, 1'000'000, run_load_bench},
+    {BenchKind::e2e, 1'000'000, run_load_bench},
+    {BenchKind::sql, 4'000'000, run_sql_bench},
+    {BenchKind::dedup, 10'000'000, run_dedup_bench},
+    {BenchKind::wal, 2'000, run_wal_bench},
+    {BenchKind::nexmark, 1'000'000, run_nexmark_bench},
+    {BenchKind::cluster, 1'000'000, run_load_bench},
+    {BenchKind::kafka, 4'000'000, run_kafka_bench},
+});
 
 }  // namespace
 
+Result<GroupSums> parse_groups(std::string_view answer_body) {
+    const RowSet rows = TRY(parse_sql_answer(answer_body));
+    GroupSums groups;
+    for (const std::vector<Cell>& row : rows.rows) {
+        if (row.size() != 4) return Error{Errc::corrupt, "the view's rows have unexpected columns"};
+        const auto number = [&](std::size_t column) { return std::strtoll(row[column].text.c_str(), nullptr, 10); };
+        const std::optional<std::int64_t> start = row[0].kind == Cell::Kind::number
+                                                      ? std::optional<std::int64_t>(number(0))
+                                                      : record::parse_rfc3339(row[0].text);
+        if (!start) return make_error(Errc::corrupt, "window_start is not a time: ", printable(row[0].text));
+        groups[{*start, number(1)}] = {number(2), number(3)};
+    }
+    return groups;
+}
+
 Exit run_bench(const Console& console, const BenchOptions& chosen) {
     BenchOptions options = chosen;
-    put_defaults(options);
+    const Measurement& measurement = *std::ranges::find(measurements, options.kind, &Measurement::kind);
+    if (options.load.events <= 0) options.load.events = measurement.events;
+    if (options.load.duplicates_percent < 0) options.load.duplicates_percent = options.kind == BenchKind::dedup ? 5 : 2;
     options.load.stop_fd = options.stop_fd;
     if (!options.server) {
         // Before the events are made, which takes seconds.
-        if (const auto wrote = fdatasync_ms(options.dir, 4096, 1, *console.clock); !wrote) {
-            console.error(wrote.error().detail + "; choose another folder with --dir");
-            return Exit::disk;
-        }
+        const auto wrote = fdatasync_ms(options.dir, 4096, 1, *console.clock);
+        if (!wrote) return console.fail(Exit::disk, wrote.error().detail + "; choose another folder with --dir");
     }
-    switch (options.kind) {
-        case BenchKind::ingest:
-        case BenchKind::e2e:
-        case BenchKind::cluster:
-            return run_load_bench(console, options);
-        case BenchKind::sql:
-            return run_sql_bench(console, options);
-        case BenchKind::dedup:
-            return run_dedup_bench(console, options);
-        case BenchKind::kafka:
-            return run_kafka_bench(console, options);
-        case BenchKind::wal:
-            return run_wal_bench(console, options);
-        case BenchKind::nexmark:
-            return run_nexmark_bench(console, options);
-    }
-    return Exit::failed;
+    const Result<Exit> exit = measurement.run(console, options);
+    return exit ? exit.value() : console.fail(exit_of(exit.error().code), exit.error().detail);
 }
 
 void declare_bench(Command& weir) {
@@ -556,7 +462,7 @@ void declare_bench(Command& weir) {
         part->option("--seed", &options.load.seed, "N", "seed for the events; default 42");
     }
     for (Command* part : {ingest, e2e, cluster, dedup}) {
-        const std::string text = std::string("percentage of duplicate events; default ") + (part == dedup ? "5" : "2");
+        const std::string text = concat("percentage of duplicate events; default ", part == dedup ? "5" : "2");
         part->option("--duplicates", &options.load.duplicates_percent, "P", text).between(0, 99);
     }
     for (Command* part : {ingest, e2e, cluster}) {

@@ -2,10 +2,8 @@
 // value begins with its offset, so a record that is lost, repeated or out of order is found. It works with any broker.
 #include "base/limits.h"
 #include "base/prng.h"
-#include "cli/bench/bench_kinds.h"
 #include "cli/bench/bench_parts.h"
 #include "cli/bench/kafka_client.h"
-#include "cli/bench/load_run.h"
 #include "cli/client/rows.h"
 #include "os/thread.h"
 #include "record/batch.h"
@@ -33,7 +31,6 @@ struct KafkaRun {
     std::int64_t records_of(std::int32_t partition) const {
         return (options.load.events + partition) / options.connections;
     }
-    Status check_stop() const { return is_stopped(options.stop_fd) ? Error{Errc::cancelled, "interrupted"} : Status(); }
 };
 
 // One partition's producer and consumer.
@@ -61,7 +58,7 @@ class NumberedBatch {
         Prng chance(run.options.load.seed);
         record::BatchBuilder builder;
         for (std::int64_t i = 0; i < count; ++i) {
-            std::string value = std::string(value_front) + std::string(offset_digits, '0') + std::string(value_middle);
+            std::string value = concat(value_front, std::string(offset_digits, '0'), value_middle);
             while (std::ssize(value) + std::ssize(value_back) < run.options.record_bytes)
                 value += static_cast<char>('a' + chance.next() % 26);
             builder.add(run.clock.wall_ms(), std::nullopt, value.append(value_back));
@@ -100,7 +97,7 @@ Status open_lane(const KafkaRun& run, KafkaLane& lane) {
     };
     const std::int64_t until_us = run.clock.monotonic_us() + bench_deadline_ms * 1000;
     for (;; ::poll(nullptr, 0, 100)) {
-        TRY(run.check_stop());
+        TRY(check_stop(run.options.stop_fd));
         Status opened = try_once();
         if (opened || opened.error().code != Errc::conflict || run.clock.monotonic_us() > until_us) return opened;
     }
@@ -112,7 +109,7 @@ Status produce_lane(const KafkaRun& run, KafkaLane& lane) {
     NumberedBatch batch(run, std::min(run.options.load.batch, records));
     std::deque<std::pair<std::int64_t, std::int64_t>> in_flight;  // offset, and when it was sent
     for (std::int64_t offset = 0; offset < records || !in_flight.empty();) {
-        TRY(run.check_stop());
+        TRY(check_stop(run.options.stop_fd));
         if (offset < records && in_flight.size() < batches_in_flight) {
             if (records - offset < batch.count()) batch = NumberedBatch(run, records - offset);
             const std::string_view bytes = batch.from(offset, lane.producer);
@@ -122,9 +119,8 @@ Status produce_lane(const KafkaRun& run, KafkaLane& lane) {
             continue;
         }
         if (TRY(lane.client.receive_base_offset()) != in_flight.front().first)
-            return Error{Errc::corrupt,
-                         "the batch for offset " + std::to_string(in_flight.front().first) + " got another"};
-        lane.ms.push_back(static_cast<double>(run.clock.monotonic_us() - in_flight.front().second) / 1000);
+            return make_error(Errc::corrupt, "the batch for offset ", in_flight.front().first, " got another");
+        lane.ms.push_back(ms_since(run.clock, in_flight.front().second));
         in_flight.pop_front();
     }
     return {};
@@ -141,18 +137,18 @@ Status consume_lane(const KafkaRun& run, KafkaLane& lane) {
         offset += is_right ? 1 : 0;
     };
     while (offset < run.records_of(lane.partition)) {
-        TRY(run.check_stop());
+        TRY(check_stop(run.options.stop_fd));
         const std::int64_t began_us = run.clock.monotonic_us();
         std::string_view bytes = TRY(lane.client.fetch(run.topic, lane.partition, offset));
-        lane.ms.push_back(static_cast<double>(run.clock.monotonic_us() - began_us) / 1000);
+        lane.ms.push_back(ms_since(run.clock, began_us));
         for (auto batch = record::read_batch(bytes); batch; batch = record::read_batch(bytes)) {
             TRY(record::validate(batch.value(), limits::batch_bytes_max, check));
             bytes.remove_prefix(batch.value().bytes.size());
             progress_us = began_us;
         }
         if (!is_right || began_us - progress_us > bench_deadline_ms * 1000)
-            return Error{Errc::corrupt, "record " + std::to_string(offset) + " of partition " +
-                                            std::to_string(lane.partition) + " is missing, or is not what was sent"};
+            return make_error(Errc::corrupt, "record ", offset, " of partition ", lane.partition,
+                              " is missing, or is not what was sent");
     }
     return {};
 }
@@ -187,10 +183,10 @@ Result<std::vector<KafkaPhase>> measure_topic(const KafkaRun& run) {
 }
 
 Result<std::vector<KafkaPhase>> measure_kafka(const Console& console, const BenchOptions& options) {
-    KafkaRun run{options, *console.clock, {}, "bench_" + std::to_string(console.clock->wall_ms())};
+    KafkaRun run{options, *console.clock, {}, concat("bench_", console.clock->wall_ms())};
     std::optional<OwnServer> server;
     if (options.broker.empty()) {
-        OwnServer::Options own = bench_server_options(console, options.program, options.dir);
+        OwnServer::Options own = bench_server_options(console, options);
         own.kafka_listen = "127.0.0.1:0";
         server.emplace(TRY(OwnServer::start(own)));
     }
@@ -199,24 +195,22 @@ Result<std::vector<KafkaPhase>> measure_kafka(const Console& console, const Benc
     TRY(admin.create_topic(run.topic, static_cast<std::int32_t>(options.connections), options.topic_configs));
     auto phases = measure_topic(run);
     if (const Status deleted = admin.delete_topic(run.topic); !deleted)
-        console.say("topic " + run.topic + " remains: " + deleted.error().detail);
+        console.say("topic ", run.topic, " remains: ", deleted.error().detail);
     return phases;
 }
 
 }  // namespace
 
-Exit run_kafka_bench(const Console& console, const BenchOptions& options) {
-    const auto phases = measure_kafka(console, options);
-    if (!phases) return bench_failed(console, phases.error(), options);
-    Json out = {{"bench", "kafka"}, {"ok", true}, {"conditions", bench_conditions()}};
-    out["conditions"].update({{"events", options.load.events},
-                              {"bytes", options.record_bytes},
-                              {"batch", options.load.batch},
-                              {"connections", options.connections}});
-    RowSet rows;
-    rows.names = {"", "records/s", "MB/s", "p50 ms", "p99 ms"};
-    for (std::size_t i = 0; i < phases.value().size(); ++i) {
-        const KafkaPhase& phase = phases.value()[i];
+Result<Exit> run_kafka_bench(const Console& console, const BenchOptions& options) {
+    const std::vector<KafkaPhase> phases = TRY(measure_kafka(console, options));
+    Json out = {{"bench", "kafka"}, {"ok", true}};
+    out["conditions"] = bench_conditions({{"events", options.load.events},
+                                          {"bytes", options.record_bytes},
+                                          {"batch", options.load.batch},
+                                          {"connections", options.connections}});
+    RowSet rows{.names = {"", "records/s", "MB/s", "p50 ms", "p99 ms"}};
+    for (std::size_t i = 0; i < phases.size(); ++i) {
+        const KafkaPhase& phase = phases[i];
         const char* const name = i == 0 ? "produce" : "consume";
         const double rate = static_cast<double>(options.load.events) / phase.seconds;
         const double mb_per_s = rate * static_cast<double>(options.record_bytes) / 1e6;
@@ -225,17 +219,12 @@ Exit run_kafka_bench(const Console& console, const BenchOptions& options) {
                      {"mb_per_s", rounded(mb_per_s)},
                      {"p50_ms", rounded(p50_ms)},
                      {"p99_ms", rounded(p99_ms)}};
-        rows.rows.push_back({{Cell::Kind::text, name},
-                             {Cell::Kind::number, people_count(std::llround(rate))},
-                             {Cell::Kind::number, milliseconds(mb_per_s)},
-                             {Cell::Kind::number, milliseconds(p50_ms)},
-                             {Cell::Kind::number, milliseconds(p99_ms)}});
+        rows.rows.push_back(
+            {text_cell(name), count_cell(rate), figure_cell(mb_per_s), figure_cell(p50_ms), figure_cell(p99_ms)});
     }
-    console.write(options.json
-                      ? to_text(out) + "\n"
-                      : format_table(rows, 0) + "\nEvery record was read back once, in the order of its producer.\n");
-    console.flush();
-    return Exit::ok;
+    if (options.json) return print_lines(console, to_text(out));
+    return print_text(console,
+                      format_table(rows, 0) + "\nEvery record was read back once, in the order of its producer.\n");
 }
 
 }  // namespace weir::cli

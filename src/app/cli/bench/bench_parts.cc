@@ -2,6 +2,8 @@
 
 #include "cli/client/rows.h"
 #include "cli/shell/sql_command.h"
+#include "net/socket.h"
+#include "os/usage.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -10,26 +12,20 @@
 #include <cstdlib>
 #include <cstring>
 #include <fcntl.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 namespace weir::cli {
-namespace {
 
-Error as_error(const Problem& problem) {
-    Errc code = Errc::invalid_argument;
-    if (problem.exit == Exit::unreachable) code = Errc::io;
-    if (problem.exit == Exit::unauthorised) code = Errc::forbidden;
-    return Error{code, problem.detail};
+Status check_stop(int stop_fd) {
+    return is_stopped(stop_fd) ? Error{Errc::cancelled, "interrupted"} : Status();
 }
 
-}  // namespace
+double ms_since(Clock& clock, std::int64_t begin_us) {
+    return static_cast<double>(clock.monotonic_us() - begin_us) / 1000;
+}
 
 std::int64_t own_cpu_ns() {
-    rusage use{};
-    getrusage(RUSAGE_SELF, &use);
-    const auto ns = [](const timeval& time) { return time.tv_sec * 1'000'000'000LL + time.tv_usec * 1000LL; };
-    return ns(use.ru_utime) + ns(use.ru_stime);
+    return os::usage_of_this_process().cpu_us * 1000;
 }
 
 std::int64_t core_count() {
@@ -37,13 +33,15 @@ std::int64_t core_count() {
 }
 
 Result<std::string> bench_query(Client& client, const std::string& statement, const std::string& min_index) {
-    SqlOptions options;
-    options.min_index = min_index;
-    options.timeout_ms = bench_deadline_ms;
-    options.rows_max = 1'000'000;
+    const SqlOptions options{.min_index = min_index, .timeout_ms = bench_deadline_ms, .rows_max = 1'000'000};
     const Client::Outcome outcome = client.post("/v1/sql", "application/json", sql_request(statement, options));
-    if (!outcome.ok()) return as_error(outcome.problem);
-    return outcome.answer.body;
+    if (outcome.ok()) return outcome.answer.body;
+    if (outcome.problem.exit == Exit::unauthorised) return Error{Errc::forbidden, outcome.problem.detail};
+    return Error{outcome.problem.exit == Exit::unreachable ? Errc::io : Errc::invalid_argument, outcome.problem.detail};
+}
+
+Result<RowSet> bench_rows(Client& client, const std::string& statement, const std::string& min_index) {
+    return parse_sql_answer(TRY(bench_query(client, statement, min_index)));
 }
 
 Status wait_until_visible(Client& client, const std::string& index, Clock& clock) {
@@ -55,16 +53,12 @@ Status wait_until_visible(Client& client, const std::string& index, Clock& clock
     }
 }
 
-OwnServer::Options bench_server_options(const Console& console, const std::string& program, const std::string& dir) {
-    OwnServer::Options start;
-    start.program = program;
-    start.parent_dir = dir;
-    start.clock = console.clock;
-    return start;
+OwnServer::Options bench_server_options(const Console& console, const BenchOptions& options) {
+    return {.program = options.program, .parent_dir = options.dir, .clock = console.clock};
 }
 
-Result<OwnServer> bench_server(const Console& console, const std::string& program, const std::string& dir) {
-    return OwnServer::start(bench_server_options(console, program, dir));
+LoadRunOptions sending_to(const std::string& stream, const BenchOptions& options) {
+    return {.stream = stream, .connections = options.connections, .stop_fd = options.stop_fd};
 }
 
 void subtract_cpu(std::vector<ProcessUse>& after, const std::vector<ProcessUse>& before) {
@@ -78,7 +72,8 @@ Result<std::vector<double>> fdatasync_ms(const std::string& dir, std::size_t byt
                                          Clock& clock) {
     std::string path = dir + "/weir-fsync-XXXXXX";
     const int fd = mkostemp(path.data(), O_CLOEXEC);
-    if (fd < 0) return Error{Errc::io, "cannot write in " + dir + ": " + std::strerror(errno), errno};
+    if (fd < 0) return Error{Errc::io, concat("cannot write in ", dir, ": ", std::strerror(errno)), errno};
+    const net::Socket owner(fd);
     ::unlink(path.c_str());
     // Preallocated and written once, as the write-ahead log's files are: the sync then has no metadata to write.
     const std::string block(bytes, 'w');
@@ -88,28 +83,28 @@ Result<std::vector<double>> fdatasync_ms(const std::string& dir, std::size_t byt
             const std::int64_t start_us = clock.monotonic_us();
             const bool wrote = ::pwrite(fd, block.data(), block.size(), i * static_cast<std::int64_t>(bytes)) ==
                                static_cast<ssize_t>(block.size());
-            if (!wrote || (round == 1 && ::fdatasync(fd) != 0)) {
-                const int failure = errno;
-                ::close(fd);
-                return Error{Errc::io, dir + ": " + std::strerror(failure), failure};
-            }
-            if (round == 1) took.push_back(static_cast<double>(clock.monotonic_us() - start_us) / 1000);
+            if (!wrote || (round == 1 && ::fdatasync(fd) != 0))
+                return Error{Errc::io, dir + ": " + std::strerror(errno), errno};
+            if (round == 1) took.push_back(ms_since(clock, start_us));
         }
         if (round == 0) ::fsync(fd);
     }
-    ::close(fd);
     std::ranges::sort(took);
     return took;
 }
 
-Exit bench_failed(const Console& console, const Error& error, const BenchOptions& options) {
-    console.error(error.detail);
-    return error.code == Errc::cancelled && options.stop_fd >= 0 ? Exit::interrupted : exit_of(error.code);
+void compare_count(const char* what, std::int64_t got, std::int64_t want, std::vector<std::string>& differences) {
+    if (got != want) differences.push_back(concat(what, ": ", people_count(got), " instead of ", people_count(want)));
+}
+
+void compare_counts(const Load& load, const LoadRunResult& sent, std::vector<std::string>& differences) {
+    compare_count("accepted", sent.accepted, load.distinct, differences);
+    compare_count("duplicates", sent.duplicates, load.events - load.distinct, differences);
+    compare_count("rejected", sent.rejected, 0, differences);
 }
 
 Exit bench_done(const Console& console, const std::string& figures, const std::vector<std::string>& differences) {
-    console.write(figures);
-    console.flush();
+    print_lines(console, figures);
     for (const std::string& difference : differences)
         console.error(difference);
     return differences.empty() ? Exit::ok : Exit::failed;
@@ -122,6 +117,18 @@ double resident_mb(const std::vector<ProcessUse>& processes) {
     return static_cast<double>(std::llround(bytes / 1e4)) / 100;
 }
 
+double cpu_ns_of(const std::vector<ProcessUse>& processes) {
+    double ns = 0;
+    for (const ProcessUse& use : processes)
+        ns += static_cast<double>(use.cpu_ns);
+    return ns;
+}
+
+std::string memory_line(const ProcessUse& use) {
+    return concat("rss ", people_bytes(static_cast<double>(use.rss_bytes)), " (peak ",
+                  people_bytes(static_cast<double>(use.rss_peak_bytes)), ")   ", printable(use.name), "\n");
+}
+
 double rounded(double value) {
     return static_cast<double>(std::llround(value * 1000)) / 1000;
 }
@@ -132,25 +139,30 @@ std::string milliseconds(double value) {
     return text;
 }
 
-std::string latency_table(const std::vector<std::string>& columns,
-                          const std::vector<std::pair<std::string, std::vector<double>>>& rows) {
-    RowSet table;
-    table.names = {""};
-    table.names.insert(table.names.end(), columns.begin(), columns.end());
-    for (const auto& [name, values] : rows) {
-        std::vector<Cell> cells{{Cell::Kind::text, name}};
-        for (const double value : values)
-            cells.push_back({Cell::Kind::number, milliseconds(value)});
-        table.rows.push_back(std::move(cells));
+Cell figure_cell(double value) {
+    return number_cell(milliseconds(value));
+}
+
+Cell count_cell(double value) {
+    return number_cell(people_count(std::llround(value)));
+}
+
+std::string latency_table(std::initializer_list<Percentile> columns, const Latencies& rows) {
+    RowSet table{.names = {""}};
+    for (const Percentile& column : columns)
+        table.names.emplace_back(column.first);
+    for (const auto& [name, ms] : rows) {
+        table.rows.push_back({text_cell(name)});
+        for (const Percentile& column : columns)
+            table.rows.back().push_back(figure_cell(percentile(*ms, column.second)));
     }
     return format_table(table, 0);
 }
 
-Json bench_conditions() {
-    Json conditions = Json::object();
-    conditions["cores"] = core_count();
-    conditions["version"] = WEIR_VERSION;
-    conditions["generator"] = "beside the server on the same cores";
+Json bench_conditions(const Json& more) {
+    Json conditions = {
+        {"cores", core_count()}, {"version", WEIR_VERSION}, {"generator", "beside the server on the same cores"}};
+    conditions.update(more);
     return conditions;
 }
 

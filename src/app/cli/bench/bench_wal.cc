@@ -1,8 +1,6 @@
 // `weir bench wal`: the write-ahead log alone, one append and one sync after the other, beside the same bytes written
 // and synced bare. What the log adds is the ratio.
-#include "cli/bench/bench_kinds.h"
 #include "cli/bench/bench_parts.h"
-#include "cli/bench/load_run.h"
 #include "cli/client/rows.h"
 #include "log/wal.h"
 #include "os/real_disk.h"
@@ -11,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <numeric>
 
 namespace weir::cli {
 namespace {
@@ -24,14 +23,10 @@ struct WalFigures {
     std::vector<double> ms;       // sorted
 };
 
-std::int64_t appends_of(const BenchOptions& options, std::size_t bytes) {
-    return std::min<std::int64_t>(options.load.events, static_cast<std::int64_t>(bytes_a_size_max / bytes));
-}
-
 Result<WalFigures> measure(const Console& console, const BenchOptions& options, std::size_t bytes) {
     WalFigures figures;
     figures.bytes = bytes;
-    const std::int64_t appends = appends_of(options, bytes);
+    const std::int64_t appends = std::min(options.load.events, static_cast<std::int64_t>(bytes_a_size_max / bytes));
     figures.bare_ms = TRY(fdatasync_ms(options.dir, bytes, std::min<std::int64_t>(appends, 200), *console.clock));
     const os::TempFolder folder = TRY(os::TempFolder::make(options.dir, "bench"));
     const auto disk = os::make_real_disk();
@@ -42,27 +37,21 @@ Result<WalFigures> measure(const Console& console, const BenchOptions& options, 
     const std::string payload(bytes, 'w');
     std::vector<log::WalPlace> places;
     for (std::int64_t i = 0; i < appends; ++i) {
-        if (is_stopped(options.stop_fd)) return Error{Errc::cancelled, "interrupted"};
+        TRY(check_stop(options.stop_fd));
         const std::int64_t begin_us = console.clock->monotonic_us();
         places.clear();
         log::WalEntry entry{ShardId(0), LogIndex(static_cast<std::uint64_t>(i) + 1), Term(1), 0, {payload}};
         TRY(wal->append({entry}, places));
         TRY(wal->sync());
-        figures.ms.push_back(static_cast<double>(console.clock->monotonic_us() - begin_us) / 1000);
+        figures.ms.push_back(ms_since(*console.clock, begin_us));
     }
     std::ranges::sort(figures.ms);
     return figures;
 }
 
-double mean(const std::vector<double>& values) {
-    double sum = 0;
-    for (const double value : values)
-        sum += value;
-    return values.empty() ? 0 : sum / static_cast<double>(values.size());
-}
-
 double per_second(const WalFigures& figures) {
-    return 1000 / std::max(mean(figures.ms), 1e-6);
+    const double sum = std::accumulate(figures.ms.begin(), figures.ms.end(), 0.0);  // of one append at least
+    return 1000 / std::max(sum / static_cast<double>(figures.ms.size()), 1e-6);
 }
 
 double ratio(const WalFigures& figures) {
@@ -70,41 +59,30 @@ double ratio(const WalFigures& figures) {
 }
 
 std::string document(const std::vector<WalFigures>& all) {
-    Json out = Json::object();
-    out["bench"] = "wal";
-    out["ok"] = true;
-    Json sizes_out = Json::array();
-    for (const WalFigures& figures : all) {
-        Json entry = Json::object();
-        entry["bytes"] = figures.bytes;
-        entry["appends_per_s"] = std::llround(per_second(figures));
-        entry["mb_per_s"] = rounded(per_second(figures) * static_cast<double>(figures.bytes) / 1e6);
-        entry["p50_ms"] = rounded(percentile(figures.ms, 0.5));
-        entry["p99_ms"] = rounded(percentile(figures.ms, 0.99));
-        entry["bare_p50_ms"] = rounded(percentile(figures.bare_ms, 0.5));
-        entry["bare_p99_ms"] = rounded(percentile(figures.bare_ms, 0.99));
-        entry["ratio_p50"] = rounded(ratio(figures));
-        entry["appends"] = figures.ms.size();
-        sizes_out.push_back(std::move(entry));
-    }
-    out["sizes"] = std::move(sizes_out);
+    Json out = {{"bench", "wal"}, {"ok", true}};
+    for (const WalFigures& figures : all)
+        out["sizes"].push_back({{"bytes", figures.bytes},
+                                {"appends_per_s", std::llround(per_second(figures))},
+                                {"mb_per_s", rounded(per_second(figures) * static_cast<double>(figures.bytes) / 1e6)},
+                                {"p50_ms", rounded(percentile(figures.ms, 0.5))},
+                                {"p99_ms", rounded(percentile(figures.ms, 0.99))},
+                                {"bare_p50_ms", rounded(percentile(figures.bare_ms, 0.5))},
+                                {"bare_p99_ms", rounded(percentile(figures.bare_ms, 0.99))},
+                                {"ratio_p50", rounded(ratio(figures))},
+                                {"appends", figures.ms.size()}});
     out["conditions"] = bench_conditions();
     out["bound_by"] = "fdatasync";
     return to_text(out);
 }
 
 std::string table(const std::vector<WalFigures>& all) {
-    RowSet rows;
-    rows.names = {"append and sync", "a second", "MB/s", "p50 ms", "p99 ms", "bare p50 ms", "ratio"};
+    RowSet rows{.names = {"append and sync", "a second", "MB/s", "p50 ms", "p99 ms", "bare p50 ms", "ratio"}};
     for (const WalFigures& figures : all) {
         const double rate = per_second(figures);
-        rows.rows.push_back({{Cell::Kind::text, people_bytes(static_cast<double>(figures.bytes))},
-                             {Cell::Kind::number, people_count(std::llround(rate))},
-                             {Cell::Kind::number, milliseconds(rate * static_cast<double>(figures.bytes) / 1e6)},
-                             {Cell::Kind::number, milliseconds(percentile(figures.ms, 0.5))},
-                             {Cell::Kind::number, milliseconds(percentile(figures.ms, 0.99))},
-                             {Cell::Kind::number, milliseconds(percentile(figures.bare_ms, 0.5))},
-                             {Cell::Kind::number, milliseconds(ratio(figures))}});
+        rows.rows.push_back({text_cell(people_bytes(static_cast<double>(figures.bytes))), count_cell(rate),
+                             figure_cell(rate * static_cast<double>(figures.bytes) / 1e6),
+                             figure_cell(percentile(figures.ms, 0.5)), figure_cell(percentile(figures.ms, 0.99)),
+                             figure_cell(percentile(figures.bare_ms, 0.5)), figure_cell(ratio(figures))});
     }
     return format_table(rows, 0) +
            "\nbare: pwrite and fdatasync of the same number of bytes in a preallocated file\n"
@@ -113,16 +91,11 @@ std::string table(const std::vector<WalFigures>& all) {
 
 }  // namespace
 
-Exit run_wal_bench(const Console& console, const BenchOptions& options) {
+Result<Exit> run_wal_bench(const Console& console, const BenchOptions& options) {
     std::vector<WalFigures> all;
-    for (const std::size_t bytes : sizes) {
-        auto figures = measure(console, options, bytes);
-        if (!figures) return bench_failed(console, figures.error(), options);
-        all.push_back(std::move(figures).value());
-    }
-    console.write(options.json ? document(all) + "\n" : table(all));
-    console.flush();
-    return Exit::ok;
+    for (const std::size_t bytes : sizes)
+        all.push_back(TRY(measure(console, options, bytes)));
+    return print_lines(console, options.json ? document(all) : table(all));
 }
 
 }  // namespace weir::cli

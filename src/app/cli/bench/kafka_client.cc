@@ -41,9 +41,9 @@ void skip_to_one_partition(kafka::Reader& in) {
 
 Status check_kafka_code(kafka::Reader& in, const char* request) {
     const std::int16_t code = in.i16();
-    if (!in.ok()) return Error{Errc::io, std::string("the broker's response to ") + request + " is too short"};
+    if (!in.ok()) return make_error(Errc::io, "the broker's response to ", request, " is too short");
     if (code == 0) return {};
-    return Error{Errc::conflict, std::string("the broker answered ") + request + " with error " + std::to_string(code)};
+    return make_error(Errc::conflict, "the broker answered ", request, " with error ", code);
 }
 
 Error broker_failure(const std::string& what) {
@@ -98,6 +98,11 @@ Result<kafka::Reader> KafkaClient::receive() {
     return in;
 }
 
+Result<kafka::Reader> KafkaClient::ask(kafka::Writer&& request) {
+    TRY(send(std::move(request)));
+    return receive();
+}
+
 Status KafkaClient::create_topic(std::string_view topic, std::int32_t partitions,
                                  const std::vector<std::string>& configs) {
     kafka::Writer out = kafka_request(19, 4);
@@ -112,13 +117,12 @@ Status KafkaClient::create_topic(std::string_view topic, std::int32_t partitions
     });
     out.i32(broker_patience_ms);
     out.boolean(false);
-    TRY(send(std::move(out)));
-    kafka::Reader in = TRY(receive());
+    kafka::Reader in = TRY(ask(std::move(out)));
     in.i64();  // the throttle time, and the count
     in.string();
     Status created = check_kafka_code(in, "CreateTopics");
     if (created) return created;
-    return Error{created.error().code, created.error().detail + ": " + std::string(in.string())};
+    return make_error(created.error().code, created.error().detail, ": ", in.string());
 }
 
 Status KafkaClient::delete_topic(std::string_view topic) {
@@ -126,8 +130,7 @@ Status KafkaClient::delete_topic(std::string_view topic) {
     out.count(1);
     out.string(topic);
     out.i32(broker_patience_ms);
-    TRY(send(std::move(out)));
-    kafka::Reader in = TRY(receive());
+    kafka::Reader in = TRY(ask(std::move(out)));
     in.i64();
     in.string();
     return check_kafka_code(in, "DeleteTopics");
@@ -137,8 +140,7 @@ Result<os::HostPort> KafkaClient::leader_of(std::string_view topic, std::int32_t
     kafka::Writer out = kafka_request(3, 1);
     out.count(1);
     out.string(topic);
-    TRY(send(std::move(out)));
-    kafka::Reader in = TRY(receive());
+    kafka::Reader in = TRY(ask(std::move(out)));
     const auto brokers = in.array([&in] {
         const std::int32_t id = in.i32();
         const os::HostPort address{std::string(in.string()), static_cast<std::uint16_t>(in.i32())};
@@ -157,15 +159,14 @@ Result<os::HostPort> KafkaClient::leader_of(std::string_view topic, std::int32_t
         for (const auto& [id, address] : brokers)
             if (number == partition && id == leader) return address;
     }
-    return Error{Errc::conflict, "partition " + std::to_string(partition) + " has no leader"};
+    return make_error(Errc::conflict, "partition ", partition, " has no leader");
 }
 
 Result<std::int64_t> KafkaClient::new_producer() {
     kafka::Writer out = kafka_request(22, 0);
     out.string_or_null("");
     out.i32(broker_patience_ms);
-    TRY(send(std::move(out)));
-    kafka::Reader in = TRY(receive());
+    kafka::Reader in = TRY(ask(std::move(out)));
     in.i32();
     TRY(check_kafka_code(in, "InitProducerId"));
     return in.i64();
@@ -198,8 +199,7 @@ Result<std::string_view> KafkaClient::fetch(std::string_view topic, std::int32_t
     write_one_partition(out, topic, partition);
     out.i64(offset);
     out.i32(fetched_bytes);
-    TRY(send(std::move(out)));
-    kafka::Reader in = TRY(receive());
+    kafka::Reader in = TRY(ask(std::move(out)));
     in.i32();
     skip_to_one_partition(in);
     TRY(check_kafka_code(in, "Fetch"));

@@ -33,6 +33,7 @@ class KafkaClient {
   private:
     Status send(kafka::Writer&& request, std::string_view tail = {});
     Result<kafka::Reader> receive();
+    Result<kafka::Reader> ask(kafka::Writer&& request);
 
     net::Socket socket_;
     std::string response_;

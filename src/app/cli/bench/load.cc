@@ -1,13 +1,14 @@
 #include "cli/bench/load.h"
 
 #include "base/check.h"
+#include "base/concat.h"
 #include "base/prng.h"
+#include "cli/console.h"
 #include "record/time.h"
 
 #include <algorithm>
 #include <array>
 #include <cstdio>
-#include <poll.h>
 
 namespace weir::cli {
 namespace {
@@ -54,17 +55,8 @@ struct Event {
     std::uint64_t user = 0;
 };
 
-// What identifies the event; unlike a number it also says which seed's it is.
-std::string event_id_of(std::uint64_t seed, std::uint64_t number) {
-    char id[32];
-    std::snprintf(id, sizeof id, "%016llx%08llx", static_cast<unsigned long long>(mix64(seed ^ number)),
-                  static_cast<unsigned long long>(number & 0xffffffff));
-    return id;
-}
-
 std::string load_user_name(std::uint64_t user) {
-    return "10." + std::to_string(user >> 8 & 255) + '.' + std::to_string(user & 255) + '.' +
-           std::to_string(mix64(user) & 255);
+    return concat("10.", user >> 8 & 255, '.', user & 255, '.', mix64(user) & 255);
 }
 
 Event append_event(std::string& out, std::uint64_t seed, std::uint64_t number) {
@@ -86,39 +78,22 @@ Event append_event(std::string& out, std::uint64_t seed, std::uint64_t number) {
     const std::string_view referrer = referrers[chance.below(referrers.size())];
     const std::string_view agent = load_agents[chance.below(load_agents.size())];
 
-    out += "{\"event_id\":\"";
-    out += event_id_of(seed, number);
-    out += "\",\"event_type\":\"http_access\",\"timestamp\":\"";
-    out += record::format_rfc3339(event.time_ms);
-    out += "\",\"user_id\":\"";
-    out += load_user_name(event.user);
-    out += "\",\"properties\":{\"method\":\"";
-    out += chance.below(100) < 97 ? "GET" : "POST";
-    out += "\",\"path\":\"";
-    out += path;
-    out += "\",\"status\":";
-    out += std::to_string(event.status);
-    out += ",\"bytes\":";
-    out += std::to_string(event.bytes);
-    out += ",\"referrer\":";
-    if (referrer.empty()) {
-        out += "null";
-    } else {
-        out += '"';
-        out += referrer;
-        out += '"';
-    }
-    out += ",\"agent\":\"";
-    out += agent;
-    out += "\"}}\n";
+    const char* const method = chance.below(100) < 97 ? "GET" : "POST";
+    append_all(out, R"({"event_id":")", event_id_of(seed, number), R"(","event_type":"http_access","timestamp":")",
+               record::format_rfc3339(event.time_ms), R"(","user_id":")", load_user_name(event.user),
+               R"(","properties":{"method":")", method, R"(","path":")", path, R"(","status":)", event.status,
+               R"(,"bytes":)", event.bytes, R"(,"referrer":)", referrer.empty() ? "null" : concat('"', referrer, '"'),
+               R"(,"agent":")", agent, "\"}}\n");
     return event;
 }
 
 }  // namespace
 
-bool is_stopped(int stop_fd) {
-    pollfd stop{stop_fd, POLLIN, 0};
-    return ::poll(&stop, 1, 0) > 0;
+std::string event_id_of(std::uint64_t seed, std::uint64_t number) {
+    char id[32];
+    std::snprintf(id, sizeof id, "%016llx%08llx", static_cast<unsigned long long>(mix64(seed ^ number)),
+                  static_cast<unsigned long long>(number & 0xffffffff));
+    return id;
 }
 
 Load make_load(const LoadOptions& options) {
@@ -169,15 +144,16 @@ std::string load_followed_sql(const std::string& stream) {
     std::string names;
     for (std::uint64_t user = 0; user < followed_users; ++user)
         names += (user == 0 ? "'" : ", '") + load_user_name(user) + "'";
-    return "SELECT user_id, event_id FROM " + stream + " WHERE user_id IN (" + names + ") ORDER BY _partition, _offset";
+    return concat("SELECT user_id, event_id FROM ", stream, " WHERE user_id IN (", names,
+                  ") ORDER BY _partition, _offset");
 }
 
 std::string load_view_sql(const std::string& stream) {
-    return "CREATE MATERIALIZED VIEW " + stream +
-           "_1h AS\n"
-           "  SELECT window_start, status, count(*) AS n, sum(bytes) AS bytes\n"
-           "  FROM TUMBLE(" +
-           stream + ", 1h) GROUP BY window_start, status LATENESS 7d EMIT CHANGES";
+    return concat("CREATE MATERIALIZED VIEW ", stream,
+                  "_1h AS\n"
+                  "  SELECT window_start, status, count(*) AS n, sum(bytes) AS bytes\n"
+                  "  FROM TUMBLE(",
+                  stream, ", 1h) GROUP BY window_start, status LATENESS 7d EMIT CHANGES");
 }
 
 }  // namespace weir::cli

@@ -22,9 +22,7 @@ struct LoadOptions {
     int stop_fd = -1;        // readable: making ends early, and what was made is good for nothing
 };
 
-// Whether `stop_fd` is readable: somebody wants the end. Of -1 it never is.
-bool is_stopped(int stop_fd);
-// For loops whose steps are shorter than a look at a descriptor: every so many of them.
+// For loops whose steps are shorter than is_stopped(): it is asked every so many of them.
 constexpr std::int64_t stop_looked_at_every = 4096;
 
 struct GroupSum {
@@ -59,6 +57,9 @@ struct Load {
 
 // The same options give the same bytes on every machine. About 260 bytes an event, held in memory.
 Load make_load(const LoadOptions& options);
+
+// 24 hex digits that identify an event; unlike a number they also say which seed's it is.
+std::string event_id_of(std::uint64_t seed, std::uint64_t number);
 
 // The stream and the hourly view over it that `make_load` fits.
 std::string load_stream_sql(const std::string& stream);

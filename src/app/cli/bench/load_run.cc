@@ -1,16 +1,16 @@
 #include "cli/bench/load_run.h"
 
 #include "base/encodings.h"
-#include "base/limits.h"
 #include "base/number_text.h"
 #include "cli/client/pipe.h"
+#include "net/socket.h"
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
 #include <deque>
 #include <map>
-#include <memory>
+#include <optional>
 #include <poll.h>
 #include <sys/epoll.h>
 #include <unistd.h>
@@ -56,11 +56,6 @@ class Runner {
   public:
     Runner(const ServerChoice& server, const Load& load, const LoadRunOptions& options, Clock& clock)
         : server_(server), load_(load), options_(options), clock_(clock) {}
-    ~Runner() {
-        if (epoll_ >= 0) ::close(epoll_);
-    }
-    Runner(const Runner&) = delete;
-    Runner& operator=(const Runner&) = delete;
 
     Result<LoadRunResult> run();
 
@@ -76,7 +71,6 @@ class Runner {
     Status connect_anew(std::size_t index);
     Status on_answer(Connection& connection, const PipeAnswer& answer);
     Status sample(std::int64_t acked_us);
-    Status push_sample();
     Status take_sample();
     int wait_ms() const;
 
@@ -84,7 +78,7 @@ class Runner {
     const Load& load_;
     const LoadRunOptions& options_;
     Clock& clock_;
-    int epoll_ = -1;
+    net::Socket epoll_;
     std::vector<std::string> heads_;
     std::vector<Connection> connections_;
     std::vector<std::size_t> idle_;
@@ -96,8 +90,7 @@ class Runner {
     std::int64_t heard_us_ = 0;
     std::int64_t progress_next_us_ = 0;
 
-    std::unique_ptr<Connection> sampler_;
-    std::string sample_request_;
+    std::optional<Connection> sampler_;
     std::int64_t sample_next_us_ = 0;
     LoadRunResult result_;
 };
@@ -106,15 +99,13 @@ Status Runner::watch(int fd, std::uint64_t tag, bool wants_out, bool is_new) con
     epoll_event event{};
     event.events = EPOLLIN | (wants_out ? static_cast<std::uint32_t>(EPOLLOUT) : 0u);
     event.data.u64 = tag;
-    if (epoll_ctl(epoll_, is_new ? EPOLL_CTL_ADD : EPOLL_CTL_MOD, fd, &event) != 0) {
-        return Error{Errc::io, "epoll_ctl", errno};
-    }
-    return {};
+    if (epoll_ctl(epoll_.descriptor(), is_new ? EPOLL_CTL_ADD : EPOLL_CTL_MOD, fd, &event) == 0) return {};
+    return Error{Errc::io, "epoll_ctl", errno};
 }
 
 Status Runner::open() {
-    epoll_ = epoll_create1(EPOLL_CLOEXEC);
-    if (epoll_ < 0) return Error{Errc::io, "epoll_create1", errno};
+    epoll_ = net::Socket(epoll_create1(EPOLL_CLOEXEC));
+    if (epoll_.descriptor() < 0) return Error{Errc::io, "epoll_create1", errno};
     const std::string path = "/v1/streams/" + percent_encoded(options_.stream) + "/events";
     for (std::size_t i = 0; i < load_.requests(); ++i) {
         heads_.push_back(request_head(server_, path, "application/x-ndjson", load_.body(i).size()));
@@ -125,8 +116,7 @@ Status Runner::open() {
         idle_.push_back(static_cast<std::size_t>(i));
     }
     if (!options_.lag_query.empty()) {
-        sampler_ =
-            std::make_unique<Connection>(Connection{TRY(Pipe::connect(server_.address, load_connect_timeout_ms)), {}});
+        sampler_ = Connection{TRY(Pipe::connect(server_.address, load_connect_timeout_ms)), {}};
         TRY(watch(sampler_->pipe.fd(), tag_sampler, false, true));
     }
     if (options_.stop_fd >= 0) TRY(watch(options_.stop_fd, tag_stop, false, true));
@@ -196,8 +186,8 @@ Status Runner::on_answer(Connection& connection, const PipeAnswer& answer) {
         return {};
     }
     if (answer.status != 200) {
-        return Error{Errc::invalid_argument,
-                     "the server answered " + std::to_string(answer.status) + ": " + answer.body.substr(0, 300)};
+        return make_error(Errc::invalid_argument, "the server answered ", answer.status, ": ",
+                          answer.body.substr(0, 300));
     }
     result_.accepted += integer_behind(answer.body, "\"accepted\":");
     result_.duplicates += integer_behind(answer.body, "\"duplicates\":");
@@ -239,19 +229,14 @@ Status Runner::connect_anew(std::size_t index) {
 Status Runner::sample(std::int64_t acked_us) {
     if (!sampler_ || sampler_->is_busy || acked_us < sample_next_us_ || result_.applied_index.empty()) return {};
     const std::string body =
-        "{\"query\":\"" + options_.lag_query + "\",\"min_index\":\"" + result_.applied_index + "\"}";
-    sample_request_ = request_head(server_, "/v1/sql", "application/json", body.size()) + body;
-    sampler_->sent = 0;
+        concat("{\"query\":\"", options_.lag_query, "\",\"min_index\":\"", result_.applied_index, "\"}");
+    const std::string request = request_head(server_, "/v1/sql", "application/json", body.size()) + body;
     sampler_->since_us = acked_us;
     sampler_->is_busy = true;
     sample_next_us_ = acked_us + options_.lag_every_ms * 1000;
-    return push_sample();
-}
-
-Status Runner::push_sample() {
     // A request of some hundred bytes into an empty socket buffer goes in whole.
-    const std::size_t sent = TRY(sampler_->pipe.write(sample_request_));
-    if (sent != sample_request_.size()) return Error{Errc::io, "the sampling connection is stuck"};
+    if (TRY(sampler_->pipe.write(request)) != request.size())
+        return Error{Errc::io, "the sampling connection is stuck"};
     return {};
 }
 
@@ -279,7 +264,7 @@ int Runner::wait_ms() const {
     const std::int64_t us = std::max<std::int64_t>(0, until - now);
     if (gap_us_ == 0) return static_cast<int>((us + 999) / 1000);
     const timespec time{us / 1'000'000, us % 1'000'000 * 1'000};
-    pollfd ready{epoll_, POLLIN, 0};
+    pollfd ready{epoll_.descriptor(), POLLIN, 0};
     (void)::ppoll(&ready, 1, &time, nullptr);  // whatever ends it, the loop looks for itself
     return 0;
 }
@@ -298,7 +283,7 @@ Result<LoadRunResult> Runner::run() {
     std::array<epoll_event, 128> events{};
     // Ends when every request and the sample under way are answered, on an error, or after a minute of silence.
     while (done_ < load_.requests() || (sampler_ && sampler_->is_busy)) {
-        const int count = epoll_wait(epoll_, events.data(), static_cast<int>(events.size()), wait_ms());
+        const int count = epoll_wait(epoll_.descriptor(), events.data(), static_cast<int>(events.size()), wait_ms());
         for (int i = 0; i < count; ++i) {
             const epoll_event& event = events[static_cast<std::size_t>(i)];
             const std::uint64_t tag = event.data.u64;

@@ -1,6 +1,7 @@
 #include "cli/bench/nexmark.h"
 
 #include "base/check.h"
+#include "base/concat.h"
 #include "base/prng.h"
 #include "record/time.h"
 
@@ -56,9 +57,11 @@ std::int64_t last_auction(std::uint64_t number) {
     return static_cast<std::int64_t>(number / events_a_round) * 3 + 2;
 }
 
-void append_word(std::string& out, Draws& draws, std::int64_t letters) {
+std::string word_of(Draws& draws, std::int64_t letters) {
+    std::string word;
     for (std::int64_t i = 0; i < letters; ++i)
-        out += static_cast<char>('a' + draws.below(26));
+        word += static_cast<char>('a' + draws.below(26));
+    return word;
 }
 
 std::uint64_t reversed_bits(std::uint64_t value) {
@@ -69,14 +72,10 @@ std::uint64_t reversed_bits(std::uint64_t value) {
 }
 
 void append_bid(std::string& out, const NexmarkBid& bid) {
-    out += "{\"auction\":" + std::to_string(bid.auction);
-    out += ",\"bidder\":" + std::to_string(bid.bidder);
-    out += ",\"price\":" + std::to_string(bid.price);
-    out += ",\"channel\":\"" + nexmark_channel(bid.channel);
-    out += "\",\"url\":\"" + nexmark_url(bid.channel);
-    out += "\",\"date_time\":\"" + record::format_rfc3339(bid.time_ms);
-    out += "\",\"extra\":\"" + nexmark_extra(bid.rest);
-    out += "\"}\n";
+    append_all(out, R"({"auction":)", bid.auction, R"(,"bidder":)", bid.bidder, R"(,"price":)", bid.price,
+               R"(,"channel":")", nexmark_channel(bid.channel), R"(","url":")", nexmark_url(bid.channel),
+               R"(","date_time":")", record::format_rfc3339(bid.time_ms), R"(","extra":")", nexmark_extra(bid.rest),
+               "\"}\n");
 }
 
 Draws draws_of(std::uint64_t number, std::uint64_t seed) {
@@ -97,12 +96,6 @@ std::int64_t price_of(Draws& draws) {
     return std::llround(std::pow(10.0, draws.unit() * 6) * 100);
 }
 
-std::string word_of(Draws& draws, std::int64_t letters) {
-    std::string word;
-    append_word(word, draws, letters);
-    return word;
-}
-
 void append_line(Load& load, const std::string& line, std::int64_t batch) {
     if (load.events % batch == 0) load.at.push_back(load.bodies.size());
     load.bodies += line;
@@ -113,12 +106,12 @@ void append_line(Load& load, const std::string& line, std::int64_t batch) {
 void add_person(std::uint64_t number, const LoadOptions& options, NexmarkLoad& made) {
     Draws draws = draws_of(number, options.seed);
     NexmarkPerson person{first_id + last_person(number), word_of(draws, 12), time_of(number)};
-    std::string line = "{\"id\":" + std::to_string(person.id) + ",\"name\":\"" + person.name;
+    std::string line = concat("{\"id\":", person.id, ",\"name\":\"", person.name);
     line += "\",\"email_address\":\"" + word_of(draws, 7) + "@mail.example";
     line += "\",\"credit_card\":\"" + word_of(draws, 19);
     person.city = word_of(draws, 8);
     person.state = person_states[static_cast<std::size_t>(draws.below(person_states.size()))];
-    line += "\",\"city\":\"" + person.city + "\",\"state\":\"" + person.state;
+    line += concat("\",\"city\":\"", person.city, "\",\"state\":\"", person.state);
     line += "\",\"date_time\":\"" + record::format_rfc3339(person.time_ms);
     line += "\",\"extra\":\"" + word_of(draws, 100 + draws.below(50)) + "\"}\n";
     append_line(made.person_load, line, options.batch);
@@ -129,21 +122,21 @@ void add_person(std::uint64_t number, const LoadOptions& options, NexmarkLoad& m
 void add_auction(std::uint64_t number, const LoadOptions& options, NexmarkLoad& made) {
     Draws draws = draws_of(number, options.seed);
     NexmarkAuction auction;
-    auction.id = first_id + static_cast<std::int64_t>(made.auctions.size());
+    auction.id = first_id + std::ssize(made.auctions);
     auction.item_name = word_of(draws, 3 + draws.below(17));
     const std::int64_t person = last_person(number);
     auction.seller = first_id + (draws.is_hot(4) ? person / hot_every * hot_every : any_person(person, draws));
     auction.category = first_category + draws.below(categories);
     auction.time_ms = time_of(number);
     const std::int64_t initial_bid = price_of(draws);
-    std::string line = "{\"id\":" + std::to_string(auction.id) + ",\"item_name\":\"" + auction.item_name;
+    std::string line = concat("{\"id\":", auction.id, ",\"item_name\":\"", auction.item_name);
     line += "\",\"description\":\"" + word_of(draws, 3 + draws.below(97));
-    line += "\",\"initial_bid\":" + std::to_string(initial_bid);
-    line += ",\"reserve\":" + std::to_string(initial_bid + price_of(draws));
+    line += concat("\",\"initial_bid\":", initial_bid);
+    line += concat(",\"reserve\":", initial_bid + price_of(draws));
     line += ",\"date_time\":\"" + record::format_rfc3339(auction.time_ms);
     auction.expires_ms = auction.time_ms + 1 + draws.below(auction_ms_max);
     line += "\",\"expires\":\"" + record::format_rfc3339(auction.expires_ms);
-    line += "\",\"seller\":" + std::to_string(auction.seller) + ",\"category\":" + std::to_string(auction.category);
+    line += concat("\",\"seller\":", auction.seller, ",\"category\":", auction.category);
     line += ",\"extra\":\"" + word_of(draws, 310 + draws.below(160)) + "\"}\n";
     append_line(made.auction_load, line, options.batch);
     made.auctions.push_back(std::move(auction));
@@ -170,11 +163,7 @@ NexmarkBid nexmark_bid(std::uint64_t number, std::uint64_t seed) {
         bid.auction = oldest + draws.below(auction - oldest + 1 + id_lead);
     }
     const std::int64_t person = last_person(number);
-    if (draws.is_hot(4)) {
-        bid.bidder = person / hot_every * hot_every + 1;
-    } else {
-        bid.bidder = any_person(person, draws);
-    }
+    bid.bidder = draws.is_hot(4) ? person / hot_every * hot_every + 1 : any_person(person, draws);
     bid.auction += first_id;
     bid.bidder += first_id;
     bid.price = price_of(draws);
@@ -185,28 +174,24 @@ NexmarkBid nexmark_bid(std::uint64_t number, std::uint64_t seed) {
 
 std::string nexmark_channel(std::int32_t channel) {
     if (channel < 4) return large_channels[static_cast<std::size_t>(channel)];
-    return "channel-" + std::to_string(channel - 4);
+    return concat("channel-", channel - 4);
 }
 
 std::string nexmark_url(std::int32_t channel) {
     Draws draws(static_cast<std::uint64_t>(channel));
     std::string url = "https://www.nexmark.com/";
-    for (int i = 0; i < 3; ++i) {
-        append_word(url, draws, 5);
-        url += '/';
-    }
+    for (int i = 0; i < 3; ++i)
+        url += word_of(draws, 5) + '/';
     url += "item.htm?query=1";
     if (channel >= 4 && draws.is_hot(10))
-        url += "&channel_id=" + std::to_string(reversed_bits(static_cast<std::uint64_t>(channel - 4)));
+        url += concat("&channel_id=", reversed_bits(static_cast<std::uint64_t>(channel - 4)));
     return url;
 }
 
 std::string nexmark_extra(std::uint64_t rest) {
     // A bid's four numbers and this come to 100 bytes, a fifth more or less.
     Draws draws(rest);
-    std::string extra;
-    append_word(extra, draws, 48 + draws.below(40));
-    return extra;
+    return word_of(draws, 48 + draws.below(40));
 }
 
 NexmarkLoad make_nexmark(const LoadOptions& options) {
@@ -219,7 +204,7 @@ NexmarkLoad make_nexmark(const LoadOptions& options) {
     load.bodies.reserve(static_cast<std::size_t>(options.events) * event_bytes_estimate);
     load.at.push_back(0);
     std::int64_t in_request = 0;
-    for (std::uint64_t number = 0; static_cast<std::int64_t>(made.bids.size()) < options.events; ++number) {
+    for (std::uint64_t number = 0; std::ssize(made.bids) < options.events; ++number) {
         if (number % stop_looked_at_every == 0 && is_stopped(options.stop_fd)) break;
         if (nexmark_kind(number) == NexmarkKind::person) add_person(number, options, made);
         if (nexmark_kind(number) == NexmarkKind::auction) add_auction(number, options, made);
@@ -233,10 +218,8 @@ NexmarkLoad make_nexmark(const LoadOptions& options) {
         made.bids.push_back(bid);
         ++in_request;
     }
-    for (std::int64_t key = 0; key < nexmark_side_input_rows; ++key) {
-        const std::string text = std::to_string(key);
-        append_line(made.side_input_load, "{\"id\":" + text + ",\"label\":\"" + text + "\"}\n", options.batch);
-    }
+    for (std::int64_t key = 0; key < nexmark_side_input_rows; ++key)
+        append_line(made.side_input_load, concat("{\"id\":", key, ",\"label\":\"", key, "\"}\n"), options.batch);
     for (Load* each : {&load, &made.person_load, &made.auction_load, &made.side_input_load})
         each->at.push_back(each->bodies.size());
     return made;

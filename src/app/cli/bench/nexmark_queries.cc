@@ -37,43 +37,28 @@ std::size_t rank_of(const NexmarkBid& bid) {
     return bid.price < 1'000'000 ? 1 : 2;
 }
 
-class Row {
-  public:
-    Row& add(std::int64_t value) { return add(std::to_string(value)); }
-    Row& add(const std::string& text) {
-        text_ += text + " ";
-        return *this;
-    }
-    Row& time(std::int64_t ms) { return add(record::format_rfc3339(ms)); }
-    const std::string& text() const { return text_; }
+std::string row_of(std::initializer_list<TextPart> cells) {
+    std::string row;
+    for (const TextPart& cell : cells)
+        append_all(row, cell, ' ');
+    return row;
+}
 
-  private:
-    std::string text_;
-};
-
-// The groups of a view by (window, second key), in one pass; `show` writes what stands behind the two.
-template <typename Group, typename Key, typename Add, typename Show>
-NexmarkRows grouped(const std::vector<NexmarkBid>& bids, std::int64_t window_ms, Key key, Add add, Show show) {
+// The groups of a view by (window, second key), in one pass; `show` gives what stands behind the window.
+template <typename Group, typename Key, typename Show>
+NexmarkRows grouped(const NexmarkLoad& made, std::int64_t window_ms, Key key, Show show) {
     std::map<std::int64_t, std::unordered_map<std::int64_t, Group>> windows;
-    for (const NexmarkBid& bid : bids)
-        add(windows[window_of(bid, window_ms)][key(bid)], bid);
+    for (const NexmarkBid& bid : made.bids)
+        windows[window_of(bid, window_ms)][std::invoke(key, bid)].add(bid);
     NexmarkRows rows;
-    for (const auto& [start, groups] : windows) {
-        for (const auto& [id, group] : groups) {
-            Row row;
-            row.time(start);
-            if (show(row, id, group)) rows.push_back(row.text());
-        }
-    }
-    std::ranges::sort(rows);
+    for (const auto& [start, groups] : windows)
+        for (const auto& [id, group] : groups)
+            rows.push_back(row_of({record::format_rfc3339(start)}) + show(id, group));
     return rows;
 }
 
-std::int64_t auction_of(const NexmarkBid& bid) {
-    return bid.auction;
-}
-std::int64_t bidder_of(const NexmarkBid& bid) {
-    return bid.bidder;
+std::int64_t no_key(const NexmarkBid&) {
+    return 0;
 }
 
 NexmarkRows hot_items(const NexmarkLoad& made) {
@@ -89,9 +74,8 @@ NexmarkRows hot_items(const NexmarkLoad& made) {
         for (const auto& count : counts)
             most = std::max(most, count.second);
         for (const auto& [auction, count] : counts)
-            if (count == most) rows.push_back(Row().time(start).add(auction).add(count).text());
+            if (count == most) rows.push_back(row_of({record::format_rfc3339(start), auction, count}));
     }
-    std::ranges::sort(rows);
     return rows;
 }
 
@@ -103,9 +87,8 @@ NexmarkRows new_sellers(const NexmarkLoad& made) {
     for (const NexmarkPerson& person : made.persons) {
         const std::int64_t window = person.time_ms / ten_seconds_ms;
         if (sellers.contains({person.id, window}))
-            rows.push_back(Row().add(person.id).add(person.name).time(window * ten_seconds_ms).text());
+            rows.push_back(row_of({person.id, person.name, record::format_rfc3339(window * ten_seconds_ms)}));
     }
-    std::ranges::sort(rows);
     return rows;
 }
 
@@ -123,30 +106,28 @@ NexmarkRows sessions_of_bidders(const NexmarkLoad& made) {
     NexmarkRows rows;
     for (const auto& [bidder, sessions] : bidders) {
         for (const Session& session : sessions)
-            rows.push_back(Row().add(bidder).add(session.bids).time(session.start_ms).time(session.end_ms).text());
+            rows.push_back(row_of({bidder, session.bids, record::format_rfc3339(session.start_ms),
+                                   record::format_rfc3339(session.end_ms)}));
     }
-    std::ranges::sort(rows);
     return rows;
 }
 
 struct BidSum {
     std::int64_t bids = 0, price = 0;
+    void add(const NexmarkBid& bid) { *this = {bids + 1, price + bid.price}; }
 };
 
 NexmarkRows rows_of_sums(const std::map<std::string, BidSum>& sums) {
     NexmarkRows rows;
     for (const auto& [key, sum] : sums)
-        rows.push_back(key + Row().add(sum.bids).add(sum.price).text());
-    std::ranges::sort(rows);
+        rows.push_back(key + row_of({sum.bids, sum.price}));
     return rows;
 }
 
 NexmarkRows labelled_bids(const NexmarkLoad& made) {
     std::map<std::string, BidSum> sums;
-    for (const NexmarkBid& bid : made.bids) {
-        BidSum& sum = sums[Row().add(bid.auction % nexmark_side_input_rows).text()];
-        sum = {sum.bids + 1, sum.price + bid.price};
-    }
+    for (const NexmarkBid& bid : made.bids)
+        sums[row_of({bid.auction % nexmark_side_input_rows})].add(bid);
     return rows_of_sums(sums);
 }
 
@@ -157,9 +138,8 @@ NexmarkRows bids_with_auctions(const NexmarkLoad& made) {
     std::map<std::string, BidSum> sums;
     for (const NexmarkBid& bid : made.bids) {
         const auto found = auctions.find(bid.auction);
-        if (found == auctions.end()) continue;
-        BidSum& sum = sums[Row().add(bid.auction).add(found->second->item_name).add(found->second->seller).text()];
-        sum = {sum.bids + 1, sum.price + bid.price};
+        if (found != auctions.end())
+            sums[row_of({bid.auction, found->second->item_name, found->second->seller})].add(bid);
     }
     return rows_of_sums(sums);
 }
@@ -170,9 +150,8 @@ NexmarkRows local_offers(const NexmarkLoad& made) {
         const auto seller = std::ranges::lower_bound(made.persons, auction.seller, {}, &NexmarkPerson::id);
         if (auction.category != 10 || seller == made.persons.end()) continue;
         if (seller->state == "OR" || seller->state == "ID" || seller->state == "CA")
-            rows.push_back(Row().add(seller->name).add(seller->city).add(seller->state).add(auction.id).text());
+            rows.push_back(row_of({seller->name, seller->city, seller->state, auction.id}));
     }
-    std::ranges::sort(rows);
     return rows;
 }
 
@@ -191,22 +170,18 @@ std::map<const NexmarkAuction*, const NexmarkBid*> winners_of(const NexmarkLoad&
 
 NexmarkRows prices_of_categories(const NexmarkLoad& made) {
     std::map<std::int64_t, BidSum> sums;
-    for (const auto& [auction, bid] : winners_of(made)) {
-        BidSum& sum = sums[auction->category];
-        sum = {sum.bids + 1, sum.price + bid->price};
-    }
+    for (const auto& [auction, bid] : winners_of(made))
+        sums[auction->category].add(*bid);
     NexmarkRows rows;
     for (const auto& [category, sum] : sums)
-        rows.push_back(
-            Row().add(category).add(real_text(static_cast<double>(sum.price) / static_cast<double>(sum.bids))).text());
+        rows.push_back(row_of({category, real_text(static_cast<double>(sum.price) / static_cast<double>(sum.bids))}));
     return rows;
 }
 
 NexmarkRows winning_bids(const NexmarkLoad& made) {
     NexmarkRows rows;
     for (const auto& [auction, bid] : winners_of(made))
-        rows.push_back(Row().add(auction->id).add(auction->item_name).add(bid->price).time(bid->time_ms).text());
-    std::ranges::sort(rows);
+        rows.push_back(row_of({auction->id, auction->item_name, bid->price, record::format_rfc3339(bid->time_ms)}));
     return rows;
 }
 
@@ -219,27 +194,14 @@ NexmarkRows ten_highest_bids(const NexmarkLoad& made) {
     }
     std::map<std::string, BidSum> sums;
     for (const auto& [auction, highest] : prices)
-        sums[Row().add(auction).text()] = {std::ssize(highest), std::reduce(highest.begin(), highest.end())};
+        sums[row_of({auction})] = {std::ssize(highest), std::reduce(highest.begin(), highest.end())};
     return rows_of_sums(sums);
 }
 
-NexmarkRows highest_bids(const NexmarkLoad& made) {
-    return grouped<std::int64_t>(
-        made.bids, ten_seconds_ms, [](const NexmarkBid&) { return std::int64_t{0}; },
-        [](std::int64_t& highest, const NexmarkBid& bid) { highest = std::max(highest, bid.price); },
-        [](Row& row, std::int64_t, std::int64_t highest) {
-            row.add(highest);
-            return true;
-        });
-}
-
 NexmarkRows bids_of_bidders(const NexmarkLoad& made) {
-    return grouped<std::int64_t>(
-        made.bids, ten_seconds_ms, bidder_of, [](std::int64_t& count, const NexmarkBid&) { ++count; },
-        [](Row& row, std::int64_t bidder, std::int64_t count) {
-            row.add(bidder).add(count);
-            return true;
-        });
+    return grouped<BidSum>(made, ten_seconds_ms, &NexmarkBid::bidder, [](std::int64_t bidder, const BidSum& sum) {
+        return row_of({bidder, sum.bids});
+    });
 }
 
 struct Ranks {
@@ -254,38 +216,27 @@ struct Ranks {
         auctions[rank].insert(bid.auction);
         last_ms = std::max(last_ms, bid.time_ms);
     }
-    void show(Row& row) const {
-        row.add(bids[0] + bids[1] + bids[2]).add(bids[0]).add(bids[1]).add(bids[2]);
+    std::string show() const {
+        std::string row = row_of({bids[0] + bids[1] + bids[2], bids[0], bids[1], bids[2]});
         for (const auto* ids : {&bidders, &auctions}) {
             std::unordered_set<std::int64_t> all;
             for (const auto& of_rank : *ids)
                 all.insert(of_rank.begin(), of_rank.end());
-            row.add(static_cast<std::int64_t>(all.size()));
-            for (const auto& of_rank : *ids)
-                row.add(static_cast<std::int64_t>(of_rank.size()));
+            row += row_of({all.size(), (*ids)[0].size(), (*ids)[1].size(), (*ids)[2].size()});
         }
+        return row;
     }
 };
 
 NexmarkRows statistics_of_days(const NexmarkLoad& made) {
-    return grouped<Ranks>(
-        made.bids, window_day_ms, [](const NexmarkBid&) { return std::int64_t{0}; },
-        [](Ranks& ranks, const NexmarkBid& bid) { ranks.add(bid); },
-        [](Row& row, std::int64_t, const Ranks& ranks) {
-            ranks.show(row);
-            return true;
-        });
+    return grouped<Ranks>(made, window_day_ms, no_key, [](std::int64_t, const Ranks& ranks) { return ranks.show(); });
 }
 
 NexmarkRows statistics_of_channels(const NexmarkLoad& made) {
-    return grouped<Ranks>(
-        made.bids, window_day_ms, [](const NexmarkBid& bid) { return static_cast<std::int64_t>(bid.channel); },
-        [](Ranks& ranks, const NexmarkBid& bid) { ranks.add(bid); },
-        [](Row& row, std::int64_t channel, const Ranks& ranks) {
-            row.add(nexmark_channel(static_cast<std::int32_t>(channel))).time(ranks.last_ms);
-            ranks.show(row);
-            return true;
-        });
+    return grouped<Ranks>(made, window_day_ms, &NexmarkBid::channel, [](std::int64_t channel, const Ranks& ranks) {
+        return row_of({nexmark_channel(static_cast<std::int32_t>(channel)), record::format_rfc3339(ranks.last_ms)}) +
+               ranks.show();
+    });
 }
 
 struct Prices {
@@ -301,16 +252,17 @@ struct Prices {
     }
 };
 
+NexmarkRows highest_bids(const NexmarkLoad& made) {
+    return grouped<Prices>(made, ten_seconds_ms, no_key,
+                           [](std::int64_t, const Prices& prices) { return row_of({prices.highest}); });
+}
+
 NexmarkRows statistics_of_auctions(const NexmarkLoad& made) {
-    return grouped<Prices>(
-        made.bids, window_day_ms, auction_of, [](Prices& prices, const NexmarkBid& bid) { prices.add(bid); },
-        [](Row& row, std::int64_t auction, const Prices& prices) {
-            const std::int64_t count = prices.bids[0] + prices.bids[1] + prices.bids[2];
-            row.add(auction).add(count).add(prices.bids[0]).add(prices.bids[1]).add(prices.bids[2]);
-            row.add(prices.lowest).add(prices.highest);
-            row.add(real_text(static_cast<double>(prices.sum) / static_cast<double>(count))).add(prices.sum);
-            return true;
-        });
+    return grouped<Prices>(made, window_day_ms, &NexmarkBid::auction, [](std::int64_t auction, const Prices& prices) {
+        const std::int64_t count = prices.bids[0] + prices.bids[1] + prices.bids[2];
+        return row_of({auction, count, prices.bids[0], prices.bids[1], prices.bids[2], prices.lowest, prices.highest,
+                       real_text(static_cast<double>(prices.sum) / static_cast<double>(count)), prices.sum});
+    });
 }
 
 NexmarkRows last_bids(const NexmarkLoad& made) {
@@ -320,12 +272,9 @@ NexmarkRows last_bids(const NexmarkLoad& made) {
         last[{bid.bidder, bid.auction}] = &bid;
     NexmarkRows rows;
     rows.reserve(last.size());
-    for (const auto& [key, bid] : last) {
-        Row row;
-        row.time(window_of(*bid, window_day_ms)).add(bid->bidder).add(bid->auction).add(bid->price);
-        rows.push_back(row.add(nexmark_channel(bid->channel)).time(bid->time_ms).text());
-    }
-    std::ranges::sort(rows);
+    for (const auto& [key, bid] : last)
+        rows.push_back(row_of({record::format_rfc3339(window_of(*bid, window_day_ms)), bid->bidder, bid->auction,
+                               bid->price, nexmark_channel(bid->channel), record::format_rfc3339(bid->time_ms)}));
     return rows;
 }
 
@@ -333,15 +282,13 @@ NexmarkRows prices_in_euro(const NexmarkLoad& made) {
     std::int64_t sum = 0;
     for (const NexmarkBid& bid : made.bids)
         sum += static_cast<std::int64_t>(0.908 * static_cast<double>(bid.price));
-    return {Row().add(static_cast<std::int64_t>(made.bids.size())).add(sum).text()};
+    return {row_of({made.bids.size(), sum})};
 }
 
 NexmarkRows some_auctions(const NexmarkLoad& made) {
     NexmarkRows rows;
-    for (const NexmarkBid& bid : made.bids) {
-        if (bid.auction % 123 == 0) rows.push_back(Row().add(bid.auction).add(bid.price).text());
-    }
-    std::ranges::sort(rows);
+    for (const NexmarkBid& bid : made.bids)
+        if (bid.auction % 123 == 0) rows.push_back(row_of({bid.auction, bid.price}));
     return rows;
 }
 
@@ -351,10 +298,9 @@ NexmarkRows middle_prices(const NexmarkLoad& made) {
         const double euro = 0.908 * static_cast<double>(bid.price);
         if (euro <= 1e6 || euro >= 5e7) continue;
         ++count;
-        const std::string extra = nexmark_extra(bid.rest);
-        letters += std::ranges::count(extra, 'c');
+        letters += std::ranges::count(nexmark_extra(bid.rest), 'c');
     }
-    return {Row().add(count).add(letters).text()};
+    return {row_of({count, letters})};
 }
 
 // What q21 makes of a bid; -1: nothing.
@@ -374,18 +320,16 @@ NexmarkRows channel_ids(const NexmarkLoad& made) {
         ++count;
         sum += id;
     }
-    return {Row().add(count).add(sum).text()};
+    return {row_of({count, sum})};
 }
 
 NexmarkRows folders_of_urls(const NexmarkLoad& made) {
     std::map<std::string, std::int64_t> folders;
-    for (const NexmarkBid& bid : made.bids) {
-        const std::string url = nexmark_url(bid.channel);
-        ++folders[url.substr(24, 1)];
-    }
+    for (const NexmarkBid& bid : made.bids)
+        ++folders[nexmark_url(bid.channel).substr(24, 1)];
     NexmarkRows rows;
     for (const auto& [folder, count] : folders)
-        rows.push_back(Row().add(folder).add(count).text());
+        rows.push_back(row_of({folder, count}));
     return rows;
 }
 
@@ -394,6 +338,16 @@ NexmarkRows folders_of_urls(const NexmarkLoad& made) {
 const std::vector<NexmarkQuery>& nexmark_views() {
     using Reads = NexmarkQuery::Reads;
     using Parts = std::vector<const char*>;
+    const char* const counts_by_price =
+        "count(*) AS bids, count(*) FILTER (WHERE price < 10000) AS bids1, "
+        "count(*) FILTER (WHERE price >= 10000 AND price < 1000000) AS bids2, "
+        "count(*) FILTER (WHERE price >= 1000000) AS bids3, count(DISTINCT bidder) AS bidders, "
+        "count(DISTINCT bidder) FILTER (WHERE price < 10000) AS bidders1, "
+        "count(DISTINCT bidder) FILTER (WHERE price >= 10000 AND price < 1000000) AS bidders2, "
+        "count(DISTINCT bidder) FILTER (WHERE price >= 1000000) AS bidders3, count(DISTINCT auction) AS auctions, "
+        "count(DISTINCT auction) FILTER (WHERE price < 10000) AS auctions1, "
+        "count(DISTINCT auction) FILTER (WHERE price >= 10000 AND price < 1000000) AS auctions2, "
+        "count(DISTINCT auction) FILTER (WHERE price >= 1000000) AS auctions3 ";
     static const std::vector<NexmarkQuery> views{
         {"q3", "who sells in one category, in three states", "",
          "SELECT p.name, p.city, p.state, a.id FROM offers a JOIN sellers p ON p.id = a.seller", local_offers,
@@ -440,29 +394,11 @@ const std::vector<NexmarkQuery>& nexmark_views() {
          "JOIN side_input s ON s.id = b.auction % 10000",
          labelled_bids, Reads::bids_and_table, "SELECT label, count(*), sum(price) FROM result GROUP BY 1"},
         {"q15", "bids, bidders and auctions of a day, by price", "",
-         "SELECT window_start, count(*) AS bids, count(*) FILTER (WHERE price < 10000) AS bids1, "
-         "count(*) FILTER (WHERE price >= 10000 AND price < 1000000) AS bids2, "
-         "count(*) FILTER (WHERE price >= 1000000) AS bids3, count(DISTINCT bidder) AS bidders, "
-         "count(DISTINCT bidder) FILTER (WHERE price < 10000) AS bidders1, "
-         "count(DISTINCT bidder) FILTER (WHERE price >= 10000 AND price < 1000000) AS bidders2, "
-         "count(DISTINCT bidder) FILTER (WHERE price >= 1000000) AS bidders3, count(DISTINCT auction) AS auctions, "
-         "count(DISTINCT auction) FILTER (WHERE price < 10000) AS auctions1, "
-         "count(DISTINCT auction) FILTER (WHERE price >= 10000 AND price < 1000000) AS auctions2, "
-         "count(DISTINCT auction) FILTER (WHERE price >= 1000000) AS auctions3 "
-         "FROM TUMBLE(bid, 1d) GROUP BY window_start",
+         concat("SELECT window_start, ", counts_by_price, "FROM TUMBLE(bid, 1d) GROUP BY window_start"),
          statistics_of_days},
         {"q16", "the same of each channel", "the last time whole, not its minute",
-         "SELECT window_start, channel, max(date_time) AS last_time, count(*) AS bids, "
-         "count(*) FILTER (WHERE price < 10000) AS bids1, "
-         "count(*) FILTER (WHERE price >= 10000 AND price < 1000000) AS bids2, "
-         "count(*) FILTER (WHERE price >= 1000000) AS bids3, count(DISTINCT bidder) AS bidders, "
-         "count(DISTINCT bidder) FILTER (WHERE price < 10000) AS bidders1, "
-         "count(DISTINCT bidder) FILTER (WHERE price >= 10000 AND price < 1000000) AS bidders2, "
-         "count(DISTINCT bidder) FILTER (WHERE price >= 1000000) AS bidders3, count(DISTINCT auction) AS auctions, "
-         "count(DISTINCT auction) FILTER (WHERE price < 10000) AS auctions1, "
-         "count(DISTINCT auction) FILTER (WHERE price >= 10000 AND price < 1000000) AS auctions2, "
-         "count(DISTINCT auction) FILTER (WHERE price >= 1000000) AS auctions3 "
-         "FROM TUMBLE(bid, 1d) GROUP BY window_start, channel",
+         concat("SELECT window_start, channel, max(date_time) AS last_time, ", counts_by_price,
+                "FROM TUMBLE(bid, 1d) GROUP BY window_start, channel"),
          statistics_of_channels},
         {"q17", "prices of each auction of a day", "",
          "SELECT window_start, auction, count(*) AS bids, count(*) FILTER (WHERE price < 10000) AS bids1, "
@@ -513,12 +449,11 @@ NexmarkRows nexmark_rows(const RowSet& answer) {
     NexmarkRows rows;
     rows.reserve(answer.rows.size());
     for (const std::vector<Cell>& cells : answer.rows) {
-        Row row;
+        std::string& row = rows.emplace_back();
         for (const Cell& cell : cells) {
             const bool is_real = cell.kind == Cell::Kind::number && cell.text.find_first_of(".eE") != std::string::npos;
-            row.add(is_real ? real_text(std::strtod(cell.text.c_str(), nullptr)) : cell.text);
+            row += row_of({is_real ? real_text(std::strtod(cell.text.c_str(), nullptr)) : cell.text});
         }
-        rows.push_back(row.text());
     }
     std::ranges::sort(rows);
     return rows;

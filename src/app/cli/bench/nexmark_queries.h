@@ -17,14 +17,14 @@ namespace weir::cli {
 
 // A row of an answer as text: its cells with a blank behind each. Numbers with a fraction are printed alike, whatever
 // digits the server chose.
-using NexmarkRows = std::vector<std::string>;  // sorted
+using NexmarkRows = std::vector<std::string>;
 
 struct NexmarkQuery {
-    const char* name;       // "q12"
-    const char* asks;       // for people
-    const char* rewritten;  // "" as it is in the original
-    const char* sql;        // the SELECT of its flow, or a query over the stream
-    NexmarkRows (*oracle)(const NexmarkLoad& made);
+    const char* name;                                // "q12"
+    const char* asks;                                // for people
+    const char* rewritten;                           // "" as it is in the original
+    std::string sql;                                 // the SELECT of its flow, or a query over the stream
+    NexmarkRows (*oracle)(const NexmarkLoad& made);  // in any order
     // A flow over bids alone is a view, and a join is a derived stream.
     enum class Reads : std::uint8_t { bids, bids_and_table, bids_and_auctions, persons_and_auctions };
     Reads reads = Reads::bids;
@@ -36,6 +36,6 @@ struct NexmarkQuery {
 const std::vector<NexmarkQuery>& nexmark_views();
 const std::vector<NexmarkQuery>& nexmark_scans();  // stateless ones
 
-NexmarkRows nexmark_rows(const RowSet& answer);
+NexmarkRows nexmark_rows(const RowSet& answer);  // sorted
 
 }  // namespace weir::cli

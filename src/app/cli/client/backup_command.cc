@@ -2,9 +2,12 @@
 // With several shards, the folder has one such backup for each: shard-0, shard-1, and last the file `shards` that
 // lists them.
 #include "apply/look.h"
+#include "apply/object_store.h"
 #include "apply/stored_files.h"
 #include "cli/client/node_command.h"
 #include "cli/command.h"
+#include "cli/offline/offline.h"
+#include "login/stored.h"
 #include "os/clock.h"
 #include "os/progress.h"
 #include "os/real_disk.h"
@@ -52,8 +55,8 @@ class ProgressBar {
         std::string line = "the server is preparing the backup";
         if (total > 0) {
             const std::uint64_t full = bytes * cells / total;
-            line = '[' + std::string(full, '#') + std::string(cells - full, '.') + "] " +
-                   people_bytes(static_cast<double>(bytes)) + " of " + people_bytes(static_cast<double>(total));
+            line = concat('[', std::string(full, '#'), std::string(cells - full, '.'), "] ",
+                          people_bytes(static_cast<double>(bytes)), " of ", people_bytes(static_cast<double>(total)));
         }
         std::fprintf(console_.err, "\r\033[K%s", std::string(beginning_within(line, console_.columns() - 1)).c_str());
         std::fflush(console_.err);
@@ -72,15 +75,14 @@ Result<shard::CopyManifest> fetch_copy(const Console& console, os::Disk& disk, c
         if (total == 0) (void)os::Progress().wait_for(1, std::chrono::milliseconds(50));
         return true;
     };
-    return shard::download_copy(disk, {dir, "backup " + std::to_string(os::random_u64()), {}, {}, progress}, ask);
+    return shard::download_copy(disk, {dir, concat("backup ", os::random_u64()), {}, {}, progress}, ask);
 }
 
 std::string describe_backup(const shard::CopyManifest& manifest) {
     const std::int64_t last_ms = manifest.point.append_time_ms;
-    return people_count_of(std::ssize(manifest.files), "file") + ", " +
-           people_bytes(static_cast<double>(manifest.bytes())) + ", up to index " +
-           std::to_string(manifest.shard.value) + ':' + std::to_string(manifest.point.index.value) +
-           (last_ms == INT64_MIN ? "" : " of " + record::format_rfc3339(last_ms));
+    return concat(people_count_of(std::ssize(manifest.files), "file"), ", ",
+                  people_bytes(static_cast<double>(manifest.bytes())), ", up to index ", manifest.shard.value, ':',
+                  manifest.point.index.value, last_ms == INT64_MIN ? "" : " of " + record::format_rfc3339(last_ms));
 }
 
 // A data directory has an entry `shards` too.
@@ -92,11 +94,11 @@ Result<bool> has_backup_of_shards(os::Disk& disk, const std::string& dir) {
 Result<shard::CopyManifest> read_backup(os::Disk& disk, const std::string& dir) {
     if (auto manifest = TRY(shard::read_complete(disk, dir))) return std::move(*manifest);
     if (TRY(has_backup_of_shards(disk, dir)))
-        return Error{Errc::invalid_argument,
-                     dir + " has a backup of each shard: name one of them, such as " + dir + "/shard-0"};
+        return make_error(Errc::invalid_argument, dir, " has a backup of each shard: name one of them, such as ", dir,
+                          "/shard-0");
     if (TRY(disk.exists(dir + "/files")) || TRY(disk.exists(dir + "/shard-0")))
-        return Error{Errc::corrupt, "the backup in " + dir + " was interrupted: run `weir backup create` again"};
-    return Error{Errc::not_found, "there is no backup in " + dir};
+        return make_error(Errc::corrupt, "the backup in ", dir, " was interrupted: run `weir backup create` again");
+    return make_error(Errc::not_found, "there is no backup in ", dir);
 }
 
 // `path`: below the backup's folder.
@@ -113,9 +115,9 @@ bool is_part_of_backup(const std::string& path) {
 Status claim_backup_folder(os::Disk& disk, const std::string& dir, bool is_of_shards = false) {
     namespace fs = std::filesystem;
     TRY(disk.make_dirs(dir));
-    const std::string marker = dir + '/' + std::string(backup_marker);
+    const std::string marker = concat(dir, '/', backup_marker);
     if (TRY(disk.exists(dir + "/complete")) || TRY(has_backup_of_shards(disk, dir)))
-        return Error{Errc::conflict, dir + " holds a backup already: choose a new folder"};
+        return make_error(Errc::conflict, dir, " holds a backup already: choose a new folder");
     const auto marked = os::read_file(disk, marker, backup_marker_text.size());
     const bool is_ours = marked && marked.value() == backup_marker_text;
     std::error_code failed;
@@ -126,11 +128,11 @@ Status claim_backup_folder(os::Disk& disk, const std::string& dir, bool is_of_sh
         if (path == "lost+found" || (is_of_shards && is_ours && is_of_one_shard)) {
             at.disable_recursion_pending();
         } else if (!is_ours || !is_part_of_backup(path) || !(fs::is_regular_file(kind) || fs::is_directory(kind))) {
-            return Error{Errc::conflict, dir + " is not empty, and " + printable(path) +
-                                             " in it is not part of an interrupted backup: choose a new folder"};
+            return make_error(Errc::conflict, dir, " is not empty, and ", printable(path),
+                              " in it is not part of an interrupted backup: choose a new folder");
         }
     }
-    if (failed) return Error{Errc::io, "cannot read " + dir + ": " + failed.message()};
+    if (failed) return make_error(Errc::io, "cannot read ", dir, ": ", failed.message());
     return is_ours ? Status() : os::replace_file(disk, marker, backup_marker_text);
 }
 
@@ -143,7 +145,7 @@ Result<shard::CopyManifest> verify_backup(const Console& console, const std::str
     for (const shard::CopyManifest::File& file : manifest.files) {
         const std::string path = dir + "/files/" + file.path;
         if (!TRY(shard::file_matches(*disk, path, file)))
-            return Error{Errc::corrupt, path + " is missing or does not match its checksum: use another backup"};
+            return make_error(Errc::corrupt, path, " is missing or does not match its checksum: use another backup");
         bar.show(done += file.bytes, total);
     }
     // An older server copied what it read, and that may have been damaged already.
@@ -152,9 +154,18 @@ Result<shard::CopyManifest> verify_backup(const Console& console, const std::str
     if (!stored) return side.named(stored.error());
     for (const apply::StoredFile& file : stored.value()) {
         const Status checked = apply::check_copied_file(*disk, dir + "/files", file);
-        if (!checked) return Error{checked.error().code, checked.error().detail + ": use another backup"};
+        if (!checked) return make_error(checked.error().code, checked.error().detail, ": use another backup");
     }
     return manifest;
+}
+
+// So that the restored node does not serve everybody if its settings have no key.
+Status note_keys_of_backup(os::Disk& disk, const std::string& dir, const std::string& data_dir) {
+    apply::SideCopy side = TRY(apply::SideCopy::make(disk, dir + "/files"));
+    const auto state = TRY(stream::open_lmdb(TRY(side.state("state")), state_map_bytes));
+    for (const auto& [name, object] : TRY(apply::read_objects(*state)))
+        if (name.first == login::key_kind) return os::replace_file(disk, server::stored_keys_file(data_dir), "");
+    return {};
 }
 
 // Until the folder `incoming` is gone, no server starts on the directory, and this can be run again.
@@ -168,8 +179,8 @@ Result<shard::CopyManifest> restore_backup(const Console& console, const std::st
     const os::DirLock lock = TRY(os::DirLock::take(data_dir));
     const bool has_data = TRY(disk->exists(data_dir + "/wal")) || TRY(disk->exists(data_dir + "/shards"));
     if (has_data && !TRY(server::is_half_restored(*disk, data_dir))) {
-        return Error{Errc::conflict,
-                     data_dir + " holds the data of a node: move it away, or choose another folder with --data"};
+        return make_error(Errc::conflict, data_dir,
+                          " holds the data of a node: move it away, or choose another folder with --data");
     }
     // The rest of a log may raise the format.
     const bool has_rest = std::ranges::count(backup.files, shard::log_rest_file, &shard::CopyManifest::File::path) > 0;
@@ -181,6 +192,7 @@ Result<shard::CopyManifest> restore_backup(const Console& console, const std::st
         return shard::read_piece(*disk, dir + "/files", backup, request);
     };
     shard::CopyManifest manifest = TRY(fetch_copy(console, *disk, shard::incoming_dir(data_dir), read));
+    if (backup.point.format >= Format::v4) TRY(note_keys_of_backup(*disk, dir, data_dir));
     TRY(disk->remove_tree(data_dir + "/wal"));
     const std::uint32_t log_number = format >= Format::v3 ? shard::log_number_of(os::random_u64()) : 0;
     manifest.point.index =
@@ -263,7 +275,7 @@ Exit back_up_shards(const Console& console, Client& client, const std::string& d
         if (const auto done = shard::read_complete(*disk, folder); done && done.value()) continue;
         const std::string sender = backup_sender(cluster, one.number);
         if (sender.empty()) {
-            console.error("the backup lacks shard " + number + ": " + printable(one.problem),
+            console.error(concat("the backup lacks shard ", number, ": ", printable(one.problem)),
                           "run the same command again when the shard is back");
             exit = Exit::conflict;
             continue;
@@ -281,12 +293,11 @@ Exit back_up_shards(const Console& console, Client& client, const std::string& d
 
 // `dir` is new, empty, or holds an interrupted backup, which is continued.
 Exit run_backup_create(const Console& console, Client& client, const std::string& dir) {
-    const Client::Outcome asked = client.get("/v1/cluster");
-    if (!asked.ok()) return report(console, asked.problem);
-    const Result<ClusterReport> cluster = parse_cluster(asked.answer.body);
-    if (!cluster) return report(console, not_weir(client.choice().address, asked.answer));
-    const auto& shards = cluster.value().shards;
-    if (shards.size() > 1) return back_up_shards(console, client, dir, cluster.value());
+    Problem problem;
+    const std::optional<ClusterReport> cluster = ask_for_cluster(client, problem);
+    if (!cluster) return report(console, problem);
+    const auto& shards = cluster->shards;
+    if (shards.size() > 1) return back_up_shards(console, client, dir, *cluster);
     // A restored shard that runs alone keeps its number.
     return back_up_shard(console, client, dir,
                          {ShardId(static_cast<std::uint16_t>(shards.empty() ? 0 : shards[0].number)), {}, {}});

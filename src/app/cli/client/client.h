@@ -21,6 +21,7 @@ class Context;
 namespace weir::cli {
 
 struct Console;
+class Pipe;
 
 inline constexpr const char* default_server = "http://127.0.0.1:8080";
 
@@ -96,13 +97,17 @@ class Client {
         bool ok() const { return answered && is_weir && answer.status >= 200 && answer.status < 300; }
     };
     // An answer that is not JSON is not weir's, but for those of /readyz.
-    Outcome get(const std::string& path);
-    Outcome post(const std::string& path, const std::string& content_type, const std::string& body);
+    Outcome get(const std::string& path) { return ask("GET", path, "", ""); }
+    Outcome post(const std::string& path, const std::string& type, const std::string& body) {
+        return ask("POST", path, type, body);
+    }
     // With an Idempotency-Key, so that it may be repeated after any failure.
     Outcome post_once(const std::string& path, const std::string& content_type, const std::string& body,
                       const std::string& key);
-    Outcome put(const std::string& path, const std::string& content_type, const std::string& body);
-    Outcome remove(const std::string& path);
+    Outcome put(const std::string& path, const std::string& type, const std::string& body) {
+        return ask("PUT", path, type, body);
+    }
+    Outcome remove(const std::string& path) { return ask("DELETE", path, "", ""); }
 
     // JSON to `path`; the body of a good answer goes to `take` as it comes, so that it may be of any size, and is in no
     // Outcome. `take` returns false to hear no more, which is no fault. An answer of another type than `wanted_type` is
@@ -112,20 +117,27 @@ class Client {
                           const Take& take);
 
     // Longest silence of the server, default 60 s: a query with a longer deadline needs more.
-    void set_read_timeout_ms(std::int64_t ms);
+    void set_read_timeout_ms(std::int64_t ms) { read_timeout_ms_ = ms; }
     // post_streamed() gives up when there is something to read, with the exit `interrupted`: the connection ends, which
     // the server takes as the end of the query.
-    void stop_when_readable(int fd);
+    void stop_when_readable(int fd) { stop_fd_ = fd; }
     // With several servers, a request goes to the next one if this one cannot be reached or answers 503.
-    const ServerChoice& choice() const;
+    const ServerChoice& choice() const { return choice_; }
     void turn_to_next_server();
 
   private:
-    struct State;
-    std::unique_ptr<State> state_;
+    bool send(const std::string& request, int stop, std::unique_ptr<Pipe>& pipe, Outcome& out);
+    Outcome exchange(const std::string& request, std::string_view wanted_type, const Take* take, bool wants_json);
+    Outcome ask(std::string_view method, const std::string& path, std::string_view type, const std::string& body);
+    Outcome on_any_server(const std::function<Outcome()>& attempt);
+
+    ServerChoice choice_;
+    std::int64_t read_timeout_ms_ = 60'000;
+    int stop_fd_ = -1;
+    std::unique_ptr<Pipe> idle_;  // kept from the last request
 };
 
-// Fills `problem` and `is_weir` of an answer that came. `wants_json`: of a good one too.
-void judge(const ServerAddress& address, bool wants_json, Client::Outcome& out);
+// Sends DELETE, and reports a failure.
+Exit run_remove(const Console& console, Client& client, const std::string& path);
 
 }  // namespace weir::cli

@@ -53,18 +53,15 @@ Result<connect::AppendedEvents> read_source_lines(const connect::Appended& piece
 }
 
 Exit run_connection_list(const Asking& ask) {
-    SqlOptions options;
-    options.format = ask.format;
-    options.statement = "SELECT name, kind, address FROM sys.connections ORDER BY name";
-    return run_sql(ask.console, ask.client, options);
+    return run_select(ask, "SELECT name, kind, address FROM sys.connections ORDER BY name");
 }
 
 Exit run_connection_test(const Asking& ask, const std::string& name) {
     const Client::Outcome answer =
         ask.client.post("/v1/connections/" + percent_encoded(name) + "/test", "application/json", "");
     if (!answer.ok()) return report(ask.console, answer.problem);
-    const Result<Json> parsed = parse_json(answer.answer.body);
-    ask.console.write(printable(name + " works: " + (parsed ? string_of(member(parsed.value(), "found")) : "")) + '\n');
+    ask.console.write(printable(name + " works: " + string_of(member(parse_or_null(answer.answer.body), "found"))) +
+                      '\n');
     return Exit::ok;
 }
 

@@ -3,7 +3,6 @@
 #include "cli/command.h"
 #include "cli/detail/json.h"
 #include "cli/shell/sql_command.h"
-#include "sql/statement.h"
 
 #include <string>
 
@@ -15,48 +14,30 @@ std::string dashboard_path(const std::string& name) {
 }
 
 Exit run_dashboard_list(const Asking& ask) {
-    SqlOptions options;
-    options.format = ask.format;
-    options.statement =
-        "SELECT name, title, json_array_length(tiles) AS tiles, updated_at FROM sys.dashboards ORDER BY name";
-    return run_sql(ask.console, ask.client, options);
+    return run_select(
+        ask, "SELECT name, title, json_array_length(tiles) AS tiles, updated_at FROM sys.dashboards ORDER BY name");
 }
 
-Result<Exit> run_dashboard_export(const Asking& ask, const std::string& name) {
-    TRY(sql::check_name(name));
+Exit run_dashboard_export(const Asking& ask, const std::string& name) {
     const Client::Outcome answer = ask.client.get(dashboard_path(name));
     if (!answer.ok()) return report(ask.console, answer.problem);
-    const Result<Json> parsed = parse_json(answer.answer.body);
-    if (!parsed || !member(parsed.value(), "tiles").is_array()) {
-        ask.console.error("the server's answer is not a dashboard");
-        return Exit::failed;
-    }
+    const Json dashboard = parse_or_null(answer.answer.body);
+    if (!member(dashboard, "tiles").is_array())
+        return ask.console.fail(Exit::failed, "the server's answer is not a dashboard");
     Json file = Json::object();
     for (const char* key : {"title", "columns", "range", "variables", "tiles"})
-        if (!member(parsed.value(), key).is_null()) file[key] = member(parsed.value(), key);
+        if (!member(dashboard, key).is_null()) file[key] = member(dashboard, key);
     // A terminal gets ASCII only: text that somebody else saved must not move the cursor.
-    ask.console.write(file.dump(2, ' ', ask.console.out_is_terminal, Json::error_handler_t::replace) + '\n');
-    ask.console.flush();
-    return Exit::ok;
+    return print_lines(ask.console, file.dump(2, ' ', ask.console.out_is_terminal, Json::error_handler_t::replace));
 }
 
-Result<Exit> run_dashboard_import(const Asking& ask, const std::string& name, const std::string& file) {
-    TRY(sql::check_name(name));
+Exit run_dashboard_import(const Asking& ask, const std::string& name, const std::string& file) {
     const Result<std::string> text = read_script(file);
-    if (!text) {
-        ask.console.error(text.error().detail);
-        return Exit::usage;
-    }
+    if (!text) return ask.console.fail(Exit::usage, text.error().detail);
     const Client::Outcome answer = ask.client.put(dashboard_path(name), "application/json", text.value());
     if (!answer.ok()) return report(ask.console, answer.problem);
     ask.console.say("imported; the page shows it at /dashboards/" + name);
     return Exit::ok;
-}
-
-Result<Exit> run_dashboard_remove(const Asking& ask, const std::string& name) {
-    TRY(sql::check_name(name));
-    const Client::Outcome answer = ask.client.remove(dashboard_path(name));
-    return answer.ok() ? Exit::ok : report(ask.console, answer.problem);
 }
 
 }  // namespace
@@ -77,9 +58,10 @@ void declare_dashboard(Command& weir) {
     for (Command* part : {&print, &read, &remove})
         part->required("NAME", &name, "name of the dashboard");
     read.required("FILE", &file, "the JSON; - reads it from stdin");
-    print.asks([&](const Asking& ask) { return run_dashboard_export(ask, name); });
-    read.asks([&](const Asking& ask) { return run_dashboard_import(ask, name, file); });
-    remove.asks([&](const Asking& ask) { return run_dashboard_remove(ask, name); });
+    print.asks_about(name, [&](const Asking& ask) { return run_dashboard_export(ask, name); });
+    read.asks_about(name, [&](const Asking& ask) { return run_dashboard_import(ask, name, file); });
+    remove.asks_about(name,
+                      [&](const Asking& ask) { return run_remove(ask.console, ask.client, dashboard_path(name)); });
 }
 
 }  // namespace weir::cli

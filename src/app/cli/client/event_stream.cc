@@ -11,10 +11,9 @@ constexpr std::size_t event_bytes_max = 64 * limits::mib;
 constexpr std::size_t refusal_bytes_max = limits::mib;
 
 std::string request_of(const ServerChoice& choice, const std::string& path, const std::string& last_id) {
-    const ServerAddress& address = choice.address;
-    std::string out = "GET " + address.prefix + path + " HTTP/1.0\r\nHost: ";
-    out += address.authority();
-    out += "\r\n";  // no Accept: who names text/event-stream is not told why it is to come back later
+    // No Accept: who names text/event-stream is not told why it is to come back later.
+    std::string out =
+        concat("GET ", choice.address.prefix, path, " HTTP/1.0\r\nHost: ", choice.address.authority(), "\r\n");
     if (!choice.api_key.empty()) out += "Authorization: Bearer " + choice.api_key + "\r\n";
     if (!last_id.empty()) out += "Last-Event-ID: " + last_id + "\r\n";
     return out + "\r\n";

@@ -22,60 +22,52 @@ std::string group_path(const std::string& name) {
 }
 
 // A row for each object of the answer's member `list`.
-Exit print_group_rows(const Console& console, const Client& client, const Client::Outcome& outcome, const char* list,
-                      std::initializer_list<const char*> columns, OutputFormat format) {
-    if (!outcome.ok()) return report(console, outcome.problem);
-    const Result<Json> answer = parse_json(outcome.answer.body);
-    if (!answer || !member(answer.value(), list).is_array())
-        return report(console, not_weir(client.choice().address, outcome.answer));
-    const auto is_time = [format](std::string_view name) { return format == OutputFormat::table && name == "lag_ms"; };
+Exit print_group_rows(const Asking& ask, const Client::Outcome& outcome, const char* list,
+                      std::initializer_list<const char*> columns) {
+    if (!outcome.ok()) return report(ask.console, outcome.problem);
+    const Json answer = parse_or_null(outcome.answer.body);
+    if (!member(answer, list).is_array())
+        return report(ask.console, not_weir(ask.client.choice().address, outcome.answer));
+    const auto is_time = [&ask](std::string_view name) {
+        return ask.format == OutputFormat::table && name == "lag_ms";
+    };
     RowSet rows;
     for (const char* name : columns)
         rows.names.emplace_back(is_time(name) ? "lag (time)" : name);
-    for (const Json& object : member(answer.value(), list)) {
+    for (const Json& object : member(answer, list)) {
         std::vector<Cell>& row = rows.rows.emplace_back();
         for (const char* name : columns) {
             const Json& value = member(object, name);
-            row.push_back(is_time(name) && value.is_number()
-                              ? Cell{Cell::Kind::number, people_duration_ms(value.get<double>())}
-                              : cell_of(value));
+            row.push_back(is_time(name) && value.is_number() ? number_cell(people_duration_ms(value.get<double>()))
+                                                             : cell_of(value));
         }
     }
-    console.write(format_rows(rows, format, console.line_width_max()));
-    console.flush();
-    return Exit::ok;
+    return print_rows(ask.console, rows, ask.format);
 }
 
 Exit run_group_list(const Asking& ask) {
-    return print_group_rows(ask.console, ask.client, ask.client.get("/v1/groups"), "groups",
-                            {"name", "state", "members", "streams", "lag", "lag_ms"}, ask.format);
+    return print_group_rows(ask, ask.client.get("/v1/groups"), "groups",
+                            {"name", "state", "members", "streams", "lag", "lag_ms"});
 }
 
 Exit run_group_info(const Asking& ask, const std::string& name) {
-    return print_group_rows(ask.console, ask.client, ask.client.get(group_path(name)), "offsets",
-                            {"stream", "partition", "committed", "end_offset", "lag", "lag_ms", "member"}, ask.format);
+    return print_group_rows(ask, ask.client.get(group_path(name)), "offsets",
+                            {"stream", "partition", "committed", "end_offset", "lag", "lag_ms", "member"});
 }
 
 Exit run_group_reset(const Asking& ask, const GroupReset& reset) {
-    if (reset.to.empty() == reset.offset.empty()) {
-        ask.console.error("give either --to or --offset", "weir group --help");
-        return Exit::usage;
-    }
+    if (reset.to.empty() == reset.offset.empty())
+        return ask.console.fail(Exit::usage, "give either --to or --offset", "weir group --help");
     std::string path = group_path(reset.name) + "/reset?dry_run=" + (reset.dry_run ? "true" : "false");
     for (const auto& [name, value] : {std::pair{"to", &reset.to},
                                       {"offset", &reset.offset},
                                       {"stream", &reset.stream},
                                       {"partition", &reset.partition}})
-        if (!value->empty()) path += std::string("&") + name + '=' + percent_encoded(*value);
-    const Exit exit = print_group_rows(ask.console, ask.client, ask.client.post(path, "application/json", ""),
-                                       "offsets", {"stream", "partition", "before", "committed", "lag"}, ask.format);
+        if (!value->empty()) path += concat("&", name, '=', percent_encoded(*value));
+    const Exit exit = print_group_rows(ask, ask.client.post(path, "application/json", ""), "offsets",
+                                       {"stream", "partition", "before", "committed", "lag"});
     if (exit == Exit::ok && reset.dry_run) ask.console.say("dry run: nothing was changed");
     return exit;
-}
-
-Exit run_group_remove(const Asking& ask, const std::string& name) {
-    const Client::Outcome answer = ask.client.remove(group_path(name));
-    return answer.ok() ? Exit::ok : report(ask.console, answer.problem);
 }
 
 }  // namespace
@@ -101,7 +93,7 @@ void declare_group(Command& weir) {
     reset.flag("--dry-run", &words.dry_run, "show the new offsets without storing them");
     info.with_output().asks([&](const Asking& ask) { return run_group_info(ask, words.name); });
     reset.with_output().asks([&](const Asking& ask) { return run_group_reset(ask, words); });
-    remove.asks([&](const Asking& ask) { return run_group_remove(ask, words.name); });
+    remove.asks([&](const Asking& ask) { return run_remove(ask.console, ask.client, group_path(words.name)); });
 }
 
 }  // namespace weir::cli

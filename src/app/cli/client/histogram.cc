@@ -1,6 +1,6 @@
-#include "cli/client/histogram.h"
-
+// The events of a stream over time, as bars.
 #include "base/encodings.h"
+#include "cli/client/status.h"
 #include "cli/detail/json.h"
 #include "record/time.h"
 
@@ -28,8 +28,8 @@ std::string bars_of(const RowSet& rows, int width) {
         const auto length = static_cast<double>(counts[i]) * static_cast<double>(longest) / static_cast<double>(most);
         // What is not nothing is seen.
         const auto bar = counts[i] == 0 ? std::size_t{0} : std::max<std::size_t>(1, static_cast<std::size_t>(length));
-        out += rows.rows[i][0].text + "  " + std::string(digits - count.size(), ' ') + count;
-        if (bar > 0) out += "  " + std::string(bar, '#');
+        out += concat(rows.rows[i][0].text, "  ", std::string(digits - count.size(), ' '), count);
+        if (bar > 0) out += concat("  ", std::string(bar, '#'));
         out += '\n';
     }
     return out;
@@ -39,15 +39,12 @@ Result<RowSet> parse_buckets(const Json& answer) {
     const Error wrong{Errc::corrupt, "the server's answer is not a histogram"};
     const Json& buckets = member(answer, "buckets");
     if (!buckets.is_array()) return wrong;
-    RowSet rows;
-    rows.names = {"from", "events"};
-    rows.types = {"TIMESTAMP", "INTEGER"};
+    RowSet rows{.names = {"from", "events"}};
     for (const Json& bucket : buckets) {
         const Json& from = member(bucket, "from_ms");
         const Json& events = member(bucket, "events");
         if (!from.is_number_integer() || !events.is_number_integer()) return wrong;
-        rows.rows.push_back({{Cell::Kind::text, record::format_rfc3339(from.get<std::int64_t>())},
-                             {Cell::Kind::number, to_text(events)}});
+        rows.rows.push_back({text_cell(record::format_rfc3339(from.get<std::int64_t>())), cell_of(events)});
     }
     return rows;
 }
@@ -55,33 +52,25 @@ Result<RowSet> parse_buckets(const Json& answer) {
 }  // namespace
 
 Exit run_histogram(const Console& console, Client& client, const HistogramOptions& options) {
-    std::string path =
-        "/v1/streams/" + percent_encoded(options.stream) + "/histogram?buckets=" + std::to_string(options.buckets);
+    std::string path = concat("/v1/streams/", percent_encoded(options.stream), "/histogram?buckets=", options.buckets);
     if (!options.from.empty()) path += "&from=" + percent_encoded(options.from);
     if (!options.to.empty()) path += "&to=" + percent_encoded(options.to);
     const Client::Outcome answer = client.get(path);
     if (!answer.ok()) return report(console, answer.problem);
-    if (options.format == OutputFormat::json) {
-        console.write(answer.answer.body.ends_with('\n') ? answer.answer.body : answer.answer.body + '\n');
-        console.flush();
-        return Exit::ok;
-    }
+    if (options.format == OutputFormat::json) return print_lines(console, answer.answer.body);
     const Result<Json> parsed = parse_json(answer.answer.body);
     const Result<RowSet> rows = parsed ? parse_buckets(parsed.value()) : Result<RowSet>(parsed.error());
-    if (!rows) {
-        console.error(rows.error().detail);
-        return Exit::failed;
-    }
+    if (!rows) return console.fail(Exit::failed, rows.error().detail);
     const bool is_table = options.format == OutputFormat::table;
-    console.write(is_table ? bars_of(rows.value(), console.columns()) : format_rows(rows.value(), options.format));
-    console.flush();
+    print_text(console,
+               is_table ? bars_of(rows.value(), console.columns()) : format_rows(rows.value(), options.format));
     const Json& said = parsed.value();
     const std::int64_t untimed = integer_of(member(said, "untimed"));
     if (rows.value().rows.empty()) {
         console.say("no event there");
     } else if (is_table) {
-        console.say(people_count(integer_of(member(said, "events"))) + " events by arrival time, " +
-                    people_duration_ms(static_cast<double>(integer_of(member(said, "bucket_ms")))) + " per line");
+        console.say(people_count(integer_of(member(said, "events"))), " events by arrival time, ",
+                    people_duration_ms(static_cast<double>(integer_of(member(said, "bucket_ms")))), " per line");
     }
     const std::int64_t granularity_ms = integer_of(member(said, "granularity_ms"));
     if (granularity_ms > 0)

@@ -3,7 +3,7 @@
 #include "base/encodings.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
-#include "cli/offline/force_reconfigure.h"
+#include "cli/offline/offline.h"
 
 #include <algorithm>
 #include <cstdio>
@@ -12,14 +12,6 @@
 
 namespace weir::cli {
 namespace {
-
-Cell known_number(std::int64_t value) {
-    return value < 0 ? Cell() : Cell{Cell::Kind::number, std::to_string(value)};
-}
-
-Cell known_text(const std::string& text) {
-    return text.empty() ? Cell() : Cell{Cell::Kind::text, text};
-}
 
 Cell seconds_for_people(std::int64_t ms) {
     char text[32] = "?";
@@ -40,19 +32,17 @@ RowSet node_rows_for_programs(const ClusterReport& cluster) {
     RowSet rows;
     rows.names = {"name",        "role",   "address",         "version", "voter",  "applied",
                   "lag_entries", "lag_ms", "last_contact_ms", "problem", "change", "warning"};
-    for (const ClusterReport::Node& node : cluster.nodes) {
+    for (const ClusterReport::Node& node : cluster.nodes)
         rows.rows.push_back({known_text(node.name), known_text(node.role), known_text(node.address),
                              known_text(node.version), cell_of(Json(node.is_voter)), known_number(node.applied),
                              known_number(node.lag_entries), known_number(node.lag_ms),
                              known_number(node.last_contact_ms), known_text(node.problem), known_text(node.change),
                              known_text(node.warning)});
-    }
     return with_shard_column(std::move(rows), cluster);
 }
 
 RowSet node_rows_for_people(const ClusterReport& cluster) {
-    RowSet rows;
-    rows.names = {"node", "role", "address", "version", "lag (entries)", "lag (time)", "last contact"};
+    RowSet rows{.names = {"node", "role", "address", "version", "lag (entries)", "lag (time)", "last contact"}};
     for (const ClusterReport::Node& node : cluster.nodes) {
         const auto text = [](const std::string& said) { return Cell{Cell::Kind::text, said.empty() ? "?" : said}; };
         rows.rows.push_back({text(node.name), text(node.role + (node.change.empty() ? "" : ", " + node.change)),
@@ -61,19 +51,6 @@ RowSet node_rows_for_people(const ClusterReport& cluster) {
                              seconds_for_people(node.lag_ms), seconds_for_people(node.last_contact_ms)});
     }
     return with_shard_column(std::move(rows), cluster);
-}
-
-// Nothing: `problem` says why.
-std::optional<ClusterReport> ask_for_cluster(Client& client, Problem& problem) {
-    const Client::Outcome outcome = client.get("/v1/cluster");
-    if (!outcome.ok()) {
-        problem = outcome.problem;
-        return std::nullopt;
-    }
-    Result<ClusterReport> cluster = parse_cluster(outcome.answer.body);
-    if (cluster) return std::move(cluster).value();
-    problem = not_weir(client.choice().address, outcome.answer);
-    return std::nullopt;
 }
 
 Exit change_cluster(const Console& console, Client& client, const std::string& path) {
@@ -91,7 +68,29 @@ Exit change_cluster(const Console& console, Client& client, const std::string& p
 }
 
 Exit act_on_node(const Console& console, Client& client, const std::string& name, const std::string& action) {
-    return change_cluster(console, client, "nodes/" + percent_encoded(name) + '/' + action);
+    return change_cluster(console, client, concat("nodes/", percent_encoded(name), '/', action));
+}
+
+Exit run_shard_list(const Asking& ask) {
+    Problem problem;
+    const std::optional<ClusterReport> cluster = ask_for_cluster(ask.client, problem);
+    if (!cluster) return report(ask.console, problem);
+    const bool is_for_people = ask.format == OutputFormat::table;
+    RowSet rows{.names = {"shard", "state", "leader", "nodes", "streams", "views"}};
+    if (!is_for_people) rows.names.emplace_back("problem");
+    std::string problems;
+    for (const ClusterReport::Shard& shard : cluster->shards) {
+        std::string names;
+        for (const ClusterReport::Node& node : cluster->nodes)
+            if (node.shard == shard.number) names += (names.empty() ? "" : " ") + node.name;
+        rows.rows.push_back({known_number(shard.number), known_text(shard.state), known_text(shard.leader),
+                             known_text(names), known_number(shard.streams), known_number(shard.views)});
+        if (!is_for_people) rows.rows.back().push_back(known_text(shard.problem));
+        if (!shard.problem.empty()) problems += concat("shard ", shard.number, ": ", printable(shard.problem), "\n");
+    }
+    print_text(ask.console,
+               format_rows(rows, ask.format, ask.console.line_width_max()) + (is_for_people ? problems : ""));
+    return cluster->accepts_writes() ? Exit::ok : Exit::conflict;
 }
 
 }  // namespace
@@ -105,10 +104,8 @@ bool ClusterReport::accepts_writes() const {
 }
 
 Result<ClusterReport> parse_cluster(std::string_view body) {
-    const Result<Json> parsed = parse_json(body);
-    if (!parsed || !member(parsed.value(), "nodes").is_array())
-        return Error{Errc::corrupt, "the server's answer is not a list of nodes"};
-    const Json& said = parsed.value();
+    const Json said = parse_or_null(body);
+    if (!member(said, "nodes").is_array()) return Error{Errc::corrupt, "the server's answer is not a list of nodes"};
     ClusterReport cluster;
     cluster.leader = string_of(member(said, "leader"));
     cluster.outlook = string_of(member(said, "outlook"));
@@ -140,34 +137,42 @@ Result<ClusterReport> parse_cluster(std::string_view body) {
         cluster.waiting.push_back(string_of(name));
     if (const Json& elections = member(said, "elections"); elections.is_array() && !elections.empty()) {
         const Json& last = elections.front();
-        cluster.last_election = string_of(member(last, "leader")) + " at " + string_of(member(last, "time")) +
-                                ", term " + std::to_string(integer_of(member(last, "term"))) + " (" +
-                                string_of(member(last, "reason")) + ")";
+        cluster.last_election =
+            concat(string_of(member(last, "leader")), " at ", string_of(member(last, "time")), ", term ",
+                   integer_of(member(last, "term")), " (", string_of(member(last, "reason")), ")");
     }
     return cluster;
 }
 
+std::optional<ClusterReport> ask_for_cluster(Client& client, Problem& problem) {
+    const Client::Outcome outcome = client.get("/v1/cluster");
+    Result<ClusterReport> cluster = parse_cluster(outcome.answer.body);
+    if (outcome.ok() && cluster) return std::move(cluster).value();
+    problem = outcome.ok() ? not_weir(client.choice().address, outcome.answer) : outcome.problem;
+    return std::nullopt;
+}
+
 std::string format_cluster(const ClusterReport& cluster, int line_width_max) {
-    const auto count = static_cast<std::int64_t>(cluster.nodes.size());
+    const auto count = std::ssize(cluster.nodes);
     const std::int64_t away = std::ranges::count(cluster.nodes, "away", &ClusterReport::Node::role);
-    std::string text = "cluster: " + std::to_string(count - away) + " of " + people_count_of(count, "node") + " up   " +
-                       (cluster.shards.size() > 1  ? people_count_of(std::ssize(cluster.shards), "shard")
-                        : cluster.accepts_writes() ? "leader " + printable(cluster.leader)
-                                                   : "no leader") +
-                       "\n";
+    std::string text = concat("cluster: ", count - away, " of ", people_count_of(count, "node"), " up   ",
+                              cluster.shards.size() > 1  ? people_count_of(std::ssize(cluster.shards), "shard")
+                              : cluster.accepts_writes() ? "leader " + printable(cluster.leader)
+                                                         : "no leader",
+                              "\n");
     if (!cluster.outlook.empty()) text += printable(cluster.outlook) + "\n";
     if (!cluster.last_election.empty()) text += "last election: " + printable(cluster.last_election) + "\n";
     text += "\n" + format_table(node_rows_for_people(cluster), 0, line_width_max);
     for (const ClusterReport::Node& node : cluster.nodes)
-        if (!node.problem.empty()) text += printable(node.name) + ": " + printable(node.problem) + "\n";
+        if (!node.problem.empty()) text += concat(printable(node.name), ": ", printable(node.problem), "\n");
     for (const ClusterReport::Node& node : cluster.nodes)
         if (!node.warning.empty()) text += "warning: " + printable(node.warning) + "\n";
     for (const ClusterReport::Node& node : cluster.nodes) {
-        if (!node.damage.empty()) text += printable(node.name) + ": " + printable(node.damage) + "\n";
+        if (!node.damage.empty()) text += concat(printable(node.name), ": ", printable(node.damage), "\n");
         if (node.is_scrubbing) text += printable(node.name) + ": a scrub is running\n";
     }
     for (const std::string& name : cluster.waiting)
-        text += printable(name) + " is waiting to join: weir node add " + printable(name) + "\n";
+        text += concat(printable(name), " is waiting to join: weir node add ", printable(name), "\n");
     return text;
 }
 
@@ -175,9 +180,8 @@ Exit run_node_list(const Console& console, Client& client, OutputFormat format) 
     Problem problem;
     const std::optional<ClusterReport> cluster = ask_for_cluster(client, problem);
     if (!cluster) return report(console, problem);
-    console.write(format == OutputFormat::table ? format_cluster(*cluster, console.line_width_max())
-                                                : format_rows(node_rows_for_programs(*cluster), format));
-    console.flush();
+    print_text(console, format == OutputFormat::table ? format_cluster(*cluster, console.line_width_max())
+                                                      : format_rows(node_rows_for_programs(*cluster), format));
     return cluster->accepts_writes() ? Exit::ok : Exit::conflict;
 }
 
@@ -203,35 +207,6 @@ Exit run_node_transfer_leader(const Console& console, Client& client, const std:
                   "weir node ls");
     return Exit::conflict;
 }
-
-namespace {
-
-Exit run_shard_list(const Console& console, Client& client, OutputFormat format) {
-    Problem problem;
-    const std::optional<ClusterReport> cluster = ask_for_cluster(client, problem);
-    if (!cluster) return report(console, problem);
-    const bool is_for_people = format == OutputFormat::table;
-    RowSet rows;
-    rows.names = {"shard", "state", "leader", "nodes", "streams", "views"};
-    if (!is_for_people) rows.names.emplace_back("problem");
-    std::string problems;
-    for (const ClusterReport::Shard& shard : cluster->shards) {
-        std::string names;
-        for (const ClusterReport::Node& node : cluster->nodes)
-            if (node.shard == shard.number) names += (names.empty() ? "" : " ") + node.name;
-        rows.rows.push_back({known_number(shard.number), known_text(shard.state), known_text(shard.leader),
-                             known_text(names), known_number(shard.streams), known_number(shard.views)});
-        if (!is_for_people) rows.rows.back().push_back(known_text(shard.problem));
-        if (!shard.problem.empty())
-            problems += "shard " + std::to_string(shard.number) + ": " + printable(shard.problem) + "\n";
-    }
-    console.write(is_for_people ? format_table(rows, 0, console.line_width_max()) + problems
-                                : format_rows(rows, format));
-    console.flush();
-    return cluster->accepts_writes() ? Exit::ok : Exit::conflict;
-}
-
-}  // namespace
 
 void declare_node(Command& weir) {
     Command& node = weir.add("node", "manage a cluster's nodes");
@@ -306,8 +281,7 @@ void declare_shard(Command& weir) {
     auto& number = shard.keep<std::string>();
     auto& is_lost = shard.keep<bool>();
 
-    Command& list = shard.add("ls", "list the shards with their nodes and streams");
-    list.with_output().asks([](const Asking& ask) { return run_shard_list(ask.console, ask.client, ask.format); });
+    shard.add("ls", "list the shards with their nodes and streams").with_output().asks(run_shard_list);
 
     Command& add = shard.add("add", "make a shard of nodes that are running and waiting to join", Effect::write);
     add.required("NAME", &names, "names of its 3 or 5 nodes");

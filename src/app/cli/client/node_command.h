@@ -6,6 +6,7 @@
 #include "cli/console.h"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -50,6 +51,8 @@ struct ClusterReport {
 };
 // Errors: corrupt.
 Result<ClusterReport> parse_cluster(std::string_view body);
+// Asks the server. Nothing: `problem` says why.
+std::optional<ClusterReport> ask_for_cluster(Client& client, Problem& problem);
 
 // For people: how many nodes are up, the outlook, the last election, a row for each node, and their problems.
 std::string format_cluster(const ClusterReport& cluster, int line_width_max);

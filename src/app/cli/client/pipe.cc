@@ -27,11 +27,11 @@ constexpr std::size_t answer_body_bytes_max = 16 * limits::mib;
 constexpr std::size_t pipe_block_bytes = 64 * limits::kib;  // received, or encrypted, at once
 
 Error not_http(const char* what) {
-    return Error{Errc::corrupt, std::string("the peer does not speak HTTP/1.1: ") + what};
+    return make_error(Errc::corrupt, "the peer does not speak HTTP/1.1: ", what);
 }
 
 Error lost(const char* what, int number) {
-    return Error{Errc::io, std::string(what) + ": " + std::strerror(number), number};
+    return Error{Errc::io, concat(what, ": ", std::strerror(number)), number};
 }
 
 std::string_view trimmed_field(std::string_view text) {
@@ -364,10 +364,10 @@ Result<bool> Pipe::receive_body(AnswerParser& parser, Patience patience, const C
 std::string request_head(const ServerChoice& choice, const std::string& path, std::string_view content_type,
                          std::size_t body_bytes, std::string_view method) {
     std::string head(method);
-    head += " " + choice.address.prefix + path + " HTTP/1.1\r\nHost: " + choice.address.authority() + "\r\n";
+    head += concat(" ", choice.address.prefix, path, " HTTP/1.1\r\nHost: ", choice.address.authority(), "\r\n");
     if (!content_type.empty()) {
         head.append("Content-Type: ").append(content_type);
-        head += "\r\nContent-Length: " + std::to_string(body_bytes) + "\r\n";
+        head += concat("\r\nContent-Length: ", body_bytes, "\r\n");
     }
     if (!choice.api_key.empty()) head += "Authorization: Bearer " + choice.api_key + "\r\n";
     return head + "\r\n";

@@ -6,7 +6,6 @@
 #include "cli/detail/json.h"
 #include "sql/statement.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace weir::cli {
@@ -19,8 +18,7 @@ std::string path_of(const std::string& name) {
 }
 
 Exit not_understood(const Console& console) {
-    console.error("the server's answer is not a saved query");
-    return Exit::failed;
+    return console.fail(Exit::failed, "the server's answer is not a saved query");
 }
 
 // SQL on one line, as far as a table shows it.
@@ -32,32 +30,22 @@ std::string one_line(const std::string& sql) {
         if (is_space && !out.empty() && out.back() != ' ') out += ' ';
     }
     if (out.size() <= sql_shown_bytes) return out;
-    return std::string(cut_utf8(out, sql_shown_bytes)) + "...";
+    return concat(cut_utf8(out, sql_shown_bytes), "...");
 }
 
-RowSet rows_of(const Json& queries, bool is_table) {
+Exit print_queries(const Console& console, const Json& queries, OutputFormat format) {
+    const bool is_table = format == OutputFormat::table;
     RowSet rows;
     rows.names = is_table ? std::vector<std::string>{"name", "description", "sql"}
                           : std::vector<std::string>{"name", "sql", "description", "created_at", "updated_at"};
-    rows.types.assign(rows.names.size(), "TEXT");
     for (const Json& query : queries) {
-        std::vector<Cell> row;
+        std::vector<Cell>& row = rows.rows.emplace_back();
         for (const std::string& name : rows.names) {
             std::string text = string_of(member(query, name.c_str()));
-            row.push_back({Cell::Kind::text, is_table && name == "sql" ? one_line(text) : std::move(text)});
+            row.push_back(text_cell(is_table && name == "sql" ? one_line(text) : std::move(text)));
         }
-        rows.rows.push_back(std::move(row));
     }
-    return rows;
-}
-
-void write(const Console& console, const Json& queries, OutputFormat format) {
-    console.write(format_rows(rows_of(queries, format == OutputFormat::table), format, console.line_width_max()));
-}
-
-void write_body(const Console& console, const std::string& body) {
-    console.write(body.ends_with('\n') ? body : body + '\n');
-    console.flush();
+    return print_rows(console, rows, format);
 }
 
 }  // namespace
@@ -65,15 +53,10 @@ void write_body(const Console& console, const std::string& body) {
 Exit run_query_list(const Console& console, Client& client, OutputFormat format) {
     const Client::Outcome answer = client.get("/v1/queries");
     if (!answer.ok()) return report(console, answer.problem);
-    if (format == OutputFormat::json) {
-        write_body(console, answer.answer.body);
-        return Exit::ok;
-    }
-    const Result<Json> parsed = parse_json(answer.answer.body);
-    if (!parsed || !member(parsed.value(), "queries").is_array()) return not_understood(console);
-    const Json& queries = member(parsed.value(), "queries");
-    write(console, queries, format);
-    console.flush();
+    if (format == OutputFormat::json) return print_lines(console, answer.answer.body);
+    const Json queries = member(parse_or_null(answer.answer.body), "queries");
+    if (!queries.is_array()) return not_understood(console);
+    print_queries(console, queries, format);
     if (queries.empty() && format == OutputFormat::table)
         console.say("no query is saved yet; weir query save NAME 'SELECT ...' saves one");
     return Exit::ok;
@@ -82,43 +65,20 @@ Exit run_query_list(const Console& console, Client& client, OutputFormat format)
 Exit run_query_show(const Console& console, Client& client, const std::string& name, OutputFormat format) {
     const Client::Outcome answer = client.get(path_of(name));
     if (!answer.ok()) return report(console, answer.problem);
-    const Result<Json> parsed = parse_json(answer.answer.body);
-    if (!parsed || !member(parsed.value(), "sql").is_string()) return not_understood(console);
-    if (format == OutputFormat::json) {
-        write_body(console, answer.answer.body);
-    } else if (format == OutputFormat::table) {
-        const std::string description = string_of(member(parsed.value(), "description"));
-        if (!description.empty()) console.say(printable(description));
-        const std::string sql = string_of(member(parsed.value(), "sql"));
-        // On a terminal what somebody else saved must not move the cursor; a pipe gets it as it is.
-        std::string shown;
-        for (std::size_t at = 0; console.out_is_terminal && at <= sql.size();) {
-            const std::size_t end = std::min(sql.find('\n', at), sql.size());
-            shown += printable(sql.substr(at, end - at)) + (end < sql.size() ? "\n" : "");
-            at = end + 1;
-        }
-        write_body(console, console.out_is_terminal ? shown : sql);
-    } else {
-        write(console, Json::array({parsed.value()}), format);
-        console.flush();
-    }
-    return Exit::ok;
+    const Json query = parse_or_null(answer.answer.body);
+    if (!member(query, "sql").is_string()) return not_understood(console);
+    if (format == OutputFormat::json) return print_lines(console, answer.answer.body);
+    if (format != OutputFormat::table) return print_queries(console, Json::array({query}), format);
+    const std::string description = string_of(member(query, "description"));
+    if (!description.empty()) console.say(printable(description));
+    return print_foreign_lines(console, string_of(member(query, "sql")));
 }
 
 Exit run_query_save(const Console& console, Client& client, const std::string& name, const std::string& description,
                     const SqlOptions& options) {
-    std::string sql = options.statement;
-    if (!options.file.empty() || sql == "-") {
-        Result<std::string> read = read_script(options.file.empty() ? "-" : options.file);
-        if (!read) {
-            console.error(read.error().detail);
-            return Exit::usage;
-        }
-        sql = std::move(read).value();
-    }
-    Json body = Json::object();
-    body["sql"] = sql;
-    body["description"] = description;
+    const Result<std::string> sql = script_of(options);
+    if (!sql) return console.fail(Exit::usage, sql.error().detail);
+    const Json body = {{"sql", sql.value()}, {"description", description}};
     const Client::Outcome answer = client.put(path_of(name), "application/json", to_text(body));
     if (!answer.ok()) return report(console, answer.problem);
     console.say("saved; weir query run " + name);
@@ -126,21 +86,20 @@ Exit run_query_save(const Console& console, Client& client, const std::string& n
 }
 
 Exit run_query_remove(const Console& console, Client& client, const std::string& name) {
-    const Client::Outcome answer = client.remove(path_of(name));
-    return answer.ok() ? Exit::ok : report(console, answer.problem);
+    return run_remove(console, client, path_of(name));
 }
 
 Exit run_query(const Console& console, Client& client, const std::string& name, SqlOptions options) {
     const Client::Outcome answer = client.get(path_of(name));
     if (!answer.ok()) return report(console, answer.problem);
-    const Result<Json> parsed = parse_json(answer.answer.body);
-    if (!parsed || !member(parsed.value(), "sql").is_string()) return not_understood(console);
-    options.statement = string_of(member(parsed.value(), "sql"));
+    const Json query = parse_or_null(answer.answer.body);
+    if (!member(query, "sql").is_string()) return not_understood(console);
+    options.statement = string_of(member(query, "sql"));
     // Servers before this version kept any statement, and it would run with the key of who asks.
     if (const Status reads = sql::check_reads(options.statement); !reads) {
-        return report(console, problem_of(Error{Errc::invalid_argument,
-                                                "nothing was run, because a saved query must be read-only: " +
-                                                    reads.error().detail + "; weir query show " + name + " shows it"}));
+        return report(console, problem_of(make_error(Errc::invalid_argument,
+                                                     "nothing was run, because a saved query must be read-only: ",
+                                                     reads.error().detail, "; weir query show ", name, " shows it")));
     }
     return run_sql(console, client, options);
 }
@@ -166,31 +125,25 @@ void declare_query(Command& weir) {
     list.with_output().asks([](const Asking& ask) { return run_query_list(ask.console, ask.client, ask.format); });
 
     Command& show = add_named("show", "print the SQL of a saved query", Effect::read);
-    show.with_output().asks([&](const Asking& ask) -> Result<Exit> {
-        TRY(sql::check_name(name));
-        return run_query_show(ask.console, ask.client, name, ask.format);
-    });
+    show.with_output().asks_about(
+        name, [&](const Asking& ask) { return run_query_show(ask.console, ask.client, name, ask.format); });
 
     Command& save = add_named("save", "save a query, replacing any with the same name", Effect::write);
     save.optional("STATEMENT", &options.statement, "the SQL; - reads it from stdin");
     save.option("-f,--file", &options.file, "FILE", "read the SQL from FILE");
     save.option("--description", &description, "TEXT", "what the query is for");
-    save.asks([&](const Asking& ask) -> Result<Exit> {
-        TRY(sql::check_name(name));
+    save.asks_about(name, [&](const Asking& ask) -> Result<Exit> {
         if (options.statement.empty() == options.file.empty())
             return Error{Errc::invalid_argument, "expected either 'STATEMENT', -f FILE or -"};
         return run_query_save(ask.console, ask.client, name, description, options);
     });
 
-    add_named("rm", "delete a saved query", Effect::destroy).asks([&](const Asking& ask) -> Result<Exit> {
-        TRY(sql::check_name(name));
-        return run_query_remove(ask.console, ask.client, name);
-    });
+    Command& remove = add_named("rm", "delete a saved query", Effect::destroy);
+    remove.asks_about(name, [&](const Asking& ask) { return run_query_remove(ask.console, ask.client, name); });
 
     Command& run = add_named("run", "run a saved query", Effect::read);
     add_query_limits(run, options, timeout);
-    run.with_output().asks([&](const Asking& ask) -> Result<Exit> {
-        TRY(sql::check_name(name));
+    run.with_output().asks_about(name, [&](const Asking& ask) -> Result<Exit> {
         options.format = ask.format;
         if (!timeout.empty()) options.timeout_ms = TRY(duration_of(timeout, "--timeout"));
         return run_query(ask.console, ask.client, name, options);

@@ -5,7 +5,6 @@
 #include "base/result.h"
 
 #include <string_view>
-#include <utility>
 #include <vector>
 
 namespace weir::cli {

@@ -21,30 +21,28 @@ constexpr std::int64_t invalid_letters_shown = 5;
 
 // The members of the request that all pages share. A value that is JSON is passed on as text, with all its digits.
 Result<std::string> resend_members(const ResendOptions& options) {
-    std::string set;
+    std::vector<std::string> set;
     for (const std::string& edit : options.edits) {
         const std::size_t equals = edit.find('=');
         if (equals == 0 || equals == std::string::npos)
-            return Error{Errc::invalid_argument, "--set expects PATH=VALUE, such as status=200, but got " + edit};
+            return make_error(Errc::invalid_argument, "--set expects PATH=VALUE, such as status=200, but got ", edit);
         const std::string path = (edit.starts_with("$") ? "" : "$.") + edit.substr(0, equals);
         const std::string value = edit.substr(equals + 1);
-        set += set.empty() ? "" : ",";
-        set += "{\"path\":" + to_text(path) + ",\"value\":" + (parse_json(value) ? value : to_text(value)) + "}";
+        set.push_back(
+            concat("{\"path\":", to_text(path), ",\"value\":", parse_json(value) ? value : to_text(value), "}"));
     }
-    return "\"set\":[" + set + "],\"dry_run\":" + (options.is_dry_run ? "true" : "false") +
-           (options.where.empty() ? "" : ",\"where\":" + to_text(options.where));
+    return concat("\"set\":[", join_with(set, ","), "],\"dry_run\":", options.is_dry_run ? "true" : "false",
+                  options.where.empty() ? "" : ",\"where\":" + to_text(options.where));
 }
 
 Exit run_resend(const Asking& ask, const ResendOptions& options) {
     const Result<std::string> members = resend_members(options);
-    if (!members) {
-        ask.console.error(members.error().detail);
-        return Exit::usage;
-    }
+    if (!members) return ask.console.fail(Exit::usage, members.error().detail);
     Json totals = {{"stored", 0}, {"duplicate", 0}, {"already_resent", 0}, {"invalid", 0}};
     const std::string path = "/v1/streams/" + percent_encoded(options.stream) + "/dead-letters/resend";
     for (std::string after; true;) {  // each page begins at a later id
-        const Client::Outcome answer = ask.client.post(path, "application/json", "{" + members.value() + after + "}");
+        const Client::Outcome answer =
+            ask.client.post(path, "application/json", concat("{", members.value(), after, "}"));
         if (!answer.ok()) {
             if (!after.empty() && !options.is_dry_run)
                 ask.console.say("some dead letters were resent; running this again stores nothing twice");
@@ -57,16 +55,13 @@ Exit run_resend(const Asking& ask, const ResendOptions& options) {
             const std::int64_t count = integer_of(totals[outcome]) + 1;
             totals[outcome] = count;
             if (outcome == "invalid" && count <= invalid_letters_shown)
-                ask.console.say("dead letter " + to_text(member(letter, "id")) +
-                                " is still invalid: " + printable(string_of(member(letter, "message"))));
+                ask.console.say("dead letter ", to_text(member(letter, "id")),
+                                " is still invalid: ", printable(string_of(member(letter, "message"))));
         }
         if (!member(page.value(), "next").is_number()) break;
         after = ",\"after\":" + to_text(member(page.value(), "next"));
     }
-    const std::string text = to_text(totals);
-    ask.console.write(ask.format == OutputFormat::json ? text + "\n"
-                                                       : format_rows(parse_object(text).value(), ask.format));
-    ask.console.flush();
+    print_object(ask.console, to_text(totals), ask.format);
     if (options.is_dry_run) ask.console.say("dry run: nothing was stored");
     return integer_of(totals["invalid"]) > 0 ? Exit::partial : Exit::ok;
 }

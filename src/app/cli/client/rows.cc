@@ -22,7 +22,7 @@ Cell cell_of(const Json& value) {
 namespace {
 
 Error not_an_answer(const char* what) {
-    return Error{Errc::corrupt, std::string("the server's answer is not a SQL result: ") + what};
+    return make_error(Errc::corrupt, "the server's answer is not a SQL result: ", what);
 }
 
 // A value of an answer's row as a cell; nullopt: no JSON value. What stands in JSON columns is an event's own and stays
@@ -50,7 +50,7 @@ std::string shown(const Cell& cell, int width_max) {
     if (cell.kind == Cell::Kind::null) return "NULL";
     std::string text = printable(cell.text);
     if (width_max <= 0 || display_width(text) <= width_max) return text;
-    return std::string(beginning_within(text, width_max - 1)) + "…";
+    return concat(beginning_within(text, width_max - 1), "…");
 }
 
 // A row that is longer than a line goes on below, so far to the right: each column still stands under its name, and
@@ -94,23 +94,21 @@ std::string csv_field(const Cell& cell) {
     if (cell.kind == Cell::Kind::null) return {};
     const bool needs_quotes =
         cell.text.find_first_of(",\"\r\n") != std::string::npos || (cell.kind == Cell::Kind::text && cell.text.empty());
-    if (!needs_quotes) return cell.text;
-    std::string out = "\"";
-    for (const char c : cell.text) {
-        if (c == '"') out += '"';
-        out += c;
-    }
-    return out + "\"";
+    return needs_quotes ? in_sql_quotes(cell.text, '"') : cell.text;
 }
 
 }  // namespace
+
+std::size_t RowSet::column(std::string_view name) const {
+    return static_cast<std::size_t>(std::ranges::find(names, name) - names.begin());
+}
 
 Result<OutputFormat> parse_result_format(std::string_view text) {
     if (text == "excel") return OutputFormat::excel;
     if (text == "parquet") return OutputFormat::parquet;
     Result<OutputFormat> format = parse_output_format(text);
     if (format) return format;
-    return Error{Errc::invalid_argument, format.error().detail + "; for a file there are also excel and parquet"};
+    return make_error(Errc::invalid_argument, format.error().detail, "; for a file there are also excel and parquet");
 }
 
 Result<OutputFormat> parse_output_format(std::string_view text) {
@@ -118,16 +116,13 @@ Result<OutputFormat> parse_output_format(std::string_view text) {
     if (text == "json") return OutputFormat::json;
     if (text == "ndjson") return OutputFormat::ndjson;
     if (text == "csv") return OutputFormat::csv;
-    return Error{Errc::invalid_argument, "-o takes table, json, ndjson or csv, not \"" + printable(text) + "\""};
+    return make_error(Errc::invalid_argument, "-o takes table, json, ndjson or csv, not \"", printable(text), "\"");
 }
 
 Result<RowSet> parse_sql_answer(std::string_view body) {
     const auto answer = raw_members(body);
     if (!answer) return not_an_answer(answer.error().detail.c_str());
-    const auto value_of = [&](std::string_view name) {
-        const Result<Json> value = parse_json(raw_member(answer.value(), name));
-        return value ? value.value() : Json();
-    };
+    const auto value_of = [&](std::string_view name) { return parse_or_null(raw_member(answer.value(), name)); };
     const Json columns = value_of("columns");
     const auto rows = raw_items(raw_member(answer.value(), "rows"));
     if (!columns.is_array() || !rows) return not_an_answer("no columns or no rows");
@@ -179,11 +174,11 @@ bool AnswerSections::feed(std::string_view piece, const Take& take) {
 }
 
 Result<RowSet> parse_object(std::string_view text) {
-    const Result<Json> parsed = parse_json(text);
-    if (!parsed || !parsed.value().is_object()) return Error{Errc::corrupt, "not a JSON object"};
+    const Json object = parse_or_null(text);
+    if (!object.is_object()) return Error{Errc::corrupt, "not a JSON object"};
     RowSet out;
     out.rows.emplace_back();
-    for (const auto& [name, value] : parsed.value().items()) {
+    for (const auto& [name, value] : object.items()) {
         out.names.push_back(name);
         out.rows[0].push_back(cell_of(value));
     }
@@ -261,18 +256,10 @@ std::string format_ndjson(const RowSet& rows) {
         for (std::size_t c = 0; c < row.size(); ++c) {
             if (c > 0) out += ',';
             out += keys[c];
-            switch (row[c].kind) {
-                case Cell::Kind::null:
-                    out += "null";
-                    break;
-                case Cell::Kind::text:
-                    out += to_text(Json(row[c].text));
-                    break;
-                case Cell::Kind::number:
-                case Cell::Kind::json:
-                    out += row[c].text;
-                    break;
-            }
+            if (row[c].kind == Cell::Kind::null)
+                out += "null";
+            else
+                out += row[c].kind == Cell::Kind::text ? to_text(Json(row[c].text)) : row[c].text;
         }
         out += "}\n";
     }
@@ -281,7 +268,7 @@ std::string format_ndjson(const RowSet& rows) {
 
 std::string format_array(const RowSet& rows, std::string_view line_end) {
     const std::string lines = format_ndjson(rows);
-    std::string out = "[" + std::string(line_end);
+    std::string out = concat("[", line_end);
     for (std::size_t at = 0; at < lines.size();) {
         const std::size_t end = lines.find('\n', at);
         out.append(lines, at, end - at);
@@ -292,26 +279,25 @@ std::string format_array(const RowSet& rows, std::string_view line_end) {
 }
 
 std::string format_rows(const RowSet& rows, OutputFormat format, int line_width_max) {
-    switch (format) {
-        case OutputFormat::table:
-            return format_table(rows, 0, line_width_max);
-        case OutputFormat::json:
-            return format_array(rows, "\n") + "\n";
-        case OutputFormat::ndjson:
-            return format_ndjson(rows);
-        case OutputFormat::csv:
-        case OutputFormat::excel:
-        case OutputFormat::parquet:
-            return format_csv(rows);
-    }
-    return {};
+    if (format == OutputFormat::table) return format_table(rows, 0, line_width_max);
+    if (format == OutputFormat::json) return format_array(rows, "\n") + "\n";
+    return format == OutputFormat::ndjson ? format_ndjson(rows) : format_csv(rows);
+}
+
+Exit print_rows(const Console& console, const RowSet& rows, OutputFormat format) {
+    return print_text(console, format_rows(rows, format, console.line_width_max()));
+}
+
+Exit print_object(const Console& console, const std::string& object, OutputFormat format) {
+    if (format == OutputFormat::json) return print_lines(console, object);
+    return print_text(console, format_rows(parse_object(object).value(), format));
 }
 
 std::string_view TerminalText::shown(std::string_view piece) {
     constexpr char lead = '\xc2';
     std::string joined;
     if (has_lead_ && !piece.empty()) {
-        joined = lead + std::string(piece);
+        joined = concat(lead, piece);
         piece = joined;
     }
     if (!piece.empty()) has_lead_ = piece.ends_with(lead);
@@ -348,10 +334,8 @@ std::string point_at(std::string_view text, std::int64_t position, std::int64_t 
     const std::string left = (from > line_start ? "…" : "") + printable(text.substr(from, at - from));
     const std::string right = printable(text.substr(at, to - at)) + (to < line_end ? "…" : "");
     const std::string number = std::to_string(first_line + newlines_before);
-    std::string out = "  " + number + " | " + left + right + "\n";
-    out += "  " + std::string(number.size(), ' ') + " | " +
-           std::string(static_cast<std::size_t>(display_width(left)), ' ') + "^\n";
-    return out;
+    return concat("  ", number, " | ", left, right, "\n  ", std::string(number.size(), ' '), " | ",
+                  std::string(static_cast<std::size_t>(display_width(left)), ' '), "^\n");
 }
 
 std::string sql_name(std::string_view name) {

@@ -2,12 +2,14 @@
 #pragma once
 
 #include "base/result.h"
+#include "cli/console.h"
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::cli {
@@ -22,14 +24,29 @@ struct Cell {
     enum class Kind : std::uint8_t { null, number, text, json } kind = Kind::null;
     std::string text;  // number, json (true, false, [..], {..}): the token as it was sent; text: unescaped
 };
+inline Cell text_cell(std::string text) {
+    return {Cell::Kind::text, std::move(text)};
+}
+inline Cell number_cell(std::string token) {
+    return {Cell::Kind::number, std::move(token)};
+}
+// NULL for an empty text, and for a negative number.
+inline Cell known_text(const std::string& text) {
+    return text.empty() ? Cell() : text_cell(text);
+}
+inline Cell known_number(std::int64_t value) {
+    return value < 0 ? Cell() : number_cell(std::to_string(value));
+}
 
 struct RowSet {
-    std::vector<std::string> names;
-    std::vector<std::string> types;
-    std::vector<std::vector<Cell>> rows;  // each as long as names
+    std::vector<std::string> names{};
+    std::vector<std::string> types{};       // only of a server's answer
+    std::vector<std::vector<Cell>> rows{};  // each as long as names
     bool truncated = false;
-    std::string applied_index;
+    std::string applied_index{};
     double elapsed_ms = 0;
+
+    std::size_t column(std::string_view name) const;  // names.size(): there is none
 };
 
 // The body of POST /v1/sql. Errors: corrupt (not what the server promises).
@@ -82,6 +99,9 @@ std::string format_ndjson(const RowSet& rows);
 std::string format_array(const RowSet& rows, std::string_view line_end = {});
 // As `-o` asks: json is the array, and no cell of a table is cut.
 std::string format_rows(const RowSet& rows, OutputFormat format, int line_width_max = 0);
+// These return Exit::ok. `object`: a JSON object, which is one row in all formats but json.
+Exit print_rows(const Console& console, const RowSet& rows, OutputFormat format);
+Exit print_object(const Console& console, const std::string& object, OutputFormat format);
 
 // Rows as text that go to a terminal in pieces: control bytes escaped, but for line ends and tabs.
 class TerminalText {

@@ -40,14 +40,13 @@ Result<std::string> schema_request(const SchemaWords& words) {
     body["schemaType"] = TRY(schema_type_of(words));
     body["schema"] = TRY(read_script(words.file));
     // As a JSON Schema it would accept every event.
-    if (const Result<Json> text = parse_json(string_of(body["schema"]));
-        words.type.empty() && body["schemaType"] == "JSON" && text && member(text.value(), "fields").is_array())
-        body["schemaType"] = "AVRO";
+    const bool has_fields = member(parse_or_null(string_of(body["schema"])), "fields").is_array();
+    if (words.type.empty() && body["schemaType"] == "JSON" && has_fields) body["schemaType"] = "AVRO";
     for (const std::string& reference : words.references) {
         const std::size_t equals = reference.find('='), colon = reference.rfind(':');
         const int version = number_from<int>(reference.substr(colon + 1)).value_or(0);
         if (colon == std::string::npos || equals > colon || version < 1)
-            return Error{Errc::invalid_argument, "--reference takes NAME=SUBJECT:VERSION, not " + reference};
+            return make_error(Errc::invalid_argument, "--reference takes NAME=SUBJECT:VERSION, not ", reference);
         body["references"].push_back({{"name", reference.substr(0, equals)},
                                       {"subject", reference.substr(equals + 1, colon - equals - 1)},
                                       {"version", version}});
@@ -56,37 +55,26 @@ Result<std::string> schema_request(const SchemaWords& words) {
 }
 
 Exit run_schema_list(const Asking& ask, const std::string& subject) {
-    SqlOptions options;
-    options.format = ask.format;
-    options.statement =
-        "SELECT subject, max(version) AS version, id, type, created_at FROM sys.schemas WHERE NOT deleted "
-        "GROUP BY subject ORDER BY subject";
-    if (!subject.empty()) {
-        const Client::Outcome known = ask.client.get("/registry/" + versions_path(subject) + "?deleted=true");
-        if (!known.ok()) return report(ask.console, known.problem);
-        options.statement = "SELECT version, id, type, deleted, created_at FROM sys.schemas WHERE subject = " +
-                            sql::quote_string(subject) + " ORDER BY version";
-    }
-    return run_sql(ask.console, ask.client, options);
+    if (subject.empty())
+        return run_select(
+            ask,
+            "SELECT subject, max(version) AS version, id, type, created_at FROM sys.schemas WHERE NOT deleted "
+            "GROUP BY subject ORDER BY subject");
+    const Client::Outcome known = ask.client.get("/registry/" + versions_path(subject) + "?deleted=true");
+    if (!known.ok()) return report(ask.console, known.problem);
+    return run_select(ask, "SELECT version, id, type, deleted, created_at FROM sys.schemas WHERE subject = " +
+                               sql::quote_string(subject) + " ORDER BY version");
 }
 
 Exit run_schema_get(const Asking& ask, const SchemaWords& words) {
     const Client::Outcome answer =
-        ask.client.get("/registry/" + versions_path(words.subject) + "/" + percent_encoded(words.version));
+        ask.client.get(concat("/registry/", versions_path(words.subject), "/", percent_encoded(words.version)));
     if (!answer.ok()) return report(ask.console, answer.problem);
-    const Result<Json> parsed = parse_json(answer.answer.body);
-    std::string text = parsed ? string_of(member(parsed.value(), "schema")) : "";
-    if (!text.ends_with('\n')) text += '\n';
-    // A pipe gets the text as it is. A terminal gets it indented, and without what could move the cursor.
+    std::string text = string_of(member(parse_or_null(answer.answer.body), "schema"));
+    // A terminal gets it indented.
     if (const Result<Json> json = parse_json(text); json && ask.console.out_is_terminal)
-        text = to_text(json.value(), 2) + '\n';
-    for (std::size_t at = 0; at < text.size();) {
-        const std::string line = text.substr(at, text.find('\n', at) - at);
-        ask.console.write((ask.console.out_is_terminal ? printable(line) : line) + '\n');
-        at += line.size() + 1;
-    }
-    ask.console.flush();
-    return Exit::ok;
+        text = to_text(json.value(), 2);
+    return print_foreign_lines(ask.console, text);
 }
 
 Result<Exit> run_schema_register(const Asking& ask, const SchemaWords& words) {
@@ -96,10 +84,8 @@ Result<Exit> run_schema_register(const Asking& ask, const SchemaWords& words) {
         answer = ask.client.post("/registry/subjects/" + percent_encoded(words.subject), "application/json", request);
     if (!answer.ok()) return report(ask.console, answer.problem);
     const Json found = TRY(parse_json(answer.answer.body));
-    ask.console.write(printable(words.subject) + ": version " + std::to_string(integer_of(member(found, "version"))) +
-                      ", id " + std::to_string(integer_of(member(found, "id"))) + '\n');
-    ask.console.flush();
-    return Exit::ok;
+    return print_lines(ask.console, concat(printable(words.subject), ": version ", integer_of(member(found, "version")),
+                                           ", id ", integer_of(member(found, "id"))));
 }
 
 Result<Exit> run_schema_check(const Asking& ask, const SchemaWords& words) {

@@ -1,5 +1,6 @@
 // `weir sink verify | resend | discard NAME`: ALTER SINK, and what came of it.
 #include "base/encodings.h"
+#include "base/json_text.h"
 #include "base/number_text.h"
 #include "base/text.h"
 #include "cli/command.h"
@@ -30,7 +31,7 @@ class SinkCommand {
         : console_(console), client_(client), name_(name) {}
 
     // These report a failure, and leave its code in `failure`.
-    bool alter(const char* how) { return run("ALTER SINK " + in_sql_quotes(name_, '"') + ' ' + how).has_value(); }
+    bool alter(const char* how) { return run(concat("ALTER SINK ", in_sql_quotes(name_, '"'), ' ', how)).has_value(); }
 
     // The sink's row of sys.sink_verifications by column, with its own state and error. Empty: it has none.
     std::optional<std::map<std::string, std::string>> verification() {
@@ -41,7 +42,7 @@ class SinkCommand {
         if (!answer) return std::nullopt;
         std::map<std::string, std::string> row;
         for (std::size_t c = 0; !answer->rows.empty() && c < answer->names.size(); c++)
-            row[answer->names[c]] = answer->rows[0][c].kind == Cell::Kind::null ? "" : answer->rows[0][c].text;
+            row[answer->names[c]] = answer->rows[0][c].text;
         return row;
     }
 
@@ -49,21 +50,13 @@ class SinkCommand {
         const std::string name = in_sql_quotes(name_, '\''),
                           of_sink = " FROM sys.sink_dead_letters WHERE sink = " + name;
         const std::optional<RowSet> answer =
-            run("SELECT dead_letters, (SELECT count(*)" + of_sink + " AND resending), state, error, (SELECT error" +
-                of_sink + " ORDER BY time DESC LIMIT 1) FROM sys.sinks WHERE name = " + name);
+            run(concat("SELECT dead_letters, (SELECT count(*)", of_sink, " AND resending), state, error, (SELECT error",
+                       of_sink, " ORDER BY time DESC LIMIT 1) FROM sys.sinks WHERE name = ", name));
         if (!answer) return std::nullopt;
         if (answer->rows.empty() || answer->names.size() != 5) return SinkLetters();
-        const auto text = [&row = answer->rows[0]](std::size_t at) {
-            return row[at].kind == Cell::Kind::null ? "" : row[at].text;
-        };
-        return SinkLetters{leading_number<std::int64_t>(text(0)), leading_number<std::int64_t>(text(1)), text(2),
-                           text(3), text(4)};
-    }
-
-    void print(const Json& totals, OutputFormat format) const {
-        const std::string text = to_text(totals);
-        console_.write(format == OutputFormat::json ? text + "\n" : format_rows(parse_object(text).value(), format));
-        console_.flush();
+        const std::vector<Cell>& row = answer->rows[0];
+        return SinkLetters{leading_number<std::int64_t>(row[0].text), leading_number<std::int64_t>(row[1].text),
+                           row[2].text, row[3].text, row[4].text};
     }
 
     Exit failure = Exit::ok;
@@ -97,10 +90,10 @@ Exit run_sink_resend(const Asking& ask, const std::string& name) {
             ask.console.clock->monotonic_us() - moved_us > letters_patience_us)
             break;
     }
-    sink.print({{"written", std::max<std::int64_t>(before->kept - now.kept, 0)},
-                {"refused", now.kept - now.waiting},
-                {"waiting", now.waiting}},
-               ask.format);
+    const std::int64_t written = std::max<std::int64_t>(before->kept - now.kept, 0);
+    print_object(ask.console,
+                 json_object({{"written", written}, {"refused", now.kept - now.waiting}, {"waiting", now.waiting}}),
+                 ask.format);
     if (now.kept > now.waiting) ask.console.say("refused again: " + printable(now.refusal));
     if (now.waiting > 0)
         ask.console.say("the sink writes the rest when it can; its state is " +
@@ -112,8 +105,7 @@ Exit run_sink_discard(const Asking& ask, const std::string& name) {
     SinkCommand sink(ask.console, ask.client, name);
     const std::optional<SinkLetters> before = sink.letters();
     if (!before || !sink.alter("DISCARD DEAD LETTERS")) return sink.failure;
-    sink.print({{"discarded", before->kept}}, ask.format);
-    return Exit::ok;
+    return print_object(ask.console, json_object({{"discarded", before->kept}}), ask.format);
 }
 
 // Waits for as long as the sink runs. Exit::partial: there are differences.
@@ -131,8 +123,8 @@ Exit run_sink_verify(const Asking& ask, const std::string& name) {
         if (state == "running") ran_us = ask.console.clock->monotonic_us();
         if (state == "paused" || state == "stopped" || ask.console.clock->monotonic_us() - ran_us > letters_patience_us)
             return report(ask.console,
-                          problem_of({Errc::conflict, "only a running sink can be verified, and this one is " + state +
-                                                          ' ' + now["sink_error"]}));
+                          problem_of({Errc::conflict, concat("only a running sink can be verified, and this one is ",
+                                                             state, ' ', now["sink_error"])}));
     }
     if (now["state"].empty()) return report(ask.console, problem_of({Errc::not_found, "the sink was dropped"}));
     if (now["state"] == "failed")
@@ -145,7 +137,7 @@ Exit run_sink_verify(const Asking& ask, const std::string& name) {
     std::istringstream lines(now["differences"]);
     for (std::string line; std::getline(lines, line);)
         is_json ? totals["differences"].push_back(line) : ask.console.say(printable(line));
-    sink.print(totals, ask.format);
+    print_object(ask.console, to_text(totals), ask.format);
     return now["state"] == "equal" ? Exit::ok : Exit::partial;
 }
 
@@ -163,17 +155,14 @@ void declare_sink(Command& weir) {
     sink.is_minor = true;
     auto& name = sink.keep<std::string>();
 
-    Command& verify = sink.add("verify", "compare a sink's target with its stream, view or table", Effect::write);
-    verify.required("NAME", &name, "name of the sink");
-    verify.with_output().asks([&](const Asking& ask) { return run_sink_verify(ask, name); });
-
-    Command& resend = sink.add("resend", "write a sink's dead letters to its target again", Effect::write);
-    resend.required("NAME", &name, "name of the sink");
-    resend.with_output().asks([&](const Asking& ask) { return run_sink_resend(ask, name); });
-
-    Command& discard = sink.add("discard", "delete a sink's dead letters", Effect::destroy);
-    discard.required("NAME", &name, "name of the sink");
-    discard.with_output().asks([&](const Asking& ask) { return run_sink_discard(ask, name); });
+    const auto add = [&](const char* part, const char* summary, Effect effect, auto run) {
+        Command& command = sink.add(part, summary, effect);
+        command.required("NAME", &name, "name of the sink");
+        command.with_output().asks([&name, run](const Asking& ask) { return run(ask, name); });
+    };
+    add("verify", "compare a sink's target with its stream, view or table", Effect::write, run_sink_verify);
+    add("resend", "write a sink's dead letters to its target again", Effect::write, run_sink_resend);
+    add("discard", "delete a sink's dead letters", Effect::destroy, run_sink_discard);
 }
 
 }  // namespace weir::cli

@@ -3,11 +3,10 @@
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/utf8.h"
-#include "cli/client/histogram.h"
 #include "cli/client/node_command.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
-#include "sql/statement.h"
+#include "cli/shell/sql_command.h"
 
 #include <algorithm>
 #include <optional>
@@ -45,9 +44,8 @@ std::vector<std::pair<std::string, Cell>> flatten(const Json& stream) {
 }
 
 std::int64_t sum_of(const RowSet& rows, const char* name) {
-    const auto column = std::ranges::find(rows.names, name);
-    if (column == rows.names.end()) return -1;
-    const auto at = static_cast<std::size_t>(column - rows.names.begin());
+    const std::size_t at = rows.column(name);
+    if (at == rows.names.size()) return -1;
     std::int64_t sum = 0;
     for (const auto& row : rows.rows) {
         if (row[at].kind == Cell::Kind::number) sum += std::strtoll(row[at].text.c_str(), nullptr, 10);
@@ -64,18 +62,11 @@ struct StreamList {
 StreamList streams_of(Client& client) {
     Client::Outcome answer = client.get(streams_path);
     // Only now, because older servers do not know the parameter.
-    if (answer.answer.status == 503) answer = client.get(std::string(streams_path) + "&partial=true");
+    if (answer.answer.status == 503) answer = client.get(concat(streams_path, "&partial=true"));
     if (!answer.ok()) return {};
     Result<RowSet> rows = parse_stream_list(answer.answer.body);
     if (!rows) return {};
     return {std::move(rows).value(), true, member(parse_json(answer.answer.body).value(), "missing_shards")};
-}
-
-std::optional<RowSet> rows_of(Client& client, const char* statement) {
-    const Client::Outcome answer = client.post("/v1/sql", "text/plain", statement);
-    if (!answer.ok()) return std::nullopt;
-    Result<RowSet> rows = parse_sql_answer(answer.answer.body);
-    return rows ? std::optional(std::move(rows).value()) : std::nullopt;
 }
 
 // A connector that is retrying, has stopped or has dead letters, or an alert that fires and is not silenced.
@@ -90,12 +81,12 @@ std::optional<std::vector<Fault>> faults_of(Client& client) {
     for (const auto& [kind, statement, message] : {std::tuple{"source", "SHOW SOURCES", "error"},
                                                    {"sink", "SHOW SINKS", "error"},
                                                    {"alert", "SHOW ALERTS", "message"}}) {
-        const std::optional<RowSet> shown = rows_of(client, statement);
+        const std::optional<RowSet> shown = try_select(client, statement);
         if (!shown) return std::nullopt;
         for (const std::vector<Cell>& row : shown->rows) {
             const auto text = [&](const char* name) {
-                const auto at = static_cast<std::size_t>(std::ranges::find(shown->names, name) - shown->names.begin());
-                return at < row.size() && row[at].kind != Cell::Kind::null ? row[at].text : std::string();
+                const std::size_t at = shown->column(name);
+                return at < row.size() ? row[at].text : std::string();
             };
             Fault fault{kind, text("name"), text("object"), text("state"), text(message)};
             const bool is_bad = fault.state == "retrying" || fault.state == "stopped" || fault.state == "firing";
@@ -127,11 +118,11 @@ Json faults_as_json(const std::vector<Fault>& faults) {
 std::string format_faults(const std::vector<Fault>& faults) {
     std::string text;
     for (const Fault& fault : std::span(faults).first(std::min(faults.size(), fault_lines_max))) {
-        std::string line = fault.kind + " " + fault.name + (fault.object.empty() ? "" : " for " + fault.object) +
-                           (fault.state == "stopped" ? " has " : " is ") + fault.state;
+        std::string line = concat(fault.kind, " ", fault.name, fault.object.empty() ? "" : " for " + fault.object,
+                                  fault.state == "stopped" ? " has " : " is ", fault.state);
         const std::string_view start =
             cut_utf8(fault.message, std::min(fault.message.find('\n'), fault_message_bytes_max));
-        if (!start.empty()) line += ": " + std::string(start) + (start.size() < fault.message.size() ? " ..." : "");
+        if (!start.empty()) line += concat(": ", start, start.size() < fault.message.size() ? " ..." : "");
         text += printable(line) + "\n";
     }
     if (faults.size() > fault_lines_max) {
@@ -143,8 +134,8 @@ std::string format_faults(const std::vector<Fault>& faults) {
 
 // How many streams there are, also where `listed` has not all of them. -1: the server does not say.
 std::int64_t count_streams(Client& client, const RowSet& listed) {
-    if (!listed.truncated) return static_cast<std::int64_t>(listed.rows.size());
-    const std::optional<RowSet> rows = rows_of(client, "SELECT count(*) FROM sys.streams");
+    if (!listed.truncated) return std::ssize(listed.rows);
+    const std::optional<RowSet> rows = try_select(client, "SELECT count(*) FROM sys.streams");
     if (!rows || rows.value().rows.size() != 1 || rows.value().rows[0].size() != 1) return -1;
     const Cell& count = rows.value().rows[0][0];
     return count.kind == Cell::Kind::number ? std::strtoll(count.text.c_str(), nullptr, 10) : -1;
@@ -166,18 +157,16 @@ void add_members(const std::string& path, const Json& value, RowSet& rows) {
 
 void say_there_are_more(const Console& console, const RowSet& streams) {
     if (streams.truncated)
-        console.say("note: only the first " +
-                    people_count_of(static_cast<std::int64_t>(streams.rows.size()), "stream") +
+        console.say("note: only the first " + people_count_of(std::ssize(streams.rows), "stream") +
                     " are listed; use weir stream ls --prefix TEXT for the others");
 }
 
 }  // namespace
 
 Result<RowSet> parse_stream_list(std::string_view body) {
-    const Result<Json> parsed = parse_json(body);
+    const Json answer = parse_or_null(body);
     const Error wrong{Errc::corrupt, "the server's answer is not a list of streams"};
-    if (!parsed) return wrong;
-    const Json& list = parsed.value().is_array() ? parsed.value() : member(parsed.value(), "streams");
+    const Json& list = answer.is_array() ? answer : member(answer, "streams");
     if (!list.is_array()) return wrong;
     RowSet rows;
     for (const Json& stream : list) {
@@ -187,14 +176,13 @@ Result<RowSet> parse_stream_list(std::string_view body) {
             for (const auto& [name, cell] : cells)
                 rows.names.push_back(name);
         }
-        std::vector<Cell> row;
+        std::vector<Cell>& row = rows.rows.emplace_back();
         for (const std::string& name : rows.names) {
             const auto found = std::ranges::find(cells, name, &std::pair<std::string, Cell>::first);
             row.push_back(found == cells.end() ? Cell() : found->second);
         }
-        rows.rows.push_back(std::move(row));
     }
-    rows.truncated = member(parsed.value(), "next").is_string();
+    rows.truncated = member(answer, "next").is_string();
     return rows;
 }
 
@@ -203,20 +191,10 @@ Exit run_stream_list(const Console& console, Client& client, const std::string& 
     if (!prefix.empty()) path += "&prefix=" + percent_encoded(prefix);
     const Client::Outcome answer = client.get(path);
     if (!answer.ok()) return report(console, answer.problem);
-    if (format == OutputFormat::json) {
-        std::string body = answer.answer.body;
-        if (!body.ends_with('\n')) body += '\n';
-        console.write(body);
-        console.flush();
-        return Exit::ok;
-    }
+    if (format == OutputFormat::json) return print_lines(console, answer.answer.body);
     const Result<RowSet> rows = parse_stream_list(answer.answer.body);
-    if (!rows) {
-        console.error(rows.error().detail);
-        return Exit::failed;
-    }
-    console.write(format_rows(rows.value(), format, console.line_width_max()));
-    console.flush();
+    if (!rows) return console.fail(Exit::failed, rows.error().detail);
+    print_rows(console, rows.value(), format);
     say_there_are_more(console, rows.value());
     if (rows.value().rows.empty() && !prefix.empty() && format == OutputFormat::table) {
         console.say("no stream name starts with \"" + printable(prefix) + "\"");
@@ -232,18 +210,12 @@ Exit run_stream_info(const Console& console, Client& client, const std::string& 
     if (!answer.ok()) return report(console, answer.problem);
     const Result<Json> parsed = parse_json(answer.answer.body);
     if (format == OutputFormat::csv && parsed) {
-        RowSet rows;
-        rows.names = {"member", "value"};
+        RowSet rows{.names = {"member", "value"}};
         add_members("", parsed.value(), rows);
-        console.write(format_csv(rows));
-        console.flush();
-        return Exit::ok;
+        return print_rows(console, rows, format);
     }
-    if (format != OutputFormat::table || !parsed || !parsed.value().is_object()) {
-        console.write(answer.answer.body + (answer.answer.body.ends_with('\n') ? "" : "\n"));
-        console.flush();
-        return Exit::ok;
-    }
+    if (format != OutputFormat::table || !parsed || !parsed.value().is_object())
+        return print_lines(console, answer.answer.body);
     std::vector<std::pair<std::string, std::string>> facts;
     std::string tables;
     for (const auto& [key, value] : parsed.value().items()) {
@@ -252,12 +224,11 @@ Exit run_stream_info(const Console& console, Client& client, const std::string& 
             for (const auto& [column, unused] : value.front().items())
                 rows.names.push_back(column);
             for (const Json& item : value) {
-                std::vector<Cell> row;
+                std::vector<Cell>& row = rows.rows.emplace_back();
                 for (const std::string& column : rows.names)
                     row.push_back(cell_of(member(item, column.c_str())));
-                rows.rows.push_back(std::move(row));
             }
-            tables += "\n" + printable(key) + "\n" + format_table(rows, 0, console.line_width_max());
+            tables += concat("\n", printable(key), "\n", format_table(rows, 0, console.line_width_max()));
         } else if (value.is_object()) {
             for (const auto& [inner, item] : value.items()) {
                 facts.emplace_back(printable(key) + "." + printable(inner), plain_text(item));
@@ -274,22 +245,17 @@ Exit run_stream_info(const Console& console, Client& client, const std::string& 
         label.resize(widest + 2, ' ');
         text += label + value + "\n";
     }
-    console.write(text + tables);
-    console.flush();
-    return Exit::ok;
+    return print_text(console, text + tables);
 }
 
 Exit run_stream_event(const Console& console, Client& client, const std::string& name, std::string_view place) {
     const std::size_t colon = std::min(place.find(':'), place.size());
     const std::string_view offset = place.substr(std::min(colon + 1, place.size()));
-    const Client::Outcome answer = client.get("/v1/streams/" + percent_encoded(name) +
-                                              "/event?partition=" + percent_encoded(place.substr(0, colon)) +
-                                              "&offset=" + percent_encoded(offset));
+    const Client::Outcome answer = client.get(concat("/v1/streams/", percent_encoded(name),
+                                                     "/event?partition=", percent_encoded(place.substr(0, colon)),
+                                                     "&offset=", percent_encoded(offset)));
     if (!answer.ok()) return report(console, answer.problem);
-    console.write(answer.answer.body);
-    if (console.out_is_terminal) console.write("\n");
-    console.flush();
-    return Exit::ok;
+    return print_text(console, answer.answer.body + (console.out_is_terminal ? "\n" : ""));
 }
 
 Exit run_status(const Console& console, Client& client, OutputFormat format, int stop_fd) {
@@ -309,7 +275,7 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
     ::poll(&stop, 1, static_cast<int>(rate_over_ms));
     const StreamList listed = streams_of(client);
     const RowSet& streams = listed.rows;
-    const std::optional<RowSet> shown_views = rows_of(client, "SHOW VIEWS");
+    const std::optional<RowSet> shown_views = try_select(client, "SHOW VIEWS");
     const RowSet views = shown_views.value_or(RowSet());
     const double seconds = std::max(0.001, static_cast<double>(console.clock->monotonic_us() - start_us) / 1e6);
 
@@ -349,27 +315,24 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
         if (format != OutputFormat::csv) add("faults", faults ? cell_of(faults_as_json(*faults)) : Cell());
         const auto all_of = [&](const RowSet& members, std::int64_t count) {
             if (format != OutputFormat::csv) return Cell{Cell::Kind::json, format_array(members)};
-            return count < 0 ? Cell() : Cell{Cell::Kind::number, std::to_string(count)};
+            return known_number(count);
         };
         add("streams", all_of(streams, stream_count));
-        add("views", all_of(views, static_cast<std::int64_t>(views.rows.size())));
+        add("views", all_of(views, std::ssize(views.rows)));
         if (!listed.missing_shards.is_null() && format != OutputFormat::csv)
             add("missing_shards", cell_of(listed.missing_shards));
         if (cluster && format != OutputFormat::csv) add("cluster", cell_of(parse_json(cluster_body).value()));
-        console.write(format == OutputFormat::csv ? format_csv(node) : format_ndjson(node));
-        console.flush();
+        print_text(console, format == OutputFormat::csv ? format_csv(node) : format_ndjson(node));
         return exit;
     }
-    const std::string how_many = !listed.is_known ? "streams unknown"
-                                 : stream_count < 0
-                                     ? people_count(static_cast<std::int64_t>(streams.rows.size())) + " or more streams"
-                                     : people_count_of(stream_count, "stream");
+    const std::string how_many = !listed.is_known   ? "streams unknown"
+                                 : stream_count < 0 ? people_count(std::ssize(streams.rows)) + " or more streams"
+                                                    : people_count_of(stream_count, "stream");
     const std::string state = only_reads   ? "not accepting writes"
                               : ready.ok() ? "ready"
                                            : "not ready: " + printable(ready.problem.detail);
-    std::string head =
-        address + "   " + state + "   " + how_many + "   " +
-        (shown_views ? people_count_of(static_cast<std::int64_t>(views.rows.size()), "view") : "views unknown") + "\n";
+    std::string head = concat(address, "   ", state, "   ", how_many, "   ",
+                              shown_views ? people_count_of(std::ssize(views.rows), "view") : "views unknown", "\n");
     for (const Json& shard : listed.missing_shards)
         head += "shard " + plain_text(shard) +
                 " does not answer: its streams, views, connectors and alerts are missing here\n";
@@ -380,11 +343,9 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
         head += "\n";
     }
     if (faults) head += format_faults(*faults);
-    if (const Result<Json> said = parse_json(cluster_body);
-        said && member(said.value(), "format_waits_for").is_string()) {
-        head += "data format " + std::to_string(integer_of(member(said.value(), "format"))) +
-                " is not raised yet: " + printable(string_of(member(said.value(), "format_waits_for"))) + "\n";
-    }
+    if (const Json said = parse_or_null(cluster_body); member(said, "format_waits_for").is_string())
+        head += concat("data format ", integer_of(member(said, "format")),
+                       " is not raised yet: ", printable(string_of(member(said, "format_waits_for"))), "\n");
     if (is_cluster) head += format_cluster(cluster.value(), console.line_width_max());
     console.write(head);
     if (!streams.rows.empty()) console.write("\n" + format_table(streams, 40, console.line_width_max()));
@@ -428,18 +389,15 @@ void declare_stream(Command& weir) {
 
     Command& info = stream.add("info", "show a stream's columns, settings, partitions and counters");
     info.required("STREAM", &name, "name of the stream");
-    info.with_output().asks([&](const Asking& ask) -> Result<Exit> {
-        TRY(sql::check_name(name));
-        return run_stream_info(ask.console, ask.client, name, ask.format);
-    });
+    info.with_output().asks_about(
+        name, [&](const Asking& ask) { return run_stream_info(ask.console, ask.client, name, ask.format); });
 
     Command& histogram = stream.add("histogram", "chart a stream's events by arrival time");
     histogram.required("STREAM", &bars.stream, "name of the stream");
     histogram.option("--from", &bars.from, "TIME", "start, as a time or an age such as 15m; default: first event");
     histogram.option("--to", &bars.to, "TIME", "end, as a time or an age; default: last event");
     histogram.option("--buckets", &bars.buckets, "N", "maximum number of bars; default 20").between(1, 1000);
-    histogram.with_output().asks([&](const Asking& ask) -> Result<Exit> {
-        TRY(sql::check_name(bars.stream));
+    histogram.with_output().asks_about(bars.stream, [&](const Asking& ask) {
         bars.format = ask.format;
         return run_histogram(ask.console, ask.client, bars);
     });
@@ -447,13 +405,12 @@ void declare_stream(Command& weir) {
     Command& event = stream.add("event", "print one event exactly as it was sent");
     event.required("STREAM", &name, "name of the stream");
     event.required("PLACE", &place, "partition and offset, such as 0:41");
-    event.asks([&](const Asking& ask) -> Result<Exit> {
-        TRY(sql::check_name(name));
+    event.asks_about(name, [&](const Asking& ask) -> Result<Exit> {
         const std::size_t colon = place.find(':');
         if (colon == place.npos || place.find('-') != place.npos ||
             !number_from<std::int32_t>(place.substr(0, colon)) || !number_from<std::int64_t>(place.substr(colon + 1)))
-            return Error{Errc::invalid_argument,
-                         "expected partition:offset, such as 0:41, not \"" + printable(place) + "\""};
+            return make_error(Errc::invalid_argument, "expected partition:offset, such as 0:41, not \"",
+                              printable(place), "\"");
         return run_stream_event(ask.console, ask.client, name, place);
     });
 }

@@ -1,10 +1,11 @@
-// `weir status`, `weir stream ls|info|event`: what the server says about itself, for people or as JSON.
+// `weir status`, `weir stream ls|info|histogram|event`: what the server says about itself, for people or as JSON.
 #pragma once
 
 #include "cli/client/client.h"
 #include "cli/client/rows.h"
 #include "cli/console.h"
 
+#include <cstdint>
 #include <string>
 
 namespace weir::cli {
@@ -19,6 +20,15 @@ Exit run_stream_list(const Console& console, Client& client, const std::string& 
 Exit run_stream_info(const Console& console, Client& client, const std::string& name, OutputFormat format);
 // The bytes of one event and nothing else (on a terminal with a line's end). `place` is "partition:offset".
 Exit run_stream_event(const Console& console, Client& client, const std::string& name, std::string_view place);
+
+struct HistogramOptions {
+    std::string stream;
+    std::string from, to;  // as the server takes them: a time, epoch milliseconds, an age; "" the whole stream
+    std::int64_t buckets = 20;
+    OutputFormat format = OutputFormat::table;
+};
+// When a stream's events came, as bars for people or as the server's answer.
+Exit run_histogram(const Console& console, Client& client, const HistogramOptions& options);
 
 // The streams of an answer to GET /v1/streams, one row each. Columns: those of the members that are numbers, texts or
 // booleans, nested counters as their own columns; in the order of the first stream. Errors: corrupt.

@@ -1,10 +1,12 @@
 #include "cli/client/tail.h"
 
+#include "base/ascii.h"
 #include "base/encodings.h"
 #include "cli/client/event_stream.h"
 #include "cli/client/rows.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
+#include "cli/shell/sql_command.h"
 #include "record/time.h"
 #include "sql/statement.h"
 
@@ -35,31 +37,26 @@ std::string shown(const std::string& stream, const TailEvent& event, TailFormat 
             return event.value + "\n";
         case TailFormat::pretty: {
             std::string line = event.append_time + "  ";
-            if (name_width > 0) line += stream + std::string(name_width - stream.size() + 2, ' ');
-            return line + "p" + std::to_string(event.partition) + ":" + std::to_string(event.offset) + "  " +
-                   printable(event.value) + "\n";
+            if (name_width > 0) line += concat(stream, std::string(name_width - stream.size() + 2, ' '));
+            return concat(line, "p", event.partition, ":", event.offset, "  ", printable(event.value), "\n");
         }
         case TailFormat::json:
         case TailFormat::ndjson: {
-            std::string line = "{\"stream\":" + to_text(Json(stream)) + ",\"cursor\":" + to_text(Json(event.cursor)) +
-                               ",\"partition\":" + std::to_string(event.partition) +
-                               ",\"offset\":" + std::to_string(event.offset) +
-                               ",\"append_time\":" + to_text(Json(event.append_time));
+            std::string line =
+                concat("{\"stream\":", to_text(Json(stream)), ",\"cursor\":", to_text(Json(event.cursor)),
+                       ",\"partition\":", event.partition, ",\"offset\":", event.offset,
+                       ",\"append_time\":", to_text(Json(event.append_time)));
             // In JSON line ends stand only between tokens: an event may have been sent with them.
             std::string value = event.value;
             std::ranges::replace_if(
                 value, [](char c) { return c == '\n' || c == '\r'; }, ' ');
-            return line + ",\"value\":" + value + "}\n";
+            return concat(line, ",\"value\":", value, "}\n");
         }
         case TailFormat::csv: {
-            RowSet row;
-            row.names = {"stream", "cursor", "partition", "offset", "append_time", "value"};
-            row.rows = {{{Cell::Kind::text, stream},
-                         {Cell::Kind::text, event.cursor},
-                         {Cell::Kind::number, std::to_string(event.partition)},
-                         {Cell::Kind::number, std::to_string(event.offset)},
-                         {Cell::Kind::text, event.append_time},
-                         {Cell::Kind::text, event.value}}};
+            RowSet row{.names = {"stream", "cursor", "partition", "offset", "append_time", "value"}};
+            row.rows = {{text_cell(stream), text_cell(event.cursor), number_cell(std::to_string(event.partition)),
+                         number_cell(std::to_string(event.offset)), text_cell(event.append_time),
+                         text_cell(event.value)}};
             return format_csv(row);
         }
     }
@@ -67,14 +64,9 @@ std::string shown(const std::string& stream, const TailEvent& event, TailFormat 
 }
 
 bool is_view(Client& client, const std::string& name) {
-    const Client::Outcome outcome = client.post("/v1/sql", "text/plain", "SHOW VIEWS");
-    if (!outcome.ok()) return false;
-    const Result<RowSet> views = parse_sql_answer(outcome.answer.body);
-    if (!views) return false;
-    const auto column = std::ranges::find(views.value().names, "name");
-    const auto at = static_cast<std::size_t>(column - views.value().names.begin());
-    return std::ranges::any_of(views.value().rows,
-                               [&](const auto& row) { return at < row.size() && row[at].text == name; });
+    const RowSet views = try_select(client, "SHOW VIEWS").value_or(RowSet());
+    const std::size_t at = views.column("name");
+    return std::ranges::any_of(views.rows, [&](const auto& row) { return at < row.size() && row[at].text == name; });
 }
 
 // "shard:index:ordinal" and append time: within a shard both say the order in which events were stored, over several
@@ -133,11 +125,10 @@ class TailRun {
         // One document, whatever happened: the events, and why there are no more in the place of another.
         const std::string error = problem_ ? error_document(*problem_) : "";
         if (has_printed_) {
-            console_.write((problem_ ? ",\n" + error : "") + "]\n");
+            print_lines(console_, problem_ ? ",\n" + error + "]" : "]");
         } else {
-            console_.write((problem_ ? error : "[]") + '\n');
+            print_lines(console_, problem_ ? error : "[]");
         }
-        console_.flush();
         return exit;
     }
 
@@ -211,12 +202,12 @@ class TailRun {
         if (source.asks_last && !options_.where.empty()) return read_last_where(source);
         const std::int64_t page = source.asks_last ? tail_last_max : page_events;
         const std::int64_t limit = is_bounded_ || source.asks_last ? std::min(source.left, page) : page;
-        std::string query = "limit=" + std::to_string(std::max<std::int64_t>(limit, 1));
-        query += source.asks_last ? "&last=" + std::to_string(limit) : "&from=" + percent_encoded(source.from);
+        std::string query = concat("limit=", std::max<std::int64_t>(limit, 1));
+        query += source.asks_last ? concat("&last=", limit) : "&from=" + percent_encoded(source.from);
         TailPage got;
         if (const std::optional<Exit> failed = ask(source, std::move(query), got)) return failed;
         if (got.is_skipped) say_skipped(source, got.skipped);
-        const auto count = static_cast<std::int64_t>(got.events.size());
+        const auto count = std::ssize(got.events);
         if (is_bounded_) source.left -= std::min(source.left, count);
         const bool at_end = got.at_end && (count == 0 || !options_.where.empty());
         source.has_ended = once || at_end || got.next == source.from || (is_bounded_ && source.left == 0);
@@ -246,8 +237,7 @@ class TailRun {
             source.from = is_all ? "beginning" : record::format_rfc3339(wall_ms - age_ms);
             source.page.clear();
             for (TailPage got; !got.at_end;) {
-                const std::string query =
-                    "limit=" + std::to_string(page_events) + "&from=" + percent_encoded(source.from);
+                const std::string query = concat("limit=", page_events, "&from=", percent_encoded(source.from));
                 if (const std::optional<Exit> failed = ask(source, query, got)) return failed;
                 for (TailEvent& event : got.events) {
                     source.page.push_back(std::move(event));
@@ -349,8 +339,7 @@ class TailRun {
             if (!print(source, parsed.value())) return Exit::ok;
             if (is_bounded_ && --source.left == 0) end(source, Exit::ok);
         } else if (event.event == "skipped") {
-            const Result<Json> notice = parse_json(event.data);
-            say_skipped(source, notice ? integer_of(member(notice.value(), "events"), -1) : -1);
+            say_skipped(source, integer_of(member(parse_or_null(event.data), "events"), -1));
         } else if (event.event == "end") {
             const Result<Json> said = parse_json(event.data);
             const std::string code = said ? string_of(member(said.value(), "code")) : "";
@@ -379,8 +368,8 @@ class TailRun {
 
     void say_skipped(const Source& source, std::int64_t events) const {
         console_.flush();
-        console_.say("weir: " + (name_width_ > 0 ? source.stream + ": " : std::string()) +
-                     (events < 0 ? std::string("events") : people_count_of(events, "event")) +
+        console_.say("weir: ", name_width_ > 0 ? source.stream + ": " : std::string(),
+                     events < 0 ? std::string("events") : people_count_of(events, "event"),
                      " after this position were removed by retention before they could be read");
     }
 
@@ -397,7 +386,6 @@ class TailRun {
 
     Exit fail(const Error& error) { return fail(Problem{Exit::failed, 0, "", error.detail, -1}); }
     Exit fail(Problem problem, std::string_view next = {}) {
-        console_.flush();
         console_.error(printable(problem.detail), next);
         const Exit exit = problem.exit;
         if (!problem_) problem_ = std::move(problem);
@@ -416,33 +404,24 @@ class TailRun {
     Exit exit_ = Exit::ok;            // what the first stream that ended badly says
 };
 
-}  // namespace
-
-Exit run_tail(const Console& console, Client& client, const TailOptions& options) {
-    return TailRun(console, client, options).run();
-}
-
-namespace {
-
 Result<Exit> do_tail(const Call& call, TailOptions options) {
     Client client(TRY(call.server()));
     for (const std::string& stream : options.streams)
         TRY(sql::check_name(stream));
     if (options.streams.size() > tail_streams_max)
-        return Error{Errc::invalid_argument, "tail takes at most " + std::to_string(tail_streams_max) + " streams"};
-    const bool is_number = !options.from.empty() && options.from.find_first_not_of("0123456789") == std::string::npos;
+        return make_error(Errc::invalid_argument, "tail takes at most ", tail_streams_max, " streams");
+    const bool is_number = is_digits(options.from);
     constexpr std::size_t epoch_digits_min = 10;  // seconds since 2001; a shorter number is more likely an offset
     if (is_number && options.from.size() < epoch_digits_min) {
-        return Error{Errc::invalid_argument,
-                     "--from " + options.from +
-                         ": an offset belongs to one partition, but tail reads all; use a cursor "
-                         "from -o json, a time, or an age such as 5m"};
+        return make_error(Errc::invalid_argument, "--from ", options.from,
+                          ": an offset belongs to one partition, but tail reads all; use a cursor "
+                          "from -o json, a time, or an age such as 5m");
     }
     if (!options.from.empty() && !is_from(options.from)) {
-        return Error{Errc::invalid_argument,
-                     "--from takes beginning, end, a cursor (shard:index:ordinal), a time such as "
-                     "2025-01-31T12:00:00Z, or an age such as 5m, not \"" +
-                         printable(options.from) + "\""};
+        return make_error(Errc::invalid_argument,
+                          "--from takes beginning, end, a cursor (shard:index:ordinal), a time such as "
+                          "2025-01-31T12:00:00Z, or an age such as 5m, not \"",
+                          printable(options.from), "\"");
     }
     if (options.from.empty() && options.count > tail_last_max) {
         return Error{Errc::invalid_argument, "-n above 10000 needs --from: the server looks back at most 10000 events"};
@@ -458,6 +437,10 @@ Result<Exit> do_tail(const Call& call, TailOptions options) {
 }
 
 }  // namespace
+
+Exit run_tail(const Console& console, Client& client, const TailOptions& options) {
+    return TailRun(console, client, options).run();
+}
 
 void declare_tail(Command& weir) {
     Command& tail = weir.add("tail", "print the events of one or more streams");

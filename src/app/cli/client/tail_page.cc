@@ -1,4 +1,5 @@
 // What the server says of events, read; and what a user may say on the command line.
+#include "base/ascii.h"
 #include "cli/client/raw_json.h"
 #include "cli/client/tail.h"
 #include "cli/detail/json.h"
@@ -11,17 +12,12 @@ namespace weir::cli {
 namespace {
 
 std::string text_of(std::string_view raw) {
-    if (!raw.starts_with('"')) return std::string(raw);
-    const Result<Json> parsed = parse_json(raw);
-    return parsed ? string_of(parsed.value()) : std::string();
+    return raw.starts_with('"') ? string_of(parse_or_null(raw)) : std::string(raw);
 }
 
 bool is_cursor(std::string_view text) {
-    const auto is_number = [](std::string_view part) {
-        constexpr std::size_t digits_max = 20;
-        return !part.empty() && part.size() <= digits_max &&
-               part.find_first_not_of("0123456789") == std::string_view::npos;
-    };
+    constexpr std::size_t digits_max = 20;
+    const auto is_number = [](std::string_view part) { return is_digits(part) && part.size() <= digits_max; };
     const std::size_t first = text.find(':');
     const std::size_t second = first == std::string_view::npos ? first : text.find(':', first + 1);
     const std::size_t dot = std::min(text.find('.'), first);  // before the number of the log
@@ -47,16 +43,15 @@ Result<TailFormat> parse_tail_format(std::string_view text) {
     if (text == "ndjson") return TailFormat::ndjson;
     if (text == "pretty" || text == "table") return TailFormat::pretty;
     if (text == "csv") return TailFormat::csv;
-    return Error{Errc::invalid_argument,
-                 "-o takes raw, pretty, table, json, ndjson or csv, not \"" + printable(text) + "\""};
+    return make_error(Errc::invalid_argument, "-o takes raw, pretty, table, json, ndjson or csv, not \"",
+                      printable(text), "\"");
 }
 
 Result<TailEvent> parse_tail_event(std::string_view text) {
     const auto members = raw_members(text);
     if (!members) return Error{Errc::corrupt, "the server's response contains something that is not an event"};
     const auto number = [&](const char* key) {
-        const Result<Json> value = parse_json(raw_member(members.value(), key));
-        return value ? integer_of(value.value(), -1) : -1;
+        return integer_of(parse_or_null(raw_member(members.value(), key)), -1);
     };
     return TailEvent{text_of(raw_member(members.value(), "cursor")), number("partition"), number("offset"),
                      text_of(raw_member(members.value(), "append_time")),
@@ -72,10 +67,9 @@ Result<TailPage> parse_tail_page(std::string_view body) {
     TailPage out;
     out.next = text_of(raw_member(page.value(), "next"));
     out.at_end = raw_member(page.value(), "at_end") == "true";
-    if (const Result<Json> skipped = parse_json(raw_member(page.value(), "skipped")); skipped) {
-        out.is_skipped = skipped.value().is_object();
-        out.skipped = integer_of(member(skipped.value(), "events"), -1);
-    }
+    const Json skipped = parse_or_null(raw_member(page.value(), "skipped"));
+    out.is_skipped = skipped.is_object();
+    out.skipped = integer_of(member(skipped, "events"), -1);
     for (const std::string_view item : items.value()) {
         auto event = parse_tail_event(item);
         if (!event) return wrong;
@@ -85,10 +79,8 @@ Result<TailPage> parse_tail_page(std::string_view body) {
 }
 
 std::string resolve_from(std::string_view from, std::int64_t now_ms) {
-    if (const std::optional<std::int64_t> ms = age_ms(from)) {
-        return record::format_rfc3339(now_ms - std::min(*ms, now_ms));
-    }
-    return std::string(from);
+    const std::optional<std::int64_t> ms = age_ms(from);
+    return ms ? record::format_rfc3339(now_ms - std::min(*ms, now_ms)) : std::string(from);
 }
 
 }  // namespace weir::cli

@@ -1,12 +1,13 @@
 #include "cli/demo/demo.h"
 
+#include "base/json_text.h"
 #include "cli/client/rows.h"
 #include "cli/command.h"
-#include "cli/demo/demo_dashboard.h"
 #include "cli/demo/demo_failover.h"
 #include "cli/demo/demo_traffic.h"
 #include "cli/demo/own_nodes.h"
 #include "cli/detail/json.h"
+#include "cli/shell/sql_command.h"
 #include "net/socket.h"
 #include "os/temp_folder.h"
 
@@ -16,7 +17,6 @@
 #include <filesystem>
 #include <fstream>
 #include <optional>
-#include <poll.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -55,6 +55,10 @@ constexpr std::array<Question, 6> questions{{
     {"late_requests", "requests that arrived after their window was closed", "SELECT * FROM requests_1m_late LIMIT 5"},
     {"events_by_outcome", "events by outcome: stored, duplicate, dead letter or refused", "SELECT * FROM sys.counters"},
 }};
+
+Status status_of(const Client::Outcome& outcome) {
+    return outcome.ok() ? Status() : Error{Errc::io, outcome.problem.detail};
+}
 
 bool port_is_free(std::uint16_t port) {
     return net::bind_port({"127.0.0.1", port}, false).has_value();
@@ -120,18 +124,17 @@ class Demo {
     Result<Exit> prepare();
     Status show_around();
     void print_banner(const std::string& url, std::size_t leader) const;
-    void say_between_counts(const std::string& line) const;
     void turn_to(std::size_t node);
     Status look_at_nodes();
     void show_counts(bool last);
-    bool stopped(std::int64_t within_ms) const;
+    bool stopped(std::int64_t within_ms) const { return is_stopped(options_.stop_fd, within_ms); }
     // Sends until it is stored; ok also when it was told to stop.
     Status send(const std::string& stream, const std::string& body);
     Status send(const DemoLines& lines);
     Status save_questions();
     Status add_group_and_schema();
     Status save_dashboard();
-    std::string first_screen(const std::string& url) const;
+    std::string first_screen(const std::string& url) const { return url + (failover_ ? "/cluster" : "/"); }
     Status send_history();
     Status send_live();
 
@@ -149,16 +152,9 @@ class Demo {
     std::int64_t shown_us_ = 0;
 };
 
-bool Demo::stopped(std::int64_t within_ms) const {
-    pollfd stop{options_.stop_fd, POLLIN, 0};
-    return ::poll(&stop, 1, static_cast<int>(within_ms)) > 0;
-}
-
 Result<RowSet> Demo::ask(const std::string& statement) {
-    Json request = Json::object();
-    request["query"] = statement;
-    const Client::Outcome outcome = client_.post("/v1/sql", "application/json", to_text(request));
-    if (!outcome.ok()) return Error{Errc::io, outcome.problem.detail};
+    const Client::Outcome outcome = client_.post("/v1/sql", "application/json", sql_request(statement, {}));
+    TRY(status_of(outcome));
     return parse_sql_answer(outcome.answer.body);
 }
 
@@ -168,8 +164,8 @@ Result<Exit> Demo::prepare() {
     for (const std::vector<Cell>& row : streams.rows) {
         const std::string& name = row.front().text;
         if (std::ranges::find(demo_streams, name) != demo_streams.end()) continue;
-        console_.error(options_.data_dir + " holds the stream " + printable(name) +
-                           ", which no demo created: the demo would mix its events with yours",
+        console_.error(concat(options_.data_dir, " holds the stream ", printable(name),
+                              ", which no demo created: the demo would mix its events with yours"),
                        "weir demo --data ./weir-demo");
         return Exit::conflict;
     }
@@ -198,37 +194,32 @@ void Demo::print_banner(const std::string& url, std::size_t leader) const {
     std::string brokers;
     for (std::size_t i = 0; i < nodes_.size(); ++i)
         brokers += (i == 0 ? "" : ",") + nodes_[i].kafka_address();
-    console_.say("  Page       " + first_screen(url) + "\n  Dashboard  " + url + "/dashboards/" + demo_dashboard_name +
-                 "\n  HTTP       " + url + "/v1/streams/requests/events\n  Kafka      " + brokers +
-                 "\n  PostgreSQL psql postgresql://demo@" + nodes_[nodes_.size() - 1].postgres_address() + "/weir" +
-                 "\n  Streams    requests, orders, otel_traces, otel_logs\n" +
+    console_.say("  Page       ", first_screen(url), "\n  Dashboard  ", url, "/dashboards/", demo_dashboard_name,
+                 "\n  HTTP       ", url, "/v1/streams/requests/events\n  Kafka      ", brokers,
+                 "\n  PostgreSQL psql postgresql://demo@", nodes_[nodes_.size() - 1].postgres_address(), "/weir",
+                 "\n  Streams    requests, orders, otel_traces, otel_logs\n",
                  "  Table      countries\n"
                  "  Views      requests_1m, paths_10m, revenue_1m, regions_1m (joins countries), visits (sessions),\n"
                  "             top_paths (the top ten of paths_10m)\n"
                  "  Alert      checkout_fails\n"
                  "  Group      billing, which catches up with orders once a minute\n"
-                 "  Sink       history: orders as an Iceberg table in " +
-                 lake_.folder() + "/orders\n\n  Try, in another terminal:");
+                 "  Sink       history: orders as an Iceberg table in ",
+                 lake_.folder(), "/orders\n\n  Try, in another terminal:");
     for (const Question& question : questions)
-        console_.say("    weir sql" + server + " \"" + question.sql + "\"");
-    console_.say("    weir tail requests -f" + server + " --where 'status >= 500'\n    weir status" + server);
+        console_.say("    weir sql", server, " \"", question.sql, "\"");
+    console_.say("    weir tail requests -f", server, " --where 'status >= 500'\n    weir status", server);
     if (failover_) {
         console_.say("\n  Nodes (each accepts any request):");
         for (std::size_t i = 0; i < nodes_.size(); ++i) {
-            console_.say("    " + OwnNodes::name_of(i) + "  " + nodes_[i].address().text() + "  pid " +
-                         std::to_string(nodes_[i].pid()) + (i == leader ? "  leader" : "  follower"));
+            console_.say("    ", OwnNodes::name_of(i), "  ", nodes_[i].address().text(), "  pid ", nodes_[i].pid(),
+                         i == leader ? "  leader" : "  follower");
         }
-        console_.say("\n  Now kill the leader, " + OwnNodes::name_of(leader) + ":\n    " + failover_->kill_command() +
+        console_.say("\n  Now kill the leader, ", OwnNodes::name_of(leader), ":\n    ", failover_->kill_command(),
                      "\n  The other two elect a new leader. Writes pause for about a second, and no event is lost.\n"
-                     "  After " +
-                     std::to_string(demo_restart_after_s) +
-                     " seconds the demo starts the node again, and it catches up.\n");
+                     "  After ",
+                     demo_restart_after_s, " seconds the demo starts the node again, and it catches up.\n");
     }
     console_.say("  Ctrl-C to stop\n");
-}
-
-void Demo::say_between_counts(const std::string& line) const {
-    console_.say((console_.err_is_terminal ? "\r\x1b[K" : "") + line);
 }
 
 void Demo::turn_to(std::size_t node) {
@@ -240,7 +231,7 @@ void Demo::turn_to(std::size_t node) {
 Status Demo::look_at_nodes() {
     if (failover_) return failover_->look(acknowledged_);
     for (std::size_t i = 0; i < nodes_.size(); ++i)
-        if (nodes_[i].has_ended()) return Error{Errc::io, "the server has ended:\n" + nodes_[i].log_tail()};
+        if (nodes_[i].has_ended()) return make_error(Errc::io, "the server has ended:\n", nodes_[i].log_tail());
     return {};
 }
 
@@ -248,9 +239,9 @@ void Demo::show_counts(bool last) {
     const std::int64_t now_us = clock_.monotonic_us();
     if (!last && (!console_.err_is_terminal || now_us - shown_us_ < show_every_us)) return;
     shown_us_ = now_us;
-    const std::string line = people_count(counts_.accepted) + " events, " +
-                             people_count_of(counts_.duplicates, "duplicate") + ", " +
-                             people_count_of(counts_.rejected, "dead letter");
+    const std::string line =
+        concat(people_count(counts_.accepted), " events, ", people_count_of(counts_.duplicates, "duplicate"), ", ",
+               people_count_of(counts_.rejected, "dead letter"));
     if (console_.err_is_terminal) {
         std::fprintf(console_.err, "\r\x1b[K%s%s", line.c_str(), last ? "\n" : "");
         std::fflush(console_.err);
@@ -264,15 +255,15 @@ Status Demo::send(const std::string& stream, const std::string& body) {
     for (;;) {
         TRY(look_at_nodes());
         const Client::Outcome outcome = client_.post("/v1/streams/" + stream + "/events", "application/x-ndjson", body);
-        const Result<Json> answer = parse_json(outcome.answer.body);
+        const Json answer = parse_or_null(outcome.answer.body);
         // A batch of which every line is bad is answered 400, with counts.
-        if (outcome.answered && answer && member(answer.value(), "accepted").is_number_integer()) {
-            counts_.accepted += integer_of(member(answer.value(), "accepted"));
-            counts_.duplicates += integer_of(member(answer.value(), "duplicates"));
-            counts_.rejected += integer_of(member(answer.value(), "rejected"));
-            acknowledged_.stored += integer_of(member(answer.value(), "accepted"));
+        if (outcome.answered && member(answer, "accepted").is_number_integer()) {
+            counts_.accepted += integer_of(member(answer, "accepted"));
+            counts_.duplicates += integer_of(member(answer, "duplicates"));
+            counts_.rejected += integer_of(member(answer, "rejected"));
+            acknowledged_.stored += integer_of(member(answer, "accepted"));
             acknowledged_.at_us = clock_.monotonic_us();
-            if (outcome.ok()) acknowledged_.index = string_of(member(answer.value(), "applied_index"));
+            if (outcome.ok()) acknowledged_.index = string_of(member(answer, "applied_index"));
             return {};
         }
         // The outcome may be unknown. The streams have dedup keys, so sending it again is safe.
@@ -294,12 +285,8 @@ Status Demo::send(const DemoLines& lines) {
 
 Status Demo::save_questions() {
     for (const Question& question : questions) {
-        Json body = Json::object();
-        body["sql"] = question.sql;
-        body["description"] = question.description;
-        const std::string path = std::string("/v1/queries/") + question.name;
-        const Client::Outcome outcome = client_.put(path, "application/json", to_text(body));
-        if (!outcome.ok()) return Error{Errc::io, outcome.problem.detail};
+        const std::string body = json_object({{"sql", question.sql}, {"description", question.description}});
+        TRY(status_of(client_.put(concat("/v1/queries/", question.name), "application/json", body)));
     }
     return {};
 }
@@ -310,25 +297,15 @@ Status Demo::add_group_and_schema() {
     schema["schemaType"] = "JSON";
     schema["schema"] = R"({"type":"object","required":["order_id","total_cents"],"properties":{)"
                        R"("order_id":{"type":"string"},"items":{"type":"integer"},"total_cents":{"type":"integer"}}})";
-    Client::Outcome outcome =
-        client_.post("/registry/subjects/orders-value/versions", "application/json", to_text(schema));
-    if (outcome.ok()) outcome = client_.post(catch_up_path, "application/json", "");
-    if (!outcome.ok()) return Error{Errc::io, outcome.problem.detail};
-    return {};
+    TRY(status_of(client_.post("/registry/subjects/orders-value/versions", "application/json", to_text(schema))));
+    return status_of(client_.post(catch_up_path, "application/json", ""));
 }
 
 // Unless it is there: a kept data directory keeps the user's changes to it.
 Status Demo::save_dashboard() {
     TRY(nodes_.wait_for_leader());
-    const std::string path = std::string("/v1/dashboards/") + demo_dashboard_name;
-    if (client_.get(path).ok()) return {};
-    const Client::Outcome outcome = client_.put(path, "application/json", demo_dashboard);
-    if (!outcome.ok()) return Error{Errc::io, outcome.problem.detail};
-    return {};
-}
-
-std::string Demo::first_screen(const std::string& url) const {
-    return url + (failover_ ? "/cluster" : "/");
+    const std::string path = concat("/v1/dashboards/", demo_dashboard_name);
+    return client_.get(path).ok() ? Status() : status_of(client_.put(path, "application/json", demo_dashboard));
 }
 
 Status Demo::send_history() {
@@ -368,7 +345,7 @@ Status Demo::show_around() {
     if (nodes_.size() > 1) {
         // The page and the suggested commands must outlive the leader.
         turn_to(asked_ == leader ? 0 : asked_);
-        failover_.emplace(nodes_, leader, clock_, [this](const std::string& line) { say_between_counts(line); });
+        failover_.emplace(nodes_, leader, console_);
         acknowledged_.at_us = clock_.monotonic_us();
     }
     const std::string url = nodes_[asked_].address().text();
@@ -380,10 +357,8 @@ Status Demo::show_around() {
 
 Exit Demo::run() {
     const Result<Exit> prepared = prepare();
-    if (!prepared) {
-        console_.error("cannot create the demo's streams: " + printable(prepared.error().detail));
-        return Exit::failed;
-    }
+    if (!prepared)
+        return console_.fail(Exit::failed, "cannot create the demo's streams: " + printable(prepared.error().detail));
     if (prepared.value() != Exit::ok) return prepared.value();
     Status sent;
     if (traffic_.next() == 0) {
@@ -396,10 +371,7 @@ Exit Demo::run() {
     if (sent && !stopped(0)) sent = save_dashboard();
     if (sent && !stopped(0)) sent = show_around();
     show_counts(true);
-    if (!sent) {
-        console_.error(sent.error().detail);
-        return Exit::failed;
-    }
+    if (!sent) return console_.fail(Exit::failed, sent.error().detail);
     console_.say("stopping");
     return Exit::ok;
 }
@@ -416,10 +388,9 @@ std::int64_t DemoPace::due(std::int64_t passed_us) {
 
 Exit run_demo(const Console& console, const DemoOptions& options) {
     const DemoLake lake(options.parent_dir);
-    if (lake.folder().empty()) {
-        console.error("cannot create a folder in " + printable(options.parent_dir), "TMPDIR=/var/tmp weir demo");
-        return Exit::failed;
-    }
+    if (lake.folder().empty())
+        return console.fail(Exit::failed, "cannot create a folder in " + printable(options.parent_dir),
+                            "TMPDIR=/var/tmp weir demo");
     OwnServer::Options start;
     start.arguments = {"--config", lake.settings_file()};
     start.name = "demo";
@@ -430,18 +401,13 @@ Exit run_demo(const Console& console, const DemoOptions& options) {
     start.clock = console.clock;
     start.kafka_listen = start.postgres_listen = "127.0.0.1:0";
     if (start.http_listen.empty()) {
-        start.http_listen = "127.0.0.1:" + std::to_string(port_is_free(usual_port) ? usual_port : 0);
-        if (port_is_free(usual_kafka_port)) start.kafka_listen = "127.0.0.1:" + std::to_string(usual_kafka_port);
-        if (port_is_free(usual_postgres_port))
-            start.postgres_listen = "127.0.0.1:" + std::to_string(usual_postgres_port);
+        start.http_listen = concat("127.0.0.1:", port_is_free(usual_port) ? usual_port : 0);
+        if (port_is_free(usual_kafka_port)) start.kafka_listen = concat("127.0.0.1:", usual_kafka_port);
+        if (port_is_free(usual_postgres_port)) start.postgres_listen = concat("127.0.0.1:", usual_postgres_port);
     }
     Result<OwnNodes> nodes = OwnNodes::start(start, options.nodes);
-    if (!nodes) {
-        console.error(nodes.error().detail);
-        return Exit::failed;
-    }
-    Demo demo(console, options, lake, std::move(nodes).value());
-    return demo.run();
+    if (!nodes) return console.fail(Exit::failed, nodes.error().detail);
+    return Demo(console, options, lake, std::move(nodes).value()).run();
 }
 
 void declare_demo(Command& weir) {

@@ -17,13 +17,6 @@ constexpr std::int64_t failover_question_ms = 500;  // the demo sends no events 
 
 }  // namespace
 
-DemoFailover::DemoFailover(OwnNodes& nodes, std::size_t leader, Clock& clock, Say say)
-    : nodes_(nodes), clock_(clock), say_(std::move(say)), watched_(nodes.size()), leader_(leader) {}
-
-std::string DemoFailover::kill_command() const {
-    return "kill -9 " + std::to_string(nodes_[leader_].pid());
-}
-
 void DemoFailover::on_end(std::size_t index) {
     watched_[index].phase = Phase::down;
     watched_[index].down_at_us = clock_.monotonic_us();
@@ -35,13 +28,11 @@ void DemoFailover::on_end(std::size_t index) {
     const char* effect = missing > 1        ? "Without a majority, writes wait until a node is back."
                          : index == leader_ ? "It was the leader: the other two elect a new one."
                                             : "It was a follower: the other two continue.";
-    say_(OwnNodes::name_of(index) + " is down. " + effect);
+    say(OwnNodes::name_of(index) + " is down. " + effect);
 }
 
 Status DemoFailover::check_events(std::size_t index, const DemoAcknowledged& acknowledged) {
-    SqlOptions options;
-    options.min_index = acknowledged.index;
-    options.timeout_ms = failover_question_ms;
+    const SqlOptions options{.min_index = acknowledged.index, .timeout_ms = failover_question_ms};
     Client client({nodes_[index].address(), ""});
     client.set_read_timeout_ms(2 * failover_question_ms);
     const Client::Outcome outcome =
@@ -51,10 +42,10 @@ Status DemoFailover::check_events(std::size_t index, const DemoAcknowledged& ack
     const std::int64_t stored = rows.rows.empty() ? 0 : std::strtoll(rows.rows[0][0].text.c_str(), nullptr, 10);
     const std::string name = OwnNodes::name_of(index);
     if (stored < acknowledged.stored) {
-        return Error{Errc::corrupt, name + " has " + people_count_of(stored, "event") + ", but " +
-                                        people_count(acknowledged.stored) + " were acknowledged"};
+        return make_error(Errc::corrupt, name, " has ", people_count_of(stored, "event"), ", but ",
+                          people_count(acknowledged.stored), " were acknowledged");
     }
-    say_(name + " is back and has caught up: " + people_count_of(stored, "event") + " stored, none lost.");
+    say(concat(name, " is back and has caught up: ", people_count_of(stored, "event"), " stored, none lost."));
     watched_[index] = {};
     return {};
 }
@@ -69,7 +60,7 @@ Status DemoFailover::look_at(std::size_t index, const DemoAcknowledged& acknowle
             return node.phase == Phase::catching_up ? check_events(index, acknowledged) : Status();
         case Phase::down:
             if (clock_.monotonic_us() - node.down_at_us < demo_restart_after_s * 1'000'000) return {};
-            say_("Starting " + OwnNodes::name_of(index) + " again.");
+            say("Starting " + OwnNodes::name_of(index) + " again.");
             node.phase = Phase::starting;
             return server.begin_again();
         case Phase::starting: {
@@ -77,7 +68,7 @@ Status DemoFailover::look_at(std::size_t index, const DemoAcknowledged& acknowle
             if (ready && ready.value()) node.phase = Phase::catching_up;
             if (ready) return {};
             if (++node.failed_starts == failed_starts_max)
-                return Error{Errc::io, OwnNodes::name_of(index) + " does not start again: " + ready.error().detail};
+                return make_error(Errc::io, OwnNodes::name_of(index), " does not start again: ", ready.error().detail);
             on_end(index);
             return {};
         }
@@ -97,12 +88,12 @@ void DemoFailover::look_for_leader() {
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
         if (i == leader_ || OwnNodes::name_of(i) != cluster.value().leader) continue;
         leader_ = i;
-        say_(cluster.value().leader + " is the new leader.");
+        say(cluster.value().leader + " is the new leader.");
         is_whole_ = false;  // the command that kills the leader has changed
     }
     if (is_whole_ || std::ranges::any_of(watched_, [](const Watched& node) { return node.phase != Phase::up; })) return;
     is_whole_ = true;
-    say_("All three nodes are up. To kill the leader, " + OwnNodes::name_of(leader_) + ": " + kill_command() + "\n");
+    say(concat("All three nodes are up. To kill the leader, ", OwnNodes::name_of(leader_), ": ", kill_command(), "\n"));
 }
 
 Status DemoFailover::look(const DemoAcknowledged& acknowledged) {
@@ -112,7 +103,7 @@ Status DemoFailover::look(const DemoAcknowledged& acknowledged) {
         const std::int64_t longest_us = std::max(gap_us, std::exchange(last_gap_us_, gap_us));
         last_write_us_ = acknowledged.at_us;
         if (std::exchange(is_write_awaited_, false))
-            say_("Writes continue. Longest pause: " + people_duration_ms(static_cast<double>(longest_us) / 1000) + ".");
+            say("Writes continue. Longest pause: " + people_duration_ms(static_cast<double>(longest_us) / 1000) + ".");
     }
     for (std::size_t i = 0; i < nodes_.size(); ++i)
         TRY(look_at(i, acknowledged));

@@ -4,10 +4,10 @@
 // Owner: the demo's thread, which calls look() between two requests.
 #pragma once
 
+#include "cli/console.h"
 #include "cli/demo/own_nodes.h"
 
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <vector>
 
@@ -24,14 +24,14 @@ struct DemoAcknowledged {
 
 class DemoFailover {
   public:
-    using Say = std::function<void(const std::string& line)>;
-    // `nodes` and `clock` outlive it.
-    DemoFailover(OwnNodes& nodes, std::size_t leader, Clock& clock, Say say);
+    // `nodes` and `console` outlive it.
+    DemoFailover(OwnNodes& nodes, std::size_t leader, const Console& console)
+        : nodes_(nodes), console_(console), clock_(*console.clock), watched_(nodes.size()), leader_(leader) {}
 
     // Errors: io (a node does not start again), corrupt (a node lacks acknowledged events).
     Status look(const DemoAcknowledged& acknowledged);
     // "kill -9 812"
-    std::string kill_command() const;
+    std::string kill_command() const { return concat("kill -9 ", nodes_[leader_].pid()); }
 
   private:
     enum class Phase : std::uint8_t { up, down, starting, catching_up };
@@ -40,14 +40,16 @@ class DemoFailover {
         std::int64_t down_at_us = 0;
         int failed_starts = 0;
     };
+    // Between the lines of counts, which a terminal shows.
+    void say(const std::string& line) const { console_.say((console_.err_is_terminal ? "\r\x1b[K" : "") + line); }
     void on_end(std::size_t index);
     Status look_at(std::size_t index, const DemoAcknowledged& acknowledged);
     Status check_events(std::size_t index, const DemoAcknowledged& acknowledged);
     void look_for_leader();
 
     OwnNodes& nodes_;
+    const Console& console_;
     Clock& clock_;
-    Say say_;
     std::vector<Watched> watched_;
     std::size_t leader_;
     bool is_whole_ = true;           // all nodes are up, and the user was told so

@@ -1,5 +1,7 @@
 #include "cli/demo/demo_traffic.h"
 
+#include "base/concat.h"
+#include "base/json_text.h"
 #include "base/prng.h"
 #include "record/time.h"
 
@@ -79,7 +81,7 @@ std::string id_of(std::uint64_t seed, std::uint64_t number) {
 }
 
 std::string quoted(std::string_view name, std::string_view text) {
-    return "\"" + std::string(name) + "\":\"" + std::string(text) + "\",";
+    return concat("\"", name, "\":\"", text, "\",");
 }
 
 struct Visit {
@@ -101,11 +103,10 @@ std::string request_line(Prng& chance, const Visit& visit, bool incident) {
     char duration[32];
     std::snprintf(duration, sizeof duration, "%llu.%03llu", static_cast<unsigned long long>(duration_us / 1000),
                   static_cast<unsigned long long>(duration_us % 1000));
-    return "{" + quoted("event_id", visit.id) + quoted("timestamp", visit.time) + quoted("visitor", visit.visitor) +
-           quoted("country", visit.country) + quoted("method", route.method) + quoted("path", path) +
-           "\"status\":" + std::to_string(visit.status) + ",\"bytes\":" + std::to_string(bytes) +
-           ",\"duration_ms\":" + duration + ",\"agent\":\"" + std::string(agents[often_low(chance, agents.size())]) +
-           "\"}";
+    return concat("{", quoted("event_id", visit.id), quoted("timestamp", visit.time), quoted("visitor", visit.visitor),
+                  quoted("country", visit.country), quoted("method", route.method), quoted("path", path),
+                  "\"status\":", visit.status, ",\"bytes\":", bytes, ",\"duration_ms\":", duration, ",\"agent\":\"",
+                  agents[often_low(chance, agents.size())], "\"}");
 }
 
 std::string order_line(Prng& chance, const Visit& visit) {
@@ -113,9 +114,9 @@ std::string order_line(Prng& chance, const Visit& visit) {
     std::uint64_t cents = 0;
     for (std::uint64_t item = 0; item < items; ++item)
         cents += 490 + 10 * chance.below(900);
-    return "{\"order_id\":\"order-" + visit.id + "\"," + quoted("request_id", visit.id) +
-           quoted("timestamp", visit.time) + quoted("visitor", visit.visitor) + quoted("country", visit.country) +
-           "\"items\":" + std::to_string(items) + ",\"total_cents\":" + std::to_string(cents) + "}\n";
+    return concat("{\"order_id\":\"order-", visit.id, "\",", quoted("request_id", visit.id),
+                  quoted("timestamp", visit.time), quoted("visitor", visit.visitor), quoted("country", visit.country),
+                  "\"items\":", items, ",\"total_cents\":", cents, "}\n");
 }
 
 // A checkout on its way through three services. What is slow or fails is the payment.
@@ -134,55 +135,41 @@ void append_trace(Prng& chance, const Visit& visit, std::int64_t start_ms, bool 
                                      {"stock", "UPDATE items", "client", 2, 5, stock_ms - 4, false},
                                      {"payment", "POST /charge", "server", 1, stock_ms + 5, pay_ms + 6, failed},
                                      {"payment", "call the bank", "client", 4, stock_ms + 8, pay_ms, failed}}};
-    const std::string half = visit.id.substr(0, 16), trace = half + std::string(half.rbegin(), half.rend());
-    const auto span_id = [&](std::size_t place) { return half.substr(1) + std::to_string(place); };
+    const std::string half = visit.id.substr(0, 16), trace = concat(half, std::string(half.rbegin(), half.rend()));
+    const auto span_id = [&](std::size_t place) { return concat(half.substr(1), place); };
     const auto head = [&](std::size_t place, std::int64_t after_ms, std::string_view type) {
-        return "{" + quoted("timestamp", record::format_rfc3339(start_ms + after_ms)) + quoted("event_type", type) +
-               quoted("key", spans.at(place - 1).service) + quoted("trace_id", trace) +
-               quoted("span_id", span_id(place)) + quoted("event_id", trace + "-" + span_id(place));
+        return concat("{", quoted("timestamp", record::format_rfc3339(start_ms + after_ms)), quoted("event_type", type),
+                      quoted("key", spans.at(place - 1).service), quoted("trace_id", trace),
+                      quoted("span_id", span_id(place)), quoted("event_id", trace + "-" + span_id(place)));
     };
     std::size_t place = 0;
     for (const Span& span : spans) {
-        lines.spans += head(++place, span.after_ms, span.name) + quoted("kind", span.kind) +
-                       (span.parent == 0 ? "" : quoted("parent_span_id", span_id(span.parent))) +
-                       (span.failed ? quoted("status", "error") : "") +
-                       "\"duration_ms\":" + std::to_string(span.duration_ms) + "}\n";
+        lines.spans +=
+            concat(head(++place, span.after_ms, span.name), quoted("kind", span.kind),
+                   span.parent == 0 ? "" : quoted("parent_span_id", span_id(span.parent)),
+                   span.failed ? quoted("status", "error") : "", "\"duration_ms\":", span.duration_ms, "}\n");
     }
-    lines.logs += head(1, 1, "INFO") + R"("body":"checkout of )" + visit.visitor + "\"}\n";
+    lines.logs += concat(head(1, 1, "INFO"), R"("body":"checkout of )", visit.visitor, "\"}\n");
     lines.logs += head(5, stock_ms + 8 + pay_ms, failed ? "ERROR" : "INFO");
     lines.logs += failed ? R"x("body":"TimeoutError: no answer\n  at call (bank.js:41)\n  at charge (pay.js:17)"})x"
                          : R"("body":"the bank has answered"})";
     lines.logs += '\n';
 }
 
-void replace(std::string& line, std::string_view what, std::string_view by) {
-    const std::size_t at = line.find(what);
-    if (at != std::string::npos) line.replace(at, what.size(), by);
-}
-
 // One of the ways in which senders get it wrong; each ends as a dead letter with another reason.
 void break_line(Prng& chance, const Visit& visit, std::int64_t now_ms, std::string& line) {
-    const std::string status = "\"status\":" + std::to_string(visit.status);
-    switch (chance.below(6)) {
-        case 0:
-            line.resize(line.size() / 2);  // a sender died: malformed_json
-            break;
-        case 1:
-            replace(line, status, "\"status\":\"OK\"");  // wrong_type
-            break;
-        case 2:
-            replace(line, status, "\"status\":0");  // check_failed
-            break;
-        case 3:
-            replace(line, "\"event_id\"", "\"id\"");  // missing_dedup_key
-            break;
-        case 4:
-            replace(line, visit.time, "yesterday");  // bad_event_time
-            break;
-        default:
-            replace(line, visit.time, record::format_rfc3339(now_ms + 2 * day_ms));  // future_event_time
-            break;
-    }
+    const std::uint64_t way = chance.below(6);
+    if (way == 0) return line.resize(line.size() / 2);  // a sender died: malformed_json
+    const std::string status = concat("\"status\":", visit.status);
+    const std::array<std::pair<std::string, std::string>, 5> replacements{{
+        {status, "\"status\":\"OK\""},                              // wrong_type
+        {status, "\"status\":0"},                                   // check_failed
+        {"\"event_id\"", "\"id\""},                                 // missing_dedup_key
+        {visit.time, "yesterday"},                                  // bad_event_time
+        {visit.time, record::format_rfc3339(now_ms + 2 * day_ms)},  // future_event_time
+    }};
+    const auto& [what, by] = replacements.at(way - 1);
+    line.replace(line.find(what), what.size(), by);
 }
 
 }  // namespace
@@ -210,7 +197,7 @@ void DemoTraffic::append(std::int64_t now_ms, DemoLines& lines) {
     const std::int64_t age_ms = static_cast<std::int64_t>(chance.below(disorder_ms)) +
                                 (late ? 10 * minute_ms + static_cast<std::int64_t>(chance.below(600'000)) : 0);
     visit.time = record::format_rfc3339(now_ms - age_ms);
-    visit.visitor = "v" + std::to_string(who);
+    visit.visitor = concat("v", who);
     visit.country = countries[std::min(mix64(who) % countries.size(), mix64(who + 1) % countries.size())].code;
     visit.route = &route_of(chance.below(1000));
     visit.status = status_of(chance, *visit.route, incident);
@@ -233,11 +220,8 @@ void DemoTraffic::append(std::int64_t now_ms, DemoLines& lines) {
 
 std::string demo_countries() {
     std::string rows;
-    for (const Country& country : countries) {
-        rows += "{" + quoted("code", country.code) + quoted("name", country.name) + quoted("region", country.region);
-        rows.back() = '}';
-        rows += '\n';
-    }
+    for (const Country& country : countries)
+        rows += json_object({{"code", country.code}, {"name", country.name}, {"region", country.region}}) + '\n';
     return rows;
 }
 

@@ -18,7 +18,7 @@ Result<std::string> cluster_on_free_ports(std::size_t count) {
     std::vector<net::Bound> held;
     for (std::size_t i = 0; i < count; ++i) {
         held.push_back(TRY(net::bind_port({"127.0.0.1", 0}, false)));
-        list += (i == 0 ? "" : ",") + OwnNodes::name_of(i) + "@" + held.back().address.text();
+        list += concat(i == 0 ? "" : ",", OwnNodes::name_of(i), "@", held.back().address.text());
     }
     return list;
 }
@@ -95,7 +95,8 @@ Result<std::size_t> OwnNodes::wait_for_leader() {
             if (static_cast<std::size_t>(std::ranges::count(leaders, name_of(i))) == size()) return i;
         ::poll(nullptr, 0, ask_nodes_every_ms);
     }
-    return Error{Errc::timed_out, "the nodes did not elect a leader; the log of n1 ends:\n" + servers_[0].log_tail()};
+    return make_error(Errc::timed_out, "the nodes did not elect a leader; the log of n1 ends:\n",
+                      servers_[0].log_tail());
 }
 
 std::vector<ProcessUse> OwnNodes::processes() const {

@@ -27,7 +27,7 @@ class OwnNodes {
     std::size_t size() const { return servers_.size(); }
     OwnServer& operator[](std::size_t index) { return servers_[index]; }
     const OwnServer& operator[](std::size_t index) const { return servers_[index]; }
-    static std::string name_of(std::size_t index) { return "n" + std::to_string(index + 1); }
+    static std::string name_of(std::size_t index) { return concat("n", index + 1); }
 
     // Waits until all nodes name the same leader and all can vote. Errors: timed_out.
     Result<std::size_t> wait_for_leader();

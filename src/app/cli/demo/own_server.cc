@@ -6,13 +6,14 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdlib>
 #include <cstring>
 #include <fcntl.h>
 #include <filesystem>
+#include <iterator>
 #include <map>
 #include <poll.h>
 #include <signal.h>
+#include <sstream>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -49,20 +50,13 @@ struct Stat {
 
 // /proc/PID/stat: the name stands in parentheses and may hold anything, so fields count from the last ')'.
 Stat stat_of(int pid) {
-    const std::string text = read_whole("/proc/" + std::to_string(pid) + "/stat", 4096);
+    const std::string text = read_whole(concat("/proc/", pid, "/stat"), 4096);
     const std::size_t name_end = text.rfind(')');
     Stat stat;
     if (name_end == std::string::npos) return stat;
-    std::vector<std::string_view> fields;  // [0] is field 3, the state
-    std::string_view rest = std::string_view(text).substr(name_end + 1);
-    while (!rest.empty()) {
-        const std::size_t start = rest.find_first_not_of(" \n");
-        if (start == std::string_view::npos) break;
-        rest.remove_prefix(start);
-        const std::size_t end = std::min(rest.find_first_of(" \n"), rest.size());
-        fields.push_back(rest.substr(0, end));
-        rest.remove_prefix(end);
-    }
+    std::istringstream rest(text.substr(name_end + 1));
+    // [0] is field 3, the state.
+    const std::vector<std::string> fields(std::istream_iterator<std::string>(rest), {});
     if (fields.size() < 15) return stat;
     const auto number = [&](std::size_t field) { return leading_number<std::int64_t>(fields[field - 3]); };
     stat.parent = static_cast<int>(number(4));
@@ -74,7 +68,7 @@ Stat stat_of(int pid) {
 ProcessUse use_of(int pid) {
     ProcessUse use;
     use.pid = pid;
-    std::string line = read_whole("/proc/" + std::to_string(pid) + "/cmdline", 4096);
+    std::string line = read_whole(concat("/proc/", pid, "/cmdline"), 4096);
     const std::size_t end = line.find('\0');
     const std::string program = line.substr(0, end);
     use.name = program.substr(program.rfind('/') + 1);
@@ -82,7 +76,7 @@ ProcessUse use_of(int pid) {
         use.name += " " + line.substr(end + 1, line.find('\0', end + 1) - end - 1);
     }
     use.cpu_ns = stat_of(pid).ticks * (1'000'000'000 / std::max(1L, sysconf(_SC_CLK_TCK)));
-    const std::string status = read_whole("/proc/" + std::to_string(pid) + "/status", 8192);
+    const std::string status = read_whole(concat("/proc/", pid, "/status"), 8192);
     use.rss_bytes = number_behind(status, "VmRSS:") * 1024;
     use.rss_peak_bytes = number_behind(status, "VmHWM:") * 1024;
     return use;
@@ -175,16 +169,12 @@ void OwnServer::ask_to_stop() {
 void OwnServer::stop() {
     if (pid_ <= 0) return;
     ask_to_stop();
-    bool gone = false;
-    for (int waited = 0; waited < stop_within_ms && !gone; waited += look_every_ms) {
-        gone = waitpid(pid_, nullptr, WNOHANG) == pid_;
-        if (!gone) ::poll(nullptr, 0, look_every_ms);
+    for (int waited = 0; waited < stop_within_ms; waited += look_every_ms) {
+        if (has_ended()) return;
+        ::poll(nullptr, 0, look_every_ms);
     }
-    if (!gone) {
-        kill(pid_, SIGKILL);
-        waitpid(pid_, nullptr, 0);
-    }
-    pid_ = -1;
+    kill(pid_, SIGKILL);
+    waitpid(std::exchange(pid_, -1), nullptr, 0);
 }
 
 Status OwnServer::begin_again() {
@@ -233,7 +223,7 @@ Status OwnServer::launch() {
     const int pid = fork();
     if (pid == 0) become_server(options_.program.c_str(), arguments.data(), environment.data(), log, parent);
     ::close(log);
-    if (pid < 0) return Error{Errc::io, std::string("fork: ") + std::strerror(errno), errno};
+    if (pid < 0) return Error{Errc::io, concat("fork: ", std::strerror(errno)), errno};
     pid_ = pid;
     is_stopping_ = false;
     give_up_us_ = options_.clock->monotonic_us() + options_.ready_within_ms * 1000;
@@ -259,10 +249,10 @@ Result<bool> OwnServer::is_ready() {
     if (pid_ < 0 || waitpid(pid_, &status, WNOHANG) == pid_) {
         pid_ = -1;
         const bool is_disk = WIFEXITED(status) && WEXITSTATUS(status) == code_of(Exit::disk);
-        return Error{is_disk ? Errc::disk_full : Errc::io, "the server ended before it was ready:\n" + log_tail()};
+        return make_error(is_disk ? Errc::disk_full : Errc::io, "the server ended before it was ready:\n", log_tail());
     }
     if (options_.clock->monotonic_us() > give_up_us_)
-        return Error{Errc::timed_out, "the server is not ready:\n" + log_tail()};
+        return make_error(Errc::timed_out, "the server is not ready:\n", log_tail());
     return false;
 }
 

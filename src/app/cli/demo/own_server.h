@@ -31,11 +31,11 @@ class OwnServer {
         std::string program = "/proc/self/exe";
         std::string name = "bench";    // the fresh folder is weir-NAME-XXXXXX
         std::string parent_dir = ".";  // where the fresh folder is made: the disk that is measured
-        std::string data_dir;          // kept at the end; "" in the fresh folder
+        std::string data_dir{};        // kept at the end; "" in the fresh folder
         std::string http_listen = "127.0.0.1:0";
-        std::string kafka_listen;            // "": off
-        std::string postgres_listen;         // "": off
-        std::vector<std::string> arguments;  // of `weir serve`, beside --data and --http
+        std::string kafka_listen{};            // "": off
+        std::string postgres_listen{};         // "": off
+        std::vector<std::string> arguments{};  // of `weir serve`, beside --data and --http
         std::int64_t ready_within_ms = 30'000;
         Clock* clock = nullptr;  // borrowed, not null
     };

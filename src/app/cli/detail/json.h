@@ -23,6 +23,10 @@ inline Result<Json> parse_json(std::string_view text) {
     return value;
 }
 
+inline Json parse_or_null(std::string_view text) {
+    return record::is_shallow_json(text) ? weir::json_or_null<Json>(text) : Json();
+}
+
 Cell cell_of(const Json& value);  // in rows.cc
 
 inline std::string to_text(const Json& value, int indent = -1) {

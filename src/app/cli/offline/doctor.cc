@@ -9,7 +9,6 @@
 #include "apply/tables.h"
 #include "apply/tables_check.h"
 #include "apply/transaction_store.h"
-#include "base/wire.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
 #include "cli/offline/offline.h"
@@ -23,8 +22,7 @@
 #include "stream/state_store.h"
 
 #include <algorithm>
-#include <cstring>
-#include <map>
+#include <array>
 #include <optional>
 #include <utility>
 
@@ -46,23 +44,20 @@ class Doctor {
     std::vector<DoctorCheck> examine();
 
   private:
-    std::string shard_folder() const { return "shards/" + std::to_string(shard_.value); }
-    // `check` says what it looked at. A failure is noted, and the next check follows. `when_gone`: the advice where a
-    // file is missing, if it is another.
-    template <typename Check>
-    void note(const std::string& name, const std::string& advice, Check check, const std::string& when_gone = {}) {
-        Result<std::string> found = check();
+    std::string shard_folder() const { return concat("shards/", shard_.value); }
+    // `found` says what a check looked at. A failure is noted, and the next check follows. `when_gone`: the advice
+    // where a file is missing, if it is another.
+    void note(const std::string& name, const std::string& advice, Result<std::string> found,
+              const std::string& when_gone = {}) {
         if (found) {
             checks_.push_back({name, CheckResult::ok, std::move(found).value(), ""});
         } else if (found.error().code == Errc::not_found && found.error().detail.starts_with(skip_mark)) {
             checks_.push_back({name, CheckResult::skipped, found.error().detail.substr(skip_mark.size()), ""});
         } else {
-            const std::string to_look = advice_to_look(found.error());
             const bool is_gone = found.error().code == Errc::not_found && !when_gone.empty();
-            checks_.push_back({name, CheckResult::failed, named(std::move(found).error()).detail,
-                               !to_look.empty() ? to_look
-                               : is_gone        ? when_gone
-                                                : advice});
+            std::string to_do = advice_to_look(found.error());
+            if (to_do.empty()) to_do = is_gone ? when_gone : advice;
+            checks_.push_back({name, CheckResult::failed, named(std::move(found).error()).detail, to_do});
         }
     }
     // Of what cannot be read where it stands without being written to.
@@ -95,25 +90,21 @@ class Doctor {
     ShardId shard_;
     std::string shard_dir_;
     std::vector<DoctorCheck> checks_;
-    apply::Parts parts_;     // what the first checks found
-    std::string broken_at_;  // of the write-ahead log
-    std::string lost_end_;
+    apply::Parts parts_;        // what the first checks found
+    log::WalContents wal_;      // empty where it could not be read
     TempCleaner temp_cleaner_;  // of the copies
     std::optional<apply::SideCopy> copies_;
-    std::vector<std::string> damaged_headers_;  // of the write-ahead log's files
-    std::vector<std::string> damaged_spares_;
-    bool stopped_in_peace_ = false;
     std::unique_ptr<stream::StateStore> state_;  // null without a checkpoint
     apply::CheckpointRecords records_;
     std::unique_ptr<store::Database> database_;
 };
 
-Error nothing(const std::string& what) {
-    return Error{Errc::not_found, std::string(skip_mark) + what};
+Error nothing(const auto&... what) {
+    return make_error(Errc::not_found, skip_mark, what...);
 }
 
-Error corrupt(const std::string& what) {
-    return Error{Errc::corrupt, what};
+Error corrupt(const auto&... what) {
+    return make_error(Errc::corrupt, what...);
 }
 
 // What is said of a damaged file names it.
@@ -129,8 +120,8 @@ Result<std::string> Doctor::check_identity() {
     std::string dir = data_dir_;
     if (TRY(disk_.exists(dir + "/weir.identity"))) dir = os::parent_of(TRY(TRY(copies())->file("weir.identity")));
     const server::Identity identity = TRY(server::load_identity(disk_, dir));
-    return "node " + identity.id + ", data " + format_text(identity.format) +
-           (identity.shard == ShardId() ? "" : ", shard " + std::to_string(identity.shard.value));
+    return concat("node ", identity.id, ", data ", format_text(identity.format),
+                  identity.shard == ShardId() ? "" : concat(", shard ", identity.shard.value));
 }
 
 // Reading it checks every record's CRC and that the files follow on each other; here each entry is read as apply would.
@@ -138,22 +129,17 @@ Result<std::string> Doctor::check_wal() {
     if (!TRY(disk_.exists(parts_.wal_dir))) return nothing("there is no log");
     log::WalContents wal;
     TRY(log::read_wal(disk_, parts_.wal_dir, wal));
-    broken_at_ = wal.broken_at;
-    lost_end_ = wal.lost_end;
-    damaged_headers_ = wal.damaged_headers;
-    damaged_spares_ = wal.damaged_spares;
-    stopped_in_peace_ = wal.closed_in_peace;
-    const auto shard = wal.shards.find(shard_);
-    if (shard == wal.shards.end()) return nothing("the log is empty");
+    wal_ = std::move(wal);
+    const auto shard = wal_.shards.find(shard_);
+    if (shard == wal_.shards.end()) return nothing("the log is empty");
     const log::RecoveredShard& recovered = shard->second;
     double bytes = 0;
     for (const log::RecoveredEntry& entry : recovered.entries)
         bytes += static_cast<double>(TRY(log::read_entry(disk_, parts_.wal_dir, entry.place)).size());
     parts_.log_end = recovered.last_index();
     parts_.log_checkpoint = recovered.start.checkpoint_index;
-    return people_count(static_cast<std::int64_t>(recovered.entries.size())) +
-           (recovered.entries.size() == 1 ? " entry" : " entries") + " after the checkpoint, " + people_bytes(bytes) +
-           "; the last index is " + std::to_string(parts_.log_end.value);
+    return concat(people_count(std::ssize(recovered.entries)), recovered.entries.size() == 1 ? " entry" : " entries",
+                  " after the checkpoint, ", people_bytes(bytes), "; the last index is ", parts_.log_end.value);
 }
 
 Result<std::string> Doctor::check_checkpoint() {
@@ -166,26 +152,17 @@ Result<std::string> Doctor::check_checkpoint() {
     records_.applied = TRY(apply::AppliedRecord::decode(*applied));
     std::int64_t values = 0;
     Status wrong;
+    const auto take = [this](std::string_view key, std::string_view value) -> Status {
+        if (key.size() != 9) return {};
+        if (key[0] == 's') records_.streams.emplace(id_in_key(key), TRY(apply::StreamRecord::decode(value)));
+        if (key[0] == 'v') records_.views.emplace(id_in_key(key), TRY(apply::ViewRecord::decode(value)));
+        if (key[0] == 'c') TRY(apply::CatalogRecord::decode(value));
+        return {};
+    };
     TRY(state->scan("", [&](std::string_view key, std::string_view value) {
         ++values;
-        if (key.size() != 9 || (key[0] != 's' && key[0] != 'v' && key[0] != 'c')) return true;
-        beu64 packed;
-        std::memcpy(&packed, key.data() + 1, sizeof packed);
-        const ObjectId id = ObjectId::from_packed(packed);
-        if (key[0] == 's') {
-            if (Result<apply::StreamRecord> record = apply::StreamRecord::decode(value))
-                records_.streams.emplace(id, std::move(record).value());
-            else
-                wrong = std::move(record).error();
-        } else if (key[0] == 'v') {
-            if (Result<apply::ViewRecord> record = apply::ViewRecord::decode(value))
-                records_.views.emplace(id, std::move(record).value());
-            else
-                wrong = std::move(record).error();
-        } else if (const auto record = apply::CatalogRecord::decode(value); !record) {
-            wrong = record.error();
-        }
-        return static_cast<bool>(wrong);
+        wrong = take(key, value);
+        return wrong.has_value();
     }));
     TRY(std::move(wrong));
     TRY(apply::read_objects(*state));
@@ -196,10 +173,9 @@ Result<std::string> Doctor::check_checkpoint() {
     parts_.engine = records_.applied.engine;
     parts_.has_views =
         std::ranges::any_of(records_.views, [](const auto& view) { return !view.second.state.starts_with("stopped"); });
-    return "index " + std::to_string(records_.applied.index.value) + ", " +
-           people_count_of(static_cast<std::int64_t>(records_.streams.size()), "stream") + ", " +
-           people_count_of(static_cast<std::int64_t>(records_.views.size()), "view") + ", " + people_count(values) +
-           " values; SQLite " + records_.applied.engine;
+    return concat("index ", records_.applied.index.value, ", ", people_count_of(std::ssize(records_.streams), "stream"),
+                  ", ", people_count_of(std::ssize(records_.views), "view"), ", ", people_count(values),
+                  " values; SQLite ", records_.applied.engine);
 }
 
 const log::PartitionState& partition_of(const apply::StreamRecord& stream, PartitionNo number) {
@@ -216,29 +192,23 @@ Result<std::string> Doctor::check_segments(ObjectId id, const apply::StreamRecor
         const std::string dir = apply::partition_dir(shard_dir_, id, number);
         const auto reader = TRY(log::PartitionReader::open(disk_, dir, log::read_bound(state), {.aside = true}, true));
         std::int64_t next = -1;
-        for (;;) {
-            const std::optional<std::string_view> bytes_of_batch = TRY(reader->next());
-            if (!bytes_of_batch) break;
+        while (const std::optional<std::string_view> bytes_of_batch = TRY(reader->next())) {
             const record::BatchView batch = TRY(record::read_batch(*bytes_of_batch));
             const std::int64_t base = batch.header.base_offset;
             // The first batch is the one that holds the log start.
             if (next < 0 && base <= state.start_offset) next = base;
-            if (base != next) {
-                return corrupt(dir + ": the batch at offset " + std::to_string(base) + " should begin at " +
-                               std::to_string(next));
-            }
+            if (base != next) return corrupt(dir, ": the batch at offset ", base, " should begin at ", next);
             next = batch.next_offset();
             (is_dead ? dead : events) += batch.header.count;
             bytes += static_cast<double>(bytes_of_batch->size());
         }
-        if (state.start_offset < state.end_offset && next < state.end_offset) {
-            return corrupt(dir + " ends at offset " + std::to_string(std::max<std::int64_t>(next, 0)) +
-                           ", the checkpoint says " + std::to_string(state.end_offset));
-        }
-        files += static_cast<std::int64_t>(state.segments.size());
+        if (state.start_offset < state.end_offset && next < state.end_offset)
+            return corrupt(dir, " ends at offset ", std::max<std::int64_t>(next, 0), ", the checkpoint says ",
+                           state.end_offset);
+        files += std::ssize(state.segments);
     }
-    return people_count_of(events, "event") + ", " + people_count_of(dead, "dead letter") + ", " +
-           people_count_of(files, "segment") + ", " + people_bytes(bytes);
+    return concat(people_count_of(events, "event"), ", ", people_count_of(dead, "dead letter"), ", ",
+                  people_count_of(files, "segment"), ", ", people_bytes(bytes));
 }
 
 Result<std::string> Doctor::check_indexes(ObjectId id, const apply::StreamRecord& stream) {
@@ -257,8 +227,7 @@ Result<std::string> Doctor::check_indexes(ObjectId id, const apply::StreamRecord
     }
     if (files + missing == 0) return nothing("the segments are too small to have indexes");
     const std::string whole = people_count_of(files, "file");
-    return missing == 0 ? whole
-                        : whole + ", and " + std::to_string(missing) + " missing, which only makes reads slower";
+    return missing == 0 ? whole : concat(whole, ", and ", missing, " missing, which only makes reads slower");
 }
 
 Result<std::string> Doctor::check_journal(ObjectId id, const apply::StreamRecord& stream) {
@@ -266,18 +235,13 @@ Result<std::string> Doctor::check_journal(ObjectId id, const apply::StreamRecord
     const auto reader = TRY(log::JournalReader::open(disk_, dir, stream.journal, LogIndex(0)));
     std::int64_t records = 0;
     LogIndex last;
-    for (;;) {
-        const std::optional<log::JournalRecord> record = TRY(reader->next());
-        if (!record) break;
-        if (record->index < last)
-            return corrupt(dir + ": index " + std::to_string(record->index.value) + " is out of order");
+    while (const std::optional<log::JournalRecord> record = TRY(reader->next())) {
+        if (record->index < last) return corrupt(dir, ": index ", record->index.value, " is out of order");
         last = record->index;
         ++records;
     }
-    if (records > 0 && last != stream.journal.last_index && stream.journal.last_index > stream.journal.sealed_through) {
-        return corrupt(dir + " ends at index " + std::to_string(last.value) + ", the checkpoint says " +
-                       std::to_string(stream.journal.last_index.value));
-    }
+    if (records > 0 && last != stream.journal.last_index && stream.journal.last_index > stream.journal.sealed_through)
+        return corrupt(dir, " ends at index ", last.value, ", the checkpoint says ", stream.journal.last_index.value);
     return people_count_of(records, "record");
 }
 
@@ -300,13 +264,11 @@ Result<std::string> Doctor::check_runs(ObjectId id, const apply::StreamRecord& s
             }
             count += entries.size();
         }
-        if (count != state.count) {
-            return corrupt(run->path() + " holds " + std::to_string(count) + " ids, the checkpoint says " +
-                           std::to_string(state.count));
-        }
+        if (count != state.count)
+            return corrupt(run->path(), " holds ", count, " ids, the checkpoint says ", state.count);
         ids += static_cast<std::int64_t>(count);
     }
-    return people_count_of(ids, "id") + " in " + people_count_of(static_cast<std::int64_t>(runs.size()), "run");
+    return people_count_of(ids, "id") + " in " + people_count_of(std::ssize(runs), "run");
 }
 
 Result<std::int64_t> Doctor::number_of(const std::string& sql) {
@@ -326,7 +288,7 @@ Result<std::string> Doctor::check_database() {
     }
     if (first != "ok") return corrupt(path + ": " + first);
     parts_.rows = LogIndex(static_cast<std::uint64_t>(TRY(number_of("SELECT idx FROM _applied"))));
-    return "index " + std::to_string(parts_.rows.value);
+    return concat("index ", parts_.rows.value);
 }
 
 bool Doctor::has_failed(const std::string& check) const {
@@ -337,11 +299,11 @@ bool Doctor::has_failed(const std::string& check) const {
 // Whether a server would start on them. A part that is not there stands at 0, as it would at a start.
 Result<std::string> Doctor::check_parts() {
     for (const char* part : {"write-ahead log", "checkpoint", "database"})
-        if (has_failed(part)) return nothing(std::string("the ") + part + " could not be read");
+        if (has_failed(part)) return nothing("the ", part, " could not be read");
     TRY(apply::check_parts_agree(parts_));
     if (parts_.log_end == LogIndex(0)) return nothing("nothing was ever written");
-    return "the log ends at index " + std::to_string(parts_.log_end.value) + ", the checkpoint is at " +
-           std::to_string(parts_.checkpoint.value) + ", the rows at " + std::to_string(parts_.rows.value);
+    return concat("the log ends at index ", parts_.log_end.value, ", the checkpoint is at ", parts_.checkpoint.value,
+                  ", the rows at ", parts_.rows.value);
 }
 
 Result<std::string> Doctor::check_engine() {
@@ -353,20 +315,14 @@ Result<std::string> Doctor::check_engine() {
                 : " computed the rows; " + store::Database::engine_version() + " can continue from them");
 }
 
-std::string parts_listed(const std::vector<std::string>& parts) {
-    std::string all;
-    for (const std::string& part : parts)
-        all += (all.empty() ? "" : "; ") + part;
-    return all;
-}
-
 // Why view.db is not compared with what stands at the checkpoint.
 std::string Doctor::other_time() const {
     const std::uint64_t ahead = parts_.rows.value - std::min(parts_.rows, parts_.checkpoint).value;
     if (ahead == 0) return "view.db is behind the checkpoint";
-    return "view.db is " + people_count(static_cast<std::int64_t>(ahead)) + (ahead == 1 ? " entry" : " entries") +
-           " ahead of the checkpoint, which is normal after a crash: start the server, stop it, and run weir doctor "
-           "again";
+    return concat(
+        "view.db is ", people_count(static_cast<std::int64_t>(ahead)), ahead == 1 ? " entry" : " entries",
+        " ahead of the checkpoint, which is normal after a crash: start the server, stop it, and run weir doctor "
+        "again");
 }
 
 // What view.db says twice must be the same both times: it was written in one transaction. And it says what the
@@ -379,9 +335,7 @@ Result<std::string> Doctor::check_tables() {
         "e.stream = c.stream AND e.partition >= 0) OR dead_lettered <> (SELECT coalesce(sum(end_offset), 0) FROM _ends "
         "e "
         "WHERE e.stream = c.stream AND e.partition = -1)"));
-    if (wrong > 0) {
-        return corrupt(people_count_of(wrong, "stream") + " whose counters do not match the partitions");
-    }
+    if (wrong > 0) return corrupt(people_count_of(wrong, "stream") + " whose counters do not match the partitions");
     const std::int64_t uneven = TRY(number_of("SELECT count(*) FROM _views WHERE seen <> filtered + windowed + late"));
     if (uneven > 0) return corrupt(people_count_of(uneven, "view") + " whose counters do not add up");
     std::int64_t rows = 0;
@@ -399,23 +353,19 @@ Result<std::string> Doctor::check_tables() {
         const ObjectId id = ObjectId::from_packed(static_cast<std::uint64_t>(packed));
         const std::string table = apply::view_table(id);
         const std::int64_t found = TRY(number_of("SELECT count(*) FROM " + store::quote_name(table)));
-        if (found != count) {
-            return corrupt("view " + table + " has " + std::to_string(found) + " rows, but its counter says " +
-                           std::to_string(count));
-        }
+        if (found != count) return corrupt("view ", table, " has ", found, " rows, but its counter says ", count);
         rows += found;
     }
-    const std::string whole = people_count_of(streams, "stream") + ", " +
-                              people_count_of(static_cast<std::int64_t>(views.size()), "view") + ", " +
-                              people_count_of(rows, "row");
+    const std::string whole = concat(people_count_of(streams, "stream"), ", ",
+                                     people_count_of(std::ssize(views), "view"), ", ", people_count_of(rows, "row"));
     if (!state_) return whole;
     if (parts_.rows != parts_.checkpoint) return whole + "; not compared with the checkpoint: " + other_time();
-    const apply::TableDifferences found = TRY(apply::compare_tables(*database_, *state_, records_, stopped_in_peace_));
+    const apply::TableDifferences found =
+        TRY(apply::compare_tables(*database_, *state_, records_, wal_.closed_in_peace));
     if (found.count > 0) {
-        return corrupt(people_count_of(static_cast<std::int64_t>(found.count), "row") +
-                       " of view.db's internal tables " + (found.count == 1 ? "does" : "do") +
-                       " not match the checkpoint: " + parts_listed(found.told) +
-                       (found.count > found.told.size() ? "; ..." : ""));
+        return corrupt(people_count_of(static_cast<std::int64_t>(found.count), "row"), " of view.db's internal tables ",
+                       found.count == 1 ? "does" : "do", " not match the checkpoint: ", join_with(found.told, "; "),
+                       found.count > found.told.size() ? "; ..." : "");
     }
     return whole + ", matching the checkpoint";
 }
@@ -431,8 +381,8 @@ Result<std::string> Doctor::check_view(ObjectId id, const apply::ViewRecord& vie
     if (parts_.rows != parts_.checkpoint) return nothing(other_time());
     const std::string engines = view.engines.empty() ? parts_.engine : view.engines;
     if (engines != store::Database::engine_version())
-        return nothing("its rows were computed by SQLite " + printable(engines) + ", and this program has " +
-                       store::Database::engine_version() + ", which may give different results");
+        return nothing("its rows were computed by SQLite ", printable(engines), ", and this program has ",
+                       store::Database::engine_version(), ", which may give different results");
     TempCleaner temp_cleaner;
     const os::TempFolder spill = TRY(apply::make_temp_folder());
     temp_cleaner.watch(spill);
@@ -446,10 +396,11 @@ Result<std::string> Doctor::check_view(ObjectId id, const apply::ViewRecord& vie
         return people_count_of(static_cast<std::int64_t>(number), noun);
     };
     if (view.kind != apply::FlowKind::view) {
-        if (found.differences > 0) return corrupt(parts_listed(found.told));
-        return count(found.rows, view.kind == apply::FlowKind::table ? "row" : "event") + " recomputed from " +
-               count(found.events, "event") +
-               (found.unchecked > 0 ? "; " + count(found.unchecked, "event") + " not compared: they were removed" : "");
+        if (found.differences > 0) return corrupt(join_with(found.told, "; "));
+        return concat(
+            count(found.rows, view.kind == apply::FlowKind::table ? "row" : "event"), " recomputed from ",
+            count(found.events, "event"),
+            found.unchecked > 0 ? "; " + count(found.unchecked, "event") + " not compared: they were removed" : "");
     }
     std::string unchecked;
     if (found.unchecked > 0)
@@ -457,24 +408,24 @@ Result<std::string> Doctor::check_view(ObjectId id, const apply::ViewRecord& vie
                     " not compared: their events were removed, or EMIT CHANGES EVERY has not written them yet";
     std::string wrong;
     if (found.differences > 0) {
-        wrong = count(found.differences, "row") + " of " + people_count(static_cast<std::int64_t>(found.rows)) +
-                " differ from the events: " + parts_listed(found.told) +
-                (found.differences > found.told.size() ? "; ..." : "");
+        wrong = concat(count(found.differences, "row"), " of ", people_count(static_cast<std::int64_t>(found.rows)),
+                       " differ from the events: ", join_with(found.told, "; "),
+                       found.differences > found.told.size() ? "; ..." : "");
     }
-    if (!found.beside.empty()) wrong += (wrong.empty() ? "" : "; ") + parts_listed(found.beside);
+    if (!found.beside.empty()) wrong += (wrong.empty() ? "" : "; ") + join_with(found.beside, "; ");
     if (!wrong.empty()) return corrupt(wrong + unchecked);
-    return count(found.rows, "row") + " recomputed from " +
-           count(found.events, found.reads_rows ? "source row" : "event") + unchecked;
+    return concat(count(found.rows, "row"), " recomputed from ",
+                  count(found.events, found.reads_rows ? "source row" : "event"), unchecked);
 }
 
 std::vector<DoctorCheck> Doctor::examine() {
     const Result<bool> has_copy = disk_.exists(data_dir_ + "/wal/identity");
     const char* const from_copy =
         "restore it by starting the server, which takes it from wal/identity if that is intact";
-    note("identity", has_copy && has_copy.value() ? from_copy : restore, [this] { return check_identity(); });
+    note("identity", has_copy && has_copy.value() ? from_copy : restore, check_identity());
     shard_ = server::shard_of_directory(disk_, data_dir_);
     parts_.dir = shard_dir_ = data_dir_ + '/' + shard_folder();
-    note("write-ahead log", restore, [this] { return check_wal(); });
+    note("write-ahead log", restore, check_wal());
     // No fault for sure: a first start that ended early leaves the same.
     if (const Result<bool> is_bare = server::has_only_identity(disk_, data_dir_); is_bare && is_bare.value()) {
         checks_.back().advice =
@@ -483,96 +434,72 @@ std::vector<DoctorCheck> Doctor::examine() {
     }
     // Nearly always what a kill left, which a start puts right: no fault of its own. An entry that is applied already
     // and cannot be read is one, and "parts" finds it.
-    if (!lost_end_.empty()) {
+    if (!wal_.lost_end.empty()) {
         checks_.push_back(
-            {"end of the log", CheckResult::failed, lost_end_,
+            {"end of the log", CheckResult::failed, wal_.lost_end,
              "keep a copy of " + parts_.wal_dir +
                  ". A node of a cluster gets the events again when it starts; on a single node, restore a backup"});
-    } else if (!broken_at_.empty()) {
+    } else if (!wal_.broken_at.empty()) {
         checks_.push_back({"end of the log", CheckResult::ok,
-                           broken_at_ + ": the last record is incomplete or damaged. This is normal after a crash or a "
-                                        "power cut, and then it was never acknowledged",
+                           wal_.broken_at +
+                               ": the last record is incomplete or damaged. This is normal after a crash or a "
+                               "power cut, and then it was never acknowledged",
                            "if there was no crash, keep a copy of " + parts_.wal_dir +
                                " before you start a server, because it overwrites that record"});
     }
-    for (const std::string& path : damaged_headers_) {
+    for (const std::string& path : wal_.damaged_headers) {
         checks_.push_back(
             {"header of the log", CheckResult::ok,
              path + ": one of the two copies of its header is damaged or incomplete; the intact copy is used",
              "nothing is lost: the next start writes both again"});
     }
-    for (const std::string& path : damaged_spares_) {
+    for (const std::string& path : wal_.damaged_spares) {
         checks_.push_back({"header of the log", CheckResult::ok,
                            path + ": both copies of its header are damaged, but the file is no longer needed",
                            "nothing is lost: the next start removes the file"});
     }
-    note("checkpoint", restore, [this] { return in_file(shard_dir_ + "/state/data.mdb", check_checkpoint()); });
-    for (const auto& item : records_.streams) {
-        const ObjectId id = item.first;
-        const apply::StreamRecord& stream = item.second;
+    note("checkpoint", restore, in_file(shard_dir_ + "/state/data.mdb", check_checkpoint()));
+    for (const auto& [id, stream] : records_.streams) {
         const std::string name = printable(stream.name);
-        note("segments of " + name, restore, [&] { return check_segments(id, stream); });
+        note("segments of " + name, restore, check_segments(id, stream));
         note("indexes of " + name, "remove that file before the next start: reads work without it, but are slower",
-             [&] { return check_indexes(id, stream); });
-        note("journal of " + name, restore, [&] { return check_journal(id, stream); });
+             check_indexes(id, stream));
+        note("journal of " + name, restore, check_journal(id, stream));
         // Whether the server can rebuild ids also depends on WITHIN and on when it starts (apply/repair.cc).
         const bool cut_by_max = stream.cut_by_max_ms != INT64_MIN;
-        note(
-            "dedup runs of " + name,
-            cut_by_max ? "leave that file: MAX has removed events, so the server may not be able to rebuild its ids. "
-                         "With the file, only requests that need the damaged part get a 503 until WITHIN is over. "
-                         "Without it, every request with a new id would"
-                       : "leave that file: the server rebuilds its ids from the stream's events when a request needs "
-                         "the damaged part",
-            [&] { return check_runs(id, stream); },
-            cut_by_max ? "restore that file from a backup: MAX has removed events, so the server may not be able to "
-                         "rebuild its ids. Requests with new ids would then get a 503 until WITHIN is over"
-                       : "start a server: it rebuilds those ids from the stream's events");
+        note("dedup runs of " + name,
+             cut_by_max ? "leave that file: MAX has removed events, so the server may not be able to rebuild its ids. "
+                          "With the file, only requests that need the damaged part get a 503 until WITHIN is over. "
+                          "Without it, every request with a new id would"
+                        : "leave that file: the server rebuilds its ids from the stream's events when a request needs "
+                          "the damaged part",
+             check_runs(id, stream),
+             cut_by_max ? "restore that file from a backup: MAX has removed events, so the server may not be able to "
+                          "rebuild its ids. Requests with new ids would then get a 503 until WITHIN is over"
+                        : "start a server: it rebuilds those ids from the stream's events");
     }
-    note("database", restore, [this] { return check_database(); });
-    note("parts", restore, [this] { return check_parts(); });
-    note("SQLite", apply::other_engine_advice, [this] { return check_engine(); });
+    note("database", restore, check_database());
+    note("parts", restore, check_parts());
+    note("SQLite", apply::other_engine_advice, check_engine());
     note("tables",
          "if a view is affected, DROP and CREATE it to rebuild it from the log; for a stream, restore the data "
          "directory from a backup",
-         [this] { return check_tables(); });
-    for (const auto& item : records_.views) {
-        const std::string name = printable(item.second.name);
-        const apply::FlowKind kind = item.second.kind;
-        note((kind == apply::FlowKind::stream ? "derived " : "") + (apply::flow_kind_name(kind) + (" " + name)),
-             item.second.stream == item.first
-                 ? "DROP and CREATE it, and send its rows again"
-                 : "DROP and CREATE it: it is rebuilt from the events that are still retained",
-             [&] { return check_view(item.first, item.second); });
+         check_tables());
+    for (const auto& [id, view] : records_.views) {
+        note(concat(view.kind == apply::FlowKind::stream ? "derived " : "", apply::flow_kind_name(view.kind), " ",
+                    printable(view.name)),
+             view.stream == id ? "DROP and CREATE it, and send its rows again"
+                               : "DROP and CREATE it: it is rebuilt from the events that are still retained",
+             check_view(id, view));
     }
     return std::move(checks_);
 }
 
-Cell text_cell(const std::string& text) {
-    return {text.empty() ? Cell::Kind::null : Cell::Kind::text, text};
+const char* check_result_name(CheckResult result) {
+    return std::array{"ok", "failed", "skipped"}.at(static_cast<std::size_t>(result));
 }
 
 }  // namespace
-
-const char* check_result_name(CheckResult result) {
-    switch (result) {
-        case CheckResult::ok:
-            return "ok";
-        case CheckResult::failed:
-            return "failed";
-        case CheckResult::skipped:
-            return "skipped";
-    }
-    return "";
-}
-
-Result<os::DirLock> share_data_dir(os::Disk& disk, const std::string& data_dir) {
-    if (!TRY(disk.exists(data_dir + "/weir.identity")) && !TRY(disk.exists(data_dir + "/wal"))) {
-        return Error{Errc::not_found,
-                     data_dir + " is not a Weirhouse data directory: it contains neither weir.identity nor wal"};
-    }
-    return os::DirLock::share(data_dir);
-}
 
 Result<std::vector<DoctorCheck>> examine(const std::string& data_dir) {
     const std::unique_ptr<os::Disk> disk = os::make_real_disk();
@@ -586,42 +513,29 @@ Exit run_doctor(const Console& console, const std::string& data_dir, OutputForma
     const std::vector<DoctorCheck>& checks = examined.value();
     const auto failed = std::ranges::count(checks, CheckResult::failed, &DoctorCheck::result);
     if (format == OutputFormat::json) {
-        Json list = Json::array();
+        Json document = {{"data", data_dir}, {"healthy", failed == 0}};
         for (const DoctorCheck& check : checks) {
-            Json one = Json::object();
-            one["check"] = check.name;
-            one["result"] = check_result_name(check.result);
-            one["found"] = check.found;
+            Json one = {{"check", check.name}, {"result", check_result_name(check.result)}, {"found", check.found}};
             if (!check.advice.empty()) one["advice"] = check.advice;
-            list.push_back(std::move(one));
+            document["checks"].push_back(std::move(one));
         }
-        Json document = Json::object();
-        document["data"] = data_dir;
-        document["healthy"] = failed == 0;
-        document["checks"] = std::move(list);
-        console.write(to_text(document) + "\n");
+        print_lines(console, to_text(document));
     } else {
-        RowSet rows;
-        rows.names = {"check", "result", "found"};
-        rows.types = {"TEXT", "TEXT", "TEXT"};
+        RowSet rows{.names = {"check", "result", "found"}};
         const bool for_programs = format != OutputFormat::table;
-        if (for_programs) {
-            rows.names.emplace_back("advice");
-            rows.types.emplace_back("TEXT");
-        }
+        if (for_programs) rows.names.emplace_back("advice");
         for (const DoctorCheck& check : checks) {
             rows.rows.push_back(
-                {text_cell(check.name), text_cell(check_result_name(check.result)), text_cell(check.found)});
-            if (for_programs) rows.rows.back().push_back(text_cell(check.advice));
+                {known_text(check.name), text_cell(check_result_name(check.result)), known_text(check.found)});
+            if (for_programs) rows.rows.back().push_back(known_text(check.advice));
         }
-        console.write(format_rows(rows, format, console.line_width_max()));
+        print_rows(console, rows, format);
     }
-    console.flush();
     for (const DoctorCheck& check : checks) {
         if (check.result == CheckResult::failed)
             console.error(check.name + ": " + printable(check.found), check.advice);
         else if (!check.advice.empty())
-            console.say("note: " + check.name + ": " + printable(check.found) + "; " + printable(check.advice));
+            console.say("note: ", check.name, ": ", printable(check.found), "; ", printable(check.advice));
     }
     console.say(failed == 0 ? "all is well" : people_count_of(failed, "check") + " failed");
     return failed == 0 ? Exit::ok : Exit::failed;

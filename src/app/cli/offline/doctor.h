@@ -9,8 +9,6 @@
 
 #include "cli/client/rows.h"
 #include "cli/console.h"
-#include "os/disk.h"
-#include "os/real_disk.h"
 
 #include <cstdint>
 #include <string>
@@ -19,7 +17,6 @@
 namespace weir::cli {
 
 enum class CheckResult : std::uint8_t { ok, failed, skipped };
-const char* check_result_name(CheckResult result);
 
 struct DoctorCheck {
     std::string name;  // "write-ahead log", "segments of access"
@@ -27,10 +24,6 @@ struct DoctorCheck {
     std::string found;   // what was looked at, or what is wrong
     std::string advice;  // what to do; "" where there is nothing to be done
 };
-
-// For all who only look into a data directory. Errors: not_found (it is none: nothing is made in it), conflict (a
-// server holds it: its pid is in detail), io.
-Result<os::DirLock> share_data_dir(os::Disk& disk, const std::string& data_dir);
 
 // Errors: not_found (no data directory), conflict (a server holds it: its pid is in detail), io (the lock).
 Result<std::vector<DoctorCheck>> examine(const std::string& data_dir);

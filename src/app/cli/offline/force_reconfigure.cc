@@ -1,6 +1,6 @@
-#include "cli/offline/force_reconfigure.h"
-
+// `weir node force-reconfigure`: the way back when a majority of a cluster is lost for good.
 #include "cli/client/client.h"
+#include "cli/offline/offline.h"
 #include "cluster/roster.h"
 #include "os/clock.h"
 #include "os/real_disk.h"
@@ -22,11 +22,11 @@ cluster::Roster roster_for_survivor(cluster::Roster roster, const std::string& n
 Result<Exit> force_reconfigure(const Console& console, const std::string& data_dir, bool is_confirmed) {
     const auto disk = os::make_real_disk();
     if (!TRY(disk->exists(data_dir + "/weir.identity")))
-        return Error{Errc::not_found, data_dir + " is not a data directory: name the node's with --data"};
+        return make_error(Errc::not_found, data_dir, " is not a data directory: name the node's with --data");
     const os::DirLock lock = TRY(os::DirLock::take(data_dir));
     server::Identity identity = TRY(server::load_identity(*disk, data_dir));
     if (identity.cluster_id.empty())
-        return Error{Errc::conflict, data_dir + " is not part of a cluster, so it accepts writes as it is"};
+        return make_error(Errc::conflict, data_dir, " is not part of a cluster, so it accepts writes as it is");
     const shard::LogEnd end = TRY(shard::read_log_end(*disk, data_dir, identity.shard));
     std::string own, others;
     for (const auto* group : {&end.members.voters, &end.members.learners}) {
@@ -37,30 +37,27 @@ Result<Exit> force_reconfigure(const Console& console, const std::string& data_d
                 others += (others.empty() ? "" : ", ") + cluster::member_name(member.address);
         }
     }
-    if (end.members.voters.size() + end.members.learners.size() == 1) {
-        console.write("this node is the only member of its cluster already: start it\n");
-        return Exit::ok;
-    }
+    if (end.members.voters.size() + end.members.learners.size() == 1)
+        return print_text(console, "this node is the only member of its cluster already: start it\n");
     if (own.empty())
-        return Error{Errc::conflict, data_dir + " is no member of the cluster in its log: use another node"};
+        return make_error(Errc::conflict, data_dir, " is no member of the cluster in its log: use another node");
     const std::string name = cluster::member_name(own);
-    console.write(printable(name) + ": last term " + std::to_string(end.term.value) + ", last index " +
-                  std::to_string(end.index.value) + "\n");
+    console.write(concat(printable(name), ": last term ", end.term.value, ", last index ", end.index.value, "\n"));
     if (!is_confirmed) {
-        console.write(
-            "\nWith --yes, " + printable(name) + " becomes the only voter and keeps its whole log. Events that only " +
-            printable(others) +
+        console.write(concat(
+            "\nWith --yes, ", printable(name), " becomes the only voter and keeps its whole log. Events that only ",
+            printable(others),
             " had are lost,\nand their data directories cannot be used any more. If several nodes are "
-            "left, stop them all, and choose the\none with the highest term and, among those, the highest index.\n");
-        console.flush();
-        console.error("nothing was changed", "weir node force-reconfigure --data " + printable(data_dir) + " --yes");
-        return Exit::conflict;
+            "left, stop them all, and choose the\none with the highest term and, among those, the highest index.\n"));
+        return console.fail(Exit::conflict, "nothing was changed",
+                            "weir node force-reconfigure --data " + printable(data_dir) + " --yes");
     }
     TRY(server::allow_format(*disk, data_dir, Format::v3, identity));
     TRY(shard::force_only_voter(*disk, data_dir, own, roster_for_survivor(end.members.roster, name),
                                 shard::log_number_of(os::random_u64()), identity.shard));
-    console.write(printable(name) + " is the only voter now. Start it as before, and it accepts writes. Then start " +
-                  printable(others) + " with empty data directories.\n");
+    console.write(concat(printable(name),
+                         " is the only voter now. Start it as before, and it accepts writes. Then start ",
+                         printable(others), " with empty data directories.\n"));
     return Exit::ok;
 }
 

@@ -3,10 +3,8 @@
 #include "apply/checkpoint.h"
 #include "apply/look.h"
 #include "base/limits.h"
-#include "base/wire.h"
 #include "cli/client/client.h"
 #include "cli/command.h"
-#include "cli/offline/doctor.h"
 #include "cli/offline/offline.h"
 #include "consensus/group.h"
 #include "log/entry.h"
@@ -19,7 +17,6 @@
 
 #include <algorithm>
 #include <cstring>
-#include <functional>
 #include <map>
 #include <optional>
 #include <utility>
@@ -35,10 +32,7 @@ constexpr std::size_t statement_shown_bytes = 60;
 class Output {
   public:
     Output(const Console& console, OutputFormat format, std::vector<std::string> names)
-        : console_(console), format_(format) {
-        rows_.names = std::move(names);
-        rows_.types.assign(rows_.names.size(), "TEXT");
-    }
+        : console_(console), format_(format), rows_{.names = std::move(names)} {}
     // False: the reader has gone.
     bool add(std::vector<Cell> row) {
         rows_.rows.push_back(std::move(row));
@@ -80,96 +74,88 @@ class Output {
     bool began_ = false;
 };
 
-Cell number(std::uint64_t value) {
-    return {Cell::Kind::number, std::to_string(value)};
+Cell number(std::integral auto value) {
+    return number_cell(std::to_string(value));
 }
-Cell number(std::int64_t value) {
-    return {Cell::Kind::number, std::to_string(value)};
-}
-Cell text(std::string value) {
-    return {Cell::Kind::text, std::move(value)};
-}
+
 Cell time_of(std::int64_t ms) {
-    if (ms == INT64_MIN || ms == INT64_MAX) return {Cell::Kind::null, ""};
-    return text(record::format_rfc3339(ms));
+    return ms == INT64_MIN || ms == INT64_MAX ? Cell() : text_cell(record::format_rfc3339(ms));
 }
 
 // What a section of an entry brings, in a few words.
 struct SectionWords {
     const Output& out;
     std::string operator()(const log::BatchSection& s) const {
-        return people_count_of(s.count, "event") + " of " + s.stream.file_text() + " at " +
-               std::to_string(s.partition) + ":" + std::to_string(s.base_offset);
+        return concat(people_count_of(s.count, "event"), " of ", s.stream.file_text(), " at ", s.partition, ":",
+                      s.base_offset);
     }
     std::string operator()(const log::CountsSection& s) const {
-        return "counts of " + s.stream.file_text() + ": " + std::to_string(s.duplicate) + " duplicate, " +
-               std::to_string(s.refused) + " refused" +
-               (s.bad_times > 0 ? ", " + std::to_string(s.bad_times) + " with a bad time" : "");
+        return concat("counts of ", s.stream.file_text(), ": ", s.duplicate, " duplicate, ", s.refused, " refused",
+                      s.bad_times > 0 ? concat(", ", s.bad_times, " with a bad time") : "");
     }
     std::string operator()(const log::CatalogPut& s) const { return "create " + printable(s.name); }
     std::string operator()(const log::CatalogDrop& s) const { return "drop " + s.id.file_text(); }
     std::string operator()(const log::DefineStream& s) const {
-        return "stream " + s.id.file_text() + " " + printable(s.name) + " version " + std::to_string(s.version) + ": " +
-               out.shown(s.statement);
+        return concat("stream ", s.id.file_text(), " ", printable(s.name), " version ", s.version, ": ",
+                      out.shown(s.statement));
     }
     std::string operator()(const log::RenameStream& s) const {
-        return "stream " + s.id.file_text() + (s.other.is_null() ? " is renamed to " : " swaps with ") +
-               printable(s.name);
+        return concat("stream ", s.id.file_text(), s.other.is_null() ? " is renamed to " : " swaps with ",
+                      printable(s.name));
     }
     std::string operator()(const log::DefineView& s) const {
-        return "view " + s.id.file_text() + " " + printable(s.name) + ": " + out.shown(s.statement);
+        return concat("view ", s.id.file_text(), " ", printable(s.name), ": ", out.shown(s.statement));
     }
     std::string operator()(const log::DropStream& s) const { return "drop stream " + s.id.file_text(); }
     std::string operator()(const log::DropView& s) const { return "drop view " + s.id.file_text(); }
     std::string operator()(const log::Retain& s) const { return "retain " + s.stream.file_text(); }
     std::string operator()(const log::Produced& s) const {
-        return "producer " + std::to_string(s.producer) + " up to sequence " + std::to_string(s.last_sequence);
+        return concat("producer ", s.producer, " up to sequence ", s.last_sequence);
     }
     std::string operator()(const log::NewProducer&) const { return "new producer"; }
     std::string operator()(const log::Transaction& s) const { return "transaction " + printable(s.name); }
     std::string operator()(const log::StagingStep& s) const {
-        return "step of the transaction of producer " + std::to_string(s.producer);
+        return concat("step of the transaction of producer ", s.producer);
     }
     std::string operator()(const log::Trim& s) const {
-        return "partition " + std::to_string(s.partition) + " of " + s.stream.file_text() + " starts at " +
-               std::to_string(s.offset);
+        return concat("partition ", s.partition, " of ", s.stream.file_text(), " starts at ", s.offset);
     }
     std::string operator()(const log::Remove& s) const {
-        return "remove " + people_count_of(std::ssize(s.offsets), "range") + " of offsets from partition " +
-               std::to_string(s.partition) + " of " + s.stream.file_text();
+        return concat("remove ", people_count_of(std::ssize(s.offsets), "range"), " of offsets from partition ",
+                      s.partition, " of ", s.stream.file_text());
     }
     std::string operator()(const log::Compact& s) const { return "compact " + s.stream.file_text(); }
     std::string operator()(const log::Erase& s) const {
-        return "delete " + std::to_string(s.keys.size()) + " keys of " + s.flow.file_text();
+        return concat("delete ", s.keys.size(), " keys of ", s.flow.file_text());
     }
     std::string operator()(const log::Tick& s) const { return "tick of " + s.stream.file_text(); }
     std::string operator()(const log::Flush& s) const { return "flush " + s.view.file_text(); }
     std::string operator()(const log::ObjectPut& s) const {
-        return "save " + printable(s.kind) + " " + printable(s.name) +
-               (s.body.empty() ? "" : ": " + out.shown(s.body[0]));
+        return concat("save ", printable(s.kind), " ", printable(s.name),
+                      s.body.empty() ? "" : ": " + out.shown(s.body[0]));
     }
     std::string operator()(const log::ObjectDrop& s) const {
-        return "drop " + printable(s.kind) + " " + printable(s.name);
+        return concat("drop ", printable(s.kind), " ", printable(s.name));
     }
     std::string operator()(const log::GroupGeneration& s) const {
-        return "group " + printable(s.group) + ": generation " + std::to_string(s.generation) + ", " +
-               people_count_of(std::ssize(s.members), "member");
+        return concat("group ", printable(s.group), ": generation ", s.generation, ", ",
+                      people_count_of(std::ssize(s.members), "member"));
     }
     std::string operator()(const log::GroupCommit& s) const {
-        return "group " + printable(s.group) + ": commit " + people_count_of(std::ssize(s.offsets), "offset");
+        return concat("group ", printable(s.group), ": commit ", people_count_of(std::ssize(s.offsets), "offset"));
     }
     std::string operator()(const log::GroupDrop& s) const {
         return (s.partitions.empty() ? "drop group " : "drop offsets of group ") + printable(s.group);
     }
     std::string operator()(const log::ActivityRows& s) const {
-        return people_count_of(std::ssize(s.audit), "audit row") + " and the usage of " +
-               people_count_of(std::ssize(s.usage), "key") + " from " + printable(s.node);
+        return concat(people_count_of(std::ssize(s.audit), "audit row"), " and the usage of ",
+                      people_count_of(std::ssize(s.usage), "key"), " from ", printable(s.node));
     }
     std::string operator()(const log::Leap& s) const {
-        return "append time jumps to " + record::format_rfc3339(s.to_ms) + ", by " + std::to_string(s.by_ms) + " ms";
+        return concat("append time jumps to ", record::format_rfc3339(s.to_ms), ", by ", s.by_ms, " ms");
     }
     std::string operator()(const log::Relayed& s) const {
-        return "request " + std::to_string(s.number) + " relayed by another node, run " + std::to_string(s.start);
+        return concat("request ", s.number, " relayed by another node, run ", s.start);
     }
     std::string operator()(const log::RaiseFormat& s) const { return "raise to " + format_text(s.to); }
     std::string operator()(const log::ViewLive& s) const { return "view live " + s.view.file_text(); }
@@ -183,7 +169,7 @@ Status dump_wal(os::Disk& disk, const std::string& data_dir, Output& out) {
         for (const log::RecoveredEntry& entry : recovered.entries) {
             const std::string payload = TRY(log::read_entry(disk, dir, entry.place));
             std::string what = "Raft entry";
-            Cell when{Cell::Kind::null, ""};
+            Cell when;
             if (entry.entry_type == static_cast<std::uint8_t>(consensus::EntryType::command)) {
                 const Result<log::Entry> decoded = log::decode_entry(payload);
                 what = decoded ? "" : "unreadable: " + decoded.error().detail;
@@ -193,77 +179,72 @@ Status dump_wal(os::Disk& disk, const std::string& data_dir, Output& out) {
                         what += (what.empty() ? "" : "; ") + std::visit(SectionWords{out}, section);
                 }
             }
-            const bool more =
-                out.add({number(std::uint64_t{shard.value}), number(entry.index.value), number(entry.term.value),
-                         number(std::uint64_t{payload.size()}), when, text(what)});
-            if (!more) return {};
+            if (!out.add({number(shard.value), number(entry.index.value), number(entry.term.value),
+                          number(payload.size()), when, text_cell(what)}))
+                return {};
         }
     }
     return whole;
 }
 
-// Hands the state store of a directory to `read`, where a checkpoint was made.
-Status with_state(os::Disk& disk, const std::string& data_dir, const std::function<Status(stream::StateStore&)>& read) {
-    const std::string name = "shards/" + std::to_string(server::shard_of_directory(disk, data_dir).value) + "/state";
-    if (!TRY(disk.exists(data_dir + "/" + name + "/data.mdb"))) return {};
+// Hands the state store of a directory to `dump`, where a checkpoint was made.
+Status dump_store(os::Disk& disk, const std::string& data_dir, Status (*dump)(stream::StateStore&, Output&),
+                  Output& out) {
+    const std::string name = concat("shards/", server::shard_of_directory(disk, data_dir).value, "/state");
+    if (!TRY(disk.exists(concat(data_dir, "/", name, "/data.mdb")))) return {};
     TempCleaner temp_cleaner;
     apply::SideCopy copies = TRY(apply::SideCopy::make(disk, data_dir));
     temp_cleaner.watch(copies.folder());
     const auto look = [&]() -> Status {
         const std::string dir = TRY(copies.state(name));
         TRY(try_state(disk, dir));
-        return read(*TRY(stream::open_lmdb(dir, state_map_bytes)));
+        return dump(*TRY(stream::open_lmdb(dir, state_map_bytes)), out);
     };
     Status looked = look();
     return looked ? looked : Status(copies.named(std::move(looked).error()));
 }
 
 std::string partition_words(const log::PartitionState& state) {
-    if (state.start_offset == state.end_offset) return "empty; the next offset is " + std::to_string(state.end_offset);
-    return "offsets " + std::to_string(state.start_offset) + " to " + std::to_string(state.end_offset - 1) + " in " +
-           people_count_of(static_cast<std::int64_t>(state.segments.size()), "segment");
+    if (state.start_offset == state.end_offset) return concat("empty; the next offset is ", state.end_offset);
+    return concat("offsets ", state.start_offset, " to ", state.end_offset - 1, " in ",
+                  people_count_of(std::ssize(state.segments), "segment"));
 }
 
 void dump_record(std::string_view key, std::string_view value, Output& out) {
-    beu64 packed;
-    std::memcpy(&packed, key.data() + 1, sizeof packed);
-    const std::string id = ObjectId::from_packed(packed).file_text();
-    const auto unreadable = [&](const Error& error) { out.add({text(id), text("unreadable"), text(error.detail)}); };
+    const auto add = [&](const std::string& part, const std::string& holds) {
+        out.add({text_cell(id_in_key(key).file_text()), text_cell(part), text_cell(holds)});
+    };
     if (key[0] == 's') {
         const Result<apply::StreamRecord> record = apply::StreamRecord::decode(value);
-        if (!record) return unreadable(record.error());
+        if (!record) return add("unreadable", record.error().detail);
         const apply::StreamRecord& stream = record.value();
-        out.add({text(id), text("stream"), text(printable(stream.name) + ": " + out.shown(stream.statement))});
+        add("stream", printable(stream.name) + ": " + out.shown(stream.statement));
         for (std::size_t i = 0; i < stream.partitions.size(); ++i)
-            out.add({text(id), text("partition " + std::to_string(i)), text(partition_words(stream.partitions[i]))});
-        out.add({text(id), text("dead letters"), text(partition_words(stream.dead))});
-        out.add({text(id), text("journal"),
-                 text(people_count_of(static_cast<std::int64_t>(stream.journal.files.size()), "file") +
-                      ", last index " + std::to_string(stream.journal.last_index.value))});
+            add(concat("partition ", i), partition_words(stream.partitions[i]));
+        add("dead letters", partition_words(stream.dead));
+        add("journal", concat(people_count_of(std::ssize(stream.journal.files), "file"), ", last index ",
+                              stream.journal.last_index.value));
         for (const dedup::RunState& run : stream.runs)
-            out.add({text(id), text("dedup run " + std::to_string(run.number)),
-                     text(people_count_of(static_cast<std::int64_t>(run.count), "id") + " of bucket " +
-                          std::to_string(run.bucket))});
+            add(concat("dedup run ", run.number),
+                concat(people_count_of(static_cast<std::int64_t>(run.count), "id"), " of bucket ", run.bucket));
         for (const dedup::RunState& run : stream.past_runs)
-            out.add({text(id), text("past run " + std::to_string(run.number)),
-                     text(people_count_of(static_cast<std::int64_t>(run.count), "id") + " of events until " +
-                          record::format_rfc3339(run.bucket))});
+            add(concat("past run ", run.number), people_count_of(static_cast<std::int64_t>(run.count), "id") +
+                                                     " of events until " + record::format_rfc3339(run.bucket));
     } else if (key[0] == 'v') {
         const Result<apply::ViewRecord> record = apply::ViewRecord::decode(value);
-        if (!record) return unreadable(record.error());
-        out.add({text(id), text("view"),
-                 text(printable(record.value().name) + " of " + record.value().stream.file_text() + ", " +
-                      printable(record.value().state))});
+        if (!record) return add("unreadable", record.error().detail);
+        const apply::ViewRecord& view = record.value();
+        add("view", concat(printable(view.name), " of ", view.stream.file_text(), ", ", printable(view.state)));
     }
 }
 
 Status dump_checkpoint(stream::StateStore& state, Output& out) {
     if (const std::optional<std::string> applied = TRY(state.get(apply::applied_key))) {
         const apply::AppliedRecord record = TRY(apply::AppliedRecord::decode(*applied));
-        out.add({text("0"), text("applied"),
-                 text("index " + std::to_string(record.index.value) + ", term " + std::to_string(record.term.value) +
-                      ", append time " + record::format_rfc3339(record.append_time_ms) + ", SQLite " +
-                      printable(record.engine))});
+        out.add(
+            {text_cell("0"), text_cell("applied"),
+             text_cell(concat("index ", record.index.value, ", term ", record.term.value, ", append time ",
+                              record::format_rfc3339(record.append_time_ms), ", SQLite ", printable(record.engine)))});
     }
     for (const char* kind : {"s", "v"}) {
         TRY(state.scan(kind, [&](std::string_view key, std::string_view value) {
@@ -284,20 +265,15 @@ Status dump_state(stream::StateStore& state, Output& out) {
             {'s', "stream"},      {'v', "view"},           {'c', "catalog"},        {'o', "operator state"},
             {'q', "saved query"}, {'k', "catalog object"}, {'g', "consumer group"}, {'x', "staged transaction"}};
         const auto kind = kinds.find(key.empty() ? '\0' : key[0]);
-        std::string id = "0";
-        if (kind != kinds.end() && std::string_view("svco").find(kind->first) != std::string_view::npos &&
-            key.size() >= 9) {
-            beu64 packed;
-            std::memcpy(&packed, key.data() + 1, sizeof packed);
-            id = ObjectId::from_packed(packed).file_text();
-        }
+        const bool has_id = key.size() >= 9 && std::string_view("svco").find(key[0]) != std::string_view::npos;
+        const std::string id = has_id ? id_in_key(key).file_text() : "0";
         Sum& sum = sums[{id, kind == kinds.end() ? "applied" : kind->second}];
         sum.values += 1;
         sum.bytes += static_cast<std::int64_t>(key.size() + value.size());
         return true;
     }));
     for (const auto& [what, sum] : sums)
-        out.add({text(what.first), text(what.second), number(sum.values), number(sum.bytes)});
+        out.add({text_cell(what.first), text_cell(what.second), number(sum.values), number(sum.bytes)});
     return {};
 }
 
@@ -308,13 +284,11 @@ Status dump_segment(os::Disk& disk, const std::string& path, Output& out) {
     Status whole;  // or the first checksum that does not match: what stands behind is shown all the same
     for (std::uint64_t at = 0; at < size;) {
         const auto wrong = [&](const std::string& why) {
-            return Error{Errc::corrupt,
-                         path + ", byte " + std::to_string(at) + " of " + std::to_string(size) + ": " + why};
+            return make_error(Errc::corrupt, path, ", byte ", at, " of ", size, ": ", why);
         };
         bytes.resize(std::min<std::uint64_t>(record::batch_header_bytes, size - at));
-        if (TRY(file->read_aside(at, std::span<char>(bytes.data(), bytes.size()))) < record::batch_header_bytes) {
+        if (TRY(file->read_aside(at, bytes)) < record::batch_header_bytes)
             return wrong("the file ends inside a batch header");
-        }
         record::BatchHeader header;
         std::memcpy(&header, bytes.data(), sizeof header);
         const std::int64_t length = std::int64_t{header.batch_length} + 12;
@@ -323,12 +297,11 @@ Status dump_segment(os::Disk& disk, const std::string& path, Output& out) {
         }
         if (static_cast<std::uint64_t>(length) > size - at ||
             static_cast<std::uint64_t>(length) > limits::entry_bytes_max) {
-            return wrong("the batch has an impossible length of " + std::to_string(length) + " bytes");
+            return wrong(concat("the batch has an impossible length of ", length, " bytes"));
         }
         bytes.resize(static_cast<std::size_t>(length));
-        if (TRY(file->read_aside(at, std::span<char>(bytes.data(), bytes.size()))) < bytes.size()) {
+        if (TRY(file->read_aside(at, bytes)) < bytes.size())
             return wrong("the file was truncated while it was being read");
-        }
         const Result<record::BatchView> batch = record::read_batch(bytes);
         if (!batch) return wrong(batch.error().detail);
         const Status crc = record::check_crc(batch.value());
@@ -336,7 +309,7 @@ Status dump_segment(os::Disk& disk, const std::string& path, Output& out) {
         const bool more = out.add({number(at), number(std::int64_t{header.base_offset}),
                                    number(batch.value().next_offset() - std::int64_t{header.base_offset}),
                                    number(length), time_of(header.base_timestamp_ms), time_of(header.max_timestamp_ms),
-                                   text(crc ? "ok" : "does not match")});
+                                   text_cell(crc ? "ok" : "does not match")});
         if (!more) return {};
         at += static_cast<std::uint64_t>(length);
     }
@@ -360,23 +333,16 @@ Exit run_dump(const Console& console, const std::string& data_dir, DumpWhat what
     const std::unique_ptr<os::Disk> disk = os::make_real_disk();
     const Result<os::DirLock> lock = share_data_dir(*disk, data_dir);
     if (!lock) return tell_unlocked(console, lock.error());
-    switch (what) {
-        case DumpWhat::wal: {
-            Output out(console, format, {"shard", "index", "term", "bytes", "append_time", "brings"});
-            return finish(console, out, dump_wal(*disk, data_dir, out));
-        }
-        case DumpWhat::checkpoint: {
-            Output out(console, format, {"object", "part", "holds"});
-            return finish(console, out,
-                          with_state(*disk, data_dir, [&](auto& state) { return dump_checkpoint(state, out); }));
-        }
-        case DumpWhat::state: {
-            Output out(console, format, {"object", "kind", "values", "bytes"});
-            return finish(console, out,
-                          with_state(*disk, data_dir, [&](auto& state) { return dump_state(state, out); }));
-        }
+    if (what == DumpWhat::wal) {
+        Output out(console, format, {"shard", "index", "term", "bytes", "append_time", "brings"});
+        return finish(console, out, dump_wal(*disk, data_dir, out));
     }
-    return Exit::failed;
+    if (what == DumpWhat::checkpoint) {
+        Output out(console, format, {"object", "part", "holds"});
+        return finish(console, out, dump_store(*disk, data_dir, dump_checkpoint, out));
+    }
+    Output out(console, format, {"object", "kind", "values", "bytes"});
+    return finish(console, out, dump_store(*disk, data_dir, dump_state, out));
 }
 
 Exit run_dump_segment(const Console& console, const std::string& path, OutputFormat format) {

@@ -1,5 +1,6 @@
 #include "cli/offline/offline.h"
 
+#include "base/wire.h"
 #include "cli/client/client.h"
 #include "os/process.h"
 #include "stream/state_store.h"
@@ -35,14 +36,27 @@ namespace {
 
 }  // namespace
 
+Result<os::DirLock> share_data_dir(os::Disk& disk, const std::string& data_dir) {
+    if (!TRY(disk.exists(data_dir + "/weir.identity")) && !TRY(disk.exists(data_dir + "/wal"))) {
+        return make_error(Errc::not_found, data_dir,
+                          " is not a Weirhouse data directory: it contains neither weir.identity nor wal");
+    }
+    return os::DirLock::share(data_dir);
+}
+
+ObjectId id_in_key(std::string_view key) {
+    beu64 packed;
+    std::memcpy(&packed, key.data() + 1, sizeof packed);
+    return ObjectId::from_packed(packed);
+}
+
 Exit tell_unlocked(const Console& console, const Error& why) {
     std::string next = advice_to_look(why);
     if (next.empty()) next = "--data DIR";
     if (why.code == Errc::conflict)
         next = "stop the server first (SIGTERM); to check a running server, use: weir status";
     if (console.wants_json) console.write(error_document(problem_of(why)) + '\n');
-    console.error(printable(why.detail), next);
-    return exit_of(why.code);
+    return console.fail(exit_of(why.code), printable(why.detail), next);
 }
 
 std::string advice_to_look(const Error& why) {
@@ -73,16 +87,15 @@ Status take_lock_disk_space(os::Disk& disk, const std::string& dir) {
     const Status taken = take();
     if (taken) return {};
     const Error& why = taken.error();
-    return Error{
-        why.code,
-        std::string("allocate the state store's lock file: ") + std::strerror(why.os_errno) + apply::elsewhere_advice,
-        why.os_errno};
+    return Error{why.code,
+                 concat("allocate the state store's lock file: ", std::strerror(why.os_errno), apply::elsewhere_advice),
+                 why.os_errno};
 }
 
 Status try_state(os::Disk& disk, const std::string& dir) {
     TRY(take_lock_disk_space(disk, dir));
     const int child = fork();
-    if (child < 0) return Error{Errc::io, std::string("fork: ") + std::strerror(errno), errno};
+    if (child < 0) return Error{Errc::io, concat("fork: ", std::strerror(errno)), errno};
     if (child == 0) {
         (void)os::die_with_parent();
         for (const int signal : {SIGBUS, SIGSEGV, SIGABRT})
@@ -97,7 +110,7 @@ Status try_state(os::Disk& disk, const std::string& dir) {
     while (waitpid(child, &status, 0) < 0 && errno == EINTR) {
     }
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0) return {};
-    return Error{Errc::corrupt, dir + "/data.mdb is damaged: reading it crashes the reader"};
+    return make_error(Errc::corrupt, dir, "/data.mdb is damaged: reading it crashes the reader");
 }
 
 }  // namespace weir::cli

@@ -1,15 +1,28 @@
-// A data directory without its server, for the commands that look into it: doctor and inspect.
+// A data directory without its server, for the commands that work on it: doctor, inspect and force-reconfigure.
 #pragma once
 
 #include "apply/look.h"
 #include "cli/console.h"
+#include "os/real_disk.h"
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace weir::cli {
 
 constexpr std::uint64_t state_map_bytes = 64ull << 30;  // reserved, not used: as a server's (shard/local_shard.h)
+
+// Makes the stopped node of `data_dir` the only voter, with its whole log. Unless `is_confirmed`, it only prints where
+// that log ends and what would happen, and the exit code is 6.
+Exit run_force_reconfigure(const Console& console, const std::string& data_dir, bool is_confirmed);
+
+// For all who only look into a data directory. Errors: not_found (it is none: nothing is made in it), conflict (a
+// server holds it: its pid is in detail), io.
+Result<os::DirLock> share_data_dir(os::Disk& disk, const std::string& data_dir);
+
+// Of a key of the state store: a letter, and 8 bytes at least.
+ObjectId id_in_key(std::string_view key);
 
 // Says why, and what to do; for programs too, where they want JSON: the command has written nothing else.
 Exit tell_unlocked(const Console& console, const Error& why);

@@ -1,6 +1,5 @@
 #include "cli/produce/appended_events.h"
 
-#include "cli/produce/binary_format.h"
 #include "cli/produce/event_input.h"
 
 #include <algorithm>
@@ -63,8 +62,8 @@ Result<connect::AppendedEvents> appended_events(const connect::Appended& piece, 
             continue;
         }
         read.left_out += left.count;
-        read.why_left_out += (read.why_left_out.empty() ? "" : "; ") + std::to_string(left.count) +
-                             " left out, first line " + std::to_string(first_line) + ": " + left.why;
+        read.why_left_out += concat(read.why_left_out.empty() ? "" : "; ", left.count, " left out, first line ",
+                                    first_line, ": ", left.why);
     }
     return read;
 }

@@ -7,6 +7,7 @@
 #include "record/json_string.h"
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <fstream>
 #include <system_error>
@@ -16,6 +17,36 @@ namespace weir::cli {
 namespace {
 
 constexpr const char* too_long = "as JSON longer than a request may be; not sent";
+
+using namespace std::string_view_literals;
+
+struct BinaryFormat {
+    std::string_view begins, contains;
+    const char* name;
+    const char* advice;
+};
+
+constexpr const char* convert_it = "Convert it to NDJSON or CSV";
+constexpr const char* save_it = "Save the sheet as CSV";
+constexpr const char* unpack_it = "Unpack it, or compress it with gzip or zstd";
+
+// The first that fits counts. Text can begin with PAR1 or ORC too, so each has a byte that text lacks.
+constexpr auto binary_formats = std::to_array<BinaryFormat>({
+    {"PAR1\x15", "", "a Parquet file", convert_it},
+    {"PAR1", "\0"sv, "a Parquet file", convert_it},
+    {"Obj\x01", "", "an Avro file", convert_it},
+    {"ORC", "\0"sv, "an ORC file", convert_it},
+    {"ARROW1\0"sv, "", "an Arrow file", convert_it},
+    {"SQLite format 3\0"sv, "", "an SQLite database", convert_it},
+    {"PK\x03\x04", "opendocument.spreadsheet", "an OpenDocument spreadsheet (.ods)", save_it},
+    {"PK\x03\x04", "xl/", "an Excel workbook (.xlsx)", save_it},
+    {"PK\x03\x04", "", "a ZIP archive", unpack_it},
+    {"\xd0\xcf\x11\xe0", "", "an Excel workbook (.xls) or another Office file", save_it},
+    {"\xfd\x37zXZ", "", "an xz file", unpack_it},
+    {"BZh", "1AY&SY", "a bzip2 file", unpack_it},
+    {"\x04\x22\x4d\x18", "", "an LZ4 file", unpack_it},
+    {"7z\xbc\xaf", "", "a 7z archive", unpack_it},
+});
 
 bool is_blank(std::string_view text) {
     return text.find_first_not_of(" \t\r\n") == std::string_view::npos;
@@ -33,6 +64,15 @@ bool begins_with_json(const std::string& path) {
     return head.starts_with("{\"") || head.starts_with("{}") || head.starts_with("[{") || head == "[]";
 }
 
+// "fields separated by ';', decimal comma, header in line 3"
+std::string layout_text(const record::CsvLayout& layout) {
+    const std::string separator = layout.separator == '\t' ? "tabs" : concat("'", layout.separator, "'");
+    std::string text = "fields separated by " + separator;
+    if (layout.decimal_mark != 0) text += layout.decimal_mark == ',' ? ", decimal comma" : ", decimal point";
+    if (!layout.has_header) return text + ", no header";
+    return concat(text, ", header in line ", layout.header_line);
+}
+
 }  // namespace
 
 Result<EventFormat> parse_event_format(std::string_view text) {
@@ -40,8 +80,8 @@ Result<EventFormat> parse_event_format(std::string_view text) {
     if (text == "csv") return EventFormat::csv;
     if (text == "combined") return EventFormat::combined;
     if (text == "raw") return EventFormat::raw;
-    return Error{Errc::invalid_argument,
-                 "--format takes ndjson, csv, combined or raw, not \"" + printable(text) + "\""};
+    return make_error(Errc::invalid_argument, "--format takes ndjson, csv, combined or raw, not \"", printable(text),
+                      "\"");
 }
 
 EventFormat event_format_of(const std::vector<std::string>& paths) {
@@ -54,10 +94,17 @@ EventFormat event_format_of(const std::vector<std::string>& paths) {
     return !paths.empty() && are_tables ? EventFormat::csv : EventFormat::ndjson;
 }
 
+Status refuse_binary_format(std::string_view first) {
+    const auto* const found = std::ranges::find_if(binary_formats, [first](const BinaryFormat& format) {
+        return first.starts_with(format.begins) && first.find(format.contains) != std::string_view::npos;
+    });
+    if (found == binary_formats.end()) return {};
+    return make_error(Errc::corrupt, "this is ", found->name, ", which Weirhouse does not read. ", found->advice);
+}
+
 std::string bad_rows_note(const LeftOut& rows) {
-    return std::to_string(rows.count) +
-           (rows.count == 1 ? " malformed row, in line " : " malformed rows, the first in line ") +
-           std::to_string(rows.first_line) + ": " + rows.why;
+    return concat(rows.count, rows.count == 1 ? " malformed row, in line " : " malformed rows, the first in line ",
+                  rows.first_line, ": ", rows.why);
 }
 
 FormatReader::FormatReader(const InputOptions& options, EventLines& out)
@@ -70,51 +117,22 @@ FormatReader::FormatReader(const InputOptions& options, EventLines& out)
       table_(options.table, options.columns, *this),
       has_told_layout_(!options.tells_layout),
       has_told_encoding_(options.encoding.has_value() || !options.tells_layout) {}
-FormatReader::~FormatReader() = default;
-
-Status FormatReader::feed(std::string_view bytes) {
-    return take(bytes, More::soon);
-}
-Status FormatReader::settle() {
-    return take({}, More::later);
-}
-Status FormatReader::finish() {
-    has_counts_to_tell_ = true;
-    return take({}, More::never);
-}
 
 Status FormatReader::take(std::string_view bytes, More more) {
+    if (more == More::never) has_counts_to_tell_ = true;
     std::string text;
-    Status decoded = more == More::soon    ? decoder_.decode(bytes, text)
-                     : more == More::later ? decoder_.settle(text)
-                                           : decoder_.finish(text);
-    TRY(decoded);
-    TRY(take_text(text));
-    if (more == More::soon) return {};
-    switch (format_) {
-        case EventFormat::ndjson:
-            return more == More::later ? json_.settle() : json_.finish();
-        case EventFormat::csv:
-            return more == More::later ? table_.settle() : table_.finish();
-        case EventFormat::combined:
-        case EventFormat::raw:
-            break;
-    }
-    if (more == More::never && (!line_.empty() || is_too_long_)) end_line();
-    return {};
-}
-
-Status FormatReader::take_text(std::string_view text) {
-    switch (format_) {
-        case EventFormat::ndjson:
-            return json_.feed(text);
-        case EventFormat::csv:
-            return table_.feed(text);
-        case EventFormat::combined:
-        case EventFormat::raw:
-            break;
-    }
+    TRY(more == More::soon    ? decoder_.decode(bytes, text)
+        : more == More::later ? decoder_.settle(text)
+                              : decoder_.finish(text));
+    const auto give_to = [&](auto& reader) -> Status {
+        TRY(reader.feed(text));
+        if (more == More::soon) return {};
+        return more == More::later ? reader.settle() : reader.finish();
+    };
+    if (format_ == EventFormat::ndjson) return give_to(json_);
+    if (format_ == EventFormat::csv) return give_to(table_);
     take_lines(text);
+    if (more == More::never && (!line_.empty() || is_too_long_)) end_line();
     return {};
 }
 
@@ -128,7 +146,7 @@ Status FormatReader::take(const record::CsvRow& row) {
         out_.leave_out(bad_row_sent, row.line,
                        row.fault.starts_with(record::open_quote_words) ? "a quote is not closed" : row.fault);
     } else {
-        out_.leave_out(row.json.empty() ? "too_large" : "bad_csv", row.line, std::string(row.fault) + "; not sent");
+        out_.leave_out(row.json.empty() ? "too_large" : "bad_csv", row.line, concat(row.fault, "; not sent"));
     }
     return {};
 }
@@ -178,15 +196,6 @@ void FormatReader::add_line(std::string_view line) {
     out_.add(event + '}', line_number_);
 }
 
-// "fields separated by ';', decimal comma, header in line 3"
-std::string FormatReader::layout_text(const record::CsvLayout& layout) const {
-    const std::string separator = layout.separator == '\t' ? "tabs" : std::string("'") + layout.separator + "'";
-    std::string text = "fields separated by " + separator;
-    if (layout.decimal_mark != 0) text += layout.decimal_mark == ',' ? ", decimal comma" : ", decimal point";
-    if (!layout.has_header) return text + ", no header";
-    return text + ", header in line " + std::to_string(layout.header_line);
-}
-
 std::vector<std::string> FormatReader::take_notes() {
     std::vector<std::string> notes;
     const auto encoding = decoder_.encoding();
@@ -195,10 +204,10 @@ std::vector<std::string> FormatReader::take_notes() {
     if (layout && !std::exchange(has_told_layout_, true)) {
         has_told_encoding_ = has_told_encoding_ || is_other;
         const auto known = encoding.value_or(record::TextEncoding::utf8);
-        notes.push_back(std::string(record::encoding_name(known)) + ", " + layout_text(*layout));
+        notes.push_back(concat(record::encoding_name(known), ", ", layout_text(*layout)));
     } else if (is_other && (format_ != EventFormat::csv || has_told_layout_)) {
         has_told_encoding_ = true;
-        notes.push_back("read as " + std::string(record::encoding_name(*encoding)) + "; --encoding overrides that");
+        notes.push_back(concat("read as ", record::encoding_name(*encoding), "; --encoding overrides that"));
     } else if (format_ != EventFormat::csv && decoder_.has_stray_bytes() && !std::exchange(has_told_encoding_, true)) {
         notes.emplace_back(
             "lines that are not UTF-8 are rejected; if the whole file has another encoding, name it with --encoding");

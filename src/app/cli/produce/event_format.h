@@ -29,6 +29,10 @@ Result<EventFormat> parse_event_format(std::string_view text);  // invalid_argum
 // By the names of the files: csv if all end in .csv or .tsv, also before .gz or .zst; else ndjson.
 EventFormat event_format_of(const std::vector<std::string>& paths);
 
+// Recognises binary files that people take for tables or archives of events, so that their bytes are never sent as
+// text. `first`: the first bytes of a file. Errors: corrupt, which names the format and says what to do.
+Status refuse_binary_format(std::string_view first);
+
 struct InputOptions {
     EventFormat format = EventFormat::ndjson;
     std::optional<record::TextEncoding> encoding{};  // nullopt: told by the text
@@ -49,14 +53,13 @@ class FormatReader : private record::CsvSink {
     FormatReader(const InputOptions& options, EventLines& out);
     FormatReader(const FormatReader&) = delete;
     FormatReader& operator=(const FormatReader&) = delete;
-    ~FormatReader() override;
 
     // The bytes of a file as they are. Errors: corrupt: nothing behind the place can be read.
-    Status feed(std::string_view bytes);
+    Status feed(std::string_view bytes) { return take(bytes, More::soon); }
     // Nothing more comes for a while: what waits to be understood has to be understood as it is.
-    Status settle();
+    Status settle() { return take({}, More::later); }
     // The end of the file. Errors: as feed.
-    Status finish();
+    Status finish() { return take({}, More::never); }
 
     // What people should know of how the file is read, since it was asked before: a line each.
     std::vector<std::string> take_notes();
@@ -64,12 +67,10 @@ class FormatReader : private record::CsvSink {
   private:
     enum class More : std::uint8_t { soon, later, never };
     Status take(std::string_view bytes, More more);
-    Status take_text(std::string_view text);
     Status take(const record::CsvRow& row) override;
     void take_lines(std::string_view text);
     void end_line();
     void add_line(std::string_view line);
-    std::string layout_text(const record::CsvLayout& layout) const;
 
     const EventFormat format_;
     const bool sends_bad_rows_;

@@ -1,7 +1,6 @@
 #include "cli/produce/event_input.h"
 
 #include "base/limits.h"
-#include "cli/produce/binary_format.h"
 
 #include <algorithm>
 #include <array>
@@ -33,9 +32,19 @@ std::optional<Packing> packing_of(std::string_view first) {
     return Packing::none;
 }
 
-struct FreeZstd {
-    void operator()(ZSTD_DCtx* context) const { ZSTD_freeDCtx(context); }
-};
+Error cannot_open(const std::string& path) {
+    return Error{errno == ENOENT ? Errc::not_found : Errc::io, path + ": " + std::strerror(errno), errno};
+}
+
+// Its size; -1: stdin, or what is no regular file. A pipe is not opened for that: closed again, it would have lost its
+// writer.
+Result<std::int64_t> size_of(const std::string& path) {
+    if (path == "-") return -1;
+    struct stat facts {};
+    if (::stat(path.c_str(), &facts) != 0 || ::access(path.c_str(), R_OK) != 0) return cannot_open(path);
+    if (S_ISDIR(facts.st_mode)) return make_error(Errc::invalid_argument, path, " is a folder, not a file");
+    return S_ISREG(facts.st_mode) ? facts.st_size : -1;
+}
 
 }  // namespace
 
@@ -56,7 +65,7 @@ struct EventInput::State {
     bool in_member = false;  // or frame
     bool has_zlib = false;
     z_stream zlib{};
-    std::unique_ptr<ZSTD_DCtx, FreeZstd> zstd;
+    std::unique_ptr<ZSTD_DCtx, decltype(&ZSTD_freeDCtx)> zstd{nullptr, ZSTD_freeDCtx};
     std::string raw;  // read and not yet inflated
     std::size_t raw_at = 0;
 
@@ -92,24 +101,6 @@ struct EventInput::State {
 EventInput::EventInput(std::unique_ptr<State> state) : state_(std::move(state)) {}
 EventInput::EventInput(EventInput&&) noexcept = default;
 EventInput::~EventInput() = default;
-
-namespace {
-
-Error cannot_open(const std::string& path) {
-    return Error{errno == ENOENT ? Errc::not_found : Errc::io, path + ": " + std::strerror(errno), errno};
-}
-
-// Its size; -1: stdin, or what is no regular file. A pipe is not opened for that: closed again, it would have lost its
-// writer.
-Result<std::int64_t> size_of(const std::string& path) {
-    if (path == "-") return -1;
-    struct stat facts {};
-    if (::stat(path.c_str(), &facts) != 0 || ::access(path.c_str(), R_OK) != 0) return cannot_open(path);
-    if (S_ISDIR(facts.st_mode)) return Error{Errc::invalid_argument, path + " is a folder, not a file"};
-    return S_ISREG(facts.st_mode) ? facts.st_size : -1;
-}
-
-}  // namespace
 
 Result<EventInput> EventInput::open(const std::vector<std::string>& paths, const InputOptions& options) {
     auto state = std::make_unique<State>();
@@ -170,7 +161,7 @@ Status EventInput::State::understood(const Status& done) {
         notes.push_back(name + ": " + note);
     if (!done) {
         failed = true;
-        return Error{done.error().code, name + ": " + done.error().detail};
+        return make_error(done.error().code, name, ": ", done.error().detail);
     }
     return {};
 }
@@ -219,7 +210,7 @@ Status EventInput::State::inflate_some(std::string& text) {
             return {};
         }
         const int code = has_zlib ? inflateReset(&zlib) : inflateInit2(&zlib, 15 + 16);
-        if (code != Z_OK) return Error{Errc::io, name + ": zlib does not start"};
+        if (code != Z_OK) return make_error(Errc::io, name, ": zlib does not start");
         has_zlib = true;
         in_member = true;
     }
@@ -234,8 +225,8 @@ Status EventInput::State::inflate_some(std::string& text) {
     text.resize(before + inflate_bytes - zlib.avail_out);
     if (code == Z_STREAM_END) in_member = false;
     if (code != Z_OK && code != Z_STREAM_END && code != Z_BUF_ERROR) {
-        return Error{Errc::corrupt,
-                     name + ": broken gzip (" + (zlib.msg != nullptr ? zlib.msg : "no reason given") + ")"};
+        return make_error(Errc::corrupt, name, ": broken gzip (", zlib.msg != nullptr ? zlib.msg : "no reason given",
+                          ")");
     }
     return {};
 }
@@ -243,7 +234,7 @@ Status EventInput::State::inflate_some(std::string& text) {
 // A window above 128 MiB, which `zstd --long=28` and more make, is refused by the library: it would have to be kept.
 Status EventInput::State::unzstd_some(std::string& text) {
     if (!zstd) zstd.reset(ZSTD_createDCtx());
-    if (!zstd) return Error{Errc::io, name + ": zstd does not start"};
+    if (!zstd) return make_error(Errc::io, name, ": zstd does not start");
     if (!in_member) ZSTD_DCtx_reset(zstd.get(), ZSTD_reset_session_only);
     const std::size_t before = text.size();
     text.resize(before + inflate_bytes);
@@ -254,7 +245,7 @@ Status EventInput::State::unzstd_some(std::string& text) {
     raw_at = in.pos;
     in_member = wanted != 0;
     if (ZSTD_isError(wanted) == 0) return {};
-    return Error{Errc::corrupt, name + ": broken zstd (" + ZSTD_getErrorName(wanted) + ")"};
+    return make_error(Errc::corrupt, name, ": broken zstd (", ZSTD_getErrorName(wanted), ")");
 }
 
 Status EventInput::read_some() {
@@ -306,8 +297,8 @@ Status EventInput::State::read_text(std::string& text) {
         const std::size_t before = text.size();
         TRY(unpack_some(text));
         if (in_member && text.size() == before)
-            return Error{Errc::corrupt,
-                         name + ": the " + (packing == Packing::zstd ? "zstd" : "gzip") + " file is cut off"};
+            return make_error(Errc::corrupt, name, ": the ", packing == Packing::zstd ? "zstd" : "gzip",
+                              " file is cut off");
     }
     return {};
 }

@@ -1,14 +1,20 @@
+// `weir produce --follow`: sends the lines that are appended to files, each once, until it is stopped.
+//
+// One request is under way at a time. Before it is sent, its body and a new Idempotency-Key are synced to the state
+// file, together with the position behind it. After a crash or a lost response the same request is sent again, and the
+// server answers a repeated one from its memory.
+//
 // The state file:
 //
 //   a line of JSON     stream, position (connect/follower.h); of a request without a response: key, sent_ms, file, crc
 //   the rest           that request's body
-#include "cli/produce/follow.h"
 
 #include "base/crc32c.h"
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "cli/detail/json.h"
 #include "cli/produce/appended_events.h"
+#include "cli/produce/produce.h"
 #include "cli/produce/stream_columns.h"
 #include "connect/follower.h"
 #include "os/clock.h"
@@ -24,7 +30,6 @@
 #include <glob.h>
 #include <memory>
 #include <optional>
-#include <poll.h>
 #include <set>
 #include <sys/stat.h>
 #include <system_error>
@@ -46,11 +51,6 @@ struct FollowRequest {
     std::string file, body;
     std::vector<std::int64_t> lines;  // of the events; not known after a restart
 };
-
-Json json_or_null(std::string_view text) {
-    Result<Json> parsed = parse_json(text);
-    return parsed ? std::move(parsed).value() : Json();
-}
 
 bool is_named_by(const std::string& pattern, const std::string& path) {
     return pattern == path || ::fnmatch(pattern.c_str(), path.c_str(), FNM_PATHNAME | FNM_PERIOD) == 0;
@@ -79,7 +79,7 @@ Result<int> open_followed(const std::string& path) {
     const int descriptor = ::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (descriptor >= 0) return descriptor;
     const Errc code = errno == ENOENT ? Errc::not_found : errno == EACCES ? Errc::forbidden : Errc::io;
-    return Error{code, "cannot read " + path + ": " + std::strerror(errno), errno};
+    return Error{code, concat("cannot read ", path, ": ", std::strerror(errno)), errno};
 }
 
 // The server could not be asked, or cannot answer now.
@@ -116,8 +116,8 @@ class Shipper {
             pause(has_more ? 0 : looked_ms_ + follow_look_every_ms - now_ms());
         }
         TRY(save(follower));
-        console_.say(people_count(accepted_) + " accepted, " + people_count_of(duplicates_, "duplicate") + ", " +
-                     people_count(rejected_) + " rejected");
+        console_.say(people_count(accepted_), " accepted, ", people_count_of(duplicates_, "duplicate"), ", ",
+                     people_count(rejected_), " rejected");
         return refusal_ ? tell_problem(console_, *refusal_) : Exit::ok;
     }
 
@@ -154,8 +154,7 @@ class Shipper {
     }
 
     void pause(std::int64_t ms) {
-        pollfd stop{options_.stop_fd, POLLIN, 0};
-        if (::poll(&stop, 1, static_cast<int>(std::max<std::int64_t>(0, ms))) > 0) is_stopped_ = true;
+        if (is_stopped(options_.stop_fd, std::max<std::int64_t>(0, ms))) is_stopped_ = true;
     }
 
     // Files are still looked at and opened, so that rotation cannot take them away.
@@ -190,16 +189,15 @@ class Shipper {
     Status take(const connect::Appended& piece) {
         Result<connect::AppendedEvents> read = appended_events(piece, input_);
         if (!read)
-            return Error{Errc::io, piece.path + ", from line " + std::to_string(piece.lines_before + 1) + ": " +
-                                       read.error().detail};
+            return make_error(Errc::io, piece.path, ", from line ", piece.lines_before + 1, ": ", read.error().detail);
         connect::AppendedEvents& events = read.value();
         for (const std::string& note : events.notes)
             say_once(note, piece.path + ": " + note);
         rejected_ += events.left_out;
         if (events.left_out > 0) console_.say(printable(piece.path + ": " + events.why_left_out));
         if (events.lines.empty()) return {};
-        request_ = {"follow-" + std::to_string(os::random_u64()) + '-' + std::to_string(os::random_u64()),
-                    console_.clock->wall_ms(), piece.path, std::move(events.events), std::move(events.lines)};
+        request_ = {concat("follow-", os::random_u64(), '-', os::random_u64()), console_.clock->wall_ms(), piece.path,
+                    std::move(events.events), std::move(events.lines)};
         return {};
     }
 
@@ -212,7 +210,7 @@ class Shipper {
         while (!is_stopped_) {
             const Client::Outcome outcome =
                 client_.post_once(path, "application/x-ndjson", request_.body, request_.key);
-            const Json answer = json_or_null(outcome.answer.body);
+            const Json answer = parse_or_null(outcome.answer.body);
             if (outcome.answered && member(answer, "rejected").is_number_integer()) {
                 count(answer);
                 request_ = {};
@@ -240,22 +238,22 @@ class Shipper {
         for (const Json& warning : member(answer, "warnings")) {
             const std::string code = string_of(member(warning, "code"));
             if (code != "no_event_id" && code != "no_dedup")  // nothing is resent without its key
-                say_once(code, "warning: " + code + ": " + string_of(member(warning, "message")));
+                say_once(code, concat("warning: ", code, ": ", string_of(member(warning, "message"))));
         }
         const Json& errors = member(answer, "errors");
         if (!errors.is_array() || errors.empty()) return;
         const auto index = static_cast<std::size_t>(integer_of(member(errors[0], "index")));
         console_.say(printable(
-            request_.file + (index < request_.lines.size() ? ", line " + std::to_string(request_.lines[index]) : "") +
-            ": " + string_of(member(errors[0], "code")) + ": " + string_of(member(errors[0], "message")) +
-            (rejected > 1 ? " (and " + people_count(rejected - 1) + " more rejected)" : "")));
+            concat(request_.file, index < request_.lines.size() ? concat(", line ", request_.lines[index]) : "", ": ",
+                   string_of(member(errors[0], "code")), ": ", string_of(member(errors[0], "message")),
+                   rejected > 1 ? " (and " + people_count(rejected - 1) + " more rejected)" : "")));
     }
 
     Status load() {
         const Result<std::string> text = os::read_file(*disk_, path_, state_bytes_max);
         if (!text) return text.error().code == Errc::not_found ? Status() : text.error();
         const std::size_t end = text.value().find('\n');
-        const Json head = json_or_null(text.value().substr(0, end));
+        const Json head = parse_or_null(text.value().substr(0, end));
         position_ = string_of(member(head, "position"));
         request_ = {string_of(member(head, "key")),
                     integer_of(member(head, "sent_ms")),
@@ -264,11 +262,11 @@ class Shipper {
                     {}};
         saved_key_ = request_.key;
         if (integer_of(member(head, "crc"), -1) != crc32c(0, position_ + request_.body))
-            return Error{Errc::corrupt, path_ + " is damaged. Remove it to send the files again from their start"};
+            return make_error(Errc::corrupt, path_, " is damaged. Remove it to send the files again from their start");
         const std::string stream = string_of(member(head, "stream"));
         if (stream == options_.stream) return {};
-        return Error{Errc::invalid_argument,
-                     options_.state_dir + " has the position for the stream " + stream + "; name another with --state"};
+        return make_error(Errc::invalid_argument, options_.state_dir, " has the position for the stream ", stream,
+                          "; name another with --state");
     }
 
     Status save(const connect::Follower& follower) {
@@ -304,8 +302,8 @@ Result<Exit> ship(const Console& console, const ServerChoice& server, const Foll
     TRY(os::make_real_disk()->make_dirs(options.state_dir));
     const Result<os::DirLock> lock = os::DirLock::take(options.state_dir);
     if (!lock && lock.error().code == Errc::conflict)
-        return Error{Errc::conflict, "another weir produce --follow uses " + options.state_dir +
-                                         "; stop it, or name another folder with --state"};
+        return make_error(Errc::conflict, "another weir produce --follow uses ", options.state_dir,
+                          "; stop it, or name another folder with --state");
     if (!lock) return lock.error();
     return Shipper(console, server, options).run();
 }
@@ -318,15 +316,15 @@ Result<Exit> run_follow(const Console& console, const ServerChoice& server, Foll
         std::error_code failure;
         const std::filesystem::file_status status = std::filesystem::status(pattern, failure);
         if (pattern.empty() || pattern == "-" || (exists(status) && !is_regular_file(status)))
-            return Error{Errc::invalid_argument, "--follow needs files, and \"" + printable(pattern) + "\" is none"};
+            return make_error(Errc::invalid_argument, "--follow needs files, and \"", printable(pattern), "\" is none");
         pattern = std::filesystem::absolute(pattern, failure).lexically_normal().string();
         all += '\n' + pattern;
     }
     if (options.state_dir.empty()) {
         if (options.state_home.empty())
             return Error{Errc::invalid_argument, "HOME is not set; name a folder for the position with --state"};
-        options.state_dir = options.state_home + "/weir/follow/" + options.stream + '-' +
-                            os::hex_of(os::Sha256().of(all)).substr(0, 12);
+        options.state_dir = concat(options.state_home, "/weir/follow/", options.stream, '-',
+                                   os::hex_of(os::Sha256().of(all)).substr(0, 12));
     }
     const Result<Exit> exit = ship(console, server, options);
     return exit ? exit.value() : tell_problem(console, problem_of(exit.error()));

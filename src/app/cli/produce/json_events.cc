@@ -107,7 +107,7 @@ JsonOutline::Step JsonOutline::follow(std::string_view text, std::size_t& at) {
 Error JsonEvents::error(std::size_t at, const char* what) const {
     const auto begin = text_.begin() + static_cast<std::ptrdiff_t>(at_);
     const std::int64_t line = line_ + std::count(begin, text_.begin() + static_cast<std::ptrdiff_t>(at), '\n');
-    return Error{Errc::corrupt, "line " + std::to_string(line) + ": " + what};
+    return make_error(Errc::corrupt, "line ", line, ": ", what);
 }
 
 Status JsonEvents::feed(std::string_view text) {
@@ -246,7 +246,7 @@ bool JsonEvents::take_broken(More more) {
 Status JsonEvents::leave_out_long() {
     constexpr const char* why = "longer than a request may be";
     if (is_in_array_ || text_.find('\n', at_) != std::string::npos) return error(at_, why);
-    out_.leave_out("too_large", line_, std::string(why) + "; not sent");
+    out_.leave_out("too_large", line_, concat(why, "; not sent"));
     at_ = text_.size();
     state_ = At::between;
     is_skipping_ = true;

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <deque>
+#include <map>
 #include <optional>
 #include <poll.h>
 #include <unistd.h>
@@ -30,20 +31,53 @@ constexpr std::size_t warning_codes_max = 32;
 constexpr std::int64_t rate_late_us_max = 100'000;
 constexpr double batches_per_s_least = 10;  // of --rate: so that it is no rate of bursts
 
-struct Request {
+struct Request : LineBatch {
     std::uint64_t number = 0;  // order of the input
-    std::string body;
-    std::int64_t events = 0;
-    std::vector<std::int64_t> lines;  // of the file, in which its events begin
-    std::string file;
-    bool in_doubt = false;  // sent once with its fate unknown: it may be stored, whatever a later answer says
+    bool in_doubt = false;     // sent once with its fate unknown: it may be stored, whatever a later answer says
 };
+
+struct ProduceReport {
+    std::int64_t accepted = 0;
+    std::int64_t duplicates = 0;
+    std::int64_t rejected = 0;
+    std::int64_t lines = 0;  // events sent and answered, and lines that could not be sent
+    std::int64_t bytes = 0;  // of their lines
+    std::int64_t batches = 0;
+    std::int64_t unsent = 0;    // events that were read and are not known to be stored
+    std::string applied_index;  // pass it to `weir sql --min-index` to read what was written
+    std::map<std::string, std::int64_t> rejected_by_reason;
+    std::int64_t rejected_unlisted = 0;  // rejected beyond the lists of the answers, whose reasons are not known here
+    std::map<std::string, std::int64_t> warnings;  // stored events by code; 0: the warning is about the stream
+    std::int64_t resent_batches = 0;
+    std::int64_t maybe_twice = 0;   // events of requests that were sent again with their fate unknown
+    std::int64_t out_of_order = 0;  // requests stored before one that was sent earlier
+};
+
+std::string report_document(const ProduceReport& report, bool is_dry_run) {
+    Json out = {{"accepted", report.accepted},
+                {"duplicates", report.duplicates},
+                {"rejected", report.rejected},
+                {"lines", report.lines},
+                {"bytes", report.bytes},
+                {"batches", report.batches},
+                {"applied_index", report.applied_index},
+                {"rejected_by_reason", report.rejected_by_reason},
+                {"rejected_unlisted", report.rejected_unlisted},
+                {"unsent", report.unsent},
+                {"resent_batches", report.resent_batches},
+                {"maybe_twice", report.maybe_twice},
+                {"out_of_order", report.out_of_order}};
+    if (!report.warnings.empty()) out["warnings"] = report.warnings;
+    if (is_dry_run) out["dry_run"] = true;
+    return to_text(out);
+}
 
 class Producer {
   public:
     Producer(const Console& console, ServerChoice server, EventInput input, const ProduceOptions& options)
         : console_(console), server_(std::move(server)), options_(options), input_(std::move(input)) {
-        path_ = "/v1/streams/" + percent_encoded(options.stream) + "/events" + (options.dry_run ? "?dry_run=true" : "");
+        path_ =
+            concat("/v1/streams/", percent_encoded(options.stream), "/events", options.dry_run ? "?dry_run=true" : "");
         // Over lines that somebody types it would only be in the way.
         shows_progress_ = console.err_is_terminal && isatty(input_.fd()) == 0;
         batch_lines_ = options.batch_lines;
@@ -62,7 +96,7 @@ class Producer {
     bool has_unanswered() const { return !waiting_.empty() || !sent_.empty() || !refused_.empty(); }
     bool may_write();
     bool wants_input() const {
-        return !stopping_ && !input_failed_ && !input_done_ && waiting_.size() < options_.in_flight;
+        return !stopping_ && !input_error_ && !input_done_ && waiting_.size() < options_.in_flight;
     }
 
     void say(const std::string& text) const;  // while the progress may be on the screen
@@ -81,9 +115,8 @@ class Producer {
     void hinder(Exit exit, std::string why);
     void connection_lost(const std::string& why);
     void leave_connection(std::int64_t wait_ms);
-    void give_up(Exit exit, std::string why, std::string next = {});
     void wait_for_something();
-    void show_progress(bool last);
+    void show_progress();
     void say_missing() const;
     Exit finish();
 
@@ -112,17 +145,14 @@ class Producer {
     std::int64_t heard_ms_ = 0;      // last byte from the server
 
     bool input_done_ = false;
-    bool input_failed_ = false;
     bool stopping_ = false;
     std::int64_t stop_at_ms_ = 0;
-    std::optional<Exit> gave_up_;
+    std::optional<Problem> gave_up_;
     // What keeps the next request from being stored, and what it would be as an end. Empty: nothing.
     std::string hindrance_;
     Exit hindered_as_ = Exit::failed;
     std::optional<Problem> refusal_;  // the first that waiting does not help
-    std::string why_;
-    std::string next_step_;
-    std::string input_error_;
+    std::optional<std::string> input_error_;
 
     ProduceReport report_;
     std::int64_t in_doubt_ = 0;  // of report_.unsent: events that may be stored
@@ -144,7 +174,6 @@ void Producer::take_input(bool take_less) {
         for (const std::string& note : input_.take_notes())
             say(printable(note));
         if (!taken) {
-            input_failed_ = true;
             input_error_ = taken.error().detail;
             continue;  // what came before the error
         }
@@ -153,13 +182,7 @@ void Producer::take_input(bool take_less) {
             input_done_ = input_.is_at_end();
             return;
         }
-        waiting_.push_back({
-            .number = next_number_++,
-            .body = std::move(batch->body),
-            .events = static_cast<std::int64_t>(batch->lines.size()),
-            .lines = std::move(batch->lines),
-            .file = std::move(batch->file),
-        });
+        waiting_.push_back({std::move(*batch), next_number_++});
     }
 }
 
@@ -167,11 +190,8 @@ void Producer::read_input() {
     // One read can hold many batches. They go first, or the input would pile up in memory.
     take_input(false);
     if (!wants_input()) return;
-    if (const Status read = input_.read_some(); !read) {
-        input_failed_ = true;
-        input_error_ = read.error().detail;
-    }
-    take_input(input_failed_);
+    if (const Status read = input_.read_some(); !read) input_error_ = read.error().detail;
+    take_input(input_error_.has_value());
 }
 
 Status Producer::connect_if_due() {
@@ -223,8 +243,9 @@ void Producer::write_ahead() {
         if (written_ < head.size() + front.body.size()) continue;
         if (sent_.empty()) heard_ms_ = now_ms();
         if (options_.events_per_s > 0) {
-            send_at_us_ = std::max(send_at_us_, now_us() - rate_late_us_max) +
-                          static_cast<std::int64_t>(static_cast<double>(front.events) * 1e6 / options_.events_per_s);
+            send_at_us_ =
+                std::max(send_at_us_, now_us() - rate_late_us_max) +
+                static_cast<std::int64_t>(static_cast<double>(front.lines.size()) * 1e6 / options_.events_per_s);
         }
         sent_.push_back(std::move(waiting_.front()));
         waiting_.pop_front();
@@ -240,17 +261,14 @@ void Producer::read_answers() {
             PipeAnswer answer;
             const Result<bool> whole = answers_.next(answer);
             if (!whole) {
-                give_up(Exit::failed, server_.address.text() + ": " + whole.error().detail);
+                gave_up_ = Problem{Exit::failed, 0, "", server_.address.text() + ": " + whole.error().detail};
                 return;
             }
             if (!whole.value()) break;
             on_answer(answer);
             if (gave_up_ || !is_connected()) return;
         }
-        if (!got) {
-            connection_lost(got.error().detail);
-            return;
-        }
+        if (!got) return connection_lost(got.error().detail);
         if (!got.value()) return;
     }
 }
@@ -260,8 +278,7 @@ void Producer::on_answer(PipeAnswer& answer) {
         // An answer to a request that is not whole yet (413, 408): it is the front one's.
         if (written_ == 0) {
             hinder(Exit::failed, "the server sent a response without a request");
-            leave_connection(backoff_ms_);
-            return;
+            return leave_connection(backoff_ms_);
         }
         sent_.push_back(waiting_.front());
         waiting_.pop_front();
@@ -285,15 +302,13 @@ void Producer::on_answer(PipeAnswer& answer) {
 }
 
 void Producer::count(Request& request, const PipeAnswer& answer) {
-    const Result<Json> parsed = parse_json(answer.body);
-    const Json body = parsed ? parsed.value() : Json();
+    const Json body = parse_or_null(answer.body);
     const bool has_counts =
         member(body, "accepted").is_number_integer() && member(body, "rejected").is_number_integer();
     if (!has_counts || (answer.status != 200 && answer.status != 400)) {
-        const Answer said{answer.status, answer.body, answer.retry_after_s};
         // What else is on its way may be stored, or refused as well: that is heard before the end.
         if (!refusal_)
-            refusal_ = answer.status < 300 ? not_weir(server_.address, said) : problem_of(server_.address, said);
+            refusal_ = answer.status < 300 ? not_weir(server_.address, answer) : problem_of(server_.address, answer);
         request.in_doubt = request.in_doubt || answer.status < 400 || answer.status >= 500;
         count_missing(request);
         stop();
@@ -303,30 +318,23 @@ void Producer::count(Request& request, const PipeAnswer& answer) {
     report_.accepted += integer_of(member(body, "accepted"));
     report_.duplicates += integer_of(member(body, "duplicates"));
     report_.rejected += rejected;
-    report_.lines += request.events;
-    report_.bytes += static_cast<std::int64_t>(request.body.size());
+    report_.lines += std::ssize(request.lines);
+    report_.bytes += std::ssize(request.body);
     report_.batches += 1;
     if (!refused_.empty()) report_.out_of_order += 1;
-    if (const Json& index = member(body, "applied_index"); index.is_string()) {
-        report_.applied_index = index.get<std::string>();
-    }
+    if (member(body, "applied_index").is_string()) report_.applied_index = string_of(member(body, "applied_index"));
     const Json& errors = member(body, "errors");
-    std::int64_t listed = 0;
-    if (errors.is_array()) {
-        for (const Json& error : errors) {
-            ++listed;
-            const std::string reason = string_of(member(error, "code"));
-            report_.rejected_by_reason[reason.empty() ? "unknown" : reason] += 1;
-            if (rejections_shown_++ < rejections_shown_max) {
-                const auto index = static_cast<std::size_t>(integer_of(member(error, "index")));
-                const std::int64_t line = index < request.lines.size() ? request.lines[index] : 0;
-                say((request.file.empty() ? "" : printable(request.file) + ", ") + "line " + std::to_string(line) +
-                    ": " + printable(reason) + ": " + printable(string_of(member(error, "message"))));
-                if (rejections_shown_ == rejections_shown_max) {
-                    say("(further rejected lines are only counted)");
-                }
-            }
-        }
+    const std::int64_t listed = errors.is_array() ? std::ssize(errors) : 0;
+    for (std::int64_t i = 0; i < listed; ++i) {
+        const Json& error = errors[static_cast<std::size_t>(i)];
+        const std::string reason = string_of(member(error, "code"));
+        report_.rejected_by_reason[reason.empty() ? "unknown" : reason] += 1;
+        if (rejections_shown_++ >= rejections_shown_max) continue;
+        const auto index = static_cast<std::size_t>(integer_of(member(error, "index")));
+        const std::int64_t line = index < request.lines.size() ? request.lines[index] : 0;
+        say(concat(request.file.empty() ? "" : printable(request.file) + ", ", "line ", line, ": ", printable(reason),
+                   ": ", printable(string_of(member(error, "message")))));
+        if (rejections_shown_ == rejections_shown_max) say("(further rejected lines are only counted)");
     }
     report_.rejected_unlisted += std::max<std::int64_t>(0, rejected - listed);
     count_warnings(member(body, "warnings"));
@@ -343,7 +351,7 @@ void Producer::count_warnings(const Json& warnings) {
         if (report_.warnings.size() == warning_codes_max && !report_.warnings.contains(code)) continue;
         const auto [known, is_new] = report_.warnings.try_emplace(code, 0);
         known->second += integer_of(member(warning, "count"));
-        if (is_new) say("warning: " + printable(code) + ": " + printable(string_of(member(warning, "message"))));
+        if (is_new) say(concat("warning: ", printable(code), ": ", printable(string_of(member(warning, "message")))));
     }
 }
 
@@ -351,7 +359,7 @@ void Producer::refuse(Request request, const PipeAnswer& answer, bool fate_unkno
     std::int64_t wait_ms = answer.retry_after_s >= 0 ? answer.retry_after_s * 1000 : retry_after_default_ms;
     wait_ms = std::clamp<std::int64_t>(wait_ms, 0, retry_after_max_ms);
     resume_at_ms_ = std::max(resume_at_ms_, now_ms() + wait_ms);
-    Problem problem = problem_of(server_.address, Answer{answer.status, answer.body, -1});
+    Problem problem = problem_of(server_.address, answer);
     hinder(problem.exit, std::move(problem.detail));
     report_.resent_batches += 1;
     if (fate_unknown) doubt(request);
@@ -359,12 +367,12 @@ void Producer::refuse(Request request, const PipeAnswer& answer, bool fate_unkno
 }
 
 void Producer::count_missing(const Request& request) {
-    report_.unsent += request.events;
-    if (request.in_doubt) in_doubt_ += request.events;
+    report_.unsent += std::ssize(request.lines);
+    if (request.in_doubt) in_doubt_ += std::ssize(request.lines);
 }
 
 void Producer::doubt(Request& request) {
-    if (!request.in_doubt) report_.maybe_twice += request.events;
+    if (!request.in_doubt) report_.maybe_twice += std::ssize(request.lines);
     request.in_doubt = true;
 }
 
@@ -386,7 +394,7 @@ void Producer::connection_lost(const std::string& why) {
 // Everything that is not settled is to be sent again, in order.
 void Producer::leave_connection(std::int64_t wait_ms) {
     pipe_.reset();
-    report_.resent_batches += static_cast<std::int64_t>(sent_.size());
+    report_.resent_batches += std::ssize(sent_);
     for (std::deque<Request>* part : {&sent_, &refused_}) {
         for (Request& request : *part)
             waiting_.push_back(std::move(request));
@@ -402,12 +410,6 @@ void Producer::stop() {
     if (stopping_) return;
     stopping_ = true;
     stop_at_ms_ = now_ms() + stop_grace_ms;
-}
-
-void Producer::give_up(Exit exit, std::string why, std::string next) {
-    gave_up_ = exit;
-    why_ = std::move(why);
-    next_step_ = std::move(next);
 }
 
 void Producer::wait_for_something() {
@@ -440,16 +442,10 @@ void Producer::wait_for_something() {
     }
 }
 
-void Producer::show_progress(bool last) {
-    if (!shows_progress_) return;
+void Producer::show_progress() {
     const std::int64_t now = now_ms();
-    if (!last && now - shown_ms_ < progress_every_ms) return;
+    if (!shows_progress_ || now - shown_ms_ < progress_every_ms) return;
     shown_ms_ = now;
-    if (last) {
-        if (progress_on_screen_) std::fputs("\r\033[K", console_.err);
-        progress_on_screen_ = false;
-        return;
-    }
     progress_on_screen_ = true;
     std::string line;
     if (input_.bytes_total() > 0) {
@@ -460,18 +456,17 @@ void Producer::show_progress(bool last) {
         const auto percent = static_cast<std::int64_t>(std::min(1.0, read * answered) * 100);  // a file may grow
         constexpr std::int64_t cells = 10;
         const auto filled = static_cast<std::size_t>(percent * cells / 100);
-        line +=
-            "[" + std::string(filled, '#') + std::string(cells - filled, '-') + "] " + std::to_string(percent) + " %  ";
+        line += concat("[", std::string(filled, '#'), std::string(cells - filled, '-'), "] ", percent, " %  ");
     }
     const double seconds = std::max(0.001, static_cast<double>(now - start_ms_) / 1000);
-    line += people_count(report_.lines) + " events  " + people_bytes(static_cast<double>(report_.bytes)) + "  " +
-            people_count(static_cast<std::int64_t>(static_cast<double>(report_.lines) / seconds)) + " ev/s";
+    line += concat(people_count(report_.lines), " events  ", people_bytes(static_cast<double>(report_.bytes)), "  ",
+                   people_count(static_cast<std::int64_t>(static_cast<double>(report_.lines) / seconds)), " ev/s");
     if (report_.duplicates > 0) line += "  " + people_count_of(report_.duplicates, "duplicate");
     if (report_.rejected > 0) line += "  " + people_count(report_.rejected) + " rejected";
     if (!is_connected() && was_connected_) line += "  reconnecting";
     if (!hindrance_.empty()) line += "  waiting: " + printable(hindrance_);
     // One that wraps would stay, and the next stand below it. In the last column \033[K takes what stands there.
-    line = "\r" + std::string(beginning_within(line, console_.columns() - 1)) + "\033[K";
+    line = concat("\r", beginning_within(line, console_.columns() - 1), "\033[K");
     std::fputs(line.c_str(), console_.err);
     std::fflush(console_.err);
 }
@@ -486,21 +481,22 @@ Exit Producer::run() {
                             std::make_move_iterator(refused_.end()));
             refused_.clear();
         }
-        if ((input_done_ || input_failed_) && !has_unanswered()) break;
+        if ((input_done_ || input_error_) && !has_unanswered()) break;
         if (stopping_ && ((sent_.empty() && written_ == 0) || now_ms() > stop_at_ms_)) break;
         // Nothing to be slow with; or --rate alone holds the next request back.
         const bool holds_back = sent_.empty() && written_ == 0 && hindrance_.empty();
         if (!has_unanswered() || holds_back) progress_ms_ = now_ms();
         if (now_ms() - progress_ms_ > options_.retry_for_ms && !(sent_.size() > 0 && is_connected())) {
-            give_up(hindered_as_, "no progress for " + people_duration_ms(static_cast<double>(options_.retry_for_ms)) +
-                                      ": " + (hindrance_.empty() ? "the server has stopped reading" : hindrance_));
+            gave_up_ =
+                Problem{hindered_as_, 0, "",
+                        concat("no progress for ", people_duration_ms(static_cast<double>(options_.retry_for_ms)), ": ",
+                               hindrance_.empty() ? "the server has stopped reading" : hindrance_)};
             break;
         }
         if (const Status connected = connect_if_due(); !connected) {
             hinder(Exit::unreachable, connected.error().detail);
             if (!was_connected_) {
-                const Problem problem = cannot_reach(server_.address, hindrance_);
-                give_up(problem.exit, problem.detail, problem.next);
+                gave_up_ = cannot_reach(server_.address, hindrance_);
                 break;
             }
         }
@@ -510,9 +506,9 @@ Exit Producer::run() {
         if (!gave_up_ && is_connected() && !sent_.empty() && now_ms() - heard_ms_ > answer_timeout_ms) {
             connection_lost("no answer for " + people_duration_ms(answer_timeout_ms));
         }
-        show_progress(false);
+        show_progress();
     }
-    show_progress(true);
+    if (progress_on_screen_) std::fputs("\r\033[K", console_.err);
     return finish();
 }
 
@@ -520,9 +516,9 @@ void Producer::say_missing() const {
     const std::int64_t refused = report_.unsent - in_doubt_;
     const std::string at_least = input_done_ ? "  " : "  at least ";  // what the input still holds was never counted
     if (refused > 0)
-        console_.say(at_least + people_count_of(refused, "event") + (refused == 1 ? " was" : " were") + " not stored");
+        console_.say(at_least, people_count_of(refused, "event"), refused == 1 ? " was" : " were", " not stored");
     if (in_doubt_ > 0)
-        console_.say("  " + people_count_of(in_doubt_, "event") + (in_doubt_ == 1 ? " has" : " have") +
+        console_.say("  ", people_count_of(in_doubt_, "event"), in_doubt_ == 1 ? " has" : " have",
                      " no answer, and may be stored");
 }
 
@@ -533,54 +529,53 @@ Exit Producer::finish() {
         for (const Request& request : *part)
             count_missing(request);
     }
-    if (refusal_) give_up(refusal_->exit, refusal_->detail);
+    if (refusal_) gave_up_ = Problem{refusal_->exit, 0, "", refusal_->detail};
     for (const auto& [reason, left] : input_.left_out()) {
         report_.rejected += left.count;
         report_.lines += left.count;
         report_.rejected_by_reason[reason] += left.count;
-        console_.say("line " + std::to_string(left.first_line) + ": " + reason + ": " + left.why);
+        console_.say("line ", left.first_line, ": ", reason, ": ", left.why);
     }
     const double seconds = std::max(0.001, static_cast<double>(now_ms() - start_ms_) / 1000);
-    if (report_.lines > 0 || !(gave_up_ || input_failed_)) {
-        console_.say((options_.dry_run ? "dry run, nothing was stored: " : "") + people_count(report_.accepted) +
-                     " accepted, " + people_count_of(report_.duplicates, "duplicate") + ", " +
-                     people_count(report_.rejected) + " rejected: " + people_count_of(report_.lines, "event") + ", " +
-                     people_bytes(static_cast<double>(report_.bytes)) + " in " + people_duration_ms(seconds * 1000) +
-                     " (" + people_count(static_cast<std::int64_t>(static_cast<double>(report_.lines) / seconds)) +
-                     " ev/s)");
+    if (report_.lines > 0 || !(gave_up_ || input_error_)) {
+        console_.say(options_.dry_run ? "dry run, nothing was stored: " : "", people_count(report_.accepted),
+                     " accepted, ", people_count_of(report_.duplicates, "duplicate"), ", ",
+                     people_count(report_.rejected), " rejected: ", people_count_of(report_.lines, "event"), ", ",
+                     people_bytes(static_cast<double>(report_.bytes)), " in ", people_duration_ms(seconds * 1000), " (",
+                     people_count(static_cast<std::int64_t>(static_cast<double>(report_.lines) / seconds)), " ev/s)");
     }
     for (const auto& [reason, count] : report_.rejected_by_reason) {
-        console_.say("  " + people_count(count) + " " + printable(reason));
+        console_.say("  ", people_count(count), " ", printable(reason));
     }
     if (report_.rejected_unlisted > 0) {
-        console_.say("  " + people_count(report_.rejected_unlisted) + " more, reasons not listed here" +
-                     (options_.dry_run ? ""
-                                       : "; see: weir sql 'SELECT reason, count(*) FROM \"" + options_.stream +
-                                             "_dead_letters\" GROUP BY 1'"));
+        console_.say("  ", people_count(report_.rejected_unlisted), " more, reasons not listed here",
+                     options_.dry_run ? ""
+                                      : "; see: weir sql 'SELECT reason, count(*) FROM \"" + options_.stream +
+                                            "_dead_letters\" GROUP BY 1'");
     }
     for (const auto& [code, events] : report_.warnings) {
-        if (events > 0) console_.say("  " + people_count(events) + " accepted with the warning " + printable(code));
+        if (events > 0) console_.say("  ", people_count(events), " accepted with the warning ", printable(code));
     }
     if (report_.accepted + report_.duplicates == 0 && report_.rejected_by_reason.contains("malformed_json"))
         console_.say("note: if the input is not JSON, name its format: --format csv, combined or raw");
     if (report_.maybe_twice > 0 && !options_.dry_run) {
-        console_.say("note: " + people_count_of(report_.maybe_twice, "event") +
-                     (report_.maybe_twice == 1 ? " was" : " were") +
+        console_.say("note: ", people_count_of(report_.maybe_twice, "event"),
+                     report_.maybe_twice == 1 ? " was" : " were",
                      " resent without a known outcome; they may be stored twice if the stream has no DEDUP KEY");
     }
     if (report_.out_of_order > 0 && !options_.dry_run) {
-        console_.say("note: " + people_count_of(report_.out_of_order, "request") +
-                     (report_.out_of_order == 1 ? " was" : " were") + " stored before one that was sent earlier");
+        console_.say("note: ", people_count_of(report_.out_of_order, "request"),
+                     report_.out_of_order == 1 ? " was" : " were", " stored before one that was sent earlier");
     }
     Exit exit = Exit::ok;
     const bool has_some = report_.accepted + report_.duplicates > 0;
-    if (gave_up_ || input_failed_) {
-        if (input_failed_) console_.error(input_error_);
-        if (gave_up_) console_.error(why_, next_step_);
+    if (gave_up_ || input_error_) {
+        if (input_error_) console_.error(*input_error_);
+        if (gave_up_) console_.error(gave_up_->detail, gave_up_->next);
         say_missing();
         // A failure also when some of it arrived: what is missing is nowhere else to be seen, and who hears `partial`
         // goes on.
-        exit = input_failed_ ? Exit::failed : gave_up_.value_or(Exit::failed);
+        exit = input_error_ ? Exit::failed : gave_up_->exit;
     } else if (stopping_) {
         console_.say("interrupted");
         say_missing();
@@ -588,8 +583,7 @@ Exit Producer::finish() {
     } else if (report_.rejected > 0) {
         exit = has_some ? Exit::partial : Exit::failed;
     }
-    report_.dry_run = options_.dry_run;
-    const std::string document = report_document(report_);
+    const std::string document = report_document(report_, options_.dry_run);
     if (options_.format == OutputFormat::csv)
         console_.write(format_csv(parse_object(document).value()));
     else if (options_.format != OutputFormat::table)
@@ -599,29 +593,6 @@ Exit Producer::finish() {
 }
 
 }  // namespace
-
-std::string report_document(const ProduceReport& report) {
-    Json out = Json::object();
-    out["accepted"] = report.accepted;
-    out["duplicates"] = report.duplicates;
-    out["rejected"] = report.rejected;
-    out["lines"] = report.lines;
-    out["bytes"] = report.bytes;
-    out["batches"] = report.batches;
-    out["applied_index"] = report.applied_index;
-    Json reasons = Json::object();
-    for (const auto& [reason, count] : report.rejected_by_reason)
-        reasons[reason] = count;
-    out["rejected_by_reason"] = std::move(reasons);
-    out["rejected_unlisted"] = report.rejected_unlisted;
-    out["unsent"] = report.unsent;
-    out["resent_batches"] = report.resent_batches;
-    out["maybe_twice"] = report.maybe_twice;
-    out["out_of_order"] = report.out_of_order;
-    if (!report.warnings.empty()) out["warnings"] = report.warnings;
-    if (report.dry_run) out["dry_run"] = true;
-    return to_text(out);
-}
 
 Exit run_produce(const Console& console, const ServerChoice& server, EventInput input, const ProduceOptions& options) {
     return Producer(console, server, std::move(input), options).run();

@@ -17,8 +17,8 @@
 #include "cli/produce/event_input.h"
 
 #include <cstdint>
-#include <map>
 #include <string>
+#include <vector>
 
 namespace weir::cli {
 
@@ -34,28 +34,22 @@ struct ProduceOptions {
     int stop_fd = -1;                           // readable when the user wants to stop; -1 none
 };
 
-struct ProduceReport {
-    std::int64_t accepted = 0;
-    std::int64_t duplicates = 0;
-    std::int64_t rejected = 0;
-    std::int64_t lines = 0;  // events sent and answered, and lines that could not be sent
-    std::int64_t bytes = 0;  // of their lines
-    std::int64_t batches = 0;
-    std::int64_t unsent = 0;    // events that were read and are not known to be stored
-    std::string applied_index;  // pass it to `weir sql --min-index` to read what was written
-    std::map<std::string, std::int64_t> rejected_by_reason;
-    std::int64_t rejected_unlisted = 0;  // rejected beyond the lists of the answers, whose reasons are not known here
-    std::map<std::string, std::int64_t> warnings;  // stored events by code; 0: the warning is about the stream
-    std::int64_t resent_batches = 0;
-    std::int64_t maybe_twice = 0;  // events of requests that were sent again with their fate unknown
-    bool dry_run = false;
-    std::int64_t out_of_order = 0;  // requests stored before one that was sent earlier
-};
-
-std::string report_document(const ProduceReport& report);  // one JSON object
-
 // Sends everything of `input`. 0 nothing was rejected; 1 everything was, or the input broke; 7 everything was sent, and
 // some of it rejected. Who gives up before the end returns why, whatever was stored until then.
 Exit run_produce(const Console& console, const ServerChoice& server, EventInput input, const ProduceOptions& options);
+
+struct FollowOptions {
+    std::string stream;
+    std::vector<std::string> patterns;  // paths, which may have wildcards
+    std::string state_dir;              // "": a folder in `state_home` that is named after the two above
+    std::string state_home;
+    InputOptions input;
+    std::int64_t batch_lines = 1000;
+    int stop_fd = -1;  // readable when the user wants to stop
+};
+
+// `weir produce --follow`. ok: it was stopped. Anything else has been told, and waiting would not have helped.
+// Errors: invalid_argument (the options).
+Result<Exit> run_follow(const Console& console, const ServerChoice& server, FollowOptions options);
 
 }  // namespace weir::cli

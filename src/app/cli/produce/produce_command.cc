@@ -1,6 +1,5 @@
 // `weir produce`: its options, and the choice between sending files once and following them.
 #include "cli/command.h"
-#include "cli/produce/follow.h"
 #include "cli/produce/produce.h"
 #include "cli/produce/stream_columns.h"
 #include "sql/statement.h"
@@ -13,11 +12,11 @@ namespace weir::cli {
 namespace {
 
 struct ProduceWords {
-    std::string stream, input_format, encoding, separator, decimal_mark, state_dir, retry_for = "30s";
+    ProduceOptions options;
+    std::string input_format, encoding, separator, decimal_mark, state_dir, retry_for = "30s";
     std::vector<std::string> files;
-    std::int64_t title_rows = -1, batch = 1000, in_flight = 8;
-    double rate = 0;
-    bool has_header = false, has_no_header = false, follow = false, dry_run = false;
+    std::int64_t title_rows = -1, in_flight = 8;
+    bool has_header = false, has_no_header = false, follow = false;
 };
 
 // How the input is to be read.
@@ -28,8 +27,8 @@ Result<InputOptions> produce_input(const ProduceWords& words) {
     if (!words.encoding.empty()) {
         input.encoding = record::parse_text_encoding(words.encoding);
         if (!input.encoding)
-            return Error{Errc::invalid_argument, "--encoding takes " + std::string(record::text_encodings_read) +
-                                                     ", not \"" + printable(words.encoding) + "\""};
+            return make_error(Errc::invalid_argument, "--encoding takes ", record::text_encodings_read, ", not \"",
+                              printable(words.encoding), "\"");
     }
     if (words.has_header && words.has_no_header)
         return Error{Errc::invalid_argument, "--header and --no-header exclude each other"};
@@ -44,39 +43,36 @@ Result<InputOptions> produce_input(const ProduceWords& words) {
             return Error{Errc::invalid_argument,
                          "--no-header, --separator, --decimal and --title-rows need --format csv"};
         if (const Status set = input.table.set(name, text); !set)
-            return Error{Errc::invalid_argument, "--" + set.error().detail};
+            return make_error(Errc::invalid_argument, "--", set.error().detail);
     }
     return input;
 }
 
 Result<Exit> do_follow(const Call& call, const ProduceWords& words, const ServerChoice& server) {
-    TRY(sql::check_name(words.stream));
+    const ProduceOptions& options = words.options;
+    TRY(sql::check_name(options.stream));
     if (words.files.empty()) return Error{Errc::invalid_argument, "--follow needs a file; a pipe has no position"};
-    if (words.dry_run || words.rate > 0 || !call.output("").empty())
+    if (options.dry_run || options.events_per_s > 0 || !call.output("").empty())
         return Error{Errc::invalid_argument, "--follow cannot be combined with --dry-run, --rate or --output"};
     std::string state_home = call.variable("XDG_STATE_HOME");
     if (const std::string home = call.variable("HOME"); state_home.empty() && !home.empty())
         state_home = home + "/.local/state";
     InputOptions input = TRY(produce_input(words));
     os::StopSignals stop = TRY(os::StopSignals::take());
-    const Exit exit = TRY(
-        run_follow(call.console, server,
-                   {words.stream, words.files, words.state_dir, state_home, std::move(input), words.batch, stop.fd()}));
+    const Exit exit = TRY(run_follow(
+        call.console, server,
+        {options.stream, words.files, words.state_dir, state_home, std::move(input), options.batch_lines, stop.fd()}));
     TRY(unless_stopped(stop, exit));  // a stop is its normal end
     return exit;
 }
 
 Result<Exit> do_produce(const Call& call, const ProduceWords& words, const ServerChoice& server) {
     if (!words.state_dir.empty()) return Error{Errc::invalid_argument, "--state needs --follow"};
-    ProduceOptions options;
-    TRY(sql::check_name(words.stream));
-    options.stream = words.stream;
-    options.batch_lines = words.batch;
+    ProduceOptions options = words.options;
+    TRY(sql::check_name(options.stream));
     options.in_flight = static_cast<std::size_t>(words.in_flight);
-    options.dry_run = words.dry_run;
     options.retry_for_ms = TRY(duration_of(words.retry_for, "--retry-for"));
     options.format = TRY(call.format());
-    options.events_per_s = words.rate;
     InputOptions reading = TRY(produce_input(words));
     const std::vector<std::string> files = words.files.empty() ? std::vector<std::string>{"-"} : words.files;
     if (reading.format == EventFormat::csv) {
@@ -106,7 +102,8 @@ void declare_produce(Command& weir) {
         "Exit code 7: some lines were rejected. Retries can store an event twice if the stream has no DEDUP KEY,\n"
         "except with --follow.\n"};
     auto& words = produce.keep<ProduceWords>();
-    produce.required("STREAM", &words.stream, "target stream; the first event creates it if it does not exist");
+    ProduceOptions& options = words.options;
+    produce.required("STREAM", &options.stream, "target stream; the first event creates it if it does not exist");
     produce.optional("FILE", &words.files, "one or more files, also compressed; default - (stdin)");
     produce.option("--format", &words.input_format, "FORMAT",
                    "ndjson (default; any JSON), csv (or by name), combined (access log) or raw (lines)");
@@ -119,15 +116,17 @@ void declare_produce(Command& weir) {
         .between(0, 1'000'000);
     produce.flag("--no-header", &words.has_no_header, "csv: the fields are the stream's columns in their order");
     produce.flag("--header", &words.has_header, "csv: the first row is the header, even if it looks like data");
-    produce.option("--rate", &words.rate, "N", "maximum events per second; default unlimited").between(0.001, 1e9);
-    produce.option("--batch", &words.batch, "N", "lines per request, up to 1 MiB; default 1000").between(1, 100'000);
+    produce.option("--rate", &options.events_per_s, "N", "maximum events per second; default unlimited")
+        .between(0.001, 1e9);
+    produce.option("--batch", &options.batch_lines, "N", "lines per request, up to 1 MiB; default 1000")
+        .between(1, 100'000);
     produce.option("--in-flight", &words.in_flight, "N", "maximum unanswered requests; default 8").between(1, 256);
     produce.option("--retry-for", &words.retry_for, "TIME",
                    "once connected, how long to retry without progress; default 30s");
     produce.flag("--follow", &words.follow, "keep sending what is appended, each line once, through rotation");
     produce.option("--state", &words.state_dir, "DIR",
                    "where --follow keeps its position; default in ~/.local/state/weir");
-    produce.flag("--dry-run", &words.dry_run, "check the events and report the outcome without storing them");
+    produce.flag("--dry-run", &options.dry_run, "check the events and report the outcome without storing them");
     produce.with_output("table (default); json, ndjson, csv: one row with the counts");
     produce.with_server().action = [&](const Call& call) -> Result<Exit> {
         const ServerChoice server = TRY(call.server());

@@ -11,26 +11,20 @@
 #include <utility>
 
 namespace weir::cli {
-namespace {
-
-constexpr std::int64_t ask_again_ms = 500;
-
-}  // namespace
 
 Result<record::CsvColumns> parse_stream_columns(std::string_view answer) {
     const Error bad{Errc::corrupt, "the server's answer is not a stream"};
-    const Result<Json> parsed = parse_json(answer);
-    if (!parsed || !member(parsed.value(), "columns").is_array()) return bad;
+    const Json stream = parse_or_null(answer);
+    if (!member(stream, "columns").is_array()) return bad;
     record::CsvColumns columns;
-    if (member(member(parsed.value(), "settings"), "derived") == true) return columns;  // sending says why it fails
+    if (member(member(stream, "settings"), "derived") == true) return columns;  // sending says why it fails
     // The first events of an undeclared stream come before it has columns: all are read alike.
-    if (member(member(parsed.value(), "settings"), "undeclared") == true) return columns;
+    if (member(member(stream, "settings"), "undeclared") == true) return columns;
     using enum record::ColumnType;
     constexpr std::array types{text, integer, real, boolean, timestamp, json, blob};
-    for (const Json& column : member(parsed.value(), "columns")) {
+    for (const Json& column : member(stream, "columns")) {
         const std::string type = member(column, "type") == "ANY" ? "JSON" : string_of(member(column, "type"));
-        const auto* const known = std::find_if(types.begin(), types.end(),
-                                               [&](record::ColumnType t) { return record::type_name(t) == type; });
+        const auto* const known = std::ranges::find(types, type, record::type_name);
         const std::string from = string_of(member(column, "path"));
         if (from == "KEY" || from == "TIMESTAMP" || from.starts_with("HEADER ")) continue;  // not in the event
         auto path = record::parse_path(from);
@@ -43,6 +37,7 @@ Result<record::CsvColumns> parse_stream_columns(std::string_view answer) {
 
 std::optional<record::CsvColumns> stream_columns(const Console& console, Client& client, const std::string& stream,
                                                  std::int64_t patience_ms, Problem& problem) {
+    constexpr int ask_again_ms = 500;
     const std::int64_t until_us = console.clock->monotonic_us() + patience_ms * 1000;
     while (true) {
         const std::string path = "/v1/streams/" + percent_encoded(stream);
@@ -63,7 +58,7 @@ std::optional<record::CsvColumns> stream_columns(const Console& console, Client&
         const int status = outcome.answer.status;
         const bool may_pass = outcome.answered && (status == 503 || status == 429);
         if (!may_pass || console.clock->monotonic_us() >= until_us) return std::nullopt;
-        ::poll(nullptr, 0, static_cast<int>(ask_again_ms));
+        ::poll(nullptr, 0, ask_again_ms);
     }
 }
 

@@ -40,7 +40,7 @@ std::string in_columns(const std::vector<std::string>& words) {
         const bool last = i + 1 == shown || (i + 1) % columns == 0;
         text += last ? "\n" : std::string(widest - words[i].size(), ' ');
     }
-    if (shown < words.size()) text += "and " + std::to_string(words.size() - shown) + " more\n";
+    if (shown < words.size()) text += concat("and ", words.size() - shown, " more\n");
     return text;
 }
 
@@ -111,7 +111,7 @@ struct LineEditor::State {
     int rows_to(std::size_t bytes) const {
         winsize window{};
         if (::ioctl(fileno(out), TIOCGWINSZ, &window) != 0 || window.ws_col == 0) return 0;
-        return row_behind(prompt + std::string(el_line(edit)->buffer, bytes), window.ws_col);
+        return row_behind(concat(prompt, std::string(el_line(edit)->buffer, bytes)), window.ws_col);
     }
     int row_of_cursor() const {
         const LineInfo* line = el_line(edit);

@@ -3,7 +3,6 @@
 #include "base/limits.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
-#include "cli/shell/sql_shell.h"
 #include "cli/shell/statement_history.h"
 #include "record/json.h"
 #include "server/text_file.h"
@@ -25,7 +24,7 @@ constexpr std::int64_t deadline_slack_ms = 20'000;
 std::string warnings_of(std::string_view document) {
     const std::size_t at = document.rfind(",\"warnings\":[");
     if (at == std::string_view::npos) return {};
-    const Json end = Json::parse("{" + std::string(document.substr(at + 1)), nullptr, false);
+    const Json end = Json::parse(concat("{", document.substr(at + 1)), nullptr, false);
     if (!end.is_object()) return {};
     std::string lines;
     for (const Json& warning : end["warnings"]) {
@@ -41,13 +40,6 @@ constexpr int terminal_cell_width_max = 80;  // lest one long cell tears the col
 constexpr std::size_t section_rows_max = limits::sql_rows_default;
 constexpr std::size_t section_bytes_max = 32 * limits::mib;
 
-// For people: how many rows in what time.
-void say_end(const Console& console, const RowSet& last, std::int64_t count) {
-    std::string note = last.names.empty() ? "ok" : people_count(count) + (count == 1 ? " row" : " rows");
-    console.flush();
-    console.say(note + " in " + people_duration_ms(last.elapsed_ms));
-}
-
 Client::Outcome print_table(const Console& console, Client& client, const std::string& request) {
     AnswerSections sections(section_rows_max, section_bytes_max);
     TableLayout layout;
@@ -57,7 +49,7 @@ Client::Outcome print_table(const Console& console, Client& client, const std::s
     const auto print = [&](std::string_view section) {
         rows = parse_sql_answer(section);
         if (!rows) return false;
-        count += static_cast<std::int64_t>(rows.value().rows.size());
+        count += std::ssize(rows.value().rows);
         // A column that is alone runs on, as in psql: EXPLAIN answers in sentences.
         const bool is_cut = console.out_is_terminal && rows.value().names.size() > 1;
         const int cell_width_max = is_cut ? terminal_cell_width_max : 0;
@@ -69,7 +61,9 @@ Client::Outcome print_table(const Console& console, Client& client, const std::s
     const std::string last(sections.last());
     if (rows && console.write_error == 0 && print(last)) {
         outcome.answer.warnings = warnings_of(last);
-        say_end(console, rows.value(), count);
+        console.flush();
+        console.say((rows.value().names.empty() ? "ok" : people_count_of(count, "row")) + " in " +
+                    people_duration_ms(rows.value().elapsed_ms));
         outcome.answer.truncated = rows.value().truncated;
     }
     if (!rows) {
@@ -93,14 +87,8 @@ Client::Outcome print_streamed(const Console& console, Client& client, const std
     const auto take = [&](std::string_view piece) {
         return print_now(console, console.out_is_terminal ? terminal.shown(piece) : piece);
     };
-    return client.post_streamed(std::string("/v1/sql?format=") + name, request,
-                                is_csv ? "text/csv" : "application/x-ndjson", take);
-}
-
-std::string without_last_spaces(std::string text) {
-    while (!text.empty() && (text.back() == '\n' || text.back() == ' ' || text.back() == '\r'))
-        text.pop_back();
-    return text;
+    return client.post_streamed(concat("/v1/sql?format=", name), request, is_csv ? "text/csv" : "application/x-ndjson",
+                                take);
 }
 
 // -o json: the server's own document, printed as it comes. What stands from the last ']' on waits for more, or for the
@@ -121,48 +109,36 @@ Client::Outcome print_document(const Console& console, Client& client, const std
     is_torn = has_begun && !outcome.ok();
     if (outcome.ok()) {
         outcome.answer.truncated = held.find("\"truncated\":true") != std::string::npos;  // behind the rows
-        console.write(without_last_spaces(std::move(held)));
+        console.write(held.substr(0, held.find_last_not_of("\n \r") + 1));
     }
     return outcome;
 }
 
 }  // namespace
 
-void report_problem(const Console& console, const Problem& problem, const std::string& statement, std::int64_t line) {
-    tell_problem(console, problem);
-    const std::string where = point_at(statement, problem.position, line);
-    std::fwrite(where.data(), 1, where.size(), console.err);
-}
-
 Client::Outcome print_answer(const Console& console, Client& client, const std::string& statement,
                              const SqlOptions& options, bool& is_torn) {
     const std::string request = sql_request(statement, options);
     is_torn = false;
-    switch (options.format) {
-        case OutputFormat::table:
-            return print_table(console, client, request);
-        case OutputFormat::json:
-            return print_document(console, client, request, is_torn);
-        case OutputFormat::parquet:
-            return client.post_streamed("/v1/sql?format=parquet", request, "application/vnd.apache.parquet",
-                                        [&console](std::string_view piece) { return print_now(console, piece); });
-        case OutputFormat::ndjson:
-        case OutputFormat::csv:
-        case OutputFormat::excel:
-            break;
-    }
+    if (options.format == OutputFormat::table) return print_table(console, client, request);
+    if (options.format == OutputFormat::json) return print_document(console, client, request, is_torn);
+    if (options.format == OutputFormat::parquet)
+        return client.post_streamed("/v1/sql?format=parquet", request, "application/vnd.apache.parquet",
+                                    [&console](std::string_view piece) { return print_now(console, piece); });
     return print_streamed(console, client, request, options.format);
 }
 
 Exit say_outcome(const Console& console, const Client::Outcome& outcome, const std::string& statement,
                  std::int64_t line) {
     if (!outcome.ok()) {
-        report_problem(console, outcome.problem, statement, line);
+        tell_problem(console, outcome.problem);
+        const std::string where = point_at(statement, outcome.problem.position, line);
+        std::fwrite(where.data(), 1, where.size(), console.err);
         return outcome.problem.exit;
     }
     for (std::string_view rest = outcome.answer.warnings; !rest.empty(); rest.remove_prefix(rest.find('\n') + 1)) {
         console.flush();
-        console.say("warning: " + std::string(rest.substr(0, rest.find('\n'))));
+        console.say("warning: ", rest.substr(0, rest.find('\n')));
     }
     if (outcome.answer.stale_ms >= 0) {
         console.flush();
@@ -188,13 +164,17 @@ std::int64_t silence_max_ms(const SqlOptions& options) {
 Result<std::string> read_script(const std::string& path) {
     std::string script = TRY(server::read_text_file(path, script_bytes_max, "a script"));
     if (!record::is_utf8(script))
-        return Error{Errc::invalid_argument, path + ": the script is not UTF-8; save it as UTF-8"};
+        return make_error(Errc::invalid_argument, path, ": the script is not UTF-8; save it as UTF-8");
     return script;
 }
 
+Result<std::string> script_of(const SqlOptions& options) {
+    if (options.file.empty() && options.statement != "-") return options.statement;
+    return read_script(options.file.empty() ? "-" : options.file);
+}
+
 std::string sql_request(const std::string& statement, const SqlOptions& options) {
-    Json request = Json::object();
-    request["query"] = statement;
+    Json request = {{"query", statement}};
     if (!options.min_index.empty()) request["min_index"] = options.min_index;
     if (options.timeout_ms > 0) request["timeout_ms"] = options.timeout_ms;
     if (options.rows_max > 0) request["max_rows"] = options.rows_max;
@@ -202,25 +182,14 @@ std::string sql_request(const std::string& statement, const SqlOptions& options)
 }
 
 Exit run_sql(const Console& console, Client& client, const SqlOptions& options) {
-    std::string script = options.statement;
-    if (!options.file.empty() || options.statement == "-") {
-        const Result<std::string> read = read_script(options.file.empty() ? "-" : options.file);
-        if (!read) {
-            console.error(read.error().detail);
-            return Exit::usage;
-        }
-        script = read.value();
-    }
+    const Result<std::string> read = script_of(options);
+    if (!read) return console.fail(Exit::usage, read.error().detail);
+    const std::string& script = read.value();
     const std::vector<std::string> statements = sql::split_statements(script);
-    if (statements.empty()) {
-        console.error("there is no statement", "weir sql 'SHOW STREAMS'");
-        return Exit::usage;
-    }
-    if (options.format == OutputFormat::parquet && (console.out_is_terminal || statements.size() > 1)) {
-        console.error("-o parquet writes the result of one statement, to a file or a pipe",
-                      "weir sql -o parquet 'SELECT * FROM orders' > orders.parquet");
-        return Exit::usage;
-    }
+    if (statements.empty()) return console.fail(Exit::usage, "there is no statement", "weir sql 'SHOW STREAMS'");
+    if (options.format == OutputFormat::parquet && (console.out_is_terminal || statements.size() > 1))
+        return console.fail(Exit::usage, "-o parquet writes the result of one statement, to a file or a pipe",
+                            "weir sql -o parquet 'SELECT * FROM orders' > orders.parquet");
     client.set_read_timeout_ms(silence_max_ms(options));
 
     const bool is_json = options.format == OutputFormat::json;
@@ -249,6 +218,17 @@ Exit run_sql(const Console& console, Client& client, const SqlOptions& options) 
     }
     console.flush();
     return exit;
+}
+
+Exit run_select(const Asking& ask, const std::string& statement) {
+    return run_sql(ask.console, ask.client, {.statement = statement, .format = ask.format});
+}
+
+std::optional<RowSet> try_select(Client& client, const char* statement) {
+    const Client::Outcome answer = client.post("/v1/sql", "text/plain", statement);
+    if (!answer.ok()) return std::nullopt;
+    Result<RowSet> rows = parse_sql_answer(answer.answer.body);
+    return rows ? std::optional(std::move(rows).value()) : std::nullopt;
 }
 
 void add_query_limits(Command& command, SqlOptions& options, std::string& timeout) {

@@ -4,8 +4,10 @@
 #include "cli/client/client.h"
 #include "cli/client/rows.h"
 #include "cli/console.h"
+#include "os/signals.h"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace weir::cli {
@@ -19,6 +21,7 @@ struct SqlOptions {
     std::int64_t rows_max = 0;    // 0: the server's default
 };
 
+struct Asking;
 struct Command;
 // --timeout and --max-rows.
 void add_query_limits(Command& command, SqlOptions& options, std::string& timeout);
@@ -27,6 +30,16 @@ void add_query_limits(Command& command, SqlOptions& options, std::string& timeou
 // returned. `-o json` prints one document: the answer, or an
 // array of answers where the script has several statements; an error is {"error": {...}} in the place of an answer.
 Exit run_sql(const Console& console, Client& client, const SqlOptions& options);
+
+Exit run_select(const Asking& ask, const std::string& statement);  // the same for a command's own statement
+// For what a command can do without. Nothing: the server does not say.
+std::optional<RowSet> try_select(Client& client, const char* statement);
+
+// On a terminal: statements over several lines until ';', history, completion from the server, Ctrl-C.
+// `options`: statement and file are not looked at. Ends with 0 when the user leaves, 3 or 4 when the server cannot be
+// asked at the start; a statement that fails is told and does not end it.
+Exit run_sql_shell(const Console& console, const ServerChoice& server, const SqlOptions& options,
+                   const std::string& history_file, os::StopSignals& signals);
 
 // One statement: its rows are printed as they come, so that a result may be larger than the memory. For people, how
 // many rows in what time. json: without its last line end. `is_torn`: a part of a document was printed, and no more
@@ -37,12 +50,13 @@ Client::Outcome print_answer(const Console& console, Client& client, const std::
 // Returns the exit code for it.
 Exit say_outcome(const Console& console, const Client::Outcome& outcome, const std::string& statement,
                  std::int64_t line);
-void report_problem(const Console& console, const Problem& problem, const std::string& statement, std::int64_t line);
 // How long the socket may be silent: longer than the statement's deadline.
 std::int64_t silence_max_ms(const SqlOptions& options);
 
 // A whole file, or stdin for "-". Errors: not_found, io, too_large (over 16 MiB), invalid_argument (not UTF-8).
 Result<std::string> read_script(const std::string& path);
+// The statement of `options`, or what its file or stdin holds. Errors: the same.
+Result<std::string> script_of(const SqlOptions& options);
 
 // The JSON body of POST /v1/sql.
 std::string sql_request(const std::string& statement, const SqlOptions& options);

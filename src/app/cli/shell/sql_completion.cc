@@ -39,11 +39,8 @@ std::vector<sql::Token> tokens_of(std::string_view text) {
     for (std::size_t at = 0;;) {
         const sql::Token token = sql::next_token(text, at);
         if (token.kind == sql::TokenKind::end) return tokens;
-        if (token.is(";")) {
-            tokens.clear();  // of the statement that is being typed
-        } else {
-            tokens.push_back(token);
-        }
+        tokens.push_back(token);
+        if (token.is(";")) tokens.clear();  // only the statement that is being typed counts
         at = token.end();
     }
 }
@@ -82,7 +79,7 @@ bool begins_like(std::string_view word, std::string_view beginning) {
 
 bool is_inside(std::string_view text) {
     // A token put behind it that is not seen as itself was swallowed.
-    const std::string probe = std::string(text) + " \x01";
+    const std::string probe = concat(text, " \x01");
     std::size_t at = 0;
     while (true) {
         const sql::Token token = sql::next_token(probe, at);

@@ -1,9 +1,9 @@
-#include "cli/shell/sql_shell.h"
-
+// `weir sql` on a terminal: statements over several lines, backslash commands, completion and history.
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/text.h"
 #include "cli/shell/line_editor.h"
+#include "cli/shell/sql_command.h"
 #include "cli/shell/sql_completion.h"
 #include "cli/shell/statement_history.h"
 #include "sql/statement.h"
@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <utility>
 
 namespace weir::cli {
@@ -30,6 +31,12 @@ constexpr const char* shell_help =
     "  \\?               show this help\n"
     "  \\q               quit (also Ctrl-D)\n"
     "  Tab completes, the arrow keys recall earlier statements, Ctrl-R searches them, Ctrl-C cancels a query.\n";
+
+// None where the question failed.
+RowSet answered_rows(const Client::Outcome& outcome) {
+    Result<RowSet> rows = parse_sql_answer(outcome.answer.body);
+    return outcome.ok() && rows ? std::move(rows).value() : RowSet();
+}
 
 class Shell {
   public:
@@ -55,7 +62,6 @@ class Shell {
     // False: leave.
     bool take_line(LineEditor& editor, const std::string& line);
     bool obey(const std::string& words);
-    void run_statements();
     bool run_one(const std::string& statement);
     void keep(LineEditor& editor, const std::string& text);
 
@@ -92,14 +98,9 @@ bool Shell::was_interrupted() {
 
 // Of a query for completion: nothing where it fails.
 std::vector<std::string> Shell::first_column(const std::string& statement) {
-    const Client::Outcome outcome = ask(statement, catalog_silence_ms);
     std::vector<std::string> found;
-    if (!outcome.ok()) return found;
-    const Result<RowSet> rows = parse_sql_answer(outcome.answer.body);
-    if (!rows) return found;
-    for (const std::vector<Cell>& row : rows.value().rows) {
+    for (const std::vector<Cell>& row : answered_rows(ask(statement, catalog_silence_ms)).rows)
         if (!row.empty()) found.push_back(row.front().text);
-    }
     return found;
 }
 
@@ -111,21 +112,17 @@ Problem Shell::read_catalog() {
     none.exit = Exit::ok;
     if (!outcome.ok()) return outcome.problem.exit == Exit::interrupted ? none : outcome.problem;
     SqlCatalog fresh;
-    if (const Result<RowSet> rows = parse_sql_answer(outcome.answer.body)) {
-        for (const std::vector<Cell>& row : rows.value().rows) {
-            fresh.tables.push_back(row.front().text);
-            fresh.tables.push_back(row.front().text + "_dead_letters");
-        }
+    for (const std::vector<Cell>& row : answered_rows(outcome).rows) {
+        fresh.tables.push_back(row.front().text);
+        fresh.tables.push_back(row.front().text + "_dead_letters");
     }
     for (const std::string& view :
          first_column("SELECT name FROM sys.views WHERE name NOT IN (SELECT name FROM sys.streams)")) {
         fresh.tables.push_back(view);
         fresh.tables.push_back(view + "_late");
     }
-    for (const std::string& view : first_column("SELECT name FROM sys.plain_views"))
-        fresh.tables.push_back(view);
-    for (const std::string& table : first_column("SELECT name FROM sys.tables"))
-        fresh.tables.push_back(table);
+    for (const char* select : {"SELECT name FROM sys.plain_views", "SELECT name FROM sys.tables"})
+        std::ranges::move(first_column(select), std::back_inserter(fresh.tables));
     catalog_ = std::move(fresh);
     return none;
 }
@@ -133,14 +130,11 @@ Problem Shell::read_catalog() {
 SqlCompletion Shell::complete(std::string_view line) {
     if (catalog_is_old_) read_catalog();
     if (is_command(line)) return complete_command(line, catalog_);
-    const std::string text = typed_ + std::string(line);
+    const std::string text = concat(typed_, line);
     for (const std::string& table : tables_named(text, catalog_)) {
         if (catalog_.columns.contains(table) || catalog_.columns.size() >= catalog_columns_max) continue;
-        const Client::Outcome outcome =
-            ask("SELECT * FROM " + sql::quoted_if_needed(table) + " LIMIT 0", catalog_silence_ms);
-        std::vector<std::string>& columns = catalog_.columns[table];
-        if (!outcome.ok()) continue;
-        if (const Result<RowSet> rows = parse_sql_answer(outcome.answer.body)) columns = rows.value().names;
+        const std::string select = "SELECT * FROM " + sql::quoted_if_needed(table) + " LIMIT 0";
+        catalog_.columns[table] = answered_rows(ask(select, catalog_silence_ms)).names;
     }
     SqlCompletion completion = complete_sql(text, catalog_);
     // Lines before this one cannot be changed any more.
@@ -165,20 +159,12 @@ bool Shell::run_one(const std::string& statement) {
     return outcome.ok();
 }
 
-void Shell::run_statements() {
-    const std::string script = std::exchange(typed_, {});
-    for (const std::string& statement : sql::split_statements(script)) {
-        if (!run_one(statement)) return;
-    }
-}
-
 bool Shell::obey(const std::string& words) {
     const std::size_t gap = std::min(words.find(' '), words.size());
     const std::string word = words.substr(0, gap);
     const std::size_t from = words.find_first_not_of(' ', gap);
     std::string rest = from == std::string::npos ? std::string() : words.substr(from);
-    while (!rest.empty() && (rest.back() == ' ' || rest.back() == ';'))
-        rest.pop_back();
+    rest.erase(rest.find_last_not_of(" ;") + 1);
     if (word == "\\q") return false;
     if (word == "\\c") {
         typed_.clear();
@@ -200,15 +186,10 @@ bool Shell::obey(const std::string& words) {
             return true;
         }
         if (const Result<RowSet> rows = parse_sql_answer(answered.answer.body)) {
-            RowSet columns;
-            columns.names = {"column", "type"};
-            columns.types = {"TEXT", "TEXT"};
-            for (std::size_t i = 0; i < rows.value().names.size(); ++i) {
-                const std::string type = i < rows.value().types.size() ? rows.value().types[i] : "";
-                columns.rows.push_back({{Cell::Kind::text, rows.value().names[i]}, {Cell::Kind::text, type}});
-            }
-            console_.write(format_table(columns, 0, console_.line_width_max()));
-            console_.flush();
+            RowSet columns{.names = {"column", "type"}};
+            for (std::size_t i = 0; i < rows.value().names.size(); ++i)
+                columns.rows.push_back({text_cell(rows.value().names[i]), text_cell(rows.value().types[i])});
+            print_rows(console_, columns, OutputFormat::table);
         }
     } else if (word == "\\f") {
         const Result<OutputFormat> format = parse_output_format(rest);
@@ -234,9 +215,7 @@ bool Shell::take_line(LineEditor& editor, const std::string& line) {
     const std::size_t first = line.find_first_not_of(" \t");
     if (typed_.empty()) {
         if (first == std::string::npos) return true;
-        std::string word = lower_ascii(line.substr(first));
-        while (!word.empty() && (word.back() == ';' || word.back() == ' '))
-            word.pop_back();
+        const std::string word = lower_ascii(line.substr(first, line.find_last_not_of(" ;") + 1 - first));
         if (word == "exit" || word == "quit") return false;
         if (word == "help") return obey("\\?");
     }
@@ -253,37 +232,26 @@ bool Shell::take_line(LineEditor& editor, const std::string& line) {
     typed_ += line + '\n';
     if (!ends_statement(typed_)) return true;
     keep(editor, typed_.substr(0, typed_.size() - 1));
-    run_statements();
+    for (const std::string& statement : sql::split_statements(std::exchange(typed_, {})))
+        if (!run_one(statement)) break;
     return true;
 }
 
 Exit Shell::run() {
-    if (const Problem problem = read_catalog(); problem.exit != Exit::ok) {
-        report_problem(console_, problem, "", 1);
-        return problem.exit;
-    }
+    if (const Problem problem = read_catalog(); problem.exit != Exit::ok) return tell_problem(console_, problem);
     Result<LineEditor> opened = LineEditor::open(stdin, console_.out, console_.err, signals_,
                                                  [this](std::string_view line) { return complete(line); });
-    if (!opened) {
-        console_.error(opened.error().detail, "weir sql 'SHOW STREAMS'");
-        return Exit::failed;
-    }
+    if (!opened) return console_.fail(Exit::failed, opened.error().detail, "weir sql 'SHOW STREAMS'");
     LineEditor editor = std::move(opened).value();
     for (const std::string& entry : history_.entries())
         editor.remember(entry);
     console_.say("weir " WEIR_VERSION " at " + client_.choice().address.text() + "   \\? for help, Ctrl-D to quit");
     for (;;) {
         std::string line;
-        switch (editor.read(typed_.empty() ? "weir> " : "  ... ", line)) {
-            case LineEditor::Read::line:
-                if (!take_line(editor, line)) return Exit::ok;
-                break;
-            case LineEditor::Read::interrupted:
-                typed_.clear();
-                break;
-            case LineEditor::Read::ended:
-                return Exit::ok;
-        }
+        const LineEditor::Read read = editor.read(typed_.empty() ? "weir> " : "  ... ", line);
+        if (read == LineEditor::Read::ended) return Exit::ok;
+        if (read == LineEditor::Read::interrupted) typed_.clear();
+        if (read == LineEditor::Read::line && !take_line(editor, line)) return Exit::ok;
     }
 }
 

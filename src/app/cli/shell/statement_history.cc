@@ -98,15 +98,15 @@ Status StatementHistory::add(std::string_view statement) {
     if (!std::filesystem::exists(folder, failure)) {
         std::filesystem::create_directories(folder, failure);
         if (!failure) std::filesystem::permissions(folder, std::filesystem::perms::owner_all, failure);
-        if (failure) return Error{Errc::io, folder.string() + ": " + failure.message()};
+        if (failure) return make_error(Errc::io, folder.string(), ": ", failure.message());
     }
     return write_to(path_, O_APPEND, as_line(statement));
 }
 
 std::string history_path(std::string_view xdg_state_home, std::string_view home) {
     // What is not absolute is to be ignored (XDG Base Directory Specification 0.8).
-    if (xdg_state_home.starts_with('/')) return std::string(xdg_state_home) + "/weir/sql_history";
-    if (home.starts_with('/')) return std::string(home) + "/.local/state/weir/sql_history";
+    if (xdg_state_home.starts_with('/')) return concat(xdg_state_home, "/weir/sql_history");
+    if (home.starts_with('/')) return concat(home, "/.local/state/weir/sql_history");
     return {};
 }
 

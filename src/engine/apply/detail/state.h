@@ -28,22 +28,24 @@ constexpr std::size_t fed_bytes_max = 4 * limits::mib;   // what a flow is fed o
 // The SQL table for the rows of a view or a table, with an index on the columns `key`.
 std::string rows_table_ddl(ObjectId id, const std::vector<ViewColumn>& columns, const std::vector<std::size_t>& key);
 
-// Runs counted to the buckets of another WITHIN.
-void rebucket(std::vector<std::shared_ptr<const dedup::Run>>& runs, std::int64_t from_ms, std::int64_t to_ms);
+// Errors: corrupt, and those of sql::parse().
+Result<sql::CreateStream> stored_stream(const std::string& name, const std::string& statement);
+std::shared_ptr<record::Stream> stream_of(const log::DefineStream& define, const sql::CreateStream& create,
+                                          std::int64_t created_at_ms);
 
-struct Applier::Stream {
+// Runs counted to the buckets of another WITHIN.
+void rebucket(std::vector<dedup::RunPtr>& runs, std::int64_t from_ms, std::int64_t to_ms);
+
+struct Applier::Stream : StreamProgress {
     record::StreamPtr def;
     std::string dir;
     std::vector<std::unique_ptr<log::PartitionLog>> partitions;
     std::unique_ptr<log::PartitionLog> dead;
     std::unique_ptr<log::Journal> journal;
-    StreamCounters counters;
-    std::vector<std::shared_ptr<const dedup::Run>> runs;
-    std::uint64_t next_run = 1;
+    std::vector<dedup::RunPtr> runs;
     std::set<std::uint64_t> unmendable;                    // damaged runs whose ids are nowhere else (repair.h)
     std::int64_t next_repair_us = 0, repair_pause_us = 0;  // after a try that failed
     bool had_runs = false;                                 // a folder for them, at the start
-    std::int64_t expired_bucket = INT64_MIN;
     std::int64_t checkpoint_within_ms = 0;  // WITHIN, by which the runs of the checkpoint under way are bucketed
     std::map<std::int64_t, std::vector<dedup::RunEntry>> recent;  // by bucket: ids that no run holds
     // Of those, what the checkpoint under way makes runs of: another leader has to know them, too.
@@ -51,7 +53,6 @@ struct Applier::Stream {
     std::size_t recent_before = 0;  // of them, at the last checkpoint that made runs
     bool makes_runs = false;        // of them, at the checkpoint that begins
     // For look-ups by id (dedup/known_ids.h); dedup itself asks none of it.
-    std::vector<dedup::RunState> past_runs;
     std::map<std::uint64_t, std::weak_ptr<const void>> past_uses;  // by run: admission may still look up in it
     dedup::NewIds expired;                                         // ids that expired before they came to a run
     std::vector<dedup::KnownIds::Offsets> known;  // by partition: whose ids the runs hold, past ones included
@@ -61,11 +62,7 @@ struct Applier::Stream {
     std::vector<View*> joined_by;                 // of a table
     View* flow = nullptr;                         // of a derived stream or a table: its own
     Arrivals arrivals;
-    std::int64_t last_tick_ms = INT64_MIN;
-    std::int64_t past_max_future_ms = 0;     // checkpoint.h, for doctor
-    std::uint32_t buckets_behind = 0;        // likewise, for repair.cc
-    std::int64_t cut_by_max_ms = INT64_MIN;  // likewise
-    std::int64_t told_due_ms = INT64_MAX;    // what stream_needs said last
+    std::int64_t told_due_ms = INT64_MAX;  // what stream_needs said last
     bool told_keep = false;
     record::JsonDecoder decoder;               // for what comes without columns
     bool touched = false;                      // since the last row commit
@@ -78,10 +75,10 @@ struct Applier::Stream {
             count += ids.size();
         return count;
     }
-    std::vector<dedup::NewIds> recent_ids() const {
-        std::vector<dedup::NewIds> all;
-        for (const auto& [bucket, ids] : recent)
-            all.push_back({bucket, ids});
+    std::vector<dedup::RunState> all_runs() const {  // past ones first
+        std::vector<dedup::RunState> all = past_runs;
+        for (const auto& run : runs)
+            all.push_back(run->state());
         return all;
     }
     // Those of `recent` as what becomes a run each, which costs a sync. A short WITHIN has thousands of buckets between
@@ -106,6 +103,12 @@ struct Applier::Stream {
         }
         recent.clear();
         return fresh;
+    }
+    std::vector<log::ReadBound> read_bounds() const {
+        std::vector<log::ReadBound> bounds;
+        for (const auto& log : partitions)
+            bounds.push_back(log::read_bound(log->state()));
+        return bounds;
     }
     // Of all its logs.
     log::Unsynced take_unsynced() {
@@ -180,7 +183,8 @@ struct Applier::View {
     bool is_out_of_order() const;          // its events come from a join of two streams
     std::string dependencies_sql() const;  // writes its rows of _flows and _sources
 
-    stream::Stateful* stateful() const;  // its operator; null: it has none, so no watermarks and no late events
+    // Its operator; null: it has none, so no watermarks and no late events.
+    stream::Stateful* stateful() const { return op ? static_cast<stream::Stateful*>(op.get()) : waiting.get(); }
 
     // Of its watermarks (ticks.h). `highest_ms`: as for flush_view().
     void tick(std::size_t input, const Arrivals& seen, std::int64_t append_ms);

@@ -12,7 +12,7 @@
 
 #include "base/ids.h"
 #include "log/entry.h"
-#include "record/schema.h"
+#include "record/stream.h"
 #include "stream/aggregation.h"
 #include "stream/stateful.h"
 
@@ -53,7 +53,7 @@ std::int64_t tick_due_ms(const stream::Operator& view, const stream::Aggregation
 // time of any, so that it also ends the wait for a stream that is quiet as a whole.
 void tick_input(stream::Stateful& op, std::size_t input, const record::Schema& schema, const Arrivals& arrivals,
                 std::int64_t append_ms);
-void flush_inputs(stream::Stateful& op, const std::vector<const record::Schema*>& schemas);
+void flush_inputs(stream::Stateful& op, const std::vector<record::StreamPtr>& inputs);
 std::int64_t input_tick_due_ms(stream::InputWatermarks& side, const record::Schema& schema, const Arrivals& arrivals);
 
 // The append time from which on a tick counts the partition as idle, unless a record comes; 0: none does.

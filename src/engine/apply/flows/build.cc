@@ -12,7 +12,7 @@ Applier::Build::Build(Applier& applier, View& view, LogIndex cursor)
       batches_(applier.disk_, applier.options_.dir, view.partitions_read()) {
     const auto add = [this](Stream* stream, LogIndex after) {
         const std::size_t partitions = stream->partitions.size();
-        inputs_.push_back({stream, JournalWalk(stream->dir + "/journal", after),
+        inputs_.push_back({stream, JournalWalk(applier_.disk_, stream->dir, stream->journal->state(), after),
                            Arrivals{INT64_MIN, std::vector<std::int64_t>(partitions, INT64_MIN)},
                            std::vector<std::int64_t>(partitions, 0)});
     };
@@ -52,8 +52,8 @@ Status Applier::Build::count(Input& input, const log::JournalRecord& record) {
         if (batch.partition < 0) continue;
         const auto p = static_cast<std::size_t>(batch.partition);
         if (p >= input.fed_to.size()) {
-            return Error{Errc::corrupt, "the journal of " + input.stream->def->name + " names partition " +
-                                            std::to_string(batch.partition)};
+            return make_error(Errc::corrupt, "the journal of ", input.stream->def->name, " names partition ",
+                              batch.partition);
         }
         const std::int64_t from = std::max(batch.base_offset, input.stream->partitions[p]->start_offset());
         input.fed_to[p] = batch.base_offset + batch.count;
@@ -66,24 +66,14 @@ Status Applier::Build::count(Input& input, const log::JournalRecord& record) {
     return {};
 }
 
-// After a restart: the records up to the cursor, without reading their batches.
-Status Applier::Build::look_back(Input& input) {
-    const log::JournalState& state = input.stream->journal->state();
-    JournalWalk journal(input.stream->dir + "/journal", LogIndex(0));
-    while (cursor_.value > 0) {
-        const LogIndex index = TRY(journal.next_index(applier_.disk_, state));
-        if (index > cursor_) break;
-        for (const log::JournalRecord& record : TRY(journal.take(applier_.disk_, state, index)))
-            TRY(count(input, record));
-    }
-    return {};
-}
-
 Result<bool> Applier::Build::feed(std::int64_t until_us) {
     if (view_.stopped()) return true;
     if (!std::exchange(looked_back_, true)) {
-        for (std::size_t i = 0; i < view_.inputs.size(); i++)
-            TRY(look_back(inputs_[i]));
+        // After a restart: the records up to the cursor, without reading their batches.
+        for (std::size_t i = 0; cursor_.value > 0 && i < view_.inputs.size(); i++) {
+            JournalWalk journal(applier_.disk_, view_.inputs[i]->dir, view_.inputs[i]->journal->state());
+            TRY(journal.for_each(cursor_, [&](const log::JournalRecord& record) { return count(inputs_[i], record); }));
+        }
         fed_at_first_ = fed_;
         left_at_first_ = left();
     }
@@ -91,7 +81,7 @@ Result<bool> Applier::Build::feed(std::int64_t until_us) {
     for (;;) {
         LogIndex index = no_more_records;
         for (Input& input : inputs_)
-            index = std::min(index, TRY(input.journal.next_index(applier_.disk_, input.stream->journal->state())));
+            index = std::min(index, TRY(input.journal.next_index()));
         if (index == no_more_records) return true;
         TRY(feed_index(index));
         cursor_ = index;
@@ -101,14 +91,12 @@ Result<bool> Applier::Build::feed(std::int64_t until_us) {
 }
 
 Status Applier::Build::feed_index(LogIndex index) {
-    Flows& flows = *applier_.flows_;
     Flows::Entry entry{.index = index, .stored = &batches_};
     for (std::size_t i = 0; i < inputs_.size(); i++) {
         Input& input = inputs_[i];
         const Stream& stream = *input.stream;
         const bool is_repeated = &*std::ranges::find(inputs_, input.stream, &Input::stream) != &input;  // read twice
-        for (const log::JournalRecord& record :
-             TRY(input.journal.take(applier_.disk_, stream.journal->state(), index))) {
+        for (const log::JournalRecord& record : TRY(input.journal.take(index))) {
             entry.append_ms = record.append_time_ms;
             if (record.kind == log::JournalKind::data) {
                 TRY(count(input, record));
@@ -124,7 +112,7 @@ Status Applier::Build::feed_index(LogIndex index) {
             }
         }
     }
-    return flows.step(view_, entry);
+    return applier_.flows_->step(view_, entry);
 }
 
 }  // namespace weir::apply

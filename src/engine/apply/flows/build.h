@@ -47,7 +47,6 @@ class Applier::Build {
         Arrivals arrivals;                 // as of the cursor
         std::vector<std::int64_t> fed_to;  // by partition: the offset behind the last record fed
     };
-    Status look_back(Input& input);
     Status count(Input& input, const log::JournalRecord& record);
     Status feed_index(LogIndex index);
 

@@ -1,5 +1,4 @@
-#include "apply/flows/derived_log.h"
-
+#include "apply/flows/deriver.h"
 #include "apply/tables.h"
 #include "base/limits.h"
 #include "record/json.h"

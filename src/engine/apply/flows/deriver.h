@@ -4,21 +4,66 @@
 
 #include "apply/checkpoint.h"
 #include "apply/flow_plan.h"
-#include "apply/flows/derived_log.h"
 #include "apply/flows/joins.h"
 #include "apply/flows/terms.h"
+#include "base/ids.h"
+#include "base/result.h"
 #include "record/batch.h"
+#include "stream/event_operator.h"
 #include "stream/operator.h"
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::apply {
+
+struct DerivedBatch {
+    PartitionNo partition = 0;
+    std::int64_t base_offset = 0;
+    std::int32_t count = 0;
+    std::int64_t min_time_ms = 0, max_time_ms = 0;
+    std::string bytes;
+};
+
+// The events that one entry derives, cut into batches. Batches end with the entry, or after 1 MiB of output, and are
+// not compressed. Their bytes must be equal on all nodes, because the ends of segments decide what retention removes.
+class DerivedLog {
+  public:
+    using EndOffset = std::function<std::int64_t(PartitionNo)>;
+    using OnBatch = std::function<Status(DerivedBatch&&)>;
+
+    DerivedLog(std::int64_t append_ms, EndOffset end_offset, OnBatch on_batch)
+        : append_ms_(append_ms), end_offset_(std::move(end_offset)), on_batch_(std::move(on_batch)) {}
+
+    // With the time, key and headers of `origin`. Errors, here and below: those of on_batch; corrupt.
+    Status add(PartitionNo partition, const record::Record& origin, std::string_view value,
+               record::ReaderVersion reader);
+    // `origin` would have given too much.
+    Status add_dead_letter(const record::Record& origin, std::string_view message);
+    Status end_batches();
+
+  private:
+    struct Open {
+        record::BatchBuilder builder;
+        record::ReaderVersion reader = record::ReaderVersion::first;
+    };
+    Status end_batch(PartitionNo partition, Open& open);
+    Status count_bytes(std::size_t bytes);
+
+    std::int64_t append_ms_;
+    EndOffset end_offset_;
+    OnBatch on_batch_;
+    std::map<PartitionNo, Open> open_;
+    std::size_t open_bytes_ = 0;
+};
 
 struct InputRows {
     std::size_t input = 0;  // of FlowPlan::inputs
@@ -39,45 +84,15 @@ class Deriver {
     virtual std::string_view excess() const { return {}; }
 };
 
-// `joins` outlives it; null: the plan has none. Errors: as store::Expression::compile().
-Result<std::unique_ptr<Deriver>> open_deriver(const FlowPlan& plan, Joins* joins);
+// For a derived stream whose events wait in an operator, such as a join of two streams.
+// Null: the plan's events do not wait. Errors: invalid_argument, forbidden, corrupt.
+Result<std::unique_ptr<stream::EventOperator>> open_event_operator(const FlowPlan& plan,
+                                                                   const stream::StateBudget& budget,
+                                                                   stream::StateReader& state, std::string prefix);
 
-// WHERE and the SELECT list of a derived stream, and the limits of what one event may give.
-class Projection {
-  public:
-    static constexpr std::size_t events_max = 10'000;
-    static constexpr std::size_t bytes_max = 16 * limits::mib;
-
-    // Errors: as store::Expression::compile().
-    static Result<std::unique_ptr<Projection>> open(const record::Schema& schema, ProjectionPlan plan);
-
-    // rows[i] was made of origins[origin_of[i]], and the rows of one origin are neighbours. `origin_of` empty: of
-    // origins[i]. Answers how many origins had a row that passed WHERE. Errors: those of the log.
-    Result<std::size_t> write(const record::ColumnBatch& batch, std::span<const std::uint32_t> rows,
-                              std::span<const std::uint32_t> origin_of, std::span<const record::Record> origins,
-                              PartitionNo partition, DerivedLog& log);
-
-    void set_schemas(const record::Schema& source) {
-        if (plan_.keeps_bytes) plan_.registered = source.registered;
-    }
-
-  private:
-    Projection(record::Schema schema, ProjectionPlan plan) : schema_(std::move(schema)), plan_(std::move(plan)) {}
-    void add_event(const record::ColumnBatch& batch, std::size_t i, std::uint32_t row, const record::Record& origin,
-                   PartitionNo partition);
-    Status end_origin(const record::Record& origin, PartitionNo partition, DerivedLog& log);
-
-    record::Schema schema_;
-    ProjectionPlan plan_;
-    Terms where_, values_;
-    std::vector<std::string> members_;  // `{"a":`, `,"b":` ...
-    std::vector<std::uint32_t> passed_, passed_origins_;
-    // What the present origin has given so far.
-    std::string events_, decoded_;
-    std::vector<std::size_t> ends_;
-    std::size_t bytes_ = 0;
-    bool is_too_much_ = false;
-    std::string overflowed_;  // the name of an INTEGER column
-};
+// `joins` and `waiting` are the plan's, or null. They and `late` outlive it. Late events are appended there, with their
+// input's number as the window. Errors: as store::Expression::compile().
+Result<std::unique_ptr<Deriver>> open_deriver(const FlowPlan& plan, Joins* joins, stream::EventOperator* waiting,
+                                              std::vector<stream::LateRow>& late);
 
 }  // namespace weir::apply

@@ -10,7 +10,6 @@
 #include "record/fingerprint.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace weir::apply {
 
@@ -21,8 +20,7 @@ Status Applier::Flows::erase(View& view, const log::Erase& erase) {
     };
     if (self_.writes_rows()) {
         TRY(self_.spill_late());
-        TRY(self_.database_->exec("INSERT OR IGNORE INTO _erased_rows VALUES (" + std::to_string(view.id.packed()) +
-                                  ", 0)"));
+        TRY(self_.database_->exec(concat("INSERT OR IGNORE INTO _erased_rows VALUES (", view.id.packed(), ", 0)")));
     }
     if (erase.step == log::Erase::Step::late_rows) return erase_late_rows(view, is_erased);
     view.changed = view.touched = true;
@@ -50,20 +48,18 @@ Status Applier::Flows::list_keys(View& view) {
                                                      source.begin()));
     }
     for (std::size_t c = 0; c < slots.size(); ++c) {
-        names += ", c" + std::to_string(c);
+        names += concat(", c", c);
         values += ", ?";
     }
     TRY(self_.begin_rows());
-    TRY(database.exec(
-        "DROP TABLE IF EXISTS " + table + "; CREATE TABLE " + table +
-        (view.kind == FlowKind::stream ? "(" + names + ")" : " AS SELECT * FROM " + view_table(view.id) + " LIMIT 0")));
-    const auto insert = TRY(database.prepare("INSERT INTO " + table + " VALUES (" + values + ")"));
+    TRY(database.exec(concat(
+        "DROP TABLE IF EXISTS ", table, "; CREATE TABLE ", table,
+        view.kind == FlowKind::stream ? "(" + names + ")" : " AS SELECT * FROM " + view_table(view.id) + " LIMIT 0")));
+    const auto insert = TRY(database.prepare(concat("INSERT INTO ", table, " VALUES (", values, ")")));
     const stream::OnKey on_key = [&](std::string_view key, const std::vector<store::Value>& row) -> Status {
-        insert->bind(1, store::Value::of_blob(key));
         for (std::size_t c = 0; c < slots.size(); ++c)
             insert->bind(static_cast<int>(c) + 2, slots[c] < row.size() ? row[slots[c]] : store::Value());
-        TRY(insert->step());
-        return {};
+        return insert->run(store::Value::of_blob(key));
     };
     if (view.rows) return view.rows->list_keys(on_key);
     if (view.table) return view.table->list_deleted_keys(on_key);
@@ -80,16 +76,13 @@ Status Applier::Flows::erase_rows(View& view, const stream::IsErased& is_erased)
         if (view.op) TRY(self_.remove_old_rows(view));
         TRY(database.exec("CREATE TABLE IF NOT EXISTS " + seed + "(_k BLOB)"));
         const std::string key = view.table ? row_version_sql(view.plan.columns.size()) : "_k";
-        const auto rows = TRY(database.prepare("SELECT _k, " + key + " FROM " + view_table(view.id)));
+        const auto rows = TRY(database.prepare(concat("SELECT _k, ", key, " FROM ", view_table(view.id))));
         const auto insert = TRY(database.prepare("INSERT INTO " + seed + " VALUES (?)"));
-        while (TRY(rows->step())) {
-            if (!is_erased(rows->column(1).text)) continue;
-            insert->bind(1, rows->column(0));
-            TRY(insert->step());
-        }
+        while (TRY(rows->step()))
+            if (is_erased(rows->column(1).text)) TRY(insert->run(rows->column(0)));
         if (view.op && view.plan.row_per_group)
-            TRY(database.exec("UPDATE _erased_rows SET rows = rows + (SELECT count(*) FROM " + seed +
-                              ") WHERE view = " + std::to_string(view.id.packed())));
+            TRY(database.exec(concat("UPDATE _erased_rows SET rows = rows + (SELECT count(*) FROM ", seed,
+                                     ") WHERE view = ", view.id.packed())));
     }
     seeds_.insert(seed);
     const auto keys = TRY(database.prepare("SELECT _k FROM " + seed));
@@ -104,15 +97,11 @@ Status Applier::Flows::erase_rows(View& view, const stream::IsErased& is_erased)
 Status Applier::Flows::erase_late_rows(View& view, const stream::IsErased& is_erased) {
     if (!self_.writes_rows() || !view.stateful()) return {};
     const std::string table = late_table(view.id), key = late_key_sql(view.op != nullptr);
-    const auto rows = TRY(self_.database_->prepare("SELECT partition, \"offset\", " + key + " FROM " + table));
-    const auto remove = TRY(self_.database_->prepare("DELETE FROM " + table +
-                                                     " WHERE partition = ? AND \"offset\" = ? AND " + key + " = ?"));
-    while (TRY(rows->step())) {
-        if (!is_erased(rows->column(2).text)) continue;
-        for (int c = 0; c < 3; ++c)
-            remove->bind(c + 1, rows->column(c));
-        TRY(remove->step());
-    }
+    const auto rows = TRY(self_.database_->prepare(concat("SELECT partition, \"offset\", ", key, " FROM ", table)));
+    const auto remove = TRY(self_.database_->prepare(
+        concat("DELETE FROM ", table, " WHERE partition = ? AND \"offset\" = ? AND ", key, " = ?")));
+    while (TRY(rows->step()))
+        if (is_erased(rows->column(2).text)) TRY(remove->run(rows->column(0), rows->column(1), rows->column(2)));
     return {};
 }
 
@@ -122,21 +111,16 @@ Status Applier::Flows::forget_events(const log::Remove& removed) {
         if (!self_.writes_rows()) return {};
         TRY(self_.spill_late());
         const auto remove =
-            TRY(self_.database_->prepare("DELETE FROM " + rows + " AND " + offset + " BETWEEN ?1 AND ?2 - 1"));
-        for (const log::OffsetRange& range : removed.offsets) {
-            remove->bind(1, store::Value::of(range.from));
-            remove->bind(2, store::Value::of(range.to));
-            TRY(remove->step());
-        }
+            TRY(self_.database_->prepare(concat("DELETE FROM ", rows, " AND ", offset, " BETWEEN ?1 AND ?2 - 1")));
+        for (const log::OffsetRange& range : removed.offsets)
+            TRY(remove->run(range.from, range.to));
         return {};
     };
-    const std::string of_stream = " WHERE stream = " + std::to_string(removed.stream.packed());
+    const std::string of_stream = concat(" WHERE stream = ", removed.stream.packed());
     if (removed.partition == dead_letter_partition) return delete_where("_resent" + of_stream, "id");
     // The name of a member may be personal data, and the sample does not know which events had it.
     self_.fields_->forget(removed.stream);
-    if (self_.writes_rows())
-        self_.row_changes_.emplace_back(
-            [&database = *self_.database_, of_stream] { return database.exec("DELETE FROM _fields" + of_stream); });
+    self_.exec_later("DELETE FROM _fields" + of_stream);
     const auto is_removed = [&removed](PartitionNo partition, std::int64_t offset) {
         const auto range = std::ranges::upper_bound(removed.offsets, offset, {}, &log::OffsetRange::to);
         return partition == removed.partition && range != removed.offsets.end() && range->from <= offset;
@@ -144,8 +128,8 @@ Status Applier::Flows::forget_events(const log::Remove& removed) {
     for (View* view : stream.views) {
         for (std::size_t input = 0; view->stateful() && input < view->inputs.size(); ++input) {
             if (view->inputs[input] != &stream) continue;
-            TRY(delete_where(late_table(view->id) + " WHERE partition = " + std::to_string(removed.partition) +
-                                 (view->op ? "" : " AND input = " + std::to_string(input)),
+            TRY(delete_where(concat(late_table(view->id), " WHERE partition = ", removed.partition,
+                                    view->op ? "" : concat(" AND input = ", input)),
                              "\"offset\""));
             if (view->waiting) TRY(view->waiting->forget_events(input, is_removed));
             view->changed = view->touched = true;

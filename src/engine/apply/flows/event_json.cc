@@ -16,7 +16,7 @@ namespace {
 // As a member it is one level deeper, and the whole event must stay readable.
 bool is_member_json(std::string_view text) {
     return record::is_json(text) &&
-           (text.size() < 2 * limits::json_depth_max - 2 || record::is_shallow_json("[" + std::string(text) + "]"));
+           (text.size() < 2 * limits::json_depth_max - 2 || record::is_shallow_json(concat("[", text, "]")));
 }
 
 }  // namespace

@@ -113,7 +113,7 @@ class Applier::Flows {
     stream::Timeline::Options timeline_options(const View& view, const std::string& name) const;
 
     Status read(Stream& stream, Entry& entry, View& reader, bool wants_records, const OnRows& on_rows);
-    Status decode(Stream& stream, Entry& entry, Batch& batch, std::string_view bytes, BatchParts& parts);
+    Status decode(Stream& stream, Entry& entry, Batch& batch, BatchParts& parts);
     Status aggregate(View& view, const stream::PartitionRows& rows);
     Status feed_operator(View& view, const stream::PartitionRows& rows);
     Status derive(View& view, Entry& entry);

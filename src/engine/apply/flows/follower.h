@@ -7,8 +7,6 @@
 #include "stream/state_drafts.h"
 #include "stream/timeline.h"
 
-#include <memory>
-#include <string>
 #include <string_view>
 #include <vector>
 

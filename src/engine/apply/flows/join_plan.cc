@@ -26,10 +26,6 @@ struct ShiftedTime {
     std::int64_t by_ms = 0;
 };
 
-bool is_number_type(ColumnType type) {
-    return !record::is_sliced(type);
-}
-
 class StreamJoinPlanner {
   public:
     StreamJoinPlanner(const sql::FlowQuery& query, const record::Schema& left, const sql::JoinedRow& row,
@@ -53,17 +49,18 @@ class StreamJoinPlanner {
         }
         const std::int64_t on = sql::origin_of(join_.on.places, 0);
         if (plan_.sides[stream::left_side].keys.empty())
-            return refusal(on, "a join of two streams needs an equality of a value of each, such as " + right_.alias +
-                                   ".id = " + row_.sources()[0].alias + ".id, joined to the rest of ON by AND");
+            return refusal_at(on, "a join of two streams needs an equality of a value of each, such as ", right_.alias,
+                              ".id = ", row_.sources()[0].alias, ".id, joined to the rest of ON by AND");
         if (!lower_ms_ || !upper_ms_) {
-            return refusal(on, "a join of two streams must limit how long an event waits: add AND " + time_name(1) +
-                                   " BETWEEN " + time_name(0) + " - 5s AND " + time_name(0) + " + 1h");
+            return refusal_at(on, "a join of two streams must limit how long an event waits: add AND ", time_name(1),
+                              " BETWEEN ", time_name(0), " - 5s AND ", time_name(0), " + 1h");
         }
-        if (*lower_ms_ > *upper_ms_) return refusal(on, "no two times are within this interval: put its start first");
+        if (*lower_ms_ > *upper_ms_)
+            return refusal_at(on, "no two times are within this interval: put its start first");
         if (!query_.lateness_ms) {
-            return refusal(join_.position,
-                           "a join of two streams needs LATENESS, such as LATENESS 10m at the end: how "
-                           "far behind its stream an event may be and still find its partners");
+            return refusal_at(join_.position,
+                              "a join of two streams needs LATENESS, such as LATENESS 10m at the end: how "
+                              "far behind its stream an event may be and still find its partners");
         }
         plan_.lower_ms = *lower_ms_;
         plan_.upper_ms = *upper_ms_;
@@ -72,21 +69,17 @@ class StreamJoinPlanner {
     }
 
   private:
-    static Error refusal(std::int64_t position, std::string why) {
-        return {Errc::invalid_argument, std::move(why), 0, position};
-    }
-
     Status check_sources() const {
         if (query_.joins.size() > 1)
-            return refusal(query_.joins[1].position,
-                           "a join of two streams joins nothing else: use a second derived stream");
-        if (join_.is_asof) return refusal(join_.position, join_.name + " is a stream, and ASOF needs a table");
+            return refusal_at(query_.joins[1].position,
+                              "a join of two streams joins nothing else: use a second derived stream");
+        if (join_.is_asof) return refusal_at(join_.position, join_.name + " is a stream, and ASOF needs a table");
         for (const std::size_t side : {stream::left_side, stream::right_side}) {
             if (plan_.sides[side].schema.event_time >= 0) continue;
             const bool is_left = side == stream::left_side;
-            return refusal(is_left ? query_.stream_position : join_.position,
-                           "a join of two streams compares their event times, and " +
-                               (is_left ? query_.stream : join_.name) + " has no EVENT TIME");
+            return refusal_at(is_left ? query_.stream_position : join_.position,
+                              "a join of two streams compares their event times, and " +
+                                  (is_left ? query_.stream : join_.name) + " has no EVENT TIME");
         }
         return {};
     }
@@ -95,8 +88,7 @@ class StreamJoinPlanner {
         return static_cast<int>(row_.sources()[side].first) + plan_.sides[side].schema.event_time;
     }
     std::string time_name(std::size_t side) const {
-        return row_.sources()[side].alias + "." +
-               std::string(row_.own_name(static_cast<std::size_t>(time_column(side))));
+        return concat(row_.sources()[side].alias, ".", row_.own_name(static_cast<std::size_t>(time_column(side))));
     }
 
     // `time`, `time + 5s` or `time - INTERVAL '1 hour'`.
@@ -110,7 +102,7 @@ class StreamJoinPlanner {
         const sql::Token length = sql::next_token(text, sign.end());
         const bool is_alone = sql::next_token(text, length.end()).kind == sql::TokenKind::end;
         if ((!sign.is("+") && !sign.is("-")) || (!is_alone && !length.is_word("INTERVAL"))) return std::nullopt;
-        const std::optional<std::int64_t> ms = constant_ms("0 " + std::string(text.substr(sign.position)));
+        const std::optional<std::int64_t> ms = constant_ms(concat("0 ", text.substr(sign.position)));
         return ms && constant_ms(std::string(text.substr(sign.end()))) ? std::optional(ShiftedTime{side, *ms})
                                                                        : std::nullopt;
     }
@@ -167,12 +159,11 @@ class StreamJoinPlanner {
         if (row_.sources_of(values[0].sql) != 1 || row_.sources_of(values[1].sql) != 2) return false;
         if (lower_ascii(condition.sql).find(" collate ") != std::string::npos) return false;
         const std::optional<ColumnType> a = type_of(values[0]), b = type_of(values[1]);
-        const bool are_alike = a && b && (is_number_type(*a) ? is_number_type(*b) : a == b);
+        const bool are_alike = a && b && (record::is_sliced(*a) ? a == b : !record::is_sliced(*b));
         for (const ColumnType type : {ColumnType::timestamp, ColumnType::boolean}) {
             if (are_alike || (a != type && b != type)) continue;
-            return refusal(sql::origin_of(condition.places, 0), "one side of this equality is a " +
-                                                                    std::string(record::type_name(type)) +
-                                                                    ": CAST the other to that type");
+            return refusal_at(sql::origin_of(condition.places, 0), "one side of this equality is a ",
+                              record::type_name(type), ": CAST the other to that type");
         }
         for (const std::size_t side : {stream::left_side, stream::right_side}) {
             stream::Input& key = plan_.sides[side].keys.emplace_back();
@@ -185,7 +176,7 @@ class StreamJoinPlanner {
             // SQL may take a text for the number that it says. So does the key, and the condition decides.
             const std::string number = "CAST(" + key.sql + " AS weir_numeric)";
             if (!are_alike)
-                key.sql = "CASE WHEN " + number + " = " + key.sql + " THEN " + number + " ELSE " + key.sql + " END";
+                key.sql = concat("CASE WHEN ", number, " = ", key.sql, " THEN ", number, " ELSE ", key.sql, " END");
         }
         return are_alike;
     }
@@ -216,9 +207,8 @@ Result<sql::BoundExpression> bind_checked(sql::FlowExpressions& expressions, con
 Status refuse_collation(const sql::Placed& value, const char* why) {
     for (sql::Token token = sql::next_token(value.sql, 0); token.kind != sql::TokenKind::end;
          token = sql::next_token(value.sql, token.end())) {
-        if (!token.is_word("COLLATE")) continue;
-        return Error{Errc::invalid_argument, why, 0,
-                     sql::origin_of(value.places, static_cast<std::int64_t>(token.position))};
+        if (token.is_word("COLLATE"))
+            return refusal_at(sql::origin_of(value.places, static_cast<std::int64_t>(token.position)), why);
     }
     return {};
 }

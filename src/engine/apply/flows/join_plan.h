@@ -1,5 +1,5 @@
-// From a derived stream's JOIN with another stream to the plan of its operator, and what the planners of flows share.
-// Private to the room.
+// From a derived stream's JOIN with another stream, or its calls with OVER (over_plan.cc), to the plan of its operator,
+// and what the planners of flows share. Private to the room.
 #pragma once
 
 #include "apply/flow_plan.h"
@@ -8,6 +8,7 @@
 #include "sql/flow_expressions.h"
 #include "sql/joined_row.h"
 #include "stream/interval_join.h"
+#include "stream/over.h"
 #include "types/type.h"
 
 #include <functional>
@@ -16,6 +17,10 @@
 #include <vector>
 
 namespace weir::apply {
+
+Error refusal_at(std::int64_t position, const auto&... why) {
+    return {Errc::invalid_argument, concat(why...), 0, position};
+}
 
 // Binds it, and refuses constants that would make it fail for every event. Errors: invalid_argument with a position.
 Result<sql::BoundExpression> bind_checked(sql::FlowExpressions& expressions, const sql::Placed& bound,
@@ -34,6 +39,12 @@ using PlanExpression = std::function<Result<std::string>(const sql::Placed& boun
 // kept_columns(). Errors: invalid_argument with a position, and those of `expression`.
 Result<stream::IntervalJoinPlan> plan_stream_join(const sql::FlowQuery& query, const record::Schema& left,
                                                   const sql::JoinedRow& row, const PlanExpression& expression);
+
+// Gives `row` a column for each call, and makes the query's items read those. WHERE moves into the plan, because it
+// applies first. Its `columns` are left to kept_columns(). Nothing: the query has no OVER.
+// Errors: invalid_argument, unsupported; with a position.
+Result<std::optional<stream::OverPlan>> plan_over(sql::FlowQuery& query, sql::JoinedRow& row,
+                                                  sql::FlowExpressions& expressions);
 
 // Waiting events keep the columns that `condition_sql` and the projection read, and no others. Errors: as
 // Expression::compile().

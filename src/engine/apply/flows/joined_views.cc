@@ -20,26 +20,25 @@ Result<std::unique_ptr<JoinedViews>> JoinedViews::open(const std::vector<record:
     made->timelines_.push_back(made->notes_.get());
     for (const record::StreamPtr& view : views) {
         own.prefix = options.prefix + object_key('t', view->id);
-        const Joined& joined = made->views_[view->id] = {view, TRY(Table::open(view, own, drafts))};
-        for (stream::Timeline* timeline : joined.table->timelines())
+        made->views_[view->id] = TRY(Table::open(view, own, drafts));
+        for (stream::Timeline* timeline : made->table(view->id).timelines())
             made->timelines_.push_back(timeline);
     }
     return made;
 }
 
 Status JoinedViews::change(ObjectId source, std::string_view key, const std::vector<store::Value>* row) {
-    const Joined& joined = views_.at(source);
     std::vector<store::Value> parts;
     std::vector<std::string> scratch;
-    TRY(view_key_values(*joined.view, key, parts, scratch));
-    TRY(joined.table->put(parts, row));
+    TRY(view_key_values(table(source).definition(), key, parts, scratch));
+    TRY(table(source).put(parts, row));
     for (stream::Timeline* timeline : timelines_)
         TRY(spill_if_large(*timeline, drafts_));
     return {};
 }
 
 Status JoinedViews::put(ObjectId source, std::string_view key, const std::vector<store::Value>* row) {
-    if (const auto& view = views_.at(source).view->view; view && view->has_windows) {
+    if (const auto& view = table(source).definition().view; view && view->has_windows) {
         const std::string keys = object_key('k', source);
         TRY(row != nullptr ? notes_->put_name(keys, key, "") : notes_->erase_name(keys, key));
     }

@@ -35,20 +35,16 @@ class JoinedViews final : public Follower {
     Status remove_before(ObjectId source, std::string_view key) override;
     Status catch_up(LogIndex through);
 
-    Table& table(ObjectId view) { return *views_.at(view).table; }
+    Table& table(ObjectId view) { return *views_.at(view); }
     const std::vector<stream::Timeline*>& timelines() const { return timelines_; }
 
   private:
-    struct Joined {
-        record::StreamPtr view;
-        std::unique_ptr<Table> table;
-    };
     JoinedViews(stream::StateDrafts& drafts, WaitsAt waits_at) : drafts_(drafts), waits_at_(std::move(waits_at)) {}
     Status change(ObjectId source, std::string_view key, const std::vector<store::Value>* row);
 
     stream::StateDrafts& drafts_;
     WaitsAt waits_at_;
-    std::map<ObjectId, Joined> views_;
+    std::map<ObjectId, std::unique_ptr<Table>> views_;
     std::unique_ptr<stream::Timeline> notes_;
     std::vector<stream::Timeline*> timelines_;
 };

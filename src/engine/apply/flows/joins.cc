@@ -33,20 +33,11 @@ std::string_view take_json_token(std::string_view& json) {
 
 // As SQLite's json_each names them.
 std::string_view json_type_name(std::string_view token) {
-    switch (token[0]) {
-        case '{':
-            return "object";
-        case '[':
-            return "array";
-        case '"':
-            return "text";
-        case 't':
-        case 'f':
-        case 'n':
-            return token;
-        default:
-            return token.find_first_of(".eE") == std::string_view::npos ? "integer" : "real";
-    }
+    if (token[0] == '{') return "object";
+    if (token[0] == '[') return "array";
+    if (token[0] == '"') return "text";
+    if (token[0] == 't' || token[0] == 'f' || token[0] == 'n') return token;
+    return token.find_first_of(".eE") == std::string_view::npos ? "integer" : "real";
 }
 
 template <class T>

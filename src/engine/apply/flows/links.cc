@@ -1,6 +1,5 @@
 #include "apply/flows/build.h"
 #include "apply/flows/flows.h"
-#include "apply/flows/join_deriver.h"
 #include "apply/tables.h"
 #include "base/limits.h"
 #include "sql/statement.h"
@@ -17,13 +16,6 @@ constexpr std::size_t chain_flows_max = 8;
 constexpr const char* table_letter = "T";
 constexpr const char* overlay_letter = "O";
 
-Result<sql::CreateStream> stored_stream(const record::Stream& def) {
-    sql::Statement parsed = TRY(sql::parse(def.statement));
-    auto* create = std::get_if<sql::CreateStream>(&parsed);
-    if (create == nullptr) return Error{Errc::corrupt, "the definition of " + def.name + " is not CREATE STREAM"};
-    return std::move(*create);
-}
-
 // Errors: conflict.
 Status check_unchanged(const std::string& flow, const std::string& statement, const std::vector<std::string>& changed) {
     const sql::Statement parsed = TRY(sql::parse(statement));
@@ -31,8 +23,8 @@ Status check_unchanged(const std::string& flow, const std::string& statement, co
     const std::string text = derived != nullptr && derived->query ? sql::query_text(*derived->query) : statement;
     for (const std::string& column : changed)
         if (sql::may_read(text, column))
-            return Error{Errc::conflict, flow + " reads the column " + column + ": drop " + flow +
-                                             " first, and create it again afterwards"};
+            return make_error(Errc::conflict, flow, " reads the column ", column, ": drop ", flow,
+                              " first, and create it again afterwards");
     return {};
 }
 
@@ -69,24 +61,24 @@ bool Applier::Flows::has_events_to_read(const View& view) {
 
 Status Applier::Flows::check_count() const {
     if (self_.present_.views.size() < limits::views_max) return {};
-    return Error{Errc::too_large, "there are " + std::to_string(limits::views_max) +
-                                      " views, derived streams and tables, which is the limit: drop some first"};
+    return make_error(Errc::too_large, "there are ", limits::views_max,
+                      " views, derived streams and tables, which is the limit: drop some first");
 }
 
 Status Applier::Flows::check_feeder(const View& view, const View& feeder) {
     // How far its build is differs between replicas.
     if (feeder.build)
-        return Error{Errc::building, feeder.name + " is being built: send the statement again when it is live"};
-    if (feeder.stopped()) return Error{Errc::conflict, feeder.name + " has " + feeder.state};
+        return make_error(Errc::building, feeder.name, " is being built: send the statement again when it is live");
+    if (feeder.stopped()) return make_error(Errc::conflict, feeder.name, " has ", feeder.state);
     // Flows run in the order of their creation.
     if (feeder.id >= view.id) {
-        return Error{Errc::conflict, view.name + " cannot read " + feeder.name +
-                                         ", which was created after it: drop it and create it again"};
+        return make_error(Errc::conflict, view.name, " cannot read ", feeder.name,
+                          ", which was created after it: drop it and create it again");
     }
     if (feeder.chain_length() < chain_flows_max) return {};
-    return Error{Errc::too_large, feeder.name +
-                                      " is the end of a chain of 8 flows, which is the limit: "
-                                      "combine some of them"};
+    return make_error(Errc::too_large, feeder.name,
+                      " is the end of a chain of 8 flows, which is the limit: "
+                      "combine some of them");
 }
 
 Status Applier::Flows::check_inputs(const View& view, const FlowPlan& plan) const {
@@ -99,9 +91,9 @@ Status Applier::Flows::check_inputs(const View& view, const FlowPlan& plan) cons
                 plan.events_wait() ||
                 (view.kind == FlowKind::view && plan.view.aggregation.lateness_ms != stream::never_late_ms);
             if (has_lateness && !source->is_table() && feeder->is_out_of_order()) {
-                return Error{Errc::conflict, "the events of " + source->name +
-                                                 " come from a join of two streams and are out of order, so what reads "
-                                                 "them cannot have LATENESS or EMIT FINAL"};
+                return make_error(Errc::conflict, "the events of ", source->name,
+                                  " come from a join of two streams and are out of order, so what reads "
+                                  "them cannot have LATENESS or EMIT FINAL");
             }
         }
     }
@@ -126,7 +118,7 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
     } else if (view.kind != FlowKind::view && !plan.inputs.empty()) {
         const stream::StateBudget budget{self_.options_.groups_max, self_.view_cache_, &self_.drafts_};
         auto waiting = TRY(open_event_operator(plan, budget, self_.drafts_, object_key('o', view.id)));
-        view.deriver = TRY(waiting ? open_join_deriver(plan, *waiting, view.late) : open_deriver(plan, joins.get()));
+        view.deriver = TRY(open_deriver(plan, joins.get(), waiting.get(), view.late));
         view.waiting = std::move(waiting);
         view.reorders = plan.stream_join.has_value();
     }
@@ -173,7 +165,7 @@ Status Applier::Flows::link(View& view) {
         if (std::ranges::count(input->views, &view) == 0) input->views.push_back(&view);
     for (Stream* table : view.tables) {
         if (table->flow == nullptr || !table->flow->table)
-            return Error{Errc::corrupt, view.name + " joins " + table->def->name + ", which has no rows"};
+            return make_error(Errc::corrupt, view.name, " joins ", table->def->name, ", which has no rows");
         table->joined_by.push_back(&view);
         view.joins->look_up_in(table->def->id, *table->flow->table, nullptr);
         table->flow->changed = true;  // it may get an index
@@ -241,8 +233,7 @@ Result<Applier::View*> Applier::Flows::add(std::unique_ptr<View> made, bool is_b
     self_.count_builds();
     for (Stream* stream : view.sources())
         self_.touch(*stream);
-    if (self_.writes_rows() && !view.is_plain_view())
-        self_.row_changes_.emplace_back([this, sql = view.dependencies_sql()] { return self_.database_->exec(sql); });
+    if (!view.is_plain_view()) self_.exec_later(view.dependencies_sql());
     return &view;
 }
 
@@ -250,20 +241,18 @@ Result<Applier::View*> Applier::Flows::add(std::unique_ptr<View> made, bool is_b
 void Applier::Flows::add_stream_rows(View& view) {
     view.state_changed = true;
     self_.tell_view(view);
-    if (view.waiting && self_.writes_rows())
-        self_.row_changes_.emplace_back([this, id = view.id] { return self_.database_->exec(join_late_ddl(id)); });
-    if (!view.table || !self_.writes_rows()) return;
+    if (view.waiting) self_.exec_later(late_table_ddl(view.id, false));
+    if (!view.table) return;
     std::vector<std::size_t> key;
     for (const int column : view.output->def->primary_key)
         key.push_back(static_cast<std::size_t>(column));
-    self_.row_changes_.emplace_back(
-        [this, sql = rows_table_ddl(view.id, view.plan.columns, key)] { return self_.database_->exec(sql); });
+    self_.exec_later(rows_table_ddl(view.id, view.plan.columns, key));
 }
 
 Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const sql::CreateStream& create) {
     View* const own = stream.flow;
     if (own != nullptr && own->build)
-        return Error{Errc::building, def->name + " is being built: send the statement again when it is live"};
+        return make_error(Errc::building, def->name, " is being built: send the statement again when it is live");
     if (own != nullptr && def->schema.partitions != stream.def->schema.partitions)
         return Error{Errc::conflict, "the partitions of a derived stream or a table cannot be changed"};
     const sql::FindStream find = [&](std::string_view name) { return name == def->name ? def : find_by_name()(name); };
@@ -274,10 +263,11 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
             TRY(check_unchanged(reader->name, reader->statement, sql::changed_columns(old, def->schema)));
         else if (reader->is_plain_view() || def->schema.columns.size() == old.columns.size())
             continue;
-        const Result<FlowPlan> plan = reader->output != nullptr
-                                          ? plan_flow(TRY(stored_stream(*reader->output->def)), find)
-                                          : plan_flow(*def, TRY(sql::stored_view(reader->statement)), find);
-        if (!plan) return Error{Errc::conflict, reader->name + " would no longer work: " + plan.error().detail};
+        const Result<FlowPlan> plan =
+            reader->output != nullptr
+                ? plan_flow(TRY(stored_stream(reader->name, reader->output->def->statement)), find)
+                : plan_flow(*def, TRY(sql::stored_view(reader->statement)), find);
+        if (!plan) return make_error(Errc::conflict, reader->name, " would no longer work: ", plan.error().detail);
     }
     for (View* reader : stream.views) {
         if (is_revised) reader->planned_columns.try_emplace(def->id, old);
@@ -288,26 +278,24 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
         for (std::size_t input = 0; reader->deriver && input < reader->inputs.size(); input++)
             if (reader->inputs[input] == &stream) reader->deriver->set_schemas(input, def->schema);
     if (own == nullptr) return {};
-    const sql::CreateStream before = TRY(stored_stream(*stream.def));
+    const sql::CreateStream before = TRY(stored_stream(stream.def->name, stream.def->statement));
     if (create.query && before.query && sql::query_text(*create.query) != sql::query_text(*before.query)) {
         FlowPlan plan = TRY(plan_flow(create, find));
         if (own->waiting || plan.events_wait() || own->inputs.size() > 1 || plan.inputs.size() > 1) {
-            return Error{
+            return make_error(
                 Errc::conflict,
-                "a join of two streams, a UNION ALL or OVER cannot be replaced, or replace another SELECT: drop " +
-                    def->name + " and create it again"};
+                "a join of two streams, a UNION ALL or OVER cannot be replaced, or replace another SELECT: drop ",
+                def->name, " and create it again");
         }
         if (!own->followed.empty() || !plan.followed.empty()) {
-            return Error{Errc::conflict, "a join with a view cannot be replaced, or replace another SELECT: drop " +
-                                             def->name + " and create it again"};
+            return make_error(Errc::conflict, "a join with a view cannot be replaced, or replace another SELECT: drop ",
+                              def->name, " and create it again");
         }
         TRY(check_inputs(*own, plan));
         TRY(open(*own, std::move(plan)));
         TRY(link(*own));
         own->history.was_replaced = true;
-        if (self_.writes_rows())
-            self_.row_changes_.emplace_back(
-                [this, sql = own->dependencies_sql()] { return self_.database_->exec(sql); });
+        self_.exec_later(own->dependencies_sql());
     }
     own->statement = def->statement;
     own->changed = own->touched = true;
@@ -352,7 +340,7 @@ Status Applier::Flows::recover(ObjectId id, const ViewRecord& record) {
     TRY(open(view,
              TRY(record.kind == FlowKind::view
                      ? plan_flow(*self_.streams_.at(record.stream)->def, TRY(sql::stored_view(record.statement)), find)
-                     : plan_flow(TRY(stored_stream(*self_.streams_.at(id)->def)), find))));
+                     : plan_flow(TRY(stored_stream(record.name, self_.streams_.at(id)->def->statement)), find))));
     TRY(link(view));
     const bool is_built = record.state == "building" || record.built_up_to.value != 0 || record.is_replacement;
     return is_built ? begin_build(view, record.built_up_to) : Status();

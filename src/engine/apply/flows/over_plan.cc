@@ -1,5 +1,4 @@
-#include "apply/flows/over_plan.h"
-
+#include "apply/flows/join_plan.h"
 #include "sql/over.h"
 #include "sql/rewrite.h"
 #include "types/type.h"
@@ -54,12 +53,12 @@ class OverPlanner {
         sql::Placed argument = written.arguments.empty() ? sql::Placed{"1"} : written.arguments[0];
         // iif() gives both the type that they have in common.
         if (written.arguments.size() == 3) {
-            const std::string both = argument.sql + ", " + written.arguments[2].sql + ")";
+            const std::string both = concat(argument.sql, ", ", written.arguments[2].sql, ")");
             call.fallback = TRY(value(at_call("iif(false, " + both)));
             argument = at_call("iif(true, " + both);
         }
         if (!written.filter.sql.empty())
-            argument = at_call("CASE WHEN " + written.filter.sql + " THEN " + argument.sql + " END");
+            argument = at_call(concat("CASE WHEN ", written.filter.sql, " THEN ", argument.sql, " END"));
         const Type given = column_type(TRY(bind(argument)).type);
         const bool sums = call.function == OverFunction::sum || call.function == OverFunction::avg;
         if (sums && given != Type::integer && given != Type::real && given != Type::boolean && given != Type::any)
@@ -105,9 +104,9 @@ class OverPlanner {
         const int time = row_.schema().event_time;
         if (time < 0) return refusal("OVER follows event time, and this stream has no EVENT TIME");
         if (row_.column_of(TRY(row_.bind(written.order)).sql) == time) return {};
-        return refusal("OVER in a derived stream needs ORDER BY " +
-                       std::string(row_.own_name(static_cast<std::size_t>(time))) +
-                       ", the event time. For a ranking that later events change, use CREATE MATERIALIZED VIEW");
+        return refusal(
+            concat("OVER in a derived stream needs ORDER BY ", row_.own_name(static_cast<std::size_t>(time)),
+                   ", the event time. For a ranking that later events change, use CREATE MATERIALIZED VIEW"));
     }
 
     Status plan_frame(const sql::OverCall& written, stream::OverPlan::Call& call) const {
@@ -158,11 +157,10 @@ Result<std::optional<stream::OverPlan>> plan_over(sql::FlowQuery& query, sql::Jo
         types::set_type(column, type);
         TRY(row.add_column(std::move(column)));
     }
-    if (!query.lateness_ms) {
-        return Error{Errc::invalid_argument,
-                     "OVER needs LATENESS, such as LATENESS 10s at the end: how long an event waits for earlier ones",
-                     0, calls[0].position};
-    }
+    if (!query.lateness_ms)
+        return refusal_at(
+            calls[0].position,
+            "OVER needs LATENESS, such as LATENESS 10s at the end: how long an event waits for earlier ones");
     planner.plan.lateness_ms = *query.lateness_ms;
     if (!query.where.sql.empty())
         planner.plan.where_sql = TRY(planner.bind(std::exchange(query.where, {}), sql::Role::condition)).text.sql;

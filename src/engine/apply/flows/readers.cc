@@ -29,10 +29,10 @@ Status Applier::Flows::check_followed(const View& view, const FlowPlan& plan) co
     for (const record::StreamPtr& followed : plan.followed) {
         const View& source = *self_.views_.at(followed->id);
         if (compare_names(source.name, view.name) == 0)
-            return Error{Errc::conflict, view.name + " cannot read itself: give the new view another name"};
+            return make_error(Errc::conflict, view.name, " cannot read itself: give the new view another name");
         if (source.replacement != nullptr)
-            return Error{Errc::building,
-                         source.name + " is being replaced: send the statement again when that is done"};
+            return make_error(Errc::building, source.name,
+                              " is being replaced: send the statement again when that is done");
         TRY(check_feeder(view, source));
     }
     return {};
@@ -106,7 +106,7 @@ Status Applier::Flows::publish(View& source) {
 }
 
 std::string Applier::Flows::seed_name(const View& view) const {
-    return std::string(seed_prefix) + std::to_string(self_.applied_.value) + "_" + view_table(view.id);
+    return concat(seed_prefix, self_.applied_.value, "_", view_table(view.id));
 }
 
 Status Applier::Flows::seed_from(View& view, View& source) {
@@ -116,8 +116,8 @@ Status Applier::Flows::seed_from(View& view, View& source) {
     if (self_.writes_rows()) {
         TRY(self_.begin_rows());
         if (source.op) TRY(self_.remove_old_rows(source));
-        TRY(self_.database_->exec("CREATE TABLE IF NOT EXISTS " + name + " AS SELECT * FROM " +
-                                  store::quote_name(view_table(source.id))));
+        TRY(self_.database_->exec(concat("CREATE TABLE IF NOT EXISTS ", name, " AS SELECT * FROM ",
+                                         store::quote_name(view_table(source.id)))));
     }
     seeds_.insert(name);
     const auto rows = TRY(self_.database_->prepare("SELECT * FROM " + name));
@@ -142,7 +142,7 @@ Status Applier::Flows::seed(View& view) {
     make_due(view);
     // The flow exists by now, so a failure cannot be the statement's answer.
     if (seeded || seeded.error().code == Errc::disk_full) return seeded;
-    return Error{Errc::io, "reading the rows for " + view.name + ": " + seeded.error().detail};
+    return make_error(Errc::io, "reading the rows for ", view.name, ": ", seeded.error().detail);
 }
 
 Status Applier::Flows::find_seeds() {
@@ -156,8 +156,9 @@ void Applier::Flows::drop_seeds() {
     std::erase_if(seeds_, [this](const std::string& name) {
         const std::string_view rest = std::string_view(name).substr(seed_prefix.size());
         if (number_from<std::uint64_t>(rest.substr(0, rest.find('_'))) > self_.checkpointed_.value) return false;
-        self_.row_changes_.emplace_back(
-            [this, name] { return self_.database_->exec("DROP TABLE IF EXISTS " + store::quote_name(name)); });
+        self_.row_changes_.emplace_back([name](store::Database& database) {
+            return database.exec("DROP TABLE IF EXISTS " + store::quote_name(name));
+        });
         self_.unsettled_ = true;
         return true;
     });
@@ -175,10 +176,9 @@ Status Applier::Flows::step_rows(View& view, Entry& entry) {
     const stream::Timeline& state = view.rows->state();
     const std::uint64_t items_max = items_a_key * self_.options_.groups_max;
     if (!view.stopped() && (state.items() > items_max || state.bytes() > limits::view_state_bytes_max)) {
-        self_.stop_view(view,
-                        "it keeps more than " +
-                            (state.items() > items_max ? std::to_string(items_max) + " rows and values" : "4 GiB") +
-                            ": DROP it, and CREATE it with WHERE, or over a view with KEEP");
+        self_.stop_view(view, "it keeps more than " +
+                                  (state.items() > items_max ? concat(items_max, " rows and values") : "4 GiB") +
+                                  ": DROP it, and CREATE it with WHERE, or over a view with KEEP");
     }
     return count_fed(4096);
 }

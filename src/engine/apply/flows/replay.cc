@@ -1,14 +1,12 @@
 #include "apply/flows/replay.h"
 
-#include "apply/detail/decode.h"
 #include "apply/detail/ticks.h"
 #include "apply/flows/deriver.h"
-#include "apply/flows/join_deriver.h"
+#include "apply/flows/row_flow.h"
 #include "apply/tables.h"
 
 #include <algorithm>
 #include <map>
-#include <optional>
 #include <utility>
 
 namespace weir::apply {
@@ -16,39 +14,29 @@ namespace {
 
 constexpr std::uint64_t replayed_table_bytes = 16 * limits::mib;  // in memory: so much changed, and so much cached
 
-void note_difference(RecomputedView& found, const std::string& what) {
-    if (found.differences++ < differences_told_max) found.told.push_back(what);
-}
-
 bool has_removals(const log::PartitionState& partition) {
     return partition.rewrites.removals > 0;
 }
 
 // A stream that a derived stream reads.
 struct ReplayedInput {
-    const record::Stream* stream = nullptr;
-    const StreamRecord* stored = nullptr;
     JournalWalk journal;
     Arrivals arrivals;
     std::vector<log::JournalRecord> records = {};  // of the index that is being replayed
 };
 
 // The ticks and flushes of an index, which come before its events.
-void move_watermarks(stream::Stateful& op, ObjectId id, std::vector<ReplayedInput>& inputs) {
-    std::vector<const record::Schema*> schemas;
-    schemas.reserve(inputs.size());
-    for (const ReplayedInput& from : inputs)
-        schemas.push_back(&from.stream->schema);
+void move_watermarks(stream::Stateful& op, ObjectId id, const FlowPlan& plan, std::vector<ReplayedInput>& inputs) {
     for (std::size_t side = 0; side < inputs.size(); ++side) {
         ReplayedInput& from = inputs[side];
         for (const log::JournalRecord& record : from.records) {
             if (record.kind == log::JournalKind::tick)
-                tick_input(op, side, from.stream->schema, from.arrivals, record.append_time_ms);
+                tick_input(op, side, plan.inputs[side]->schema, from.arrivals, record.append_time_ms);
             for (const log::JournalBatch& batch : record.batches) {
                 if (batch.partition >= 0) from.arrivals.on_records(batch.partition, record.append_time_ms);
                 if (record.kind == log::JournalKind::flush &&
                     batch.base_offset == static_cast<std::int64_t>(id.packed()))
-                    flush_inputs(op, schemas);
+                    flush_inputs(op, plan.inputs);
             }
         }
     }
@@ -58,17 +46,13 @@ void move_watermarks(stream::Stateful& op, ObjectId id, std::vector<ReplayedInpu
 Status compare_events(os::Disk& disk, const RecomputeInput& input, const RecordedPlan& recorded, Replay& replay,
                       stream::StateDrafts& drafts, RecomputedView& found) {
     const StreamRecord& own = input.streams->at(input.view_id);
-    const auto state_of = [&own](PartitionNo p) -> const log::PartitionState& {
-        return p == dead_letter_partition ? own.dead : own.partitions.at(static_cast<std::size_t>(p));
-    };
     const auto join = TRY(open_event_operator(recorded.flow, {.drafts = &drafts}, drafts, "j"));
     std::vector<stream::LateRow> late;
-    const std::unique_ptr<Deriver> deriver =
-        TRY(join ? open_join_deriver(recorded.flow, *join, late) : open_deriver(recorded.flow, replay.joins()));
+    const auto deriver = TRY(open_deriver(recorded.flow, replay.joins(), join.get(), late));
     StoredBatches stored(disk, input.shard_dir, own.partitions.size());
     std::map<PartitionNo, std::int64_t> ends;
     const auto compare = [&](DerivedBatch&& derived) -> Status {
-        const log::PartitionState& state = state_of(derived.partition);
+        const log::PartitionState& state = own.partition(derived.partition);
         const auto count = static_cast<std::uint64_t>(derived.count);
         ends[derived.partition] += derived.count;
         (derived.base_offset < state.start_offset ? found.unchecked : found.rows) += count;
@@ -76,8 +60,8 @@ Status compare_events(os::Disk& disk, const RecomputeInput& input, const Recorde
         if (derived.base_offset < state.end_offset &&
             TRY(stored.at(*recorded.own, derived.partition, state, derived.base_offset)) == derived.bytes)
             return {};
-        note_difference(found, "partition " + std::to_string(derived.partition) + ": the batch at offset " +
-                                   std::to_string(derived.base_offset) + " is not what the events produce");
+        found.note(concat("partition ", derived.partition, ": the batch at offset ", derived.base_offset,
+                          " is not what the events produce"));
         return {};
     };
     FlowCounts counts;
@@ -85,31 +69,30 @@ Status compare_events(os::Disk& disk, const RecomputeInput& input, const Recorde
     for (const record::StreamPtr& source : recorded.flow.inputs) {
         const StreamRecord& record = input.streams->at(source->id);
         inputs.push_back(
-            {source.get(),
-             &record,
-             JournalWalk(stream_dir(input.shard_dir, source->id) + "/journal", LogIndex(0)),
+            {replay.journal(source->id),
              {record.first_arrival_ms, std::vector<std::int64_t>(record.partitions.size(), INT64_MIN), input.leaps}});
     }
     for (;;) {
         LogIndex index = no_more_records;
         for (ReplayedInput& from : inputs)
-            index = std::min(index, TRY(from.journal.next_index(disk, from.stored->journal)));
+            index = std::min(index, TRY(from.journal.next_index()));
         if (index == no_more_records) break;
         TRY(replay.advance_tables(index));
         std::int64_t append_ms = 0;
         for (ReplayedInput& from : inputs) {
-            from.records = TRY(from.journal.take(disk, from.stored->journal, index));
+            from.records = TRY(from.journal.take(index));
             if (!from.records.empty()) append_ms = from.records[0].append_time_ms;
         }
-        if (join) move_watermarks(*join, input.view_id, inputs);
+        if (join) move_watermarks(*join, input.view_id, recorded.flow, inputs);
         DerivedLog log(
             append_ms, [&ends](PartitionNo p) { return ends[p]; }, compare);
         for (std::size_t i = 0; i < inputs.size(); ++i) {
             for (const log::JournalRecord& record : inputs[i].records) {
-                TRY(replay.read(*inputs[i].stream, record, true, [&](const stream::PartitionRows& rows, auto events) {
-                    late.clear();
-                    return deriver->process({i, rows, events}, log, counts);
-                }));
+                TRY(replay.read(*recorded.flow.inputs[i], record, true,
+                                [&](const stream::PartitionRows& rows, auto events) {
+                                    late.clear();
+                                    return deriver->process({i, rows, events}, log, counts);
+                                }));
             }
         }
         TRY(deriver->end_entry(log, counts));
@@ -117,10 +100,9 @@ Status compare_events(os::Disk& disk, const RecomputeInput& input, const Recorde
     }
     found.events = counts.seen;
     for (PartitionNo p = dead_letter_partition; p < recorded.own->schema.partitions; ++p) {
-        if (ends[p] == state_of(p).end_offset) continue;
-        note_difference(found, "partition " + std::to_string(p) + " ends at offset " +
-                                   std::to_string(state_of(p).end_offset) + ", and the events produce " +
-                                   std::to_string(ends[p]));
+        if (ends[p] == own.partition(p).end_offset) continue;
+        found.note(concat("partition ", p, " ends at offset ", own.partition(p).end_offset, ", and the events produce ",
+                          ends[p]));
     }
     return {};
 }
@@ -134,14 +116,13 @@ Status compare_rows(store::Database& view_db, ObjectId id, Table& table, Recompu
             if (has.type == made[c].type && has.integer == made[c].integer && has.real == made[c].real &&
                 has.text == made[c].text)
                 continue;
-            note_difference(found, "row " + std::to_string(count) + " has another value in column " +
-                                       std::to_string(c + 1) + " than its changes produce");
+            found.note(concat("row ", count, " has another value in column ", c + 1, " than its changes produce"));
             break;
         }
         return {};
     };
     const stream::OnGone on_gone = [&](std::string_view) -> Status {
-        note_difference(found, "the table has row " + std::to_string(count) + ", but its changes do not produce it");
+        found.note(concat("the table has row ", count, ", but its changes do not produce it"));
         return {};
     };
     while (TRY(rows->step())) {
@@ -150,9 +131,7 @@ Status compare_rows(store::Database& view_db, ObjectId id, Table& table, Recompu
         if (key.size() >= sizeof(std::int64_t)) table.make_dirty(key);
         TRY(table.has_dirty_rows() ? table.take_dirty_rows(on_row, on_gone) : on_gone(key));
     }
-    if (count != table.rows())
-        note_difference(found, "it has " + std::to_string(count) + " rows, and its changes produce " +
-                                   std::to_string(table.rows()));
+    if (count != table.rows()) found.note(concat("it has ", count, " rows, and its changes produce ", table.rows()));
     found.rows = count;
     return {};
 }
@@ -169,16 +148,14 @@ std::string Replay::missing(const std::vector<record::StreamPtr>& sources) const
         if (std::string why = removed_since(input_.streams->at(source->id), input_.view); !why.empty()) return why;
         const auto& partitions = input_.streams->at(source->id).partitions;
         if (std::ranges::any_of(partitions, [](const auto& partition) { return partition.start_offset > 0; }))
-            return "retention has removed " + std::string(source->is_table() ? "changes of " : "events of ") +
-                   source->name;
+            return concat("retention has removed ", source->is_table() ? "changes of " : "events of ", source->name);
     }
     return {};
 }
 
 Result<Replay::History*> Replay::add_table(const record::StreamPtr& changes) {
     auto table = TRY(Table::open(changes, {object_key('t', changes->id), replayed_table_bytes}, drafts_));
-    tables_.push_back(
-        {changes, std::move(table), JournalWalk(stream_dir(input_.shard_dir, changes->id) + "/journal", LogIndex(0))});
+    tables_.push_back({changes, std::move(table), journal(changes->id)});
     return &tables_.back();
 }
 
@@ -196,22 +173,18 @@ Status Replay::read(const record::Stream& stream, const log::JournalRecord& reco
     for (const log::JournalBatch& batch : record.batches) {
         if (batch.partition < 0) continue;
         if (static_cast<std::size_t>(batch.partition) >= stored.partitions.size())
-            return Error{Errc::corrupt,
-                         "the journal of " + stream.name + " names partition " + std::to_string(batch.partition)};
+            return make_error(Errc::corrupt, "the journal of ", stream.name, " names partition ", batch.partition);
         const log::PartitionState& state = stored.partitions[static_cast<std::size_t>(batch.partition)];
         const std::string_view bytes = TRY(batches_.at(stream, batch.partition, state, batch.base_offset));
         if (bytes.empty()) continue;
         BatchParts parts({batch.partition, batch.base_offset, nullptr, {}, record.append_time_ms}, 0, bytes,
                          wants_records, on_rows);
-        TRY(decode_stored_batch(
-            decoder_, stream.schema, bytes, columns_, [&](std::size_t) { return parts.add(columns_); },
-            batch.partition));
+        TRY(parts.decode(decoder_, stream.schema, columns_));
     }
     return {};
 }
 
 Status Replay::advance(History& history, LogIndex through) {
-    const log::JournalState& state = input_.streams->at(history.changes->id).journal;
     const OnRows apply_changes = [&](const stream::PartitionRows& rows, auto) -> Status {
         TRY(history.table->apply(rows, {}));
         history.table->discard_dirty_rows();
@@ -219,12 +192,9 @@ Status Replay::advance(History& history, LogIndex through) {
             if (timeline->dirty_bytes() > replayed_table_bytes) TRY(timeline->spill(drafts_));
         return {};
     };
-    for (;;) {
-        const LogIndex index = TRY(history.journal.next_index(disk_, state));
-        if (index == no_more_records || index > through) return {};
-        for (const log::JournalRecord& record : TRY(history.journal.take(disk_, state, index)))
-            TRY(read(*history.changes, record, false, apply_changes));
-    }
+    return history.journal.for_each(through, [&](const log::JournalRecord& record) {
+        return read(*history.changes, record, false, apply_changes);
+    });
 }
 
 Status Replay::advance_tables(LogIndex index) {
@@ -261,6 +231,59 @@ Result<RecomputedView> recompute_derived(os::Disk& disk, store::Database& view_d
     if (!recorded.own->is_table()) return found;
     if (plan.inputs.empty()) found.events = input.stream.counters.stored;
     TRY(compare_rows(view_db, input.view_id, *TRY(replay.whole_table(recorded.own)), found));
+    return found;
+}
+
+Result<RecomputedView> recompute_rows(os::Disk& disk, store::Database& view_db, const RecomputeInput& input,
+                                      const FlowPlan& plan, stream::StateDrafts& drafts) {
+    RecomputedView found;
+    Replay replay(disk, input, drafts);
+    found.why_not = replay.missing(plan.inputs);
+    if (!found.why_not.empty() || !plan.rows) return found;
+    found.reads_rows = !plan.followed.empty();
+    const std::string own = " FROM " + store::quote_name(view_table(input.view_id));
+    const auto stored = TRY(view_db.prepare("SELECT *" + own + " WHERE _k = ?1"));
+    const auto compare = [&](std::string_view key, const std::vector<store::Value>* row) -> Status {
+        const std::string which = concat("row ", ++found.rows);
+        stored->bind(1, store::Value::of_blob(key));
+        const bool is_there = TRY(stored->step());
+        if (!is_there) found.note(which + " is missing");
+        for (std::size_t c = 0; is_there && c < row->size(); ++c) {
+            std::string has, wanted;
+            append_row_value(has, stored->column(static_cast<int>(c) + 1));
+            append_row_value(wanted, as_stored((*row)[c], plan.view.columns.at(c).type));
+            if (has != wanted)
+                found.note(concat(which, " has another ", plan.view.columns[c].name, " than its sources produce"));
+        }
+        stored->reset();
+        return {};
+    };
+    const auto flow = TRY(RowFlow::open(*plan.rows, {"r", 16 * limits::mib}, drafts, compare));
+    flow->hold();
+    TRY(flow->start());
+    for (const record::StreamPtr& source : plan.followed) {
+        const auto rows = TRY(view_db.prepare("SELECT * FROM " + store::quote_name(view_table(source->id))));
+        std::vector<store::Value> row(static_cast<std::size_t>(rows->columns() - 1));
+        for (; TRY(rows->step()); ++found.events) {
+            for (std::size_t c = 0; c < row.size(); ++c)
+                row[c] = rows->column(static_cast<int>(c) + 1);
+            TRY(flow->put(source->id, rows->column(0).text, &row));
+        }
+    }
+    for (const record::StreamPtr& source : plan.inputs) {
+        const OnRows add = [&](const stream::PartitionRows& rows, auto) {
+            found.events += rows.rows.size();
+            return flow->add_events(source->id, rows);
+        };
+        TRY(replay.journal(source->id).for_each(no_more_records, [&](const log::JournalRecord& record) {
+            return replay.read(*source, record, false, add);
+        }));
+    }
+    TRY(flow->drain());
+    TRY(flow->release());
+    const auto count = TRY(view_db.prepare("SELECT count(*)" + own));
+    if (TRY(count->step()) && static_cast<std::uint64_t>(count->column(0).integer) > found.rows)
+        found.note(concat("it has ", count->column(0).integer, " rows, and its sources produce ", found.rows));
     return found;
 }
 

@@ -7,6 +7,7 @@
 #include "apply/flows/stored_events.h"
 #include "apply/flows/table.h"
 #include "apply/recompute.h"
+#include "apply/tables.h"
 #include "record/json.h"
 #include "stream/state_drafts.h"
 
@@ -34,6 +35,9 @@ class Replay {
     Status advance_tables(LogIndex index);
     // With all of its changes.
     Result<Table*> whole_table(const record::StreamPtr& changes);
+    JournalWalk journal(ObjectId stream) const {
+        return {disk_, stream_dir(input_.shard_dir, stream), input_.streams->at(stream).journal};
+    }
     Status read(const record::Stream& stream, const log::JournalRecord& record, bool wants_records,
                 const OnRows& on_rows);
 
@@ -59,7 +63,7 @@ class Replay {
 // recompute_view() of a derived stream or a table.
 Result<RecomputedView> recompute_derived(os::Disk& disk, store::Database& view_db, const RecomputeInput& input,
                                          const RecordedPlan& recorded, stream::StateDrafts& drafts);
-// The same of a row view (row_check.cc).
+// The same of a row view: from the rows that its tables and views have, and from the events of its streams.
 Result<RecomputedView> recompute_rows(os::Disk& disk, store::Database& view_db, const RecomputeInput& input,
                                       const FlowPlan& plan, stream::StateDrafts& drafts);
 

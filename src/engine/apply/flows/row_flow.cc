@@ -1,12 +1,9 @@
 #include "apply/flows/row_flow.h"
 
 #include "apply/flows/event_json.h"
-#include "apply/flows/row_groups.h"
 #include "apply/flows/terms.h"
 #include "base/wire.h"
 #include "os/thread.h"
-#include "record/json_look_up.h"
-#include "record/time.h"
 #include "stream/row_key.h"
 #include "stream/windows.h"
 
@@ -45,15 +42,8 @@ Value as_join_key(const Value& value, const record::Column& column, std::string&
         append_json_number(scratch, column.is_untyped ? whole_if_possible(value) : value);
         return Value::of(std::string_view(scratch));
     }
-    if (value.type != store::ValueType::text || record::is_sliced(column.type)) return whole_if_possible(value);
-    if (column.type == record::ColumnType::timestamp) {
-        const auto ms = record::parse_time(value.text);
-        return ms ? Value::of(*ms) : Value();
-    }
-    const auto number = record::number_of_text(value.text);
-    return !number              ? Value()
-           : number->is_integer ? Value::of(number->integer)
-                                : whole_if_possible(Value::of(number->real));
+    const bool is_parsed = value.type == store::ValueType::text && !record::is_sliced(column.type);
+    return whole_if_possible(is_parsed ? key_number(value, column.type) : value);
 }
 
 bool reads_events(const sql::RowStep& step) {
@@ -245,7 +235,7 @@ Status RowFlow::put(ObjectId source, std::string_view key, const std::vector<Val
 
 Status RowFlow::change_source(Step& step, std::string_view stored_key, std::string key, std::string row) {
     const bool is_in_order = step.plan.source->view && step.plan.source->view->has_windows;
-    const std::string place = is_in_order ? step.prefix : step.prefix + std::string(stored_key);
+    const std::string place = is_in_order ? step.prefix : concat(step.prefix, stored_key);
     const std::string_view name = is_in_order ? stored_key : std::string_view();
     const auto [old_key, old_row] = key_and_row(TRY(state_->get_name(place, name)).value_or(""));
     if (old_row == row && old_key == key) return {};

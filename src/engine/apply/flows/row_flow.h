@@ -8,7 +8,7 @@
 //
 //   step     then                  name               value
 //   source   `_k` of the source                       the row's key and the row. With windows `_k` is the name
-//   group    see row_groups.h
+//   group    see row_groups.cc
 //   top      the partition         order | row's key  the row's key and the row
 //   join     'l' or 'r' | ON's key the row's key      the row
 //
@@ -20,6 +20,7 @@
 #include "sql/row_plan.h"
 #include "store/expression.h"
 #include "stream/operator.h"
+#include "stream/timeline.h"
 
 #include <cstddef>
 #include <functional>
@@ -31,6 +32,15 @@
 #include <vector>
 
 namespace weir::apply {
+
+// The step `group` (row_groups.cc).
+// `prefix` begins the step's keys in `state`. `on_change` may use `state`. Without keys there is always one row, which
+// the first call makes. Errors: too_large, corrupt, io, and those of on_change.
+Status change_groups(const sql::RowStep& step, const std::string& prefix, stream::Timeline& state,
+                     std::span<const RowChange> changes, const std::function<Status(RowChange&&)>& on_change);
+// Removes all state of the group with this key.
+Status erase_group(const sql::RowStep& step, const std::string& prefix, const std::string& key,
+                   stream::Timeline& state);
 
 class RowFlow final : public Follower {
   public:

@@ -1,5 +1,14 @@
-#include "apply/flows/row_groups.h"
-
+// GROUP BY over rows that come and go: the step `group` of a row view.
+//
+// Counts and sums subtract exactly. The other aggregates keep their values in order, so that the next one is there when
+// the first goes. Over events, which never go, min, max and their relatives keep only the first.
+//
+//   key                         name                 value
+//   step | group                "a"                  rows i64 | for each aggregate: its words and texts
+//                               "r"                  the group's row
+//   step | aggregate | group    the value            count i64 | the value    count(DISTINCT), percentiles
+//                               order | row's key    the value                the others
+#include "apply/flows/row_flow.h"
 #include "base/wire.h"
 #include "store/exact_sum.h"
 #include "store/native_functions.h"
@@ -22,6 +31,8 @@ using Aggregate = sql::AggregateKind;
 using store::Value;
 using store::ValueType;
 using stream::Timeline;
+
+constexpr std::size_t joined_values_bytes_max = 4 * limits::mib;  // of string_agg and array_agg, in one group
 
 enum class Keeps : std::uint8_t { count, sum, spread, counted_values, ordered_values };
 
@@ -141,7 +152,7 @@ class ChangedGroup {
     }
     std::string own_key() const { return prefix_ + 'g' + key_; }
     std::string values_key(std::size_t a) const {
-        return prefix_ + 'v' + std::string(bytes_of(le32(static_cast<std::uint32_t>(a)))) + key_;
+        return concat(prefix_, 'v', bytes_of(le32(static_cast<std::uint32_t>(a))), key_);
     }
 
     static void add_to_sum(Accumulator& sum, const Value& value, int times) {

@@ -74,7 +74,7 @@ Status view_key_values(const record::Stream& view, std::string_view stored, std:
     if (view.view && view.view->has_windows)
         values.insert(values.begin(), store::Value::of(stream::row_window_start(stored).value_or(0)));
     if (is_key && values.size() == view.primary_key.size()) return {};
-    return Error{Errc::corrupt, "a key of view " + view.name + " cannot be read"};
+    return make_error(Errc::corrupt, "a key of view ", view.name, " cannot be read");
 }
 
 }  // namespace weir::apply

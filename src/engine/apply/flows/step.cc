@@ -1,4 +1,3 @@
-#include "apply/detail/decode.h"
 #include "apply/detail/rewrites.h"
 #include "apply/flows/build.h"
 #include "apply/flows/flows.h"
@@ -103,35 +102,31 @@ Status Applier::Flows::read(Stream& stream, Entry& entry, View& reader, bool wan
         const stream::PartitionRows place{batch.place.partition, batch.place.base_offset, nullptr, {}, entry.append_ms};
         BatchParts parts(place, log.start_offset(), bytes, wants_records, on_rows);
         if (const auto planned = reader.planned_columns.find(stream.def->id); planned != reader.planned_columns.end()) {
-            const auto take = [&](std::size_t) { return parts.add(columns_); };
-            TRY(decode_stored_batch(stream.decoder, planned->second, bytes, columns_, take, batch.place.partition));
+            TRY(parts.decode(stream.decoder, planned->second, columns_));
         } else if (batch.carried != nullptr) {
             for (const log::CarriedRows& carried : *batch.carried)
                 TRY(parts.add(carried.events->columns, carried.rows));
         } else if (batch.decoded) {
             TRY(parts.add(*batch.decoded));
         } else {
-            TRY(decode(stream, entry, batch, bytes, parts));
+            TRY(decode(stream, entry, batch, parts));
         }
         TRY(keep_late(reader, bytes));
     }
     return {};
 }
 
-Status Applier::Flows::decode(Stream& stream, Entry& entry, Batch& batch, std::string_view bytes, BatchParts& parts) {
+Status Applier::Flows::decode(Stream& stream, Entry& entry, Batch& batch, BatchParts& parts) {
     if (!batch.bytes.empty() && !batch.owned)
         self_.counters_.decoded_again.fetch_add(batch.place.count, std::memory_order_relaxed);
-    const auto take = [&](std::size_t) -> Status {
-        TRY(parts.add(columns_));
+    return parts.decode(stream.decoder, stream.def->schema, columns_, [&] {
         const std::size_t size = columns_.bytes.size() + 9 * columns_.rows * (columns_.columns.size() + 1);
         if (batch.bytes.empty() || stream.views.size() < 2 || columns_.rows != batch.place.count ||
             entry.kept_bytes + size > entry_kept_bytes_max)
-            return {};
+            return;
         entry.kept_bytes += size;
         batch.decoded = std::make_shared<const record::ColumnBatch>(std::exchange(columns_, {}));
-        return {};
-    };
-    return decode_stored_batch(stream.decoder, stream.def->schema, bytes, columns_, take, batch.place.partition);
+    });
 }
 
 Status Applier::Flows::aggregate(View& view, const stream::PartitionRows& rows) {
@@ -244,7 +239,7 @@ Status Applier::Flows::derive(View& view, Entry& entry) {
     if (!view.deriver->excess().empty() && !std::exchange(view.is_at_limit, true)) {
         obs::log(obs::Level::warning, "view_at_limit",
                  {{"view", view.name},
-                  {"has", "more than " + std::string(view.deriver->excess())},
+                  {"has", concat("more than ", view.deriver->excess())},
                   {"what", "its oldest events wait no longer, and the events that they waited for are late"},
                   {"try", "a shorter interval or LATENESS, or IDLE AFTER on a quiet stream"}});
     }
@@ -266,7 +261,7 @@ Status Applier::Flows::append_derived(Stream& stream, Entry& entry, DerivedBatch
     TRY(stream.partition(place.partition)
             .append(*bytes, place.base_offset, derived.count, derived.min_time_ms, derived.max_time_ms,
                     entry.append_ms));
-    self_.held_strings_.push_back(bytes);
+    self_.held_.push_back(bytes);
     self_.held_bytes_ += bytes->size();
     self_.log_bytes_ += bytes->size();
     self_.touch(stream);

@@ -7,13 +7,13 @@
 
 namespace weir::apply {
 
-Result<LogIndex> JournalWalk::next_index(os::Disk& disk, const log::JournalState& state) {
+Result<LogIndex> JournalWalk::next_index() {
     // Ends: a reader is opened only for records that no earlier one had.
     while (!next_) {
         if (!reader_) {
-            if (state.last_index <= read_to_) return no_more_records;
-            reader_ = TRY(log::JournalReader::open(disk, dir_, state, LogIndex(read_to_.value + 1)));
-            read_to_ = state.last_index;
+            if (state_.last_index <= read_to_) return no_more_records;
+            reader_ = TRY(log::JournalReader::open(disk_, dir_, state_, LogIndex(read_to_.value + 1)));
+            read_to_ = state_.last_index;
         }
         // Without TRY: g++ 12 takes the moved optional for uninitialised.
         auto read = reader_->next();
@@ -24,14 +24,22 @@ Result<LogIndex> JournalWalk::next_index(os::Disk& disk, const log::JournalState
     return next_->index;
 }
 
-Result<std::vector<log::JournalRecord>> JournalWalk::take(os::Disk& disk, const log::JournalState& state,
-                                                          LogIndex index) {
+Result<std::vector<log::JournalRecord>> JournalWalk::take(LogIndex index) {
     std::vector<log::JournalRecord> records;
-    while (TRY(next_index(disk, state)) == index && next_) {
+    while (TRY(next_index()) == index && next_) {
         records.push_back(std::move(*next_));
         next_.reset();
     }
     return records;
+}
+
+Status JournalWalk::for_each(LogIndex through, const std::function<Status(const log::JournalRecord&)>& on_record) {
+    for (;;) {
+        const LogIndex index = TRY(next_index());
+        if (index == no_more_records || index > through) return {};
+        for (const log::JournalRecord& record : TRY(take(index)))
+            TRY(on_record(record));
+    }
 }
 
 Result<std::string_view> StoredBatches::at(const record::Stream& stream, PartitionNo partition,
@@ -45,9 +53,7 @@ Result<std::string_view> StoredBatches::at(const record::Stream& stream, Partiti
     if (base_offset < reader.next_offset) reader.batches.reset();
     for (bool opened = false;;) {
         if (!reader.batches) {
-            log::ReadRange range;
-            range.from_offset = base_offset;
-            range.block_bytes = block_bytes_;
+            const log::ReadRange range{.from_offset = base_offset, .block_bytes = block_bytes_};
             reader.batches = TRY(log::PartitionReader::open(disk_, partition_dir(shard_dir_, stream.id, partition),
                                                             log::read_bound(state), range, true));
             opened = true;
@@ -63,11 +69,39 @@ Result<std::string_view> StoredBatches::at(const record::Stream& stream, Partiti
         }
         reader.batches.reset();  // at its bound, which may be older than the batch
         if (opened) {
-            return Error{Errc::corrupt, "partition " + std::to_string(partition) + " of " + stream.name +
-                                            " has no batch at offset " + std::to_string(base_offset) +
-                                            ", although its journal lists one"};
+            return make_error(Errc::corrupt, "partition ", partition, " of ", stream.name, " has no batch at offset ",
+                              base_offset, ", although its journal lists one");
         }
     }
+}
+
+Status BatchParts::decode(record::JsonDecoder& decoder, const record::Schema& schema, record::ColumnBatch& columns,
+                          const std::function<void()>& after_part) {
+    constexpr std::size_t part_bytes_max = 4 * limits::mib;
+    const auto batch = TRY(record::read_batch(batch_));
+    auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
+    columns.reset(schema);
+    record::Record record;
+    std::string padded;
+    std::size_t part_bytes = 0;
+    while (TRY(records.next(record))) {
+        padded.assign(record.value);
+        padded.append(record::JsonDecoder::padding_bytes, '\0');
+        record::StoredEvent event = record::stored_event(record, next_.partition);
+        event.bytes = std::string_view(padded).substr(0, record.value.size());
+        decoder.decode_stored(schema, event, columns);
+        part_bytes += padded.size() + record.key.size() + record.headers.size();
+        // Avro and Protobuf can be much larger as JSON.
+        if (part_bytes < part_bytes_max && (!schema.registered || columns.bytes.size() < part_bytes_max)) continue;
+        TRY(add(columns));
+        after_part();
+        columns.reset(schema);
+        part_bytes = 0;
+    }
+    if (columns.rows == 0) return {};
+    TRY(add(columns));
+    after_part();
+    return {};
 }
 
 Status BatchParts::add(const record::ColumnBatch& columns) {

@@ -8,6 +8,7 @@
 #include "log/partition.h"
 #include "os/disk.h"
 #include "record/batch.h"
+#include "record/json.h"
 #include "record/stream.h"
 #include "stream/operator.h"
 
@@ -31,14 +32,20 @@ constexpr LogIndex no_more_records{UINT64_MAX};
 // Follows a journal that may grow between calls.
 class JournalWalk {
   public:
-    JournalWalk(std::string dir, LogIndex after) : dir_(std::move(dir)), read_to_(after) {}
-    // Of the next record, or no_more_records. `state` is the journal's. Errors: as log::JournalReader.
-    Result<LogIndex> next_index(os::Disk& disk, const log::JournalState& state);
+    // `state` is the journal's. It and `disk` outlive this object.
+    JournalWalk(os::Disk& disk, const std::string& stream_dir, const log::JournalState& state, LogIndex after = {})
+        : disk_(disk), dir_(stream_dir + "/journal"), state_(state), read_to_(after) {}
+
+    // Of the next record, or no_more_records. Errors, here and below: as log::JournalReader.
+    Result<LogIndex> next_index();
     // Its records, if the next ones are of this index.
-    Result<std::vector<log::JournalRecord>> take(os::Disk& disk, const log::JournalState& state, LogIndex index);
+    Result<std::vector<log::JournalRecord>> take(LogIndex index);
+    Status for_each(LogIndex through, const std::function<Status(const log::JournalRecord&)>& on_record);
 
   private:
+    os::Disk& disk_;
     std::string dir_;
+    const log::JournalState& state_;
     LogIndex read_to_;  // once reader_ is at its end
     std::unique_ptr<log::JournalReader> reader_;
     std::optional<log::JournalRecord> next_;
@@ -85,6 +92,11 @@ class BatchParts {
     // Errors: corrupt, and those of on_rows.
     Status add(const record::ColumnBatch& columns, std::span<const std::uint32_t> rows);
     Status add(const record::ColumnBatch& columns);  // all of its rows
+    // Adds the whole batch, a few MiB of events at a time: all of a batch of 76 MiB would be more. Each part stands in
+    // `columns` while it is handed on, and still when `after_part` is called.
+    Status decode(
+        record::JsonDecoder& decoder, const record::Schema& schema, record::ColumnBatch& columns,
+        const std::function<void()>& after_part = [] {});
 
   private:
     Status hand_on(const record::ColumnBatch& columns, std::span<const std::uint32_t> rows,

@@ -5,8 +5,6 @@
 #include "apply/table_key.h"
 #include "base/limits.h"
 #include "base/wire.h"
-#include "record/json_look_up.h"
-#include "record/time.h"
 
 #include <algorithm>
 #include <bit>
@@ -71,21 +69,58 @@ TableKey split_key(std::string_view whole) {
             {static_cast<std::int64_t>(time ^ key_sign_bit), 0}};
 }
 
-// NULL: it is none.
-store::Value key_number(const store::Value& value, ColumnType type) {
-    if (value.type == store::ValueType::integer || value.type == store::ValueType::real) return value;
-    if (value.type != store::ValueType::text) return {};
-    if (type == ColumnType::timestamp) {
-        const auto ms = record::parse_time(value.text);
-        return ms ? store::Value::of(*ms) : store::Value();
-    }
-    const auto number = record::number_of_text(value.text);
-    if (!number) return {};
-    return number->is_integer ? store::Value::of(number->integer) : store::Value::of(number->real);
-}
-
 Error malformed_row() {
     return {Errc::corrupt, "a row in the state of a table is malformed"};
+}
+
+bool add_to_table_key(const record::Stream& table, TableKey& key, std::size_t part, const store::Value& value) {
+    if (part == 0) {
+        key.bytes.clear();
+        key.moment = {};
+    }
+    key.last_at = key.bytes.size();
+    const ColumnType type = table.schema.columns[static_cast<std::size_t>(table.primary_key[part])].type;
+    if (value.type == store::ValueType::null) return false;
+    if (value.type == store::ValueType::real && !std::isfinite(value.real)) return false;
+    if (record::is_sliced(type)) {
+        if (value.type == store::ValueType::integer || value.type == store::ValueType::real)
+            append_json_number(key.bytes, value);
+        // A zero byte is 00 FF, and 00 00 ends the text.
+        std::string_view text = value.text;
+        for (std::size_t zero = text.find('\0'); zero != std::string_view::npos; zero = text.find('\0')) {
+            key.bytes.append(text.substr(0, zero + 1)).push_back('\xff');
+            text.remove_prefix(zero + 1);
+        }
+        key.bytes.append(text).append(2, '\0');
+        return true;
+    }
+    store::Value number = key_number(value, type);
+    if (number.type == store::ValueType::null) return false;
+    if (type == ColumnType::real) {
+        const double real = number.type == store::ValueType::real ? number.real : static_cast<double>(number.integer);
+        append_key_integer(key.bytes, std::bit_cast<std::int64_t>(real == 0 ? 0.0 : real));
+        return true;
+    }
+    if (number.type == store::ValueType::real) {
+        if (number.real != std::floor(number.real) || std::abs(number.real) >= 9.2e18) return false;
+        number.integer = static_cast<std::int64_t>(number.real);
+    }
+    if (type == ColumnType::timestamp && part + 1 == table.primary_key.size())
+        key.moment.time_ms = number.integer;
+    else
+        append_key_integer(key.bytes, number.integer);
+    return true;
+}
+
+// False: it is NULL.
+bool read_table_key(const record::Stream& table, const record::ColumnBatch& batch, std::uint32_t row, TableKey& key,
+                    std::string& scratch) {
+    for (std::size_t part = 0; part < table.primary_key.size(); ++part) {
+        const auto c = static_cast<std::size_t>(table.primary_key[part]);
+        if (!add_to_table_key(table, key, part, cell_value(table.schema.columns[c], batch, c, row, scratch)))
+            return false;
+    }
+    return true;
 }
 
 }  // namespace
@@ -129,49 +164,6 @@ Result<std::unique_ptr<Table>> Table::open(record::StreamPtr changes, Timeline::
     return table;
 }
 
-namespace {
-
-bool add_to_table_key(const record::Stream& table, TableKey& key, std::size_t part, const store::Value& value) {
-    if (part == 0) {
-        key.bytes.clear();
-        key.moment = {};
-    }
-    key.last_at = key.bytes.size();
-    const ColumnType type = table.schema.columns[static_cast<std::size_t>(table.primary_key[part])].type;
-    if (value.type == store::ValueType::null) return false;
-    if (value.type == store::ValueType::real && !std::isfinite(value.real)) return false;
-    if (record::is_sliced(type)) {
-        if (value.type == store::ValueType::integer || value.type == store::ValueType::real)
-            append_json_number(key.bytes, value);
-        // A zero byte is 00 FF, and 00 00 ends the text.
-        std::string_view text = value.text;
-        for (std::size_t zero = text.find('\0'); zero != std::string_view::npos; zero = text.find('\0')) {
-            key.bytes.append(text.substr(0, zero + 1)).push_back('\xff');
-            text.remove_prefix(zero + 1);
-        }
-        key.bytes.append(text).append(2, '\0');
-        return true;
-    }
-    store::Value number = key_number(value, type);
-    if (number.type == store::ValueType::null) return false;
-    if (type == ColumnType::real) {
-        const double real = number.type == store::ValueType::real ? number.real : static_cast<double>(number.integer);
-        append_key_integer(key.bytes, std::bit_cast<std::int64_t>(real == 0 ? 0.0 : real));
-        return true;
-    }
-    if (number.type == store::ValueType::real) {
-        if (number.real != std::floor(number.real) || std::abs(number.real) >= 9.2e18) return false;
-        number.integer = static_cast<std::int64_t>(number.real);
-    }
-    if (type == ColumnType::timestamp && part + 1 == table.primary_key.size())
-        key.moment.time_ms = number.integer;
-    else
-        append_key_integer(key.bytes, number.integer);
-    return true;
-}
-
-}  // namespace
-
 bool Table::add_to_key(TableKey& key, std::size_t part, const store::Value& value) const {
     return add_to_table_key(*changes_, key, part, value);
 }
@@ -179,20 +171,7 @@ bool Table::add_to_key(TableKey& key, std::size_t part, const store::Value& valu
 std::string table_row_key(const record::Stream& table, const record::ColumnBatch& changes) {
     TableKey key;
     std::string scratch;
-    for (std::size_t part = 0; part < table.primary_key.size(); ++part) {
-        const auto c = static_cast<std::size_t>(table.primary_key[part]);
-        if (!add_to_table_key(table, key, part, cell_value(table.schema.columns[c], changes, c, 0, scratch))) return {};
-    }
-    return whole_key(key);
-}
-
-// Into key_. False: it is NULL.
-bool Table::read_key(const record::ColumnBatch& batch, std::uint32_t row) {
-    for (std::size_t part = 0; part < changes_->primary_key.size(); ++part) {
-        const auto c = static_cast<std::size_t>(changes_->primary_key[part]);
-        if (!add_to_key(key_, part, cell_value(changes_->schema.columns[c], batch, c, row, scratch_))) return false;
-    }
-    return true;
+    return read_table_key(table, changes, 0, key, scratch) ? whole_key(key) : "";
 }
 
 // Into key_ and item_. False: its key is NULL.
@@ -200,7 +179,7 @@ bool Table::read_change(const stream::PartitionRows& changes, std::size_t i) {
     const record::ColumnBatch& batch = *changes.columns;
     const std::vector<record::Column>& columns = changes_->schema.columns;
     const std::uint32_t row = changes.rows[i];
-    if (!read_key(batch, row)) return false;
+    if (!read_table_key(*changes_, batch, row, key_, scratch_)) return false;
     const record::ColumnData& deleted = batch.columns[width()];
     const bool deletes = deleted.present[row] != 0 && deleted.number[row] != 0;
     item_.assign(1, deletes ? deleted_item : row_item);
@@ -258,7 +237,8 @@ Status Table::apply(const stream::PartitionRows& changes, std::span<Timeline* co
     for (std::size_t i = 0; i < changes.rows.size(); ++i) {
         if (i % prefetched_keys == 0) {
             for (std::size_t next = i; next < std::min(i + prefetched_keys, changes.rows.size()); ++next)
-                if (read_key(*changes.columns, changes.rows[next])) rows_->expect(key_.bytes);
+                if (read_table_key(*changes_, *changes.columns, changes.rows[next], key_, scratch_))
+                    rows_->expect(key_.bytes);
             rows_->prefetch();
         }
         if (!read_change(changes, i)) continue;
@@ -324,9 +304,9 @@ Status Table::end_entry(std::int64_t append_ms, std::uint64_t keys_max) {
     }
     const std::string advice = ": DROP it, and CREATE it with fewer keys";
     if (rows_->items() + deleted_->items() / 2 > keys_max)
-        return Error{Errc::too_large, "it has more than " + std::to_string(keys_max) + " keys" + advice};
+        return make_error(Errc::too_large, "it has more than ", keys_max, " keys", advice);
     if (rows_->bytes() + deleted_->bytes() > limits::view_state_bytes_max)
-        return Error{Errc::too_large, "its rows have more than 4 GiB" + advice};
+        return make_error(Errc::too_large, "its rows have more than 4 GiB", advice);
     return {};
 }
 

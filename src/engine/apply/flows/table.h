@@ -75,6 +75,7 @@ class Table {
     void discard_dirty_rows();
     void make_dirty(std::string_view row_key);  // at least 8 bytes
 
+    const record::Stream& definition() const { return *changes_; }
     std::uint64_t rows() const { return rows_->items(); }
     std::vector<stream::Timeline*> timelines() const { return {rows_.get(), deleted_.get(), order_.get()}; }
 
@@ -83,7 +84,6 @@ class Table {
 
     explicit Table(record::StreamPtr changes) : changes_(std::move(changes)) {}
     std::size_t width() const { return changes_->schema.columns.size() - 1; }  // without _deleted
-    bool read_key(const record::ColumnBatch& batch, std::uint32_t row);
     bool read_change(const stream::PartitionRows& changes, std::size_t i);
     Result<std::string_view> item_of_change();
     bool wins_over(std::string_view old) const;

@@ -4,6 +4,8 @@
 #include "base/limits.h"
 #include "base/result.h"
 #include "record/columns.h"
+#include "record/json_look_up.h"
+#include "record/time.h"
 #include "store/expression.h"
 #include "store/untyped.h"
 #include "stream/aggregation.h"
@@ -34,6 +36,19 @@ inline store::Value cell_value(const record::Column& column, const record::Colum
     if (batch.columns[c].present[row] == 0) return store::Value::null();
     return record::is_sliced(column.type) ? cell_value(column, 0, batch.text(c, row), scratch)
                                           : cell_value(column, batch.columns[c].number[row], {}, scratch);
+}
+
+// As a key in a column of this type, which holds numbers. NULL: it is none.
+inline store::Value key_number(const store::Value& value, record::ColumnType type) {
+    if (value.type == store::ValueType::integer || value.type == store::ValueType::real) return value;
+    if (value.type != store::ValueType::text) return {};
+    if (type == record::ColumnType::timestamp) {
+        const auto ms = record::parse_time(value.text);
+        return ms ? store::Value::of(*ms) : store::Value();
+    }
+    const auto number = record::number_of_text(value.text);
+    if (!number) return {};
+    return number->is_integer ? store::Value::of(number->integer) : store::Value::of(number->real);
 }
 
 class Terms {

@@ -1,21 +1,16 @@
 #include "apply/detail/state.h"
 #include "apply/tables.h"
 
-#include <algorithm>
-
 namespace weir::apply {
 
 std::string rows_table_ddl(ObjectId id, const std::vector<ViewColumn>& columns, const std::vector<std::size_t>& key) {
     const std::string table = view_table(id);
-    std::string sql = "CREATE TABLE IF NOT EXISTS " + store::quote_name(table) + "(_k BLOB PRIMARY KEY NOT NULL";
-    // "JSON" would give the column numeric affinity and turn '1' into 1.
-    for (std::size_t i = 0; i < columns.size(); i++)
-        sql += ", c" + std::to_string(i) + " " + (columns[i].type == "JSON" ? "TEXT" : columns[i].type);
-    sql += ") WITHOUT ROWID;";
+    std::string sql = concat("CREATE TABLE IF NOT EXISTS ", store::quote_name(table), rows_columns_ddl(columns), ";");
     if (key.empty()) return sql;
-    sql += " CREATE INDEX IF NOT EXISTS " + store::quote_name(table + "_by_key") + " ON " + store::quote_name(table);
+    sql +=
+        concat(" CREATE INDEX IF NOT EXISTS ", store::quote_name(table + "_by_key"), " ON ", store::quote_name(table));
     for (const std::size_t& column : key)
-        sql += (&column == key.data() ? "(c" : ", c") + std::to_string(column);
+        sql += concat(&column == key.data() ? "(c" : ", c", column);
     return sql + ");";
 }
 
@@ -69,11 +64,6 @@ bool Applier::View::is_out_of_order() const {
     return false;
 }
 
-stream::Stateful* Applier::View::stateful() const {
-    if (op) return op.get();
-    return waiting.get();
-}
-
 void Applier::View::tick(std::size_t input, const Arrivals& seen, std::int64_t append_ms) {
     const record::Schema& schema = inputs[input]->def->schema;
     if (op) tick_view(*op, plan.aggregation, seen, schema.idle_after_ms, append_ms);
@@ -83,11 +73,9 @@ void Applier::View::tick(std::size_t input, const Arrivals& seen, std::int64_t a
 void Applier::View::flush(std::int64_t highest_ms) {
     if (op) flush_view(*op, plan.aggregation, highest_ms);
     if (!waiting) return;
-    std::vector<const record::Schema*> schemas;
-    schemas.reserve(inputs.size());
-    for (const Stream* input : inputs)
-        schemas.push_back(&input->def->schema);
-    flush_inputs(*waiting, schemas);
+    std::vector<record::StreamPtr> streams(inputs.size());
+    std::ranges::transform(inputs, streams.begin(), &Stream::def);
+    flush_inputs(*waiting, streams);
 }
 
 std::int64_t Applier::View::next_tick_ms(std::size_t input) const {
@@ -98,11 +86,11 @@ std::int64_t Applier::View::next_tick_ms(std::size_t input) const {
 
 std::string Applier::View::dependencies_sql() const {
     const std::string own = std::to_string(id.packed());
-    std::string sql = "INSERT OR REPLACE INTO _flows VALUES (" + own + ", '" + flow_kind_name(kind) + "', " +
-                      (inputs.empty() ? "NULL" : std::to_string(stream.packed())) +
-                      ", 0); DELETE FROM _sources WHERE flow = " + own;
+    std::string sql = concat("INSERT OR REPLACE INTO _flows VALUES (", own, ", '", flow_kind_name(kind), "', ",
+                             inputs.empty() ? "NULL" : std::to_string(stream.packed()),
+                             ", 0); DELETE FROM _sources WHERE flow = ", own);
     for (const ObjectId source : source_ids())
-        sql += "; INSERT OR IGNORE INTO _sources VALUES (" + own + ", " + std::to_string(source.packed()) + ")";
+        sql += concat("; INSERT OR IGNORE INTO _sources VALUES (", own, ", ", source.packed(), ")");
     return sql;
 }
 

@@ -32,18 +32,18 @@ Status demand_that(bool holds, std::string otherwise) {
 }
 
 Error unknown_member_of(const std::string& name, const char* known) {
-    return {Errc::invalid_argument, "unknown member " + std::string(cut_utf8(name, 100)) + "; " + known};
+    return {Errc::invalid_argument, concat("unknown member ", cut_utf8(name, 100), "; ", known)};
 }
 
 Status check_label(const std::string& name, const Json& value) {
     return demand_that(value.is_string() && !value.get_ref<const std::string&>().empty() &&
                            value.get_ref<const std::string&>().size() <= label_bytes_max,
-                       name + " must be a string of 1 to " + std::to_string(label_bytes_max) + " bytes");
+                       concat(name, " must be a string of 1 to ", label_bytes_max, " bytes"));
 }
 
 Status check_cells(const std::string& name, const Json& value, std::int64_t most) {
     return demand_that(value.is_number_integer() && value.get<std::int64_t>() >= 1 && value.get<std::int64_t>() <= most,
-                       name + " must be a number from 1 to " + std::to_string(most));
+                       concat(name, " must be a number from 1 to ", most));
 }
 
 Status check_display_object(const Json& display) {
@@ -80,7 +80,7 @@ Status check_tile(const Json& tile) {
             TRY(demand_that(value.is_string(), "sql must be a string"));
             // Others run it with their own key, which may be allowed more than that of its author.
             if (const Status reads = sql::check_reads(value.get_ref<const std::string&>()); !reads)
-                return Error{Errc::invalid_argument, "its sql may only read: " + reads.error().detail};
+                return make_error(Errc::invalid_argument, "its sql may only read: ", reads.error().detail);
         } else if (name == "width" || name == "height") {
             TRY(check_cells(name, value, name == "width" ? grid_columns_max : tile_rows_max));
         } else if (name == "display") {
@@ -101,7 +101,7 @@ Status check_variable(const Json& variable, std::set<std::string>& names) {
         TRY(check_label(name, item.value()));
         const auto& text = item.value().get_ref<const std::string&>();
         if (const Status reads = name == "sql" ? sql::check_reads(text) : Status{}; !reads)
-            return Error{Errc::invalid_argument, "its sql may only read: " + reads.error().detail};
+            return make_error(Errc::invalid_argument, "its sql may only read: ", reads.error().detail);
     }
     const std::string name = variable.value("name", "");
     TRY(demand_that(name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == std::string::npos,
@@ -111,12 +111,10 @@ Status check_variable(const Json& variable, std::set<std::string>& names) {
 
 Status check_variables(const Json& variables) {
     TRY(demand_that(variables.is_array() && variables.size() <= variables_max,
-                    "variables must be an array of at most " + std::to_string(variables_max) + " objects"));
+                    concat("variables must be an array of at most ", variables_max, " objects")));
     std::set<std::string> names{"from", "to"};  // of the time range
-    for (std::size_t i = 0; i < variables.size(); ++i) {
-        if (const Status valid = check_variable(variables[i], names); !valid)
-            return Error{valid.error().code, "variable " + std::to_string(i + 1) + ": " + valid.error().detail};
-    }
+    for (std::size_t i = 0; i < variables.size(); ++i)
+        TRY(prefixed(check_variable(variables[i], names), "variable ", i + 1, ": "));
     return {};
 }
 
@@ -129,12 +127,9 @@ Status check_dashboard(const ObjectBody& body) {
     const Json tiles = Json::parse(body[2], nullptr, false);
     TRY(demand_that(tiles.is_array(), "tiles must be an array"));
     if (tiles.size() > tiles_max)
-        return Error{Errc::too_large,
-                     "a dashboard is limited to " + std::to_string(tiles_max) + " tiles; start another one"};
-    for (std::size_t i = 0; i < tiles.size(); ++i) {
-        if (const Status valid = check_tile(tiles[i]); !valid)
-            return Error{valid.error().code, "tile " + std::to_string(i + 1) + ": " + valid.error().detail};
-    }
+        return make_error(Errc::too_large, "a dashboard is limited to ", tiles_max, " tiles; start another one");
+    for (std::size_t i = 0; i < tiles.size(); ++i)
+        TRY(prefixed(check_tile(tiles[i]), "tile ", i + 1, ": "));
     return {};
 }
 
@@ -144,29 +139,26 @@ Status check_display(const std::string& text) {
     return check_display_object(Json::parse(text, nullptr, false));
 }
 
-CatalogKind dashboard_kind() {
-    return {.name = "dashboard",
-            .plural = "dashboards",
-            .noun = "dashboard",
-            .nouns = "dashboards",
-            .members = {{.name = "title", .bytes_max = limits::kib, .is_required = true},
-                        {.name = "columns", .bytes_max = 8, .is_json = true},
-                        {.name = "tiles", .bytes_max = 128 * limits::kib, .is_required = true, .is_json = true},
-                        {.name = "range", .bytes_max = 16, .since = Format::v4},
-                        {.name = "variables", .bytes_max = 32 * limits::kib, .is_json = true, .since = Format::v4}},
-            .count_max = 200,
-            .bytes_max = 8 * limits::mib,
-            .check = check_dashboard};
-}
-
-CatalogKind dashboard_link_kind() {
-    return {.name = "dashboard_link",
-            .plural = "dashboard_links",
-            .noun = "dashboard link",
-            .nouns = "dashboard links",
-            .members = {{.name = "sha256", .bytes_max = 64, .is_required = true}},
-            .count_max = 200,
-            .bytes_max = limits::mib};
+CatalogKinds dashboard_kinds() {
+    return {{.name = "dashboard",
+             .plural = "dashboards",
+             .noun = "dashboard",
+             .nouns = "dashboards",
+             .members = {{.name = "title", .bytes_max = limits::kib, .is_required = true},
+                         {.name = "columns", .bytes_max = 8, .is_json = true},
+                         {.name = "tiles", .bytes_max = 128 * limits::kib, .is_required = true, .is_json = true},
+                         {.name = "range", .bytes_max = 16, .since = Format::v4},
+                         {.name = "variables", .bytes_max = 32 * limits::kib, .is_json = true, .since = Format::v4}},
+             .count_max = 200,
+             .bytes_max = 8 * limits::mib,
+             .check = check_dashboard},
+            {.name = "dashboard_link",
+             .plural = "dashboard_links",
+             .noun = "dashboard link",
+             .nouns = "dashboard links",
+             .members = {{.name = "sha256", .bytes_max = 64, .is_required = true}},
+             .count_max = 200,
+             .bytes_max = limits::mib}};
 }
 
 }  // namespace weir::apply

@@ -4,37 +4,32 @@
 
 namespace weir::apply {
 
-CatalogKind key_kind() {
-    return {.name = "key",
-            .plural = "",
-            .noun = "stored key",
-            .nouns = "stored keys",
-            .since = Format::v4,
-            .members = {{.name = "sha256", .bytes_max = 64, .is_required = true},
-                        {.name = "role", .bytes_max = 16, .is_required = true},
-                        {.name = "streams", .bytes_max = 16 * limits::kib},
-                        {.name = "groups", .bytes_max = 16 * limits::kib},
-                        {.name = "events_per_second", .bytes_max = 20},
-                        {.name = "bytes_per_second", .bytes_max = 20},
-                        {.name = "expires_at", .bytes_max = 20}},
-            .count_max = 1'000,
-            .bytes_max = limits::mib,
-            .may_follow = [](const ObjectBody* present, const ObjectBody&) { return present == nullptr; }};
-}
-
-// Its name is the digest of its token.
-CatalogKind login_kind() {
-    return {.name = "login",
-            .plural = "",
-            .noun = "login",
-            .nouns = "logins",
-            .since = Format::v4,
-            .members = {{.name = "basis", .bytes_max = 64, .is_required = true},
-                        {.name = "caller", .bytes_max = 260, .is_required = true},
-                        {.name = "user", .bytes_max = 256},
-                        {.name = "expires_at", .bytes_max = 20, .is_required = true}},
-            .count_max = 5'000,
-            .bytes_max = 4 * limits::mib};
+CatalogKinds key_kinds() {
+    return {{.name = "key",
+             .noun = "stored key",
+             .nouns = "stored keys",
+             .since = Format::v4,
+             .members = {{.name = "sha256", .bytes_max = 64, .is_required = true},
+                         {.name = "role", .bytes_max = 16, .is_required = true},
+                         {.name = "streams", .bytes_max = 16 * limits::kib},
+                         {.name = "groups", .bytes_max = 16 * limits::kib},
+                         {.name = "events_per_second", .bytes_max = 20},
+                         {.name = "bytes_per_second", .bytes_max = 20},
+                         {.name = "expires_at", .bytes_max = 20}},
+             .count_max = 1'000,
+             .bytes_max = limits::mib,
+             .may_follow = [](const ObjectBody* present, const ObjectBody&) { return present == nullptr; }},
+            // Its name is the digest of its token.
+            {.name = "login",
+             .noun = "login",
+             .nouns = "logins",
+             .since = Format::v4,
+             .members = {{.name = "basis", .bytes_max = 64, .is_required = true},
+                         {.name = "caller", .bytes_max = 260, .is_required = true},
+                         {.name = "user", .bytes_max = 256},
+                         {.name = "expires_at", .bytes_max = 20, .is_required = true}},
+             .count_max = 5'000,
+             .bytes_max = 4 * limits::mib}};
 }
 
 }  // namespace weir::apply

@@ -3,35 +3,21 @@
 
 #include "apply/catalog_kind.h"
 
-#include <cstddef>
 #include <string>
+#include <vector>
 
 namespace weir::apply {
 
-CatalogKind saved_query_kind();
-CatalogKind plain_view_kind();
-CatalogKind dashboard_kind();
-CatalogKind dashboard_link_kind();
-CatalogKind key_kind();
-CatalogKind login_kind();
-CatalogKind deletion_kind();
-// Of the schema registry, in apply/registry.cc.
-CatalogKind schema_kind();
-CatalogKind subject_kind();
-CatalogKind stream_schemas_kind();
-CatalogKind connector_kind();
-CatalogKind connector_state_kind();
-CatalogKind sink_dead_letter_kind();
-// Of the directory of shards, in apply/claims.cc.
-CatalogKind claim_kind();
-CatalogKind claim_epoch_kind();
-CatalogKind shard_kind();
-CatalogKind alert_kind();
-CatalogKind alert_state_kind();
-CatalogKind alert_silence_kind();
+using CatalogKinds = std::vector<CatalogKind>;
 
-// A kind with the members revision, id and text, where each put must have the next revision and the same id.
-CatalogKind revised_kind(const char* name, const char* noun, const char* nouns, std::size_t count_max);
+CatalogKinds saved_query_kinds();
+CatalogKinds dashboard_kinds();
+CatalogKinds revised_kinds();
+CatalogKinds plain_view_kinds();
+CatalogKinds key_kinds();
+CatalogKinds registry_kinds();   // in apply/registry.cc
+CatalogKinds directory_kinds();  // of shards, in apply/claims.cc
+CatalogKinds deletion_kinds();   // in apply/purge.cc
 
 // How a saved query or a tile is shown: a JSON object. Errors: invalid_argument.
 Status check_display(const std::string& text);

@@ -9,24 +9,24 @@
 
 namespace weir::apply {
 
-CatalogKind plain_view_kind() {
+CatalogKinds plain_view_kinds() {
     constexpr std::size_t text_bytes_max = 32 * limits::kib;
-    return {.name = plain_view_kind_name,
-            .plural = "plain_views",
-            .noun = "plain view",
-            .nouns = "plain views",
-            .since = Format::v4,
-            .members = {{.name = "sql", .bytes_max = text_bytes_max, .is_required = true},
-                        {.name = "columns", .bytes_max = text_bytes_max},
-                        {.name = "reads", .bytes_max = text_bytes_max},
-                        {.name = "revision", .bytes_max = limits::kib},
-                        {.name = "types", .bytes_max = text_bytes_max}},
-            .count_max = 1'000,
-            .bytes_max = 8 * limits::mib,
-            .may_follow = [](const ObjectBody* present, const ObjectBody& next) {
-                const auto revision = [](const ObjectBody& body) { return leading_number<std::uint64_t>(body[3]); };
-                return revision(next) == (present == nullptr ? 0 : revision(*present)) + 1;
-            }};
+    return {{.name = plain_view_kind_name,
+             .plural = "plain_views",
+             .noun = "plain view",
+             .nouns = "plain views",
+             .since = Format::v4,
+             .members = {{.name = "sql", .bytes_max = text_bytes_max, .is_required = true},
+                         {.name = "columns", .bytes_max = text_bytes_max},
+                         {.name = "reads", .bytes_max = text_bytes_max},
+                         {.name = "revision", .bytes_max = limits::kib},
+                         {.name = "types", .bytes_max = text_bytes_max}},
+             .count_max = 1'000,
+             .bytes_max = 8 * limits::mib,
+             .may_follow = [](const ObjectBody* present, const ObjectBody& next) {
+                 const auto revision = [](const ObjectBody& body) { return leading_number<std::uint64_t>(body[3]); };
+                 return revision(next) == (present == nullptr ? 0 : revision(*present)) + 1;
+             }}};
 }
 
 ObjectBody PlainView::body() const {
@@ -51,7 +51,8 @@ bool has_plain_views(const ObjectMap& objects) {
 Status check_no_plain_view(const ObjectMap& objects, std::string_view name) {
     const std::optional<PlainView> view = find_plain_view(objects, name);
     if (!view) return {};
-    return Error{Errc::conflict, "the name is taken by the plain view " + view->name + "; drop it, or choose another"};
+    return make_error(Errc::conflict, "the name is taken by the plain view ", view->name,
+                      "; drop it, or choose another");
 }
 
 }  // namespace weir::apply

@@ -1,7 +1,6 @@
 // Functions. Those of our own table (types/functions.h) keep their names, and take their types from it. This file has
 // the ones whose name, type or meaning is another in PostgreSQL.
 #include "base/ascii.h"
-#include "pgsql/detail/lexer.h"
 #include "pgsql/detail/translator.h"
 #include "record/time.h"
 #include "record/time_math.h"
@@ -144,7 +143,7 @@ Type result_type(const types::Function& function, const Values& args, Type commo
     if (function.gives.rule == types::Rule::first || function.name == "abs") return first;
     if (function.name == "sum") return first == Type::int8 ? Type::numeric : is_integer(first) ? Type::int8 : first;
     if (function.name == "avg" && is_integer(first)) return Type::numeric;
-    if (is_listed("round sign ceil ceiling floor trunc avg mod", function.name) && first == Type::numeric) return first;
+    if (has_word("round sign ceil ceiling floor trunc avg mod", function.name) && first == Type::numeric) return first;
     if (function.gives.rule != types::Rule::fixed) return category_of(first) == 'N' ? Type::float8 : first;
     return function.name == "sign" ? Type::float8 : type_of_column(types::name_of(function.gives.type));
 }
@@ -196,7 +195,7 @@ bool asks_for_zone(std::string_view format) {
     bool is_quoted = false;
     for (std::size_t i = 0; i < format.size(); ++i) {
         if (format[i] == '"') is_quoted = !is_quoted;
-        if (!is_quoted && is_listed("tz of", lower_ascii(format.substr(i, 2)))) return true;
+        if (!is_quoted && has_word("tz of", lower_ascii(format.substr(i, 2)))) return true;
     }
     return false;
 }
@@ -224,14 +223,14 @@ Value Translator::call(const Expr& expr, Values args, Scope& scope) {
     if (args.size() == 1 && type_named(name) != Type::unknown) return convert(args[0], type_named(name));
     for (Value& arg : args)
         arg.sql = name_of(arg.type);
-    return lack(expr.token, "42883", "function " + name + "(" + joined(args) + ") does not exist");
+    return lack(expr.token, "42883", concat("function ", name, "(", joined(args), ") does not exist"));
 }
 
 std::string Translator::printed_call(std::string_view form, const Expr& expr, const Values& args, Scope& scope) {
     const std::string whole = form.empty() ? expr.text + "($0)$>" : std::string(form);
     const types::Function* own = types::find_function(expr.text, args.size());
     const bool is_aggregate = expr.text.ends_with("_agg") ||
-                              is_listed("bool_and bool_or every stddev variance", expr.text) ||
+                              has_word("bool_and bool_or every stddev variance", expr.text) ||
                               (own != nullptr && own->kind == types::Kind::aggregate);
     scope.has_aggregate = scope.has_aggregate || (is_aggregate && expr.over == nullptr);
     std::string out;
@@ -260,7 +259,7 @@ std::optional<Value> Translator::listed_call(const Expr& expr, Values& args, Sco
         return made(printed_call("nullif(array_agg($0)$>, '[]')", expr, args, scope), array_of(type));
     }
     for (const Call& known : calls) {
-        const auto wanted = is_listed(known.names, expr.text) ? argument_types(known.takes, args) : std::nullopt;
+        const auto wanted = has_word(known.names, expr.text) ? argument_types(known.takes, args) : std::nullopt;
         if (!wanted) continue;
         if (known.form == "NULL") return absent(known.gives);
         for (std::size_t i = 0; i < args.size(); ++i)
@@ -274,7 +273,7 @@ std::optional<Value> Translator::own_call(const Expr& expr, Values& args, Scope&
     if (expr.text == "coalesce" && args.size() == 1) return args[0];
     const types::Function* function = types::find_function(expr.text, args.size());
     if (function == nullptr || function->help.empty() || function->kind == types::Kind::table ||
-        !function->parameters.accepts(args.size()) || is_listed("date time json", expr.text))
+        !function->parameters.accepts(args.size()) || has_word("date time json", expr.text))
         return std::nullopt;
     Values alike;
     std::vector<Type> wanted;
@@ -398,11 +397,7 @@ std::optional<Value> Translator::text_call(const Expr& expr, Values& args) {
     if (name == "trim" && expr.call_form != syntax::CallForm::plain) {
         all_as_text();
         std::ranges::reverse(args);
-        return made((expr.call_form == syntax::CallForm::leading    ? "ltrim("
-                     : expr.call_form == syntax::CallForm::trailing ? "rtrim("
-                                                                    : "trim(") +
-                        joined(args) + ")",
-                    Type::text);
+        return made(concat(trim_function(expr.call_form), "(", joined(args), ")"), Type::text);
     }
     if (name == "substring" && expr.args.size() == 2 && tree_.tokens[expr.args[1]->span.first - 1].is_word("for"))
         args.insert(args.begin() + 1, made("1", Type::int4));
@@ -424,7 +419,7 @@ std::optional<Value> Translator::text_call(const Expr& expr, Values& args) {
                 {args[0].sql, args[1].sql}),
             array_of(Type::text));
     }
-    if (is_listed("json_extract_path jsonb_extract_path json_extract_path_text jsonb_extract_path_text", name))
+    if (has_word("json_extract_path jsonb_extract_path json_extract_path_text jsonb_extract_path_text", name))
         return member(args[0], Values(args.begin() + 1, args.end()), name.ends_with("text"), true);
     return std::nullopt;
 }

@@ -2,7 +2,6 @@
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/number_text.h"
-#include "pgsql/detail/lexer.h"
 #include "pgsql/detail/translator.h"
 #include "record/time.h"
 #include "record/time_math.h"
@@ -54,7 +53,7 @@ std::optional<std::vector<std::optional<std::string>>> array_elements(std::strin
 
 // "+05:30", "-08", "+0100": how far the clock is ahead of UTC.
 std::optional<std::int64_t> offset_ms_of(std::string_view zone) {
-    if (is_listed("utc gmt z etc/utc", lower_ascii(zone))) return 0;
+    if (has_word("utc gmt z etc/utc", lower_ascii(zone))) return 0;
     if (zone.size() < 2 || (zone[0] != '+' && zone[0] != '-')) return std::nullopt;
     std::string digits(zone.substr(1));
     if (digits.size() == 1 || digits[1] == ':') digits.insert(0, "0");
@@ -72,7 +71,7 @@ std::optional<std::string> number_literal(std::string_view text, Type type) {
         if ((type == Type::int2 && *whole != static_cast<std::int16_t>(*whole)) ||
             (type == Type::int4 && *whole != static_cast<std::int32_t>(*whole)))
             return std::nullopt;
-        sql = std::to_string(*whole) + (type == Type::float4 || type == Type::float8 ? ".0" : "");
+        sql = concat(*whole, type == Type::float4 || type == Type::float8 ? ".0" : "");
     } else if (const std::optional<double> real = number_from<double>(text);
                real && !is_integer(type) && !std::isnan(*real)) {
         if (std::isinf(*real)) return *real < 0 ? "(-9e999)" : "9e999";
@@ -111,7 +110,7 @@ std::string joined(const Values& values, std::string_view separator) {
 
 std::string name_of(Type type) {
     const TypeRow* row = find_type(type);
-    return row == nullptr ? "unknown" : std::string(row->sql_name) + (is_array(type) ? "[]" : "");
+    return row == nullptr ? "unknown" : concat(row->sql_name, is_array(type) ? "[]" : "");
 }
 
 char category_of(Type type) {
@@ -203,7 +202,7 @@ Value Translator::coerce(Value value, Type to) {
         return value;
     }
     return lack(value.token, "42804",
-                "this is of type " + name_of(value.type) + ", and " + name_of(to) + " is needed: cast it");
+                concat("this is of type ", name_of(value.type), ", and ", name_of(to), " is needed: cast it"));
 }
 
 Type Translator::unify(Values& values) {
@@ -271,7 +270,7 @@ Value Translator::convert(Value value, Type to) {
         const std::string stamp = source == 'S' || from == Type::date ? as("CAST($1 AS TIMESTAMPTZ)").sql : value.sql;
         return made(to == Type::timestamptz && source == 'D' ? utc(stamp) : stamp, to);
     }
-    return lack(value.token, "42846", "cannot cast type " + name_of(from) + " to " + name_of(to));
+    return lack(value.token, "42846", concat("cannot cast type ", name_of(from), " to ", name_of(to)));
 }
 
 Value Translator::as_text(const Value& value) {
@@ -294,7 +293,7 @@ Value Translator::as_text(const Value& value) {
                 ? "'+00'"
                 : fill("replace(printf('%s%02d:%02d', iif($1 < 0, '-', '+'), abs($1) / 60, abs($1) % 60), ':00', '')",
                        {minutes});
-        return made("(" + fill(clock, {shown}) + " || " + offset + ")", Type::text);
+        return made(concat("(", fill(clock, {shown}), " || ", offset, ")"), Type::text);
     }
     if (category_of(value.type) == 'N' && !is_integer(value.type))
         return as("regexp_replace(CAST($1 AS TEXT), '\\.0(e|$)', '\\1')");
@@ -325,13 +324,13 @@ Value Translator::literal(const std::string& text, Type type, std::size_t token)
         sql = number_literal(word, type);
         if (sql) return {*sql, type, word};
     } else if (type == Type::boolean) {
-        if (is_listed("t true y yes on 1", word)) sql = "true";
-        if (is_listed("f false n no off 0", word)) sql = "false";
+        if (has_word("t true y yes on 1", word)) sql = "true";
+        if (has_word("f false n no off 0", word)) sql = "false";
     } else if (type == Type::bytea) {
         sql = bytes_literal(text);
     } else if (is_moment(type)) {
         if (word == "now") return convert(made("now()", Type::timestamptz), type);
-        if (is_listed("yesterday today tomorrow", word))
+        if (has_word("yesterday today tomorrow", word))
             return convert(made(fill("(CAST($1 AS DATE) $2)", {local("now()"), word == "today"      ? "+ 0"
                                                                                : word == "tomorrow" ? "+ 1"
                                                                                                     : "- 1"}),
@@ -357,7 +356,7 @@ Value Translator::literal(const std::string& text, Type type, std::size_t token)
     }
     if (sql) return {*sql, type, text};
     return lack(token, is_moment(type) || type == Type::interval ? "22007" : "22P02",
-                "invalid input syntax for type " + name_of(type) + ": \"" + text.substr(0, 200) + "\"");
+                concat("invalid input syntax for type ", name_of(type), ": \"", text.substr(0, 200), "\""));
 }
 
 // An offset or a zone counts only for timestamptz. Without one, the session's zone is meant.
@@ -386,15 +385,7 @@ std::string Translator::shifted(const std::string& sql, const std::optional<Valu
     if (!offset_ms) return fill(is_to_local ? "weir_local($1, $2)" : "weir_utc($1, $2)", {sql, name.sql});
     // In AT TIME ZONE '+02', PostgreSQL counts westwards, as POSIX does.
     if (is_to_local == zone.has_value()) *offset_ms = -*offset_ms;
-    return *offset_ms == 0 ? sql : "(" + sql + " + INTERVAL '" + std::to_string(*offset_ms / 1000) + " seconds')";
-}
-
-std::string Translator::local(const std::string& sql, const std::optional<Value>& zone) const {
-    return shifted(sql, zone, true);
-}
-
-std::string Translator::utc(const std::string& sql, const std::optional<Value>& zone) const {
-    return shifted(sql, zone, false);
+    return *offset_ms == 0 ? sql : concat("(", sql, " + INTERVAL '", *offset_ms / 1000, " seconds')");
 }
 
 }  // namespace weir::pgsql::detail

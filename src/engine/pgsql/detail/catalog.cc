@@ -1,8 +1,6 @@
 // pg_catalog and information_schema. A few relations are queries over sys.columns or constants, and the others are
 // empty. They report no keys, because a DEDUP KEY is unique only for a time.
-#include "base/ascii.h"
 #include "base/number_text.h"
-#include "pgsql/detail/lexer.h"
 #include "pgsql/detail/translator.h"
 
 #include <algorithm>
@@ -19,51 +17,48 @@ struct Filled {
 };
 
 constexpr std::string_view of_columns =
-    "(SELECT oid, \"table\" AS rel, "
-    "kind = 'view' AS is_view, \"column\" AS col, position, not_null, $1 AS typ FROM sys.columns) AS r";
+    "(SELECT oid, \"table\" AS rel, kind = 'view' AS is_view, \"column\" AS col, position, not_null, $1 AS typ FROM "
+    "sys.columns) AS r";
 constexpr std::string_view of_namespaces =
     "(VALUES (11, 'pg_catalog'), (2200, 'public'), (2201, 'sys'), (2202, 'information_schema'))";
 
 constexpr Filled filled_relations[] = {
     {"pg_class", "$2 GROUP BY rel",
-     "oid=oid;relname=rel;relnamespace=2200;relowner=10;reltuples=-1;relpersistence='p';relkind=iif(is_view, 'v', 'r');"
-     "relnatts=count(*);relispopulated=true;relreplident=iif(is_view, 'n', 'd')"},
+     "oid=oid;relname=rel;relnamespace=2200;relowner=10;reltuples=-1;relpersistence='p';"
+     "relkind=iif(is_view, 'v', 'r');relnatts=count(*);relispopulated=true;relreplident=iif(is_view, 'n', 'd')"},
     {"pg_attribute", "$2 JOIN $1 ON column1 = typ",
-     "attrelid=oid;attname=col;atttypid=typ;attstattarget=-1;attlen=column4;attnum=position;attcacheoff=-1;atttypmod=-"
-     "1;attalign='i';"
-     "attstorage=iif(column4 < 0, 'x', "
-     "'p');attcompression='';attnotnull=not_null;attidentity='';attgenerated='';attislocal=true"},
+     "attrelid=oid;attname=col;atttypid=typ;attstattarget=-1;attlen=column4;attnum=position;attcacheoff=-1;"
+     "atttypmod=-1;attalign='i';attstorage=iif(column4 < 0, 'x', 'p');attcompression='';attnotnull=not_null;"
+     "attidentity='';attgenerated='';attislocal=true"},
     {"pg_namespace", of_namespaces, "oid=column1;nspname=column2;nspowner=10"},
     {"pg_type", "$1",
-     "oid=column1;typname=column2;typnamespace=11;typowner=10;typlen=column4;typtype=iif(column5 = 'P', 'p', "
-     "'b');typcategory=column5;typisdefined=true;"
-     "typdelim=',';typelem=column6;typarray=column7;typinput=column8 || 'in';typoutput=column8 || "
-     "'out';typreceive=column8 || 'recv';"
-     "typsend=column8 || 'send';typalign='i';typstorage=iif(column4 < 0, 'x', 'p');typtypmod=-1"},
+     "oid=column1;typname=column2;typnamespace=11;typowner=10;typlen=column4;typtype=iif(column5 = 'P', 'p', 'b');"
+     "typcategory=column5;typisdefined=true;typdelim=',';typelem=column6;typarray=column7;typinput=column8 || 'in';"
+     "typoutput=column8 || 'out';typreceive=column8 || 'recv';typsend=column8 || 'send';typalign='i';"
+     "typstorage=iif(column4 < 0, 'x', 'p');typtypmod=-1"},
     {"pg_database", "(SELECT 1)",
      "oid=5;datname=$1;datdba=10;encoding=6;datlocprovider='c';datallowconn=true;datconnlimit=-1;datcollate='C';"
      "datctype='C'"},
     {"pg_roles", "(SELECT 1)", "rolname=$2;rolinherit=true;rolcanlogin=true;rolconnlimit=-1;oid=10"},
     {"pg_user", "(SELECT 1)", "usename=$2;usesysid=10"},
     {"pg_settings", "$3",
-     "name=column1;setting=column2;context='user';vartype='string';source='default';boot_val=column2;reset_val="
-     "column2"},
+     "name=column1;setting=column2;context='user';vartype='string';source='default';boot_val=column2;"
+     "reset_val=column2"},
     {"pg_tables", "$2 WHERE position = 1 AND NOT is_view", "schemaname='public';tablename=rel;tableowner=$2"},
     {"pg_views", "$2 WHERE position = 1 AND is_view", "schemaname='public';viewname=rel;viewowner=$2"},
     {"information_schema.schemata", of_namespaces, "catalog_name=$1;schema_name=column2;schema_owner=$2"},
     {"information_schema.tables", "$2 WHERE position = 1",
-     "table_catalog=$1;table_schema='public';table_name=rel;table_type=iif(is_view, 'VIEW', 'BASE "
-     "TABLE');is_insertable_into='NO';is_typed='NO'"},
+     "table_catalog=$1;table_schema='public';table_name=rel;table_type=iif(is_view, 'VIEW', 'BASE TABLE');"
+     "is_insertable_into='NO';is_typed='NO'"},
     {"information_schema.views", "$2 WHERE position = 1 AND is_view",
-     "table_catalog=$1;table_schema='public';table_name=rel;check_option='NONE';is_updatable='NO';is_insertable_into='"
-     "NO'"},
+     "table_catalog=$1;table_schema='public';table_name=rel;check_option='NONE';is_updatable='NO';"
+     "is_insertable_into='NO'"},
     {"information_schema.columns", "$2 JOIN $1 ON column1 = typ",
-     "table_catalog=$1;table_schema='public';table_name=rel;column_name=col;ordinal_position=position;is_nullable=iif("
-     "not_null, 'NO', 'YES');data_type=column3;"
-     "numeric_precision=CASE typ WHEN 20 THEN 64 WHEN 701 THEN 53 END;numeric_precision_radix=CASE WHEN typ IN (20, "
-     "701) THEN 2 END;"
-     "numeric_scale=CASE typ WHEN 20 THEN 0 END;datetime_precision=CASE typ WHEN 1184 THEN 6 "
-     "END;udt_catalog=$1;udt_schema='pg_catalog';udt_name=column2;"
+     "table_catalog=$1;table_schema='public';table_name=rel;column_name=col;ordinal_position=position;"
+     "is_nullable=iif(not_null, 'NO', 'YES');data_type=column3;"
+     "numeric_precision=CASE typ WHEN 20 THEN 64 WHEN 701 THEN 53 END;"
+     "numeric_precision_radix=CASE WHEN typ IN (20, 701) THEN 2 END;numeric_scale=CASE typ WHEN 20 THEN 0 END;"
+     "datetime_precision=CASE typ WHEN 1184 THEN 6 END;udt_catalog=$1;udt_schema='pg_catalog';udt_name=column2;"
      "is_self_referencing='NO';is_identity='NO';identity_cycle='NO';is_generated='NEVER';is_updatable='NO'"},
 };
 
@@ -76,7 +71,7 @@ std::string type_table() {
     std::string rows;
     for (const TypeRow& row : all_types()) {
         const bool has_mark =
-            is_listed("date time timestamp timestamptz interval numeric json jsonb uuid void", row.name);
+            has_word("date time timestamp timestamptz interval numeric json jsonb uuid void", row.name);
         const std::string oid = oid_text(row.type), array = std::to_string(row.array);
         rows += fill(
             ",($1,'$2','$3',$4,'$5',0,$6,'$2$7')",
@@ -113,15 +108,15 @@ std::string_view given_value(std::string_view list, const std::string& column) {
 
 const std::string_view reserved_words =
     "all analyse analyze and any array as asc asymmetric authorization between bigint binary bit boolean both case "
-    "cast char character check coalesce collate collation column concurrently "
-    "constraint create cross current_catalog current_date current_role current_schema current_time current_timestamp "
-    "current_user dec decimal default deferrable desc distinct do else end except exists extract "
-    "false fetch float for foreign freeze from full grant greatest group grouping having ilike in initially inner int "
-    "integer intersect interval into is isnull join lateral leading least left like limit "
-    "localtime localtimestamp natural none not notnull null nullif numeric offset on only or order out outer overlaps "
-    "placing position precision primary real references returning right row select session_user similar "
-    "smallint some substring symmetric table tablesample then time timestamp to trailing trim true union unique user "
-    "using values varchar variadic verbose when where window with";
+    "cast char character check coalesce collate collation column concurrently constraint create cross "
+    "current_catalog current_date current_role current_schema current_time current_timestamp current_user dec "
+    "decimal default deferrable desc distinct do else end except exists extract false fetch float for foreign "
+    "freeze from full grant greatest group grouping having ilike in initially inner int integer intersect interval "
+    "into is isnull join lateral leading least left like limit localtime localtimestamp natural none not notnull "
+    "null nullif numeric offset on only or order out outer overlaps placing position precision primary real "
+    "references returning right row select session_user similar smallint some substring symmetric table tablesample "
+    "then time timestamp to trailing trim true union unique user using values varchar variadic verbose when where "
+    "window with";
 
 std::string quoted_identifier(std::string_view name) {
     return fill(R"((CASE WHEN $1 ~ '^[a-z_][a-z0-9_]*$' AND instr(' $2 ', ' ' || $1 || ' ') = 0 THEN $1 )"
@@ -130,7 +125,7 @@ std::string quoted_identifier(std::string_view name) {
 }
 
 std::string type_name(std::string_view oid) {
-    std::string sql = "(CASE " + std::string(oid) + " WHEN 0 THEN '-'";
+    std::string sql = concat("(CASE ", oid, " WHEN 0 THEN '-'");
     for (const TypeRow& row : all_types())
         sql += fill(row.array == 0 ? " WHEN $1 THEN '$2'" : " WHEN $1 THEN '$2' WHEN $3 THEN '$2[]'",
                     {oid_text(row.type), row.sql_name, std::to_string(row.array)});
@@ -162,29 +157,30 @@ Value Translator::relation_oid(const Value& name, bool must_exist) {
 }
 
 std::optional<Source> Translator::catalog_source(std::string_view name, const std::string& alias) const {
-    const std::string_view* columns = find_catalog_relation(name);
-    if (columns == nullptr) return std::nullopt;
+    const std::string_view* line = find_catalog_relation(name);
+    if (line == nullptr) return std::nullopt;
+    if (const std::size_t same = line->find('='); same != std::string_view::npos)
+        line = find_catalog_relation(line->substr(same + 1));
     const Filled* rows = std::ranges::find(filled_relations, name, &Filled::name);
     Source out{.is_empty = rows == std::end(filled_relations)};
     const std::string database = syntax::quote_string(session_.database), user = syntax::quote_string(session_.user);
-    for (std::size_t at = name.size() + 1; at < columns->size();) {
-        const std::string_view entry = columns->substr(at, columns->find(' ', at) - at);
-        at += entry.size() + 1;
+    for (std::string_view columns = line->substr(line->find(' ') + 1); !columns.empty();) {
+        const std::string_view entry = types::take_word(columns);
         const std::string column(entry.substr(0, entry.find(':')));
         const Type type =
             column == entry ? Type::text : Type{leading_number<std::uint32_t>(entry.substr(column.size() + 1))};
         std::string_view value = out.is_empty ? "" : given_value(rows->columns, column);
         if (value.empty() && name.starts_with("pg_") && (type == Type::boolean || is_integer(type)))
             value = type == Type::boolean ? "false" : "0";
-        const std::string printed = "c" + std::to_string(out.fields.size());
+        const std::string printed = concat("c", out.fields.size());
         out.fields.push_back({"", column, value.empty() ? absent(type) : made(alias + "." + printed, type)});
         if (!value.empty())
-            out.sql += (out.sql.empty() ? "(SELECT " : ", ") + fill(value, {database, user}) + " AS " + printed;
+            out.sql += concat(out.sql.empty() ? "(SELECT " : ", ", fill(value, {database, user}), " AS ", printed);
     }
     if (out.is_empty) return out;
     std::string settings;
     for (const auto& [key, value] : session_.settings)
-        settings += ", (" + syntax::quote_string(key) + ", " + syntax::quote_string(value) + ")";
+        settings += concat(", (", syntax::quote_string(key), ", ", syntax::quote_string(value), ")");
     out.sql += " FROM " +
                fill(rows->from, {type_table(), fill(of_columns, {column_type_oid()}),
                                  "(VALUES " + (settings.empty() ? "(NULL, NULL)" : settings.substr(2)) + ")"}) +

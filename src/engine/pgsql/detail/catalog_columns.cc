@@ -1,5 +1,6 @@
 // The relations of PostgreSQL 15's pg_catalog and information_schema with their columns, as its pg_attribute lists
 // them. Behind a colon is the oid of the type. A column without one is text, and so is one of a type that we lack.
+// After an = stands another relation, which has the same columns.
 #include "pgsql/detail/translator.h"
 
 namespace weir::pgsql::detail {
@@ -95,8 +96,7 @@ constexpr std::string_view relation_lines[] = {
     "information_schema.referential_constraints constraint_catalog:19 constraint_schema:19 constraint_name:19 "
     "unique_constraint_catalog:19 unique_constraint_schema:19 unique_constraint_name:19 match_option:1043 "
     "update_rule:1043 delete_rule:1043",
-    "information_schema.role_column_grants grantor:19 grantee:19 table_catalog:19 table_schema:19 table_name:19 "
-    "column_name:19 privilege_type:1043 is_grantable:1043",
+    "information_schema.role_column_grants =information_schema.column_privileges",
     "information_schema.role_routine_grants grantor:19 grantee:19 specific_catalog:19 specific_schema:19 "
     "specific_name:19 routine_catalog:19 routine_schema:19 routine_name:19 privilege_type:1043 is_grantable:1043",
     "information_schema.role_table_grants grantor:19 grantee:19 table_catalog:19 table_schema:19 table_name:19 "
@@ -108,8 +108,7 @@ constexpr std::string_view relation_lines[] = {
     "information_schema.routine_column_usage specific_catalog:19 specific_schema:19 specific_name:19 "
     "routine_catalog:19 routine_schema:19 routine_name:19 table_catalog:19 table_schema:19 table_name:19 "
     "column_name:19",
-    "information_schema.routine_privileges grantor:19 grantee:19 specific_catalog:19 specific_schema:19 "
-    "specific_name:19 routine_catalog:19 routine_schema:19 routine_name:19 privilege_type:1043 is_grantable:1043",
+    "information_schema.routine_privileges =information_schema.role_routine_grants",
     "information_schema.routine_routine_usage specific_catalog:19 specific_schema:19 specific_name:19 "
     "routine_catalog:19 routine_schema:19 routine_name:19",
     "information_schema.routine_sequence_usage specific_catalog:19 specific_schema:19 specific_name:19 "
@@ -151,8 +150,7 @@ constexpr std::string_view relation_lines[] = {
     "information_schema.table_constraints constraint_catalog:19 constraint_schema:19 constraint_name:19 "
     "table_catalog:19 table_schema:19 table_name:19 constraint_type:1043 is_deferrable:1043 initially_deferred:1043 "
     "enforced:1043 nulls_distinct:1043",
-    "information_schema.table_privileges grantor:19 grantee:19 table_catalog:19 table_schema:19 table_name:19 "
-    "privilege_type:1043 is_grantable:1043 with_hierarchy:1043",
+    "information_schema.table_privileges =information_schema.role_table_grants",
     "information_schema.tables table_catalog:19 table_schema:19 table_name:19 table_type:1043 "
     "self_referencing_column_name:19 reference_generation:1043 user_defined_type_catalog:19 "
     "user_defined_type_schema:19 user_defined_type_name:19 is_insertable_into:1043 is_typed:1043 commit_action:1043",
@@ -164,10 +162,8 @@ constexpr std::string_view relation_lines[] = {
     "event_object_catalog:19 event_object_schema:19 event_object_table:19 action_order:23 action_condition:1043 "
     "action_statement:1043 action_orientation:1043 action_timing:1043 action_reference_old_table:19 "
     "action_reference_new_table:19 action_reference_old_row:19 action_reference_new_row:19 created:1184",
-    "information_schema.udt_privileges grantor:19 grantee:19 udt_catalog:19 udt_schema:19 udt_name:19 "
-    "privilege_type:1043 is_grantable:1043",
-    "information_schema.usage_privileges grantor:19 grantee:19 object_catalog:19 object_schema:19 object_name:19 "
-    "object_type:1043 privilege_type:1043 is_grantable:1043",
+    "information_schema.udt_privileges =information_schema.role_udt_grants",
+    "information_schema.usage_privileges =information_schema.role_usage_grants",
     "information_schema.user_defined_types user_defined_type_catalog:19 user_defined_type_schema:19 "
     "user_defined_type_name:19 user_defined_type_category:1043 is_instantiable:1043 is_final:1043 ordering_form:1043 "
     "ordering_category:1043 ordering_routine_catalog:19 ordering_routine_schema:19 ordering_routine_name:19 "
@@ -349,19 +345,11 @@ constexpr std::string_view relation_lines[] = {
     "pg_stat_subscription subid:26 subname:19 pid:23 relid:26 received_lsn last_msg_send_time:1184 "
     "last_msg_receipt_time:1184 latest_end_lsn latest_end_time:1184",
     "pg_stat_subscription_stats subid:26 subname:19 apply_error_count:20 sync_error_count:20 stats_reset:1184",
-    "pg_stat_sys_indexes relid:26 indexrelid:26 schemaname:19 relname:19 indexrelname:19 idx_scan:20 idx_tup_read:20 "
-    "idx_tup_fetch:20",
-    "pg_stat_sys_tables relid:26 schemaname:19 relname:19 seq_scan:20 seq_tup_read:20 idx_scan:20 idx_tup_fetch:20 "
-    "n_tup_ins:20 n_tup_upd:20 n_tup_del:20 n_tup_hot_upd:20 n_live_tup:20 n_dead_tup:20 n_mod_since_analyze:20 "
-    "n_ins_since_vacuum:20 last_vacuum:1184 last_autovacuum:1184 last_analyze:1184 last_autoanalyze:1184 "
-    "vacuum_count:20 autovacuum_count:20 analyze_count:20 autoanalyze_count:20",
+    "pg_stat_sys_indexes =pg_stat_all_indexes",
+    "pg_stat_sys_tables =pg_stat_all_tables",
     "pg_stat_user_functions funcid:26 schemaname:19 funcname:19 calls:20 total_time:701 self_time:701",
-    "pg_stat_user_indexes relid:26 indexrelid:26 schemaname:19 relname:19 indexrelname:19 idx_scan:20 idx_tup_read:20 "
-    "idx_tup_fetch:20",
-    "pg_stat_user_tables relid:26 schemaname:19 relname:19 seq_scan:20 seq_tup_read:20 idx_scan:20 idx_tup_fetch:20 "
-    "n_tup_ins:20 n_tup_upd:20 n_tup_del:20 n_tup_hot_upd:20 n_live_tup:20 n_dead_tup:20 n_mod_since_analyze:20 "
-    "n_ins_since_vacuum:20 last_vacuum:1184 last_autovacuum:1184 last_analyze:1184 last_autoanalyze:1184 "
-    "vacuum_count:20 autovacuum_count:20 analyze_count:20 autoanalyze_count:20",
+    "pg_stat_user_indexes =pg_stat_all_indexes",
+    "pg_stat_user_tables =pg_stat_all_tables",
     "pg_stat_wal wal_records:20 wal_fpi:20 wal_bytes:1700 wal_buffers_full:20 wal_write:20 wal_sync:20 "
     "wal_write_time:701 wal_sync_time:701 stats_reset:1184",
     "pg_stat_wal_receiver pid:23 status receive_start_lsn receive_start_tli:23 written_lsn flushed_lsn "
@@ -369,26 +357,20 @@ constexpr std::string_view relation_lines[] = {
     "sender_host sender_port:23 conninfo",
     "pg_stat_xact_all_tables relid:26 schemaname:19 relname:19 seq_scan:20 seq_tup_read:20 idx_scan:20 "
     "idx_tup_fetch:20 n_tup_ins:20 n_tup_upd:20 n_tup_del:20 n_tup_hot_upd:20",
-    "pg_stat_xact_sys_tables relid:26 schemaname:19 relname:19 seq_scan:20 seq_tup_read:20 idx_scan:20 "
-    "idx_tup_fetch:20 n_tup_ins:20 n_tup_upd:20 n_tup_del:20 n_tup_hot_upd:20",
-    "pg_stat_xact_user_functions funcid:26 schemaname:19 funcname:19 calls:20 total_time:701 self_time:701",
-    "pg_stat_xact_user_tables relid:26 schemaname:19 relname:19 seq_scan:20 seq_tup_read:20 idx_scan:20 "
-    "idx_tup_fetch:20 n_tup_ins:20 n_tup_upd:20 n_tup_del:20 n_tup_hot_upd:20",
+    "pg_stat_xact_sys_tables =pg_stat_xact_all_tables",
+    "pg_stat_xact_user_functions =pg_stat_user_functions",
+    "pg_stat_xact_user_tables =pg_stat_xact_all_tables",
     "pg_statio_all_indexes relid:26 indexrelid:26 schemaname:19 relname:19 indexrelname:19 idx_blks_read:20 "
     "idx_blks_hit:20",
     "pg_statio_all_sequences relid:26 schemaname:19 relname:19 blks_read:20 blks_hit:20",
     "pg_statio_all_tables relid:26 schemaname:19 relname:19 heap_blks_read:20 heap_blks_hit:20 idx_blks_read:20 "
     "idx_blks_hit:20 toast_blks_read:20 toast_blks_hit:20 tidx_blks_read:20 tidx_blks_hit:20",
-    "pg_statio_sys_indexes relid:26 indexrelid:26 schemaname:19 relname:19 indexrelname:19 idx_blks_read:20 "
-    "idx_blks_hit:20",
-    "pg_statio_sys_sequences relid:26 schemaname:19 relname:19 blks_read:20 blks_hit:20",
-    "pg_statio_sys_tables relid:26 schemaname:19 relname:19 heap_blks_read:20 heap_blks_hit:20 idx_blks_read:20 "
-    "idx_blks_hit:20 toast_blks_read:20 toast_blks_hit:20 tidx_blks_read:20 tidx_blks_hit:20",
-    "pg_statio_user_indexes relid:26 indexrelid:26 schemaname:19 relname:19 indexrelname:19 idx_blks_read:20 "
-    "idx_blks_hit:20",
-    "pg_statio_user_sequences relid:26 schemaname:19 relname:19 blks_read:20 blks_hit:20",
-    "pg_statio_user_tables relid:26 schemaname:19 relname:19 heap_blks_read:20 heap_blks_hit:20 idx_blks_read:20 "
-    "idx_blks_hit:20 toast_blks_read:20 toast_blks_hit:20 tidx_blks_read:20 tidx_blks_hit:20",
+    "pg_statio_sys_indexes =pg_statio_all_indexes",
+    "pg_statio_sys_sequences =pg_statio_all_sequences",
+    "pg_statio_sys_tables =pg_statio_all_tables",
+    "pg_statio_user_indexes =pg_statio_all_indexes",
+    "pg_statio_user_sequences =pg_statio_all_sequences",
+    "pg_statio_user_tables =pg_statio_all_tables",
     "pg_statistic starelid:26 staattnum:21 stainherit:16 stanullfrac:700 stawidth:23 stadistinct:700 stakind1:21 "
     "stakind2:21 stakind3:21 stakind4:21 stakind5:21 staop1:26 staop2:26 staop3:26 staop4:26 staop5:26 stacoll1:26 "
     "stacoll2:26 stacoll3:26 stacoll4:26 stacoll5:26 stanumbers1:1021 stanumbers2:1021 stanumbers3:1021 "
@@ -428,8 +410,7 @@ constexpr std::string_view relation_lines[] = {
     "typispreferred:16 typisdefined:16 typdelim:18 typrelid:26 typsubscript:24 typelem:26 typarray:26 typinput:24 "
     "typoutput:24 typreceive:24 typsend:24 typmodin:24 typmodout:24 typanalyze:24 typalign:18 typstorage:18 "
     "typnotnull:16 typbasetype:26 typtypmod:23 typndims:23 typcollation:26 typdefaultbin typdefault typacl:1009",
-    "pg_user usename:19 usesysid:26 usecreatedb:16 usesuper:16 userepl:16 usebypassrls:16 passwd valuntil:1184 "
-    "useconfig:1009",
+    "pg_user =pg_shadow",
     "pg_user_mapping oid:26 umuser:26 umserver:26 umoptions:1009",
     "pg_user_mappings umid:26 srvid:26 srvname:19 umuser:26 usename:19 umoptions:1009",
     "pg_views schemaname:19 viewname:19 viewowner:19 definition",

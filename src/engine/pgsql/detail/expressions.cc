@@ -1,7 +1,6 @@
 // Names, operators and subqueries.
 #include "base/ascii.h"
 #include "base/number_text.h"
-#include "pgsql/detail/lexer.h"
 #include "pgsql/detail/translator.h"
 
 #include <algorithm>
@@ -147,7 +146,7 @@ Value Translator::operation(const Expr& expr, Values args, Scope& scope) {
         case Kind::interval:
             if (expr.text.empty()) return convert(args[0], Type::interval);
             if (args[0].constant) return literal(*args[0].constant + " " + expr.text, Type::interval, expr.token);
-            return made("(INTERVAL (" + coerce(args[0], Type::float8).sql + ") " + expr.text + ")", Type::interval);
+            return made(concat("(INTERVAL (", coerce(args[0], Type::float8).sql, ") ", expr.text, ")"), Type::interval);
         case Kind::at_time_zone:
             return at_time_zone(args[0], args[1]);
         case Kind::array: {
@@ -192,9 +191,9 @@ Value Translator::column(const Expr& expr, Scope& scope) {
     const std::string& name = expr.path.back().text;
     const bool is_bare = expr.path.size() == 1 && expr.path[0].quote == 0;
     if (is_bare && (name == "true" || name == "false")) return literal(name, Type::boolean, expr.token);
-    if (is_bare && is_listed("user current_user session_user current_role", name))
+    if (is_bare && has_word("user current_user session_user current_role", name))
         return text_value(session_.user, Type::name);
-    if (is_bare && is_listed("current_catalog current_schema localtimestamp localtime", name))
+    if (is_bare && has_word("current_catalog current_schema localtimestamp localtime", name))
         return call({.kind = Kind::call, .token = expr.token, .text = name}, {}, scope);
     for (const Scope* at = &scope; at != nullptr; at = at->outer) {
         const Field* field = find_field(expr, *at);
@@ -244,7 +243,7 @@ Value Translator::choice(const Expr& expr, Scope& scope) {
     const Type type = unify(results);
     std::string sql = expr.has_subject ? "(CASE " + tests[0].sql : "(CASE";
     for (std::size_t i = 0; i < count; ++i)
-        sql += " WHEN " + tests[i + (expr.has_subject ? 1 : 0)].sql + " THEN " + results[i].sql;
+        sql += concat(" WHEN ", tests[i + (expr.has_subject ? 1 : 0)].sql, " THEN ", results[i].sql);
     return made(sql + (expr.has_else ? " ELSE " + results.back().sql : "") + " END)", type);
 }
 
@@ -302,7 +301,7 @@ Value Translator::among(const Expr& expr, Scope& scope) {
             left[i] = both[0];
             inner.items[i].value = both[1];
         }
-        return truth("(" + joined(left) + ")" + in + inner.sql() + ")");
+        return truth(concat("(", joined(left), ")", in, inner.sql(), ")"));
     }
     Values values = expressions(expr.args, scope);
     if (expr.kind == Kind::quantified) {
@@ -318,7 +317,7 @@ Value Translator::among(const Expr& expr, Scope& scope) {
             if (!is_in && list.parameter == 0)
                 return lack(expr.token, "0A000", "of a computed array, only = ANY and <> ALL are supported");
             if (list.sql == "NULL") return made("NULL", Type::boolean);
-            return truth(values[0].sql + in + "SELECT " + values[1].sql + " FROM json_each(" + list.sql + "))");
+            return truth(concat(values[0].sql, in, "SELECT ", values[1].sql, " FROM json_each(", list.sql, "))"));
         }
         for (const Value& element : *list.elements)
             values.push_back(convert(element, element_of(list.type)));
@@ -326,7 +325,7 @@ Value Translator::among(const Expr& expr, Scope& scope) {
     unify(values);
     const Value left = values[0];
     values.erase(values.begin());
-    if (is_in) return truth(left.sql + in + joined(values) + ")");
+    if (is_in) return truth(concat(left.sql, in, joined(values), ")"));
     for (Value& value : values)
         value = binary(expr, {left, value});
     return truth(values.empty() ? (is_all ? "1" : "0") : joined(values, is_all ? " AND " : " OR "));
@@ -334,8 +333,8 @@ Value Translator::among(const Expr& expr, Scope& scope) {
 
 Value Translator::no_operator(const Expr& expr, const Value& left, const Value& right) {
     return lack(expr.token, "42883",
-                "operator does not exist: " + name_of(left.type) + " " + std::string(tree_.tokens[expr.token].text) +
-                    " " + name_of(right.type));
+                concat("operator does not exist: ", name_of(left.type), " ", tree_.tokens[expr.token].text, " ",
+                       name_of(right.type)));
 }
 
 Value Translator::binary(const Expr& expr, Values args) {
@@ -362,12 +361,12 @@ Value Translator::binary(const Expr& expr, Values args) {
             for (Value& arg : args)
                 arg = convert(arg, Type::text);
             if (left.constant && right.constant) return text_value(*left.constant + *right.constant);
-            return made(
-                "(" +
-                    (expr.args[0]->is(Op::concat) && left.sql.starts_with('(') ? left.sql.substr(1, left.sql.size() - 2)
-                                                                               : left.sql) +
-                    " || " + right.sql + ")",
-                Type::text);
+            return made(concat("(",
+                               expr.args[0]->is(Op::concat) && left.sql.starts_with('(')
+                                   ? left.sql.substr(1, left.sql.size() - 2)
+                                   : left.sql,
+                               " || ", right.sql, ")"),
+                        Type::text);
         case Op::member:
         case Op::member_value:
             return member(left, {right}, expr.op == Op::member_value, false);
@@ -397,7 +396,7 @@ Value Translator::comparison(const Expr& expr, Values args) {
     const char a = category_of(args[0].type), b = category_of(args[1].type);
     if (a != b && a != 'X' && b != 'X') return no_operator(expr, args[0], args[1]);
     const bool is_equality = expr.op == Op::equal || expr.op == Op::not_equal;
-    if (is_equality && !args[0].member.empty() && args[1].constant && !is_listed("true false 1 0", *args[1].constant))
+    if (is_equality && !args[0].member.empty() && args[1].constant && !has_word("true false 1 0", *args[1].constant))
         args[0].sql = "CAST(" + args[0].member + " AS TEXT)";
     if (is_json(unify(args))) {
         if (!is_equality && expr.op != Op::is)
@@ -406,7 +405,7 @@ Value Translator::comparison(const Expr& expr, Values args) {
             arg.sql = "CAST(json(" + arg.sql + ") AS TEXT)";
     }
     return truth(joined(args, expr.op == Op::is ? (expr.is_negated ? " IS NOT " : " IS ")
-                                                : " " + std::string(tree_.tokens[expr.token].text) + " "));
+                                                : concat(" ", tree_.tokens[expr.token].text, " ")));
 }
 
 Value Translator::pattern(const Expr& expr, Values args) {
@@ -418,7 +417,7 @@ Value Translator::pattern(const Expr& expr, Values args) {
         return truth(args[0].sql + (expr.is_negated ? " !~" : " ~") + (expr.op == Op::iregexp ? "* " : " ") +
                      args[1].sql);
     if (expr.op == Op::ilike)
-        return truth(left + "LIKE " + args[1].sql + (args[2].constant == "" ? "" : " ESCAPE " + args[2].sql));
+        return truth(concat(left, "LIKE ", args[1].sql, args[2].constant == "" ? "" : " ESCAPE " + args[2].sql));
     if (args[1].constant && args[2].constant)
         return truth(left + "GLOB " + syntax::quote_string(glob_of(*args[1].constant, *args[2].constant)));
     return truth(left + "GLOB " + fill(computed_glob, {args[1].sql, args[2].constant == "" ? "char(4)" : args[2].sql}));
@@ -439,7 +438,7 @@ Value Translator::arithmetic(const Expr& expr, Value left, Value right) {
     // A long sum would be too deep for SQLite with all of its parentheses.
     if (expr.op == Op::add && expr.args[0]->is(Op::add) && both[0].sql.starts_with('('))
         both[0].sql = both[0].sql.substr(1, both[0].sql.size() - 2);
-    return made("(" + joined(both, " " + std::string(tree_.tokens[expr.token].text) + " ") + ")", type);
+    return made("(" + joined(both, concat(" ", tree_.tokens[expr.token].text, " ")) + ")", type);
 }
 
 Value Translator::time_arithmetic(const Expr& expr, Value left, Value right) {
@@ -496,13 +495,13 @@ Value Translator::member(const Value& document, const Values& steps, bool as_tex
         else
             path += ".\"" + text + "\"";
     }
-    path = computed.empty() ? syntax::quote_string(path) : "(" + computed + syntax::quote_string(path) + ")";
-    if (!as_text) return made("(" + whole.sql + " -> " + path + ")", whole.type);
+    path = computed.empty() ? syntax::quote_string(path) : concat("(", computed, syntax::quote_string(path), ")");
+    if (!as_text) return made(concat("(", whole.sql, " -> ", path, ")"), whole.type);
     Value out = made(fill("(CASE json_type($1, $2) WHEN 'true' THEN 'true' WHEN 'false' THEN 'false' ELSE CAST($1 ->> "
                           "$2 AS TEXT) END)",
                           {whole.sql, path}),
                      Type::text);
-    out.member = "(" + whole.sql + " ->> " + path + ")";
+    out.member = concat("(", whole.sql, " ->> ", path, ")");
     return out;
 }
 

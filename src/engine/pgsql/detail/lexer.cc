@@ -1,7 +1,8 @@
-#include "pgsql/detail/lexer.h"
-
+// Text cut into tokens by PostgreSQL's rules, and written as our parser expects them: bare words in lower case, all
+// strings in plain quotes, ~~ as LIKE, and no `pg_catalog.` in front of a name.
 #include "base/ascii.h"
 #include "base/utf8.h"
+#include "pgsql/detail/translator.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -30,8 +31,8 @@ class Lexer {
             if (at_ == text_.size()) break;
             TRY(token());
             if (const syntax::Token& last = tokens_.back();
-                last.kind == TokenKind::op && !is_listed(known_marks, last.text))
-                return fault("the operator " + std::string(last.text) + " is not supported");
+                last.kind == TokenKind::op && !has_word(known_marks, last.text))
+                return fault(concat("the operator ", last.text, " is not supported"));
             shorten();
         }
         tokens_.push_back({TokenKind::end, text_.size(), {}});
@@ -41,9 +42,7 @@ class Lexer {
   private:
     bool sees(std::string_view start) const { return text_.substr(at_).starts_with(start); }
     char ahead(std::size_t count) const { return at_ + count < text_.size() ? text_[at_ + count] : '\0'; }
-    Error fault(std::string why) const {
-        return {Errc::invalid_argument, std::move(why), 0, static_cast<std::int64_t>(from_)};
-    }
+    Error fault(std::string why) const { return syntax::error_at(from_, std::move(why)); }
     void add(TokenKind kind, std::string text) {
         tokens_.push_back({kind, from_, texts_.emplace_back(std::move(text))});
     }
@@ -96,7 +95,7 @@ class Lexer {
         if (next.kind != TokenKind::word) return {};
         tokens_.pop_back();
         std::string word = lower_ascii(next.text);
-        const bool is_name = is_listed(only_our_keywords, word) || (!tokens_.empty() && tokens_.back().is("."));
+        const bool is_name = has_word(only_our_keywords, word) || (!tokens_.empty() && tokens_.back().is("."));
         add(is_name ? TokenKind::quoted : TokenKind::word, is_name ? syntax::quoted_name(word) : std::move(word));
         return {};
     }
@@ -109,7 +108,7 @@ class Lexer {
         if (marks.find_first_of("~!@#%^&|`?") == std::string_view::npos)
             while (marks.size() > 1 && (marks.back() == '+' || marks.back() == '-'))
                 marks.remove_suffix(1);
-        if (!is_listed("~~ ~~* !~~ !~~*", marks)) return add_slice(TokenKind::op, marks.size());
+        if (!has_word("~~ ~~* !~~ !~~*", marks)) return add_slice(TokenKind::op, marks.size());
         at_ += marks.size();
         if (marks.front() == '!') add(TokenKind::word, "not");
         add(TokenKind::word, marks.back() == '*' ? "ilike" : "like");
@@ -190,15 +189,6 @@ class Lexer {
 
 Result<std::vector<syntax::Token>> read_tokens(std::string_view text, std::deque<std::string>& texts) {
     return Lexer(text, texts).run();
-}
-
-bool is_listed(std::string_view list, std::string_view word) {
-    for (std::size_t at = 0; at < list.size();) {
-        const std::string_view one = list.substr(at, list.find(' ', at) - at);
-        if (one == word) return true;
-        at += one.size() + 1;
-    }
-    return false;
 }
 
 }  // namespace weir::pgsql::detail

@@ -28,10 +28,7 @@ std::string result_name(const syntax::Tree& tree, const Expr& whole, bool& is_we
         return "?column?";
     }
     if (expr.kind == Kind::column) return expr.path.back().text;
-    if (expr.is_call("trim"))
-        return expr.call_form == syntax::CallForm::leading    ? "ltrim"
-               : expr.call_form == syntax::CallForm::trailing ? "rtrim"
-                                                              : "btrim";
+    if (expr.is_call("trim")) return trim_function(expr.call_form) == "trim" ? "btrim" : trim_function(expr.call_form);
     if (expr.kind == Kind::call || expr.kind == Kind::clock || expr.kind == Kind::attribute) return expr.text;
     if (expr.kind == Kind::subscript || expr.kind == Kind::collate) return result_name(tree, *expr.args[0], is_weak);
     if (expr.kind == Kind::at_time_zone) return "timezone";
@@ -59,18 +56,12 @@ std::vector<Column> columns_of(const Selected& selected, const std::vector<std::
     return columns;
 }
 
-bool reads_table(const syntax::Query& query, const std::string& name) {
-    for (const syntax::Table* table : syntax::tables_of(query.selects.back()->from))
-        if (table->name == name) return true;
-    return false;
-}
-
 }  // namespace
 
 std::string Selected::sql() const {
     std::string list;
     for (std::size_t i = 0; i < items.size(); ++i)
-        append_to_list(list, items[i].value.sql + " AS c" + std::to_string(i));
+        append_to_list(list, concat(items[i].value.sql, " AS c", i));
     return head + (list.empty() ? "NULL" : list) + tail;
 }
 
@@ -82,9 +73,9 @@ void Translator::settle(Selected& selected) {
 Selected Translator::wrapped(Selected inner) {
     settle(inner);
     const std::string alias = new_alias();
-    Selected out{.tail = " FROM (" + inner.sql() + ") AS " + alias, .is_empty = inner.is_empty};
+    Selected out{.tail = concat(" FROM (", inner.sql(), ") AS ", alias), .is_empty = inner.is_empty};
     for (const Field& item : inner.items)
-        out.items.push_back({"", item.name, made(alias + ".c" + std::to_string(out.items.size()), item.value.type)});
+        out.items.push_back({"", item.name, made(concat(alias, ".c", out.items.size()), item.value.type)});
     return out;
 }
 
@@ -103,7 +94,7 @@ Selected Translator::query(const syntax::Query& query, Scope* outer, CommonTable
                 fail(value.token, "2201W", "LIMIT and OFFSET must not be negative");
             return value.constant        ? value.sql
                    : value.sql == "NULL" ? none
-                                         : "coalesce(" + value.sql + ", " + none + ")";
+                                         : concat("coalesce(", value.sql, ", ", none, ")");
         };
         if (query.limit != nullptr || query.offset != nullptr) out.tail += " LIMIT " + count(query.limit, "-1");
         if (query.offset != nullptr) out.tail += " OFFSET " + count(query.offset, "0");
@@ -122,16 +113,17 @@ std::string Translator::with_clause(const syntax::Query& query, Scope& scope) {
         for (const std::string& name : written.columns)
             table.columns.push_back({name, Type::unknown});
         const bool is_recursive =
-            query.is_recursive && written.query->selects.size() > 1 && reads_table(*written.query, written.name);
+            query.is_recursive && written.query->selects.size() > 1 &&
+            std::ranges::count(tables_of(written.query->selects.back()->from), written.name, &syntax::Table::name) > 0;
         if (is_recursive) scope.with.push_back(table);
         Selected body = this->query(*written.query, &scope, is_recursive ? &scope.with.back() : nullptr);
         settle(body);
         if (is_recursive) scope.with.pop_back();
         table.columns = columns_of(body, written.columns);
         table.is_empty = body.is_empty;
-        append_to_list(list, table.printed +
-                                 (written.is_materialized.value_or(false) ? " AS MATERIALIZED (" : " AS (") +
-                                 body.sql() + ")");
+        append_to_list(list,
+                       concat(table.printed, written.is_materialized.value_or(false) ? " AS MATERIALIZED (" : " AS (",
+                              body.sql(), ")"));
         scope.with.push_back(std::move(table));
         if (!is_within_limits(written.token, list.size())) break;
     }
@@ -199,14 +191,14 @@ Selected Translator::rows(const syntax::Select& select, Scope& scope) {
     const std::string alias = new_alias();
     std::vector<std::string> lines(select.rows.size());
     for (Values& column : columns) {
-        const std::string name = "column" + std::to_string(out.items.size() + 1);
+        const std::string name = concat("column", out.items.size() + 1);
         out.items.push_back({"", name, made(alias + "." + name, unify(column))});
         for (std::size_t i = 0; i < lines.size(); ++i)
             append_to_list(lines[i], column[i].sql);
     }
     for (const std::string& line : lines)
         append_to_list(out.tail, "(" + line + ")");
-    out.tail = " FROM (VALUES " + out.tail + ") AS " + alias;
+    out.tail = concat(" FROM (VALUES ", out.tail, ") AS ", alias);
     return out;
 }
 
@@ -228,7 +220,7 @@ void Translator::items(const syntax::Select& select, Scope& scope, Selected& out
             if (select.from.empty()) fail(item.span.first, "42601", "SELECT * with no tables specified is not valid");
         }
         if (out.items.size() > items_max)
-            fail(item.span.first, "54011", "a query can have at most " + std::to_string(items_max) + " columns");
+            fail(item.span.first, "54011", concat("a query can have at most ", items_max, " columns"));
         if (error_) break;
     }
     scope.takes_rows = false;
@@ -311,7 +303,7 @@ std::string Translator::window(const syntax::Window& window, Scope& scope) {
     std::string out = window.base.empty() ? "" : syntax::quoted_name(window.base);
     if (window.is_bare) return out;
     if (!window.partition_by.empty()) out += " PARTITION BY " + joined(expressions(window.partition_by, scope));
-    out += sorts(window.order_by, scope) + " " + window.unit + (window.bounds.size() == 2 ? " BETWEEN" : "");
+    out += concat(sorts(window.order_by, scope), " ", window.unit, window.bounds.size() == 2 ? " BETWEEN" : "");
     for (const syntax::Window::Bound& bound : window.bounds) {
         if (&bound != window.bounds.data()) out += " AND";
         if (bound.distance != nullptr) {
@@ -323,7 +315,7 @@ std::string Translator::window(const syntax::Window& window, Scope& scope) {
         }
         out += " " + bound.words;
     }
-    return "(" + out + (window.exclude.empty() ? "" : " EXCLUDE " + window.exclude) + ")";
+    return concat("(", out, window.exclude.empty() ? "" : " EXCLUDE " + window.exclude, ")");
 }
 
 }  // namespace weir::pgsql::detail

@@ -1,7 +1,6 @@
 // FROM: relations, subqueries, functions that return rows, and joins. An inner join with what is empty is empty, and a
 // left join with it is left out.
 #include "base/ascii.h"
-#include "pgsql/detail/lexer.h"
 #include "pgsql/detail/translator.h"
 
 #include <algorithm>
@@ -21,7 +20,7 @@ constexpr std::pair<std::string_view, Type> hidden_fields[] = {
 
 std::string_view without_schema(std::string_view name) {
     const std::size_t dot = name.find('.');
-    return dot != std::string_view::npos && is_listed("public sys information_schema", name.substr(0, dot))
+    return dot != std::string_view::npos && has_word("public sys information_schema", name.substr(0, dot))
                ? name.substr(dot + 1)
                : name;
 }
@@ -116,7 +115,7 @@ Source Translator::source(const Table& table, Scope& scope) {
             out.fields.push_back({"", item.name,
                                   item.value.is_absent
                                       ? absent(item.value.type)
-                                      : made(alias + ".c" + std::to_string(out.fields.size()), item.value.type)});
+                                      : made(concat(alias, ".c", out.fields.size()), item.value.type)});
     } else {
         const Values args = expressions(table.args, scope);
         std::optional<Source> rows = function_source(table.name, args, alias, table.span.first);
@@ -155,8 +154,7 @@ Source Translator::named_source(const Table& table, Scope& scope, const std::str
         if (common == at->with.end()) continue;
         Source out{common->printed, {}, common->is_empty};
         for (const Column& column : common->columns)
-            out.fields.push_back(
-                {"", column.name, made(alias + ".c" + std::to_string(out.fields.size()), column.type)});
+            out.fields.push_back({"", column.name, made(concat(alias, ".c", out.fields.size()), column.type)});
         return out;
     }
     if (std::optional<Source> catalog = catalog_source(table.name, alias)) return std::move(*catalog);
@@ -172,7 +170,7 @@ Source Translator::named_source(const Table& table, Scope& scope, const std::str
         out.fields.push_back({"", column.name, made(alias + "." + syntax::quoted_name(column.name), column.type)});
     for (const auto& [name, type] : hidden_fields)
         if (relation->has_hidden_columns)
-            out.fields.push_back({"", std::string(name), made(alias + "." + std::string(name), type), false, true});
+            out.fields.push_back({"", std::string(name), made(concat(alias, ".", name), type), false, true});
     return out;
 }
 
@@ -206,7 +204,7 @@ std::optional<Source> Translator::function_source(const std::string& name, Value
             "json_each(" + args[0].sql + ")", {{"", "", from_json(value, element_of(args[0].type))}}, is_empty};
     if (args.size() != 1 || !name.starts_with("json")) return std::nullopt;
     const std::string_view what = std::string_view(name).substr(name.find('_') + 1);
-    if (!is_listed("array_elements array_elements_text each each_text object_keys", what)) return std::nullopt;
+    if (!has_word("array_elements array_elements_text each each_text object_keys", what)) return std::nullopt;
     const Value document = coerce(args[0], name.starts_with("jsonb") ? Type::jsonb : Type::json);
     Source out{"json_each(" + document.sql + ")", {}, is_empty};
     if (!what.starts_with("array"))

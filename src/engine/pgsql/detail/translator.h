@@ -7,6 +7,7 @@
 
 #include "pgsql/translate.h"
 #include "syntax/tree.h"
+#include "types/words.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -22,6 +23,11 @@
 namespace weir::pgsql::detail {
 
 using syntax::Expr;
+using types::has_word;
+
+// lexer.cc. An `end` token is last. Positions are those of `text`. The tokens are slices of `text` or of `texts`.
+// Errors: invalid_argument with position.
+Result<std::vector<syntax::Token>> read_tokens(std::string_view text, std::deque<std::string>& texts);
 
 struct Value {
     std::string sql = "NULL";                  // one operand: an operation has parentheses
@@ -96,14 +102,15 @@ Type written_type(const syntax::Tree& tree, const syntax::TypeName& name);
 
 class Translator {
   public:
-    Translator(const syntax::Tree& tree, const Session& session, std::span<const Parameter> parameters);
+    Translator(const syntax::Tree& tree, const Session& session, std::span<const Parameter> parameters)
+        : tree_(tree), session_(session), parameters_(parameters.begin(), parameters.end()) {}
     Translation run(const syntax::Query& root);
 
   private:
     // translate.cc
-    Value fail(std::size_t token, std::string_view state, std::string message);
+    Value fail(std::size_t token, const char* state, std::string message);
     // We cannot compute this. Whoever finds that no row needs it restores `lack_`.
-    Value lack(std::size_t token, std::string_view state, std::string message);
+    Value lack(std::size_t token, const char* state, std::string message);
     // Whether the walk may go on. It counts the bytes that were printed.
     bool is_within_limits(std::size_t token, std::size_t bytes);
     const std::string* setting(std::string_view name) const;
@@ -129,7 +136,7 @@ class Translator {
     Source named_source(const syntax::Table& table, Scope& scope, const std::string& alias);
     std::optional<Source> function_source(const std::string& name, Values args, const std::string& alias,
                                           std::size_t token);
-    std::string new_alias() { return "t" + std::to_string(++aliases_); }
+    std::string new_alias() { return concat("t", ++aliases_); }
 
     // expressions.cc
     Value expression(const Expr& expr, Scope& scope);
@@ -161,8 +168,12 @@ class Translator {
     std::optional<std::string> time_literal(std::string_view text, Type type) const;
     Value as_text(const Value& value);
     // What the clock of a zone shows at a time, and back. Without a zone, the session's.
-    std::string local(const std::string& sql, const std::optional<Value>& zone = {}) const;
-    std::string utc(const std::string& sql, const std::optional<Value>& zone = {}) const;
+    std::string local(const std::string& sql, const std::optional<Value>& zone = {}) const {
+        return shifted(sql, zone, true);
+    }
+    std::string utc(const std::string& sql, const std::optional<Value>& zone = {}) const {
+        return shifted(sql, zone, false);
+    }
     std::string shifted(const std::string& sql, const std::optional<Value>& zone, bool is_to_local) const;
 
     // calls.cc

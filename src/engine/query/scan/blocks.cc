@@ -1,6 +1,6 @@
 #include "query/scan/blocks.h"
 
-#include "apply/tables.h"
+#include "query/view_db.h"
 #include "record/json_look_up.h"
 #include "store/native_functions.h"
 
@@ -243,10 +243,6 @@ BlockQueue::BlockQueue(std::shared_ptr<const BlockReader> reader, os::TaskPool* 
     if (is_reversed_) std::ranges::reverse(stretches_);
 }
 
-BlockQueue::~BlockQueue() {
-    cancel();
-}
-
 // The blocks that were ahead are to come again.
 void BlockQueue::cancel() {
     for (const auto& ahead : ahead_)
@@ -317,9 +313,8 @@ Status BlockQueue::load_append_times(Block& block) {
     const Stretch& stretch = block.stretch;
     const StreamTableParts& parts = reader_->parts();
     if (!append_times_ || appended_.partition != stretch.partition || appended_.to > stretch.from)
-        append_times_ =
-            TRY(AppendTimes::open(*parts.disk, apply::stream_dir(parts.shard_dir, parts.stream->id) + "/journal",
-                                  parts.journal, stretch.partition, stretch.from));
+        append_times_ = TRY(AppendTimes::open(*parts.disk, journal_dir(parts.shard_dir, parts.stream->id),
+                                              parts.journal, stretch.partition, stretch.from));
     appended_ = stretch;
     Vector& out = block.inputs[reader_->append_time()].emplace();
     out.codes.resize(stretch.rows());

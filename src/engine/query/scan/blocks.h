@@ -68,7 +68,6 @@ class BlockReader {
 
     const StreamTableParts& parts() const { return parts_; }
     const std::vector<std::size_t>& needed() const { return needed_; }
-    const IntegerRange& times() const { return times_; }
     std::size_t append_time() const { return append_time_; }
     std::deque<Stretch> stretches() const;  // all rows of the snapshot, in order
 
@@ -105,7 +104,7 @@ class BlockQueue {
     // `threads` may be null. `is_streamed`: the first blocks are small, because they may be all that is asked for.
     BlockQueue(std::shared_ptr<const BlockReader> reader, os::TaskPool* threads, std::function<Status()> go_on,
                bool is_streamed, bool is_reversed);
-    ~BlockQueue();
+    ~BlockQueue() { cancel(); }
 
     // Moves the next block to `block`, opened. False: there is none. `inputs` are worth reading ahead. Errors: as
     // BlockReader::load().

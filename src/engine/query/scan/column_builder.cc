@@ -295,10 +295,10 @@ class ColumnFileBuilder {
             while (same < chunks_.size() && (fields_[same].type != types[t] || chunks_[same] != chunk))
                 ++same;
             if (same == chunks_.size()) {
-                fields_.push_back({place.empty() ? name : name + ":" + std::to_string(t), types[t]});
+                fields_.push_back({place.empty() ? name : concat(name, ":", t), types[t]});
                 chunks_.push_back(std::move(chunk));
             }
-            place += (place.empty() ? "" : ",") + std::to_string(same);
+            place += concat(place.empty() ? "" : ",", same);
         }
         return place;
     }

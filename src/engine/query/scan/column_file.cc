@@ -27,7 +27,7 @@ store::ValueType value_type_of(parquet::Physical type) {
 }
 
 store::Value bound_of(parquet::Physical type, const std::string& plain) {
-    if (type == parquet::Physical::bytes) return store::Value::of(std::string_view(plain));
+    if (type == parquet::Physical::bytes) return store::Value::of(plain);
     const std::int64_t bits = WireReader(plain).i64();
     return type == parquet::Physical::real ? store::Value::of(std::bit_cast<double>(bits)) : store::Value::of(bits);
 }
@@ -35,8 +35,8 @@ store::Value bound_of(parquet::Physical type, const std::string& plain) {
 }  // namespace
 
 std::string ColumnFileName::text() const {
-    return std::to_string(from) + "-" + std::to_string(to) + "-" + std::to_string(columns) +
-           (stamp == 0 ? "" : "-" + std::to_string(stamp)) + (is_tail ? ".tail.parquet" : ".parquet");
+    return concat(from, "-", to, "-", columns, stamp == 0 ? "" : concat("-", stamp),
+                  is_tail ? ".tail.parquet" : ".parquet");
 }
 
 Result<std::vector<log::SegmentName>> list_rewritten(const StreamTableParts& parts, PartitionNo partition) {
@@ -88,7 +88,7 @@ Result<ColumnFile> ColumnFile::open(os::Disk& disk, const std::string& dir, cons
     if (footer.row_groups.size() != 1 || static_cast<std::int64_t>(footer.row_groups[0].rows) != name.to - name.from ||
         footer.columns.empty() || footer.metadata.empty() || footer.metadata[0].first != column_file_kind ||
         footer.metadata[0].second != column_file_version)
-        return Error{Errc::corrupt, dir + "/" + name.text() + " is not a column file of this version"};
+        return make_error(Errc::corrupt, dir, "/", name.text(), " is not a column file of this version");
     return out;
 }
 

@@ -1,5 +1,6 @@
-#include "query/scan/first_rows.h"
-
+// Leaves out the rows that cannot be among the first of their group. A pass over the keys and the sorted term finds the
+// worst value that each group keeps.
+#include "query/scan/terms.h"
 #include "query/wire.h"
 #include "record/fingerprint.h"
 
@@ -67,9 +68,8 @@ class FirstPlaces {
     // Two bits of the type, and then the bits of a number, or the first 31 bytes of a text.
     Place place_of(const store::Value& value) const {
         Place place{};
-        if (value.type == store::ValueType::integer || value.type == store::ValueType::real) {
-            const double number =
-                value.type == store::ValueType::real ? value.real : static_cast<double>(value.integer);
+        if (value.is_number()) {
+            const double number = value.as_double();
             const auto bits = std::bit_cast<std::uint64_t>(number == 0 ? 0.0 : number);
             place[0] = 1ULL << 62 | (number < 0 ? ~bits : bits | 1ULL << 63) >> 2;
         } else if (value.type != store::ValueType::null) {

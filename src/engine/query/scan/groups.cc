@@ -29,12 +29,11 @@ bool make_whole(store::Value& value) {
 // As put_value() does, with one append for everything but the text.
 void append_key_value(std::string& out, const store::Value& value) {
     char head[9] = {static_cast<char>(value.type)};
-    const bool is_number = value.type == store::ValueType::integer || value.type == store::ValueType::real;
     const le64 bits(value.type == store::ValueType::real      ? std::bit_cast<std::uint64_t>(value.real)
                     : value.type == store::ValueType::integer ? static_cast<std::uint64_t>(value.integer)
                                                               : value.text.size());
     std::memcpy(head + 1, &bits, sizeof bits);
-    out.append(head, is_number ? 9 : value.type == store::ValueType::null ? 1 : 5).append(value.text);
+    out.append(head, value.is_number() ? 9 : value.type == store::ValueType::null ? 1 : 5).append(value.text);
 }
 
 bool is_sum(OutputKind kind) {
@@ -363,9 +362,8 @@ Status Groups::add_numbers(Aggregate& numbers, const Vector& values, const Group
         if (number.integer > exact_max || number.integer < -exact_max)
             return Error{Errc::unsupported, "a percentile of integers that are too large"};
         const std::uint32_t group = block.of(pairs.firsts[id]);
-        const bool is_real = number.type == store::ValueType::real;
-        if (is_real) numbers.has_reals[group] = 1;
-        numbers.numbers[group].push_back({is_real ? number.real : static_cast<double>(number.integer), times[id]});
+        if (number.type == store::ValueType::real) numbers.has_reals[group] = 1;
+        numbers.numbers[group].push_back({number.as_double(), times[id]});
     }
     numbers.more_bytes += times.size() * sizeof(Repeated) * 3 / 2;
     return {};

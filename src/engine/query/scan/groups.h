@@ -26,8 +26,8 @@ namespace weir::query {
 // Numbers byte strings in the order in which they first come.
 class KeyTable {
   public:
-    std::pair<std::uint32_t, bool> insert(std::string_view key,
-                                          std::uint64_t hash);  // its number, and whether it is new
+    // Its number, and whether it is new.
+    std::pair<std::uint32_t, bool> insert(std::string_view key, std::uint64_t hash);
     // An insert reads a slot, a start and a key, each found through the one before. So they are fetched in three steps,
     // for the hashes of a late, a middle and an early one of the coming inserts.
     void prefetch(std::uint64_t late, std::uint64_t middle, std::uint64_t early) const;

@@ -1,5 +1,5 @@
-#include "query/scan/operations.h"
-
+// SQLite's operators on whole vectors (vector.h).
+#include "query/scan/vector.h"
 #include "store/native_functions.h"
 
 #include <algorithm>

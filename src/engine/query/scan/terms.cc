@@ -1,7 +1,7 @@
 #include "query/scan/terms.h"
 
 #include "query/row_source.h"
-#include "query/scan/operations.h"
+#include "query/scan/vector.h"
 #include "sql/tokens.h"
 #include "store/native_functions.h"
 
@@ -15,7 +15,6 @@ class DistinctValues final : public store::TableSource {
   public:
     explicit DistinctValues(std::vector<store::SourceColumn> inputs) : inputs_(std::move(inputs)) {}
     const std::vector<store::SourceColumn>& columns() const override { return inputs_; }
-    bool can_prune(int, store::Comparison) const override { return false; }
     std::int64_t estimated_rows() const override { return 1; }
     Result<std::unique_ptr<store::Scan>> open_scan(const std::vector<bool>&,
                                                    const std::vector<store::Constraint>&) override {
@@ -283,7 +282,7 @@ Result<Vector> TermEvaluator::evaluate_in_sqlite(const ScanTerm& term, std::vect
     values_->vectors = std::move(vectors);
     values_->rows = std::move(distinct.firsts);
     const auto results = TRY(context_.reader->open_rows(
-        "SELECT " + term.sql + " FROM temp." + sql::quoted_name(scan_.name + " inputs"), parameters_of(term.sql)));
+        concat("SELECT ", term.sql, " FROM temp.", sql::quoted_name(scan_.name + " inputs")), parameters_of(term.sql)));
     Vector out;
     std::vector<Code> code_of;
     store::Value last;

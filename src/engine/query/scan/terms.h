@@ -106,4 +106,12 @@ class FilteredBlocks {
     bool is_dense_;  // many rows of the last block passed, so all inputs are read ahead
 };
 
+constexpr std::size_t first_rows_max = 100;  // of a group; for more, SQLite sorts all rows
+
+// first_rows.cc. A filter to apply after `filters`, in a pass that also reads the terms of the partition. Ties pass,
+// and so do all rows of the groups for which memory had no room.
+Result<Filter> first_rows_filter(const std::shared_ptr<const TermEvaluator>& evaluator,
+                                 const std::vector<Filter>& filters, const sql::PushedScan::Top& top,
+                                 std::size_t wanted);
+
 }  // namespace weir::query

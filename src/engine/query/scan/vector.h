@@ -3,12 +3,13 @@
 #pragma once
 
 #include "parquet/chunk.h"
+#include "sql/pushdown.h"
 #include "store/value.h"
 
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <span>
+#include <optional>
 #include <vector>
 
 namespace weir::query {
@@ -48,5 +49,24 @@ struct Combination {
     std::vector<Code> ids;  // by row
     Selection firsts;       // by id: the first row that has it
 };
+
+// ---- operations.cc
+// SQLite's operators on whole vectors, with its results for NULL, overflow and division by zero. A result is valid in
+// `rows`. nullopt: an operand has values that SQLite would convert first, so it must evaluate the term.
+
+using Operation = sql::PushedScan::Term::Kind;
+
+std::optional<Vector> apply_unary(Operation operation, const Vector& a, const Selection& rows);
+std::optional<Vector> apply_arithmetic(Operation operation, const Vector& a, const Vector& b, const Selection& rows);
+// `orders`: the bits of sql::PushedScan::Condition::Order for which it holds.
+std::optional<Vector> compare_vectors(unsigned orders, const Vector& a, const Vector& b, const Selection& rows);
+
+// The steps of AND, OR, CASE and coalesce(). `rows` are those that are still open, and a condition holds only numbers.
+Vector truth_vector(std::size_t block_rows, bool truth);
+// Adds one operand to `out`, a truth_vector(). The rows where it is `decisive` leave `rows`.
+void connect_truths(const Vector& condition, bool decisive, Selection& rows, Vector& out);
+// Moves out of `rows` those where `values` is not NULL and, if `must_hold`, not 0.
+Selection take_rows(const Vector& values, bool must_hold, Selection& rows);
+void copy_rows(const Vector& from, const Selection& rows, Vector& to);  // `to` does not have these rows yet
 
 }  // namespace weir::query

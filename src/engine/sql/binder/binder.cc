@@ -1,12 +1,9 @@
 #include "sql/binder/binder.h"
 
 #include "base/ascii.h"
-#include "sql/binder/comparisons.h"
-#include "sql/binder/conversions.h"
 #include "sql/binder/inference.h"
-#include "sql/binder/plain_calls.h"
-#include "sql/binder/plain_forms.h"
 #include "sql/binder/scope.h"
+#include "sql/binder/steps.h"
 #include "sql/tokens.h"
 #include "types/functions.h"
 
@@ -48,18 +45,12 @@ bool takes_json(const Node& node, std::size_t index) {
     return function != nullptr && function->parameters.at(index) == types::Takes::json_value;
 }
 
-bool has_aggregate(const Expr& expr) {
-    bool found = false;
-    syntax::walk(expr, [&found](const Expr& part) { return !(found = found || is_aggregate(part)); });
-    return found;
-}
-
 // Whether its text shows that it has at most one row, or that its author chose one.
 bool has_one_row(const Query& query) {
     const Select& select = *query.selects.back();
     if (query.limit != nullptr || !select.rows.empty()) return true;
     const auto aggregates = [](const syntax::Item& item) {
-        return item.value != nullptr && has_aggregate(*item.value);
+        return item.value != nullptr && contains(*item.value, is_aggregate);
     };
     return query.selects.size() == 1 &&
            (select.from.empty() || (select.group_by.empty() && std::ranges::any_of(select.items, aggregates)));
@@ -340,10 +331,8 @@ class Binder {
                 if (c >= branch.values.size()) continue;
                 const TypeSet own = branch.columns[c].type;
                 if (branch.token != 0 && never_equal(type, own))
-                    refuse_pair(
-                        branch.token,
-                        std::string(tree_.tokens[branch.token].text) + ", in column " + std::to_string(c + 1) + ",",
-                        "give both as epoch_ms(x), or use UNION ALL");
+                    refuse_pair(branch.token, concat(tree_.tokens[branch.token].text, ", in column ", c + 1, ","),
+                                "give both as epoch_ms(x), or use UNION ALL");
                 type = type | own;
                 has_real = has_real || own.is(of::real);
             }
@@ -378,7 +367,7 @@ class Binder {
             Outputs& outputs = branches.emplace_back();
             for (const Expr* value : row) {
                 Node& node = expression(*value, scope, owner);
-                outputs.add({"column" + std::to_string(outputs.columns.size() + 1), node.type}, &node);
+                outputs.add({concat("column", outputs.columns.size() + 1), node.type}, &node);
             }
         }
         if (!one.rows.empty()) return;
@@ -393,11 +382,9 @@ class Binder {
             if (each.value == nullptr) star(each, scope, owner, outputs);
             if (each.value != nullptr) item(each, scope, owner, outputs);
             if (!each.alias) continue;
-            const auto is_alias = [&each](const std::string& name) { return same_word(name, *each.alias); };
-            for_groups.push_back({*each.alias, outputs.columns.back().type, has_aggregate(*each.value)});
+            for_groups.push_back({*each.alias, outputs.columns.back().type, contains(*each.value, is_aggregate)});
             aliases.push_back(for_groups.back());
-            if (std::ranges::any_of(std::span(member_names_).subspan(known), is_alias))
-                aliases.back().is_aggregate = true;
+            if (find_named(std::span(member_names_).subspan(known), *each.alias)) aliases.back().is_aggregate = true;
         }
         scope.aliases = aliases;
         scope.sees_aggregates = false;
@@ -461,9 +448,9 @@ class Binder {
     }
 
     Source source(const Table& table, Scope& scope, Node& owner) {
-        Source found = table.form == Table::Form::name       ? named_source(table, owner)
-                       : table.form == Table::Form::function ? function_source(table, scope, owner)
-                                                             : Source{};
+        Source found;
+        if (table.form == Table::Form::name) found = named_source(table, owner);
+        if (table.form == Table::Form::function) found = function_source(table, scope, owner);
         if (table.form == Table::Form::query) {
             Outputs outputs;
             owner.holes.push_back({tree_.text(table.query->span), query(*table.query, scope.parent, outputs)});
@@ -490,7 +477,7 @@ class Binder {
         const TableShape* shape = (*find_)(table.name);
         if (shape == nullptr) return {table.name, {}, false};
         if (++mentions_ > tables_max)
-            typed_.fail(table.span.first, "a query names at most " + std::to_string(tables_max) + " tables");
+            typed_.fail(table.span.first, concat("a query names at most ", tables_max, " tables"));
         if (std::ranges::count(out_.tables, shape->name) == 0) out_.tables.push_back(shape->name);
         put(table.span, quoted_if_needed(shape->name), owner);
         return source_of(*shape);
@@ -506,7 +493,7 @@ class Binder {
                             "bucket(ts, '1h')",
                         Errc::unsupported);
         if (const std::string_view instead = types::instead_of(name); !instead.empty())
-            typed_.fail_near(whole, "there is no function " + name + "(): write " + std::string(instead));
+            typed_.fail_near(whole, concat("there is no function ", name, "(): write ", instead));
         // It is bound as the call that it looks like.
         const Expr& written = calls_.emplace_back(
             Expr{.kind = Kind::call, .span = table.span, .token = table.span.first, .text = name, .args = table.args});
@@ -529,16 +516,15 @@ class Binder {
     // USING and NATURAL compare columns in a place where they cannot be converted.
     void join(const Table& table, Source right, Scope& scope) {
         for (Column& column : right.columns) {
-            const auto is_it = [&column](const std::string& name) { return same_word(name, column.name); };
-            if (table.is_natural ? column.is_hidden : std::ranges::none_of(table.using_columns, is_it)) continue;
+            if (table.is_natural ? column.is_hidden : !find_named(table.using_columns, column.name)) continue;
             for (const Source& source : scope.sources) {
                 const Column* left = source.find(column.name);
                 if (left == nullptr || (table.is_natural && left->is_hidden) || std::exchange(column.is_merged, true))
                     continue;
                 const std::size_t word = table.is_natural ? table.join_span.first : table.end;
                 if (never_equal(left->type, column.type))
-                    refuse_pair(word, std::string(tree_.tokens[word].text) + " " + column.name,
-                                "write ON a." + column.name + " = b." + column.name);
+                    refuse_pair(word, concat(tree_.tokens[word].text, " ", column.name),
+                                concat("write ON a.", column.name, " = b.", column.name));
             }
         }
         scope.sources.push_back(std::move(right));
@@ -554,8 +540,8 @@ class Binder {
         };
         const auto has_it = [&name](const Source& source) { return source.find(name) != nullptr; };
         if (std::ranges::any_of(one.items, is_other) && std::ranges::any_of(scope.sources, has_it))
-            typed_.warn("GROUP BY " + name + " groups by the table's column, not by the expression that is named " +
-                        name + "; for that, write its number, such as GROUP BY 1");
+            typed_.warn(concat("GROUP BY ", name, " groups by the table's column, not by the expression that is named ",
+                               name, "; for that, write its number, such as GROUP BY 1"));
     }
 
     // The column of the result that a number or a name in ORDER BY means.

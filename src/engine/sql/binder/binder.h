@@ -1,8 +1,7 @@
 // Binds a syntax tree: finds what its names mean, gives each expression a type, converts operands where their types
 // differ, and prints the result as SQL for SQLite. Private to sql/.
 //
-// Each expression takes three steps: plain_forms.h, conversions.h and comparisons.h. Before SEMANTICS 3 it takes only
-// the last.
+// Each expression takes the three steps of steps.h. Before SEMANTICS 3 it takes only the last.
 #pragma once
 
 #include "base/result.h"

@@ -1,11 +1,10 @@
-#include "sql/binder/comparisons.h"
-
+// The last step of steps.h: both sides of a comparison get one type.
 #include "record/json_look_up.h"
 #include "record/time.h"
 #include "record/time_math.h"
-#include "sql/binder/conversions.h"
 #include "sql/binder/early_rules.h"
 #include "sql/binder/inference.h"
+#include "sql/binder/steps.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -46,7 +45,7 @@ bool reads_milliseconds(const Node& node) {
 
 // SQLite converts what a stored column is compared with.
 bool has_affinity(const Node& node) {
-    return (node.kind == Kind::column && !node.type.has(of::computed));
+    return node.kind == Kind::column && !node.type.has(of::computed);
 }
 
 class Comparisons {
@@ -69,9 +68,7 @@ class Comparisons {
         typed_.convert(node, form, node.type, std::move(more));
     }
     void rewrite(Node& literal, Kind kind, std::string text) {
-        const TypeSet type = literal.type;
-        TypedTree::replace(literal, *typed_.leaf(kind, literal, std::move(text)));
-        literal.type = type;
+        TypedTree::respell(literal, *typed_.leaf(kind, literal, std::move(text)));
     }
 
     // As text a TIMESTAMP is what it shows.
@@ -95,9 +92,7 @@ class Comparisons {
         if (node.args.size() != 2 || !is_string(node.args[1]) ||
             std::ranges::none_of(node.args[1]->text, may_be_escaped))
             return;
-        const TypeSet type = node.type;
-        TypedTree::replace(node, *typed_.formed(node.text + "($1 -> $2)", node, node.args));
-        node.type = type;
+        TypedTree::respell(node, *typed_.formed(node.text + "($1 -> $2)", node, node.args));
     }
 
     // SQLite's own functions of time read the text that a TIMESTAMP shows, and its number as something else.
@@ -164,8 +159,7 @@ class Comparisons {
             if (is_text && column.is_json()) forms[c] = "CAST($1 AS TEXT)";
             if (type.is_number() && (column.is_json() || column.is_text())) forms[c] = "weir_json_order($1)";
         }
-        if (std::ranges::any_of(forms, [](std::string_view form) { return !form.empty(); }))
-            typed_.convert_columns(node, forms);
+        typed_.convert_columns(node, forms);
         compared({&left, &node}, Asks::set);
     }
 
@@ -220,7 +214,7 @@ class Comparisons {
             return std::ranges::any_of(parts, [type](const Node* part) { return part->type.is(type); });
         };
         const auto warn = [this](std::string_view pair) {
-            typed_.warn(std::string(pair) + "; these types do not compare, so CAST one of them");
+            typed_.warn(concat(pair, "; these types do not compare, so CAST one of them"));
         };
         if (some(of::stamp) && some(of::interval)) warn("a TIMESTAMP is compared with a length of time");
         if (some(of::stamp) && some(of::boolean)) warn("a TIMESTAMP is compared with a condition");
@@ -237,8 +231,7 @@ class Comparisons {
         for (std::size_t c = 0; c < all.size(); ++c)
             if (all[c].is_time() && (c >= query.columns.size() || query.columns[c].may_be_text()))
                 forms[c] = "weir_time($1)";
-        if (std::ranges::any_of(forms, [](std::string_view form) { return !form.empty(); }))
-            typed_.convert_columns(query, forms);
+        typed_.convert_columns(query, forms);
     }
 
     void to_time(Node& node) {
@@ -435,8 +428,7 @@ void add_bucket_bounds(TypedTree& typed, Node& condition) {
     if (time->kind != Kind::column || !time->type.is(of::stamp) || !size_ms || !is_constant) return;
     std::string form = "($1";
     if (condition.op != Op::less && condition.op != Op::less_equal) form += " AND $2 >= $3";
-    if (condition.op != Op::greater && condition.op != Op::greater_equal)
-        form += " AND $2 < $3 + " + std::to_string(*size_ms);
+    if (condition.op != Op::greater && condition.op != Op::greater_equal) form += concat(" AND $2 < $3 + ", *size_ms);
     TypedTree::replace(condition, *typed.verbatim(form + ")", condition, {typed.detach(condition), time, value}));
 }
 

@@ -1,8 +1,8 @@
-#include "sql/binder/conversions.h"
-
+// The second step of steps.h: operands get the types that their operators and functions take.
 #include "record/time.h"
 #include "sql/binder/early_rules.h"
 #include "sql/binder/inference.h"
+#include "sql/binder/steps.h"
 #include "sql/tokens.h"
 #include "types/functions.h"
 
@@ -117,11 +117,9 @@ class Conversions {
         if (node.calls({"weir_timestamp", "weir_try_timestamp"}) && node.args.size() == 1) {
             if (node.text == "weir_timestamp") check_time(first);
             if (!first.type.is(of::stamp)) return true;
-            const TypeSet type = node.type;
-            TypedTree::replace(node, *typed_.detach(first));  // scans can prune by it again
+            TypedTree::respell(node, *typed_.detach(first));  // scans can prune by it again
             ++node.parentheses;
             node.converted_in = 0;
-            node.type = type;
             node.has_given_type = node.has_given_type || !typed_.is_early();
             return true;
         }
@@ -136,9 +134,7 @@ class Conversions {
         else if (node.text == "rfc3339" && !first.type.is_pure_time())
             typed_.convert(first, "weir_milliseconds($1)", first.type);
         if (node.text != "date_part" || node.args.size() != 2 || !is_scaled_duration(*node.args[1])) return false;
-        const TypeSet type = node.type;
-        TypedTree::replace(node, *typed_.call("weir_duration_part", node, node.args));
-        node.type = type;
+        TypedTree::respell(node, *typed_.call("weir_duration_part", node, node.args));
         return true;
     }
 
@@ -166,9 +162,9 @@ class Conversions {
                 "3600000");
         if (node.text == "weir_local" && first.has(of::local)) {
             const std::string name(node.args[0]->kind == Kind::column ? node.args[0]->source : "x");
-            typed_.warn(name +
-                        " is already a local time, and AT TIME ZONE takes it for UTC; to convert it back, write " +
-                        name + "::timestamp AT TIME ZONE ...");
+            typed_.warn(
+                concat(name, " is already a local time, and AT TIME ZONE takes it for UTC; to convert it back, write ",
+                       name, "::timestamp AT TIME ZONE ..."));
         }
         if (node.calls({"strftime", "weir_strftime"}) &&
             literal_of(*node.args[0]).value_or("").find("%S.%f") != std::string::npos)
@@ -389,8 +385,8 @@ void check_milliseconds(TypedTree& typed, Node& number, std::string_view what) {
     const bool looks_like_days = ms % 86'400 == 0 && ms % 3'600'000 != 0;
     if ((ms % 5000 == 0 && !looks_like_days) || ms == 1000) return;
     const std::string text = std::to_string(ms);
-    typed.warn("a number " + std::string(what) + " is milliseconds, and so is " + text +
-               "; for other units write INTERVAL '" + text + " seconds' or INTERVAL '7 days'");
+    typed.warn(concat("a number ", what, " is milliseconds, and so is ", text, "; for other units write INTERVAL '",
+                      text, " seconds' or INTERVAL '7 days'"));
 }
 
 }  // namespace weir::sql::binder

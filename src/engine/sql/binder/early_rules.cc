@@ -2,6 +2,7 @@
 
 #include "sql/binder/inference.h"
 #include "sql/tokens.h"
+#include "types/words.h"
 
 #include <algorithm>
 
@@ -54,33 +55,10 @@ TypeSet call_type(const Node& call) {
     if (call.args.empty()) return of::unknown;
     if (call.text == "weir_interval" || (call.text == "abs" && call.args[0]->type.measure() == Measure::duration))
         return duration | of::unsure;
-    if (call.calls({"abs",
-                    "ceil",
-                    "ceiling",
-                    "exp",
-                    "floor",
-                    "instr",
-                    "json_array_length",
-                    "julianday",
-                    "ln",
-                    "log",
-                    "log10",
-                    "log2",
-                    "mod",
-                    "pow",
-                    "power",
-                    "round",
-                    "sign",
-                    "sqrt",
-                    "trunc",
-                    "unicode",
-                    "unixepoch",
-                    "weir_number",
-                    "date_part",
-                    "date_diff",
-                    "weir_duration_part",
-                    "weir_integer",
-                    "weir_decimal"}))
+    if (types::has_word(
+            "abs ceil ceiling exp floor instr json_array_length julianday ln log log10 log2 mod pow power round sign "
+            "sqrt trunc unicode unixepoch weir_number date_part date_diff weir_duration_part weir_integer weir_decimal",
+            call.text))
         return any_number;
     if (call.calls({"strftime", "weir_strftime", "substr", "substring", "replace", "trim", "ltrim", "rtrim", "lower",
                     "upper", "split_part", "weir_left", "weir_right", "regexp_extract", "regexp_replace",

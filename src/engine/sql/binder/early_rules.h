@@ -6,8 +6,6 @@
 #include "sql/binder/typed_tree.h"
 #include "types/functions.h"
 
-#include <string_view>
-
 namespace weir::sql::binder::early {
 
 TypeSet type_of(const TypedTree& typed, Node& node);

@@ -13,13 +13,6 @@ using Path = std::span<const syntax::Name>;
 
 constexpr std::string_view event_column = "payload";
 
-std::string joined(Path path) {
-    std::string text;
-    for (const syntax::Name& name : path)
-        text += (&name == path.data() ? "" : ".") + name.text;
-    return text;
-}
-
 const Column* event_of(const Source& source) {
     const Column* column = source.find(event_column);
     return column != nullptr && column->type.is(of::json) ? column : nullptr;
@@ -39,7 +32,7 @@ class Resolver {
         for (const Scope* scope = &scope_; scope != nullptr; scope = scope->parent)
             for (const Source& source : scope->sources)
                 for (std::size_t parts = 1; parts < std::min<std::size_t>(path_.size(), 4); ++parts)
-                    if (same_word(source.qualifier, joined(path_.first(parts))) && qualified(source, parts))
+                    if (same_word(source.qualifier, dotted_name(path_.first(parts))) && qualified(source, parts))
                         return member_;
         if (const std::optional<TypeSet> type = unqualified(path_[0].text)) {
             if (path_.size() == 1) node_.give_type(typed_.is_early() ? early::type_of_column(*type) : *type);
@@ -57,7 +50,7 @@ class Resolver {
             if (path_.size() == 1 && std::ranges::any_of(scope->sources, has_it)) return false;
             for (const Source& source : scope->sources) {
                 if (source.series_name.empty() || !same_word(source.series_name, path_.back().text) ||
-                    (path_.size() > 1 && !same_word(source.qualifier, joined(path_.first(path_.size() - 1)))))
+                    (path_.size() > 1 && !same_word(source.qualifier, dotted_name(path_.first(path_.size() - 1)))))
                     continue;
                 node_.source = typed_.leaf(Kind::column, node_, source.series_column())->source;
                 node_.give_type(source.columns[0].type);
@@ -115,11 +108,11 @@ class Resolver {
             const auto first = std::ranges::find_if(scope->sources, event_of);
             if (first == scope->sources.end()) continue;
             const auto second = std::find_if(first + 1, scope->sources.end(), event_of);
-            const std::string name = joined(path_);
+            const std::string name = dotted_name(path_);
             if (second != scope->sources.end())
-                return typed_.fail(node_.token, "no such column: " + name + "; for a member of an event, write " +
-                                                    first->qualifier + "." + name + " or " + second->qualifier + "." +
-                                                    name);
+                return typed_.fail(node_.token,
+                                   concat("no such column: ", name, "; for a member of an event, write ",
+                                          first->qualifier, ".", name, " or ", second->qualifier, ".", name));
             const bool is_alone = (scope == &scope_ && scope->sources.size() == 1) || first->qualifier.empty();
             const Column* event = event_of(*first);
             return read((is_alone ? "" : quoted_if_needed(first->qualifier) + ".") + event->name, path_, event);
@@ -135,7 +128,7 @@ class Resolver {
         }
         Node* from = typed_.leaf(Kind::column, node_, document);
         from->give_type(of::json);
-        member_ = Member{column == nullptr ? "" : column->stream, joined(steps)};
+        member_ = Member{column == nullptr ? "" : column->stream, dotted_name(steps)};
         TypedTree::replace(node_, *typed_.formed("$1 ->> $2", node_, {from, typed_.leaf(Kind::string, node_, path)}));
     }
 
@@ -148,15 +141,6 @@ class Resolver {
 };
 
 }  // namespace
-
-const Column* Source::find(std::string_view name) const {
-    const auto found = std::ranges::find_if(columns, [name](const Column& one) { return same_word(one.name, name); });
-    return found == columns.end() ? nullptr : &*found;
-}
-
-std::string Source::series_column() const {
-    return quoted_if_needed(qualifier) + "." + columns[0].name;
-}
 
 Source source_of(const TableShape& shape) {
     Source source{shape.name, {}, !shape.columns.empty(), shape.hidden > 0, shape.event_time};
@@ -177,8 +161,8 @@ std::string Scope::event_order() const {
         const std::string arrival = of + "_append_time";
         const std::string time = first.event_time.empty()
                                      ? arrival
-                                     : "coalesce(" + of + quoted_name(first.event_time) + ", " + arrival + ")";
-        return time + ", " + of + "_partition, " + of + "_offset";
+                                     : concat("coalesce(", of, quoted_name(first.event_time), ", ", arrival, ")");
+        return concat(time, ", ", of, "_partition, ", of, "_offset");
     }
     for (const Column& column : first.columns)
         if (column.type.is(of::stamp)) return of + quoted_name(column.name);

@@ -4,6 +4,7 @@
 
 #include "sql/binder/typed_tree.h"
 #include "sql/rewrite.h"
+#include "sql/tokens.h"
 
 #include <optional>
 #include <string>
@@ -29,8 +30,9 @@ struct Source {
     std::string event_time = {};
     std::string series_name = {};  // of generate_series() AS g or AS g(i): another name for its column
 
-    const Column* find(std::string_view name) const;
-    std::string series_column() const;  // as SQLite calls it
+    const Column* find(std::string_view name) const { return find_named(columns, name, &Column::name); }
+    // As SQLite calls it.
+    std::string series_column() const { return quoted_if_needed(qualifier) + "." + columns[0].name; }
 };
 Source source_of(const TableShape& shape);
 

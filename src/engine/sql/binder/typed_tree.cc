@@ -46,7 +46,7 @@ class Printer {
     void print(const Node& node) {
         if (is_too_long()) return;
         if (node.kind == Kind::parameter && numbers_parameters_ && node.written != nullptr)
-            return add("?" + std::to_string(node.written->number), node);
+            return add(concat("?", node.written->number), node);
         const char* at = node.source.data();
         for (const Hole& hole : node.holes) {
             add({at, hole.place.data()}, node);
@@ -125,7 +125,7 @@ Node* TypedTree::leaf(Kind kind, const Node& cause, std::string text) {
 }
 
 Node* TypedTree::call(std::string_view function, const Node& cause, const Nodes& args) {
-    Node* node = made(Kind::call, cause, std::string(function) + "(");
+    Node* node = made(Kind::call, cause, concat(function, "("));
     node->text = function;
     for (std::size_t i = 1; i < args.size(); ++i)
         texts_.back() += ", ";
@@ -153,23 +153,28 @@ Node* TypedTree::formed(std::string_view form, const Node& cause, const Nodes& a
     constexpr std::string_view only_argument = "($1)";
     if (const std::size_t open = form.find_first_of("( "); open < form.size() && form.substr(open) == only_argument)
         return call(form.substr(0, open), cause, {args[0]});
-    const std::vector<Token> tokens = tokenize(texts_.emplace_back(form)).value();
-    syntax::Tree pattern(tokens);
+    const auto pattern = read_expression(texts_.emplace_back(form), syntax::Grammar::sqlite).value();
     if (form.find("$2") < form.find("$1") || form.find("$3") < form.find("$2")) number_parameters();
     const std::function<Node*(const syntax::Expr&)> build = [&](const syntax::Expr& expr) {
         if (expr.kind == Kind::parameter) return args.at(static_cast<std::size_t>(expr.text[1] - '1'));
-        Node* node = &nodes_.emplace_back(node_of(pattern, expr, build));
+        Node* node = &nodes_.emplace_back(node_of(pattern.tree, expr, build));
         node->token = cause.token;
         node->position = cause.position;
         return node;
     };
-    return build(syntax::parse_expression(pattern, syntax::Grammar::sqlite).value()->bare());
+    return build(pattern.root->bare());
 }
 
 void TypedTree::replace(Node& node, const Node& with) {
     const std::uint32_t parentheses = node.parentheses;
     node = with;
     node.parentheses = parentheses;
+}
+
+void TypedTree::respell(Node& node, const Node& with) {
+    const TypeSet type = node.type;
+    replace(node, with);
+    node.type = type;
 }
 
 void TypedTree::apply(Node& node, std::string_view form, TypeSet type, Nodes more) {
@@ -189,29 +194,20 @@ void TypedTree::convert(Node& node, std::string_view form, TypeSet type, Nodes m
 }
 
 void TypedTree::convert_columns(Node& node, const std::vector<std::string_view>& forms) {
+    if (std::ranges::all_of(forms, &std::string_view::empty)) return;
     std::string names, values;
     for (std::size_t c = 0; c < forms.size(); ++c) {
-        const std::string name = "weir_" + std::to_string(c);
+        const std::string name = concat("weir_", c);
         std::string value(forms[c].empty() ? "$1" : forms[c]);
         names += (c > 0 ? ", " : "") + name;
         values += (c > 0 ? ", " : "") + value.replace(value.find("$1"), 2, name);
     }
-    const std::string form = "WITH weir_values(" + names + ") AS ($1) SELECT " + values + " FROM weir_values";
+    const std::string form = concat("WITH weir_values(", names, ") AS ($1) SELECT ", values, " FROM weir_values");
     replace(*node.query, *verbatim(form, node, {detach(*node.query)}));
 }
 
 void TypedTree::fail(std::size_t token, std::string why, Errc code) {
-    if (fault_) return;
-    fault_ = tree_.error(token, std::move(why));
-    fault_->code = code;
-}
-
-void TypedTree::fail_near(const Node& node, std::string_view why, Errc code) {
-    fail(node.token, near(node) + ": " + std::string(why), code);
-}
-
-std::string TypedTree::near(const Node& node) const {
-    return place_of(tree_.tokens[node.token]);
+    if (!fault_) fault_ = error_at(tree_.tokens[token].position, std::move(why), code);
 }
 
 void TypedTree::warn(std::string text) {

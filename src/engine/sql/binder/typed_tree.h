@@ -7,7 +7,7 @@
 
 #include "base/result.h"
 #include "sql/binder/type_set.h"
-#include "sql/flow.h"
+#include "sql/places.h"
 #include "syntax/parser.h"
 #include "syntax/tree.h"
 
@@ -98,23 +98,24 @@ class TypedTree {
     // Moves what `node` is to a new place, so that it can become a part of what replaces it.
     Node* detach(const Node& node) { return &nodes_.emplace_back(node); }
     static void replace(Node& node, const Node& with);
+    static void respell(Node& node, const Node& with);  // the same, but it keeps its type
     // Makes `node` the $1 of `form`, which gives `type`.
     void apply(Node& node, std::string_view form, TypeSet type, Nodes more = {});
     // The same, unless this step has converted `node` already: of two conversions of one value, the first counts.
     void convert(Node& node, std::string_view form, TypeSet type, Nodes more = {});
     void keep_unconverted(Node& node) const { node.converted_in = step_; }
     void begin_step() { ++step_; }
-    // The query of `node` is read again, and each column goes through its form, if it has one.
+    // The query of `node` is read again, and each column goes through its form, if any has one.
     void convert_columns(Node& node, const std::vector<std::string_view>& forms);
     // For a node that is printed twice or out of order.
     void number_parameters() { numbers_parameters_ = true; }
 
     // Binding goes on after an error, so that it finds all tables. The first one counts.
     void fail(std::size_t token, std::string why, Errc code = Errc::invalid_argument);
-    void fail_near(const Node& node, std::string_view why, Errc code = Errc::invalid_argument);
+    void fail_near(const Node& node, std::string_view why) { fail(node.token, concat(near(node), ": ", why)); }
     void warn(std::string text);
     const std::vector<std::string>& warnings() const { return warnings_; }
-    std::string near(const Node& node) const;  // "near 'x'"
+    std::string near(const Node& node) const { return place_of(tree_.tokens[node.token]); }  // "near 'x'"
 
     // Errors: the first of fail(); too_large.
     Result<Placed> print(const Node& root) const;

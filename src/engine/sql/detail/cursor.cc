@@ -9,22 +9,13 @@
 
 #include <algorithm>
 #include <array>
-#include <set>
+#include <iterator>
 
 namespace weir::sql {
 namespace {
 
 bool looks_like_word(std::string_view text) {
     return !text.empty() && std::ranges::all_of(text, [](char c) { return c >= 'A' && c <= 'Z'; });
-}
-
-std::string joined(std::initializer_list<std::string_view> words, std::string_view separator) {
-    std::string out;
-    for (const std::string_view word : words) {
-        if (!out.empty()) out += separator;
-        out += word;
-    }
-    return out;
 }
 
 // The parser of format 3 ends an expression at these, unless they stand in parentheses. In ON it goes on after a
@@ -75,12 +66,13 @@ std::string_view nearest_word(std::string_view written, const std::vector<std::s
     return best;
 }
 
-Cursor::Cursor(std::vector<Token> tokens) : tokens_(std::move(tokens)) {
-    CHECK(!tokens_.empty() && tokens_.back().kind == TokenKind::end);
+std::string suggestion(std::string_view written, const std::vector<std::string_view>& candidates) {
+    const std::string_view near = nearest_word(written, candidates);
+    return near.empty() ? "" : concat("; did you mean ", near, "?");
 }
 
-const Token& Cursor::peek(std::size_t ahead) const {
-    return tokens_[std::min(at_ + ahead, tokens_.size() - 1)];
+Cursor::Cursor(std::vector<Token> tokens) : tokens_(std::move(tokens)) {
+    CHECK(!tokens_.empty() && tokens_.back().kind == TokenKind::end);
 }
 
 bool Cursor::sees(std::initializer_list<std::string_view> words) const {
@@ -96,7 +88,7 @@ bool Cursor::accept(std::initializer_list<std::string_view> words) {
 
 bool Cursor::accept_op(std::string_view op) {
     if (!peek().is(op)) return false;
-    advance();
+    next();
     return true;
 }
 
@@ -109,15 +101,57 @@ Status Cursor::expect(std::initializer_list<std::string_view> words) {
 
 Status Cursor::expect_op(std::string_view op, std::string_view after) {
     if (accept_op(op)) return {};
-    return error(peek(), place_of(peek()) + ": expected '" + std::string(op) + "' after " + std::string(after));
+    return error_near(concat("expected '", op, "' after ", after));
+}
+
+Result<bool> Cursor::if_exists() {
+    if (!accept({"IF"})) return false;
+    TRY(expect({"EXISTS"}));
+    return true;
+}
+
+Result<bool> Cursor::if_not_exists() {
+    if (accept({"IF", "NOT", "EXISTS"})) return true;
+    return accept({"IF"}) ? unexpected({"NOT EXISTS"}) : Result<bool>(false);
+}
+
+Result<bool> Cursor::accept_once(std::initializer_list<std::string_view> words) {
+    if (sees(words)) TRY(once(peek(), join_with({words.begin(), words.end()}, " ")));
+    return accept(words);
+}
+
+Status Cursor::once(const Token& where, const std::string& clause) {
+    return clauses_.insert(clause).second ? Status() : error(where, clause + " is given twice");
 }
 
 Result<std::string> Cursor::name(std::string_view what) {
     if (!peek().is_name()) return unexpected({what});
-    std::string value = token_value(peek());
-    if (value.empty()) return error(peek(), "expected " + std::string(what) + ", found an empty name");
-    advance();
-    return value;
+    if (token_value(peek()).empty()) return error(concat("expected ", what, ", found an empty name"));
+    return token_value(next());
+}
+
+Result<std::vector<NameAt>> Cursor::names(std::string_view before, std::string_view one, std::string_view all) {
+    TRY(expect_op("(", before));
+    std::vector<NameAt> found;
+    do
+        found.push_back({TRY(name(one)), previous().position});
+    while (accept_op(","));
+    TRY(expect_op(")", all));
+    return found;
+}
+
+Status Cursor::check_name_end() const {
+    if (!peek().is("-") && !peek().is(".")) return {};
+    return error_near("a name that contains '-' or '.' needs double quotes");
+}
+
+Result<std::string> Cursor::string(std::string_view what) {
+    if (peek().kind != TokenKind::string) return error_near(concat("expected ", what));
+    return token_value(next());
+}
+
+Result<std::string> Cursor::filled_string(std::string_view what) {
+    return peek().text == "''" ? error_near(concat("expected ", what)) : string(what);
 }
 
 Result<std::int64_t> Cursor::duration(std::string_view what) {
@@ -126,40 +160,32 @@ Result<std::int64_t> Cursor::duration(std::string_view what) {
     if (token.kind == TokenKind::duration) ms = record::parse_duration_ms(token.text);
     if (token.kind == TokenKind::string) ms = record::parse_duration_ms(token_value(token));
     if (token.kind == TokenKind::number && token.text == "0") ms = 0;
-    if (!ms) {
-        return error(token, place_of(token) + ": expected a duration after " + std::string(what) +
-                                ": a number and its unit (ms, s, m, h, d or w), such as 30s, 15m or 7d");
-    }
-    if (*ms > duration_ms_max)
-        return error(token, "the duration after " + std::string(what) + " may not exceed 36500d");
-    advance();
+    if (!ms)
+        return error_near(concat("expected a duration after ", what,
+                                 ": a number and its unit (ms, s, m, h, d or w), such as 30s, 15m or 7d"));
+    if (*ms > duration_ms_max) return error(concat("the duration after ", what, " may not exceed 36500d"));
+    next();
     return *ms;
 }
 
 Result<std::int64_t> Cursor::integer(std::string_view what, std::int64_t least, std::int64_t greatest) {
-    const Token& token = peek();
-    const std::optional<std::int64_t> value = number_from<std::int64_t>(token.text);
-    if (token.kind != TokenKind::number || !value || *value < least || *value > greatest) {
-        return error(token, place_of(token) + ": expected a number from " + std::to_string(least) + " to " +
-                                std::to_string(greatest) + " after " + std::string(what));
-    }
-    advance();
+    const std::optional<std::int64_t> value = number_from<std::int64_t>(peek().text);
+    if (peek().kind != TokenKind::number || !value || *value < least || *value > greatest)
+        return error_near(concat("expected a number from ", least, " to ", greatest, " after ", what));
+    next();
     return *value;
 }
 
 Result<TokenSpan> Cursor::parenthesised(std::string_view what) {
     TRY(expect_op("(", what));
-    const Token& open = tokens_[at_ - 1];
-    TokenSpan span{at_, at_};
-    for (std::size_t depth = 1;; advance()) {
-        const Token& token = peek();
-        if (token.kind == TokenKind::end) return error(open, "the '(' after " + std::string(what) + " has no ')'");
+    const std::size_t first = at_;
+    for (std::size_t depth = 1; depth > 0;) {
+        const Token& token = next();
+        if (token.kind == TokenKind::end) return error(first - 1, concat("the '(' after ", what, " has no ')'"));
         if (token.is("(")) ++depth;
-        if (token.is(")") && --depth == 0) break;
+        if (token.is(")")) --depth;
     }
-    span.last = at_;
-    advance();
-    return span;
+    return TokenSpan{first, at_ - 1};
 }
 
 Result<const syntax::Expr*> Cursor::tree(std::string_view what) {
@@ -174,8 +200,8 @@ Result<const syntax::Expr*> Cursor::tree(std::string_view what) {
         } else if (parsed.error().detail.ends_with("expected an expression")) {
             const Token where =
                 *std::ranges::lower_bound(tokens_, static_cast<std::size_t>(fault), {}, &Token::position);
-            return error(where, place_of(where) + ": syntax error, expected " +
-                                    (where.position == peek().position ? "" : "the rest of ") + std::string(what));
+            return error(where, concat(place_of(where), ": syntax error, expected ",
+                                       where.position == peek().position ? "" : "the rest of ", what));
         }
     }
     const syntax::Expr* root = TRY(std::move(parsed));
@@ -186,29 +212,19 @@ Result<const syntax::Expr*> Cursor::tree(std::string_view what) {
 
 Status Cursor::settle_semantics(int& semantics) const {
     if (!needs_fourth_format_ || semantics >= 4) return {};
-    if (semantics != 0) return error(peek(), "this statement has syntax that needs SEMANTICS 4");
+    if (semantics != 0) return error("this statement has syntax that needs SEMANTICS 4");
     semantics = 4;
     return {};
 }
 
-std::string Cursor::text(TokenSpan span) const {
-    std::string out;
+Placed Cursor::placed(TokenSpan span) const {
+    Placed out;
     for (std::size_t i = span.first; i < span.last; ++i) {
-        if (i > span.first && tokens_[i - 1].end() != tokens_[i].position) out.push_back(' ');
-        out += tokens_[i].text;
+        if (i > span.first && tokens_[i - 1].end() != tokens_[i].position) out.sql.push_back(' ');
+        out.places.emplace_back(out.sql.size(), tokens_[i].position);
+        out.sql += tokens_[i].text;
     }
     return out;
-}
-
-Places Cursor::places(TokenSpan span) const {
-    Places places;
-    std::size_t at = 0;
-    for (std::size_t i = span.first; i < span.last; ++i) {
-        if (i > span.first && tokens_[i - 1].end() != tokens_[i].position) ++at;
-        places.emplace_back(at, tokens_[i].position);
-        at += tokens_[i].text.size();
-    }
-    return places;
 }
 
 std::string Cursor::key(TokenSpan span) const {
@@ -223,26 +239,12 @@ std::string Cursor::key(TokenSpan span) const {
     return out;
 }
 
-Error Cursor::error(const Token& where, std::string detail) const {
-    return {Errc::invalid_argument, std::move(detail), 0, static_cast<std::int64_t>(where.position)};
-}
-
 Error Cursor::unexpected(std::initializer_list<std::string_view> expected) const {
-    const Token& token = peek();
-    std::string detail = place_of(token) + ": expected " + joined(expected, expected.size() == 2 ? " or " : ", ");
-    if (token.kind == TokenKind::word) {
-        std::vector<std::string_view> words;
-        for (const std::string_view word : expected) {
-            if (looks_like_word(word)) words.push_back(word);
-        }
-        const std::string_view near = nearest_word(token.text, words);
-        if (!near.empty()) detail += "; did you mean " + std::string(near) + "?";
-    }
-    return error(token, std::move(detail));
-}
-
-Error Cursor::unsupported(const Token& where, std::string_view what) const {
-    return {Errc::unsupported, std::string(what), 0, static_cast<std::int64_t>(where.position)};
+    std::vector<std::string_view> words;
+    std::ranges::copy_if(expected, std::back_inserter(words), looks_like_word);
+    return error_near("expected " +
+                      join_with({expected.begin(), expected.end()}, expected.size() == 2 ? " or " : ", ") +
+                      (peek().kind == TokenKind::word ? suggestion(peek().text, words) : ""));
 }
 
 }  // namespace weir::sql

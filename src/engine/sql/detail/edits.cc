@@ -1,10 +1,7 @@
 #include "sql/detail/edits.h"
 
-#include "sql/tokens.h"
-
 #include <algorithm>
 #include <set>
-#include <tuple>
 #include <utility>
 
 namespace weir::sql {
@@ -31,21 +28,18 @@ std::vector<Edit> number_parameters(const syntax::Tree& tree) {
     std::vector<Edit> edits;
     for (const syntax::Expr& expr : tree.exprs)
         if (expr.kind == syntax::Kind::parameter && (expr.text == "?" || expr.text[0] != '?'))
-            edits.push_back(replacing(tree, expr.span, "?" + std::to_string(expr.number)));
+            edits.push_back(replacing(tree, expr.span, concat("?", expr.number)));
     return edits;
 }
 
-std::string apply_edits(std::string_view text, std::size_t from, std::size_t to, std::vector<Edit>& edits,
-                        Places* positions) {
-    std::ranges::stable_sort(edits, [](const Edit& a, const Edit& b) {
-        return std::tie(a.from, a.order, b.until) < std::tie(b.from, b.order, a.until);
-    });
-    std::string out;
+Placed apply_edits(std::string_view text, std::size_t from, std::size_t to, std::vector<Edit>& edits) {
+    std::ranges::stable_sort(edits, {}, [](const Edit& edit) { return std::pair(edit.from, edit.order); });
+    Placed out;
     std::size_t at = from;
     const auto add = [&](std::string_view piece, std::size_t user) {
-        if (!out.empty() && !piece.empty() && run_together(out.back(), piece.front())) out += ' ';
-        if (positions != nullptr) positions->emplace_back(out.size(), user);
-        out += piece;
+        if (!out.sql.empty() && !piece.empty() && run_together(out.sql.back(), piece.front())) out.sql += ' ';
+        out.places.emplace_back(out.sql.size(), user);
+        out.sql += piece;
     };
     for (const Edit& edit : edits) {
         if (edit.from < at || edit.to > to) continue;
@@ -55,6 +49,10 @@ std::string apply_edits(std::string_view text, std::size_t from, std::size_t to,
     }
     add(text.substr(at, to - at), at);
     return out;
+}
+
+Placed apply_edits(const Placed& text, std::vector<Edit>& edits) {
+    return apply_edits(text.sql, 0, text.sql.size(), edits).within(text.places);
 }
 
 }  // namespace weir::sql

@@ -1,8 +1,8 @@
 // Replacements in a statement's text. Private to sql/.
 #pragma once
 
-#include "sql/detail/cursor.h"
 #include "sql/places.h"
+#include "sql/tokens.h"
 #include "syntax/tree.h"
 
 #include <cstddef>
@@ -14,12 +14,11 @@ namespace weir::sql {
 
 // One replacement in the user's text: bytes [from, to) become `text`.
 struct Edit {
-    // Of edits at one place: what ends there before what begins there, inner before outer.
+    // Of edits at one place: what ends there before what begins there.
     enum class Order : unsigned char { closes, names, closes_query, opens } order = Order::opens;
     std::size_t from = 0;
     std::size_t to = 0;
     std::string text;
-    std::size_t until = 0;  // where what it opens ends: of two that open at one place the outer comes first
 };
 
 // A column without a name is called by its text, which is the user's and not what became of it: where an edit changes
@@ -31,8 +30,9 @@ Edit replacing(const syntax::Tree& tree, TokenSpan span, std::string text);
 std::vector<Edit> number_parameters(const syntax::Tree& tree);
 
 // Bytes [from, to) of `text` with the edits, in order of place; one within another is left out. What were two tokens
-// without a space between them stays two. `positions`, where given: of the result in `text`.
-std::string apply_edits(std::string_view text, std::size_t from, std::size_t to, std::vector<Edit>& edits,
-                        Places* positions);
+// without a space between them stays two.
+Placed apply_edits(std::string_view text, std::size_t from, std::size_t to, std::vector<Edit>& edits);
+// The same for all of a text. The result's places are in what that text was made from.
+Placed apply_edits(const Placed& text, std::vector<Edit>& edits);
 
 }  // namespace weir::sql

@@ -1,5 +1,10 @@
-#include "sql/detail/first_rows.h"
-
+// Finds out whether a statement wants only the first rows of each group of a SELECT.
+//
+//   SELECT * FROM (SELECT *, row_number() OVER (PARTITION BY k ORDER BY ts DESC) AS n FROM s) WHERE n <= 3
+//
+// The same holds for rank(), for a WITH, and for what QUALIFY and DISTINCT ON have become (restructure.h). SQLite still
+// numbers the rows, so the scan may give it any others besides those: they get higher numbers, and are dropped.
+#include "sql/detail/scan_terms.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -20,7 +25,7 @@ struct RowsUse {
     ScanNode item_of(ScanNode node, const std::vector<std::string>& starred) const {
         const std::vector<syntax::Name>& path = node->path;
         if (node->kind != syntax::Kind::column || path.size() > 2 ||
-            (path.size() == 1 ? reader.shares_names : !same_word(path[0].text, table.alias.value_or(table.name))))
+            (path.size() == 1 ? reader.shares_names : !same_word(path[0].text, table.qualifier())))
             return nullptr;
         const auto is_it = [&path](const std::string& name) { return same_word(name, path.back().text); };
         const std::span<const ScanNode> items = rows.items;

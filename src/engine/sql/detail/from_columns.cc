@@ -11,13 +11,6 @@ namespace {
 
 constexpr std::size_t listed_columns_max = 50'000;  // in all subqueries together; each WITH can double their number
 
-std::string dotted_name(std::span<const syntax::Name> path) {
-    std::string text;
-    for (const syntax::Name& name : path)
-        text += (&name == path.data() ? "" : ".") + name.text;
-    return text;
-}
-
 class ColumnLister {
   public:
     ColumnLister(const syntax::Tree& tree, const FindShape& find) : tree_(tree), find_(find) {}
@@ -30,10 +23,9 @@ class ColumnLister {
             listed_ += own.size() + 1;
             if (listed_ > listed_columns_max) return too_many(*table);
             for (FromColumns::Column& column : own) {
-                const auto is_it = [&column](const std::string& name) { return same_word(name, column.name); };
                 const FromColumns::Column* earlier = table->is_natural ? out.find(column.name) : nullptr;
                 column.is_merged =
-                    (earlier != nullptr && !earlier->is_hidden) || std::ranges::any_of(table->using_columns, is_it);
+                    (earlier != nullptr && !earlier->is_hidden) || find_named(table->using_columns, column.name);
                 column.table = table;
             }
             out.columns.insert(out.columns.end(), own.begin(), own.end());
@@ -58,7 +50,10 @@ class ColumnLister {
 
     Result<Columns> of(const syntax::Table& table) {
         if (!table.columns.empty()) return named(table.columns);
-        if (table.form == syntax::Table::Form::function) return named(of_function(table));
+        if (table.form == syntax::Table::Form::function) {
+            if (same_word(table.name, "generate_series")) return named({table.qualifier()});
+            return named({"key", "value", "type", "atom", "id", "parent", "fullkey", "path"});  // json_each, json_tree
+        }
         const syntax::CommonTable* common = table.query == nullptr ? common_table(table) : nullptr;
         if (common != nullptr && !common->columns.empty()) return named(common->columns);
         if (const syntax::Query* query = common != nullptr ? common->query : table.query) {
@@ -78,17 +73,11 @@ class ColumnLister {
         return out;
     }
 
-    static std::vector<std::string> of_function(const syntax::Table& table) {
-        if (same_word(table.name, "generate_series")) return {qualifier_of(table)};
-        return {"key", "value", "type", "atom", "id", "parent", "fullkey", "path"};  // json_each and json_tree
-    }
-
     // Inner queries come first in the tree.
     const syntax::CommonTable* common_table(const syntax::Table& table) const {
         for (const syntax::Query& query : tree_.queries) {
             if (table.span.first < query.span.first || table.span.first >= query.span.last) continue;
-            for (const syntax::CommonTable& common : query.with)
-                if (same_word(common.name, table.name)) return &common;
+            if (const auto* common = find_named(query.with, table.name, &syntax::CommonTable::name)) return common;
         }
         return nullptr;
     }
@@ -96,7 +85,7 @@ class ColumnLister {
     Result<std::vector<std::string>> of_result(const syntax::Select& select) {
         std::vector<std::string> names;
         while (!select.rows.empty() && names.size() < select.rows[0].size())
-            names.push_back("column" + std::to_string(names.size() + 1));
+            names.push_back(concat("column", names.size() + 1));
         const FromColumns from = TRY(of(select));
         for (const syntax::Item& item : select.items) {
             for (std::string& name : from.names_of(tree_, item))
@@ -128,7 +117,7 @@ const FromColumns::Column* FromColumns::find(std::string_view name, const syntax
 const syntax::Table* FromColumns::qualifying(const syntax::Expr& reference) const {
     for (std::size_t parts = 1; parts < std::min<std::size_t>(reference.path.size(), 4); ++parts)
         for (const syntax::Table* table : tables)
-            if (same_word(qualifier_of(*table), dotted_name(std::span(reference.path).first(parts)))) return table;
+            if (same_word(table->qualifier(), dotted_name(std::span(reference.path).first(parts)))) return table;
     return nullptr;
 }
 
@@ -137,7 +126,7 @@ std::vector<FromColumns::Column> FromColumns::starred(const syntax::Item& item) 
     std::vector<Column> out;
     for (const Column& column : columns)
         if (!column.is_hidden &&
-            (item.table.empty() ? !column.is_merged : same_word(qualifier_of(*column.table), qualifier)))
+            (item.table.empty() ? !column.is_merged : same_word(column.table->qualifier(), qualifier)))
             out.push_back(column);
     return out;
 }
@@ -154,10 +143,6 @@ std::vector<std::string> FromColumns::names_of(const syntax::Tree& tree, const s
     if (value.kind != syntax::Kind::column) return {std::string(tree.text(item.span))};
     const Column* column = find(value.path.back().text, qualifying(value));
     return {column != nullptr ? column->name : value.path.back().text};
-}
-
-std::string qualifier_of(const syntax::Table& table) {
-    return table.alias.value_or(table.name);
 }
 
 }  // namespace weir::sql

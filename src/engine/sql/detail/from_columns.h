@@ -37,7 +37,4 @@ struct FromColumns {
     bool is_complete = true;  // false: the catalog does not know a table, so the query will not run
 };
 
-// Its alias, else its name. Empty for a subquery without an alias.
-std::string qualifier_of(const syntax::Table& table);
-
 }  // namespace weir::sql

@@ -1,11 +1,9 @@
-#include "sql/detail/parse_alert.h"
-
+// CREATE, DROP, SILENCE and TEST of alerts.
 #include "record/json.h"
-#include "sql/detail/parse_stream.h"
+#include "sql/detail/parsers.h"
 
 #include <cstddef>
 #include <cstdint>
-#include <string>
 
 namespace weir::sql {
 namespace {
@@ -15,25 +13,22 @@ constexpr std::int64_t alert_every_ms_min = 100;
 
 // EVERY and FOR can also be names in a query, but then no duration follows. TO is reserved.
 bool ends_alert_query(const Cursor& cursor) {
-    const Token &word = cursor.peek(), &next = cursor.peek(1);
-    if (word.kind == TokenKind::end || word.is(";") || word.is_word("TO")) return true;
+    const Token& next = cursor.peek(1);
+    if (cursor.at_end() || cursor.sees({"TO"})) return true;
     const bool is_amount =
         next.kind == TokenKind::duration || next.kind == TokenKind::string || next.kind == TokenKind::number;
-    return is_amount && (word.is_word("EVERY") || word.is_word("FOR"));
+    return is_amount && cursor.sees_any({"EVERY", "FOR"});
 }
 
-Status parse_alert_definition(Cursor& cursor, std::string_view text, ChangeAlert& alert) {
-    if (alert.or_replace && cursor.sees({"IF"}))
-        return cursor.error(cursor.peek(), "OR REPLACE and IF NOT EXISTS cannot be combined");
-    TRY(parse_new_name(cursor, "ALERT", alert.name, alert.is_optional));
+Status parse_alert_definition(Cursor& cursor, ChangeAlert& alert) {
+    std::tie(alert.name, alert.is_optional) = TRY(parse_new_name(cursor, "ALERT", alert.or_replace));
     TRY(cursor.expect({"AS"}));
     const Token& first = cursor.peek();
-    if (!cursor.sees({"SELECT"}) && !cursor.sees({"WITH"})) return cursor.unexpected({"SELECT", "WITH"});
-    for (; !ends_alert_query(cursor); cursor.advance()) {
+    if (!cursor.sees_any({"SELECT", "WITH"})) return cursor.unexpected({"SELECT", "WITH"});
+    for (; !ends_alert_query(cursor); cursor.next())
         if (cursor.peek().kind == TokenKind::parameter)
-            return cursor.error(cursor.peek(), place_of(cursor.peek()) + ": the query of an alert has no parameters");
-    }
-    alert.query = text.substr(first.position, cursor.token(cursor.at() - 1).end() - first.position);
+            return cursor.error_near("the query of an alert has no parameters");
+    alert.query = cursor.written_since(first);
     alert.query_position = static_cast<std::int64_t>(first.position);
     if (alert.query.size() > alert_query_bytes_max || !record::is_utf8(alert.query))
         return cursor.error(first, "the query of an alert must be UTF-8, and is limited to 16 KiB");
@@ -42,19 +37,17 @@ Status parse_alert_definition(Cursor& cursor, std::string_view text, ChangeAlert
     if (alert.every_ms < alert_every_ms_min) return cursor.error(every, "EVERY of an alert must be at least 100ms");
     if (cursor.accept({"FOR"})) alert.for_ms = TRY(cursor.duration("FOR"));
     if (cursor.accept({"TO"})) alert.connection = TRY(cursor.name("the name of a connection after TO"));
-    if (cursor.sees({"EVERY"}) || cursor.sees({"FOR"}))
-        return cursor.error(cursor.peek(), place_of(cursor.peek()) + ": the order of the clauses is EVERY, FOR, TO");
+    if (cursor.sees_any({"EVERY", "FOR"})) return cursor.error_near("the order of the clauses is EVERY, FOR, TO");
     return {};
 }
 
 // Behind the name.
 Status parse_silence(Cursor& cursor, ChangeAlert& alert) {
     if (cursor.accept({"ON"})) {
-        const Token& object = cursor.peek();
-        if (object.kind == TokenKind::string) alert.object = token_value(object);
+        if (cursor.peek().kind == TokenKind::string) alert.object = token_value(cursor.peek());
         if (alert.object.empty() || alert.object.size() > alert_object_bytes_max)
-            return cursor.error(object, place_of(object) + ": expected an object of sys.alerts in single quotes");
-        cursor.advance();
+            return cursor.error_near("expected an object of sys.alerts in single quotes");
+        cursor.next();
     }
     TRY(cursor.expect({"FOR"}));
     alert.for_ms = TRY(cursor.duration("FOR"));
@@ -68,18 +61,18 @@ bool begins_alert(const Cursor& cursor) {
            cursor.sees({"DROP", "ALERT"}) || cursor.sees({"SILENCE"}) || cursor.sees({"TEST", "ALERT"});
 }
 
-Result<ChangeAlert> parse_alert(Cursor& cursor, std::string_view text) {
+Result<ChangeAlert> parse_alert(Cursor& cursor) {
     using Verb = ChangeAlert::Verb;
     ChangeAlert alert;
     alert.verb = cursor.sees({"CREATE"}) ? Verb::create
                  : cursor.sees({"DROP"}) ? Verb::drop
                  : cursor.sees({"TEST"}) ? Verb::test
                                          : Verb::silence;
-    cursor.advance();
+    cursor.next();
     alert.or_replace = alert.verb == Verb::create && cursor.accept({"OR", "REPLACE"});
     TRY(cursor.expect({"ALERT"}));
     if (alert.verb == Verb::create) {
-        TRY(parse_alert_definition(cursor, text, alert));
+        TRY(parse_alert_definition(cursor, alert));
     } else if (alert.verb == Verb::test) {
         TRY(cursor.expect({"TO"}));
         alert.connection = TRY(cursor.name("the name of a connection after TO"));

@@ -1,8 +1,7 @@
-#include "sql/detail/parse_connector.h"
-
+// CREATE, DROP, PAUSE and RESUME of sinks and sources, and ALTER SINK.
 #include "base/ascii.h"
 #include "record/time.h"
-#include "sql/detail/parse_stream.h"
+#include "sql/detail/parsers.h"
 
 namespace weir::sql {
 namespace {
@@ -13,12 +12,9 @@ constexpr std::size_t target_bytes_max = 512;
 Status parse_endpoint(Cursor& cursor, ChangeConnector& change) {
     change.connection = TRY(cursor.name("the name of a connection"));
     if (!cursor.accept_op("(") || cursor.accept_op(")")) return {};
-    const Token& target = cursor.peek();
-    if (target.kind != TokenKind::string)
-        return cursor.error(target, place_of(target) + ": expected a table, key, path or topic in single quotes");
-    change.target = token_value(target);
-    if (change.target.size() > target_bytes_max) return cursor.error(target, "a target has at most 512 bytes");
-    cursor.advance();
+    change.target = TRY(cursor.string("a table, key, path or topic in single quotes"));
+    if (change.target.size() > target_bytes_max)
+        return cursor.error(cursor.previous(), "a target has at most 512 bytes");
     return cursor.expect_op(")", "the target");
 }
 
@@ -31,17 +27,16 @@ Status parse_start(Cursor& cursor, ChangeConnector& change) {
         change.from = ChangeConnector::From::beginning;
     } else {
         const auto time_ms = start.kind == TokenKind::string ? record::parse_time(token_value(start)) : std::nullopt;
-        if (!time_ms)
-            return cursor.error(start, place_of(start) + ": expected NOW, BEGINNING or a time such as '2026-01-31'");
+        if (!time_ms) return cursor.error_near("expected NOW, BEGINNING or a time such as '2026-01-31'");
         change.from = ChangeConnector::From::time;
         change.from_ms = *time_ms;
-        cursor.advance();
+        cursor.next();
     }
     return {};
 }
 
 Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
-    TRY(parse_new_name(cursor, change.is_source ? "SOURCE" : "SINK", change.name, change.is_optional));
+    std::tie(change.name, change.is_optional) = TRY(parse_new_name(cursor, change.is_source ? "SOURCE" : "SINK"));
     TRY(cursor.expect({"FROM"}));
     if (change.is_source) {
         TRY(parse_endpoint(cursor, change));
@@ -69,11 +64,8 @@ Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
             TRY(cursor.expect({"ERROR", "STOP"}));
             change.stops_on_error = true;
         } else if (!change.is_source && change.key.empty() && cursor.accept({"KEY"})) {
-            TRY(cursor.expect_op("(", "KEY"));
-            do {
-                change.key.push_back(TRY(cursor.name("a column of the key")));
-            } while (cursor.accept_op(","));
-            TRY(cursor.expect_op(")", "the columns of the key"));
+            for (const NameAt& column : TRY(cursor.names("KEY", "a column of the key", "the columns of the key")))
+                change.key.push_back(column.name);
         } else if (!change.is_source && change.max_length == 0 && cursor.accept({"MAXLEN"})) {
             change.max_length = TRY(cursor.integer("MAXLEN", 1, INT64_MAX));
         } else if (!change.is_source && change.ttl_ms == 0 && cursor.accept({"TTL"})) {
@@ -114,9 +106,8 @@ Result<ChangeConnector> parse_alter_sink(Cursor& cursor) {
 }  // namespace
 
 bool begins_connector(const Cursor& cursor) {
-    if (cursor.sees({"PAUSE"}) || cursor.sees({"RESUME"}) || cursor.sees({"ALTER", "SINK"})) return true;
-    return (cursor.sees({"CREATE"}) || cursor.sees({"DROP"})) &&
-           (cursor.peek(1).is_word("SINK") || cursor.peek(1).is_word("SOURCE"));
+    if (cursor.sees_any({"PAUSE", "RESUME"}) || cursor.sees({"ALTER", "SINK"})) return true;
+    return cursor.sees_any({"CREATE", "DROP"}) && (cursor.peek(1).is_word("SINK") || cursor.peek(1).is_word("SOURCE"));
 }
 
 Result<ChangeConnector> parse_connector(Cursor& cursor) {
@@ -127,7 +118,7 @@ Result<ChangeConnector> parse_connector(Cursor& cursor) {
                   : cursor.sees({"DROP"})  ? Verb::drop
                   : cursor.sees({"PAUSE"}) ? Verb::pause
                                            : Verb::resume;
-    cursor.advance();
+    cursor.next();
     change.is_source = cursor.accept({"SOURCE"});
     if (!change.is_source && !cursor.accept({"SINK"})) return cursor.unexpected({"SINK", "SOURCE"});
     if (change.verb == Verb::create) {

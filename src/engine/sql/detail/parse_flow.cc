@@ -1,13 +1,10 @@
-#include "sql/detail/parse_flow.h"
-
+// Derived streams, tables, and the joins that views have too.
 #include "base/ascii.h"
 #include "base/limits.h"
-#include "record/stream.h"
 #include "sql/detail/edits.h"
-#include "sql/detail/parse_stream.h"
+#include "sql/detail/parsers.h"
 #include "sql/detail/view_aggregates.h"
 
-#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -24,10 +21,6 @@ bool ends_source(const Token& token) {
     return token.kind == TokenKind::end || token.is(";") || token.is(",") || token.is_one_of(after_source_words);
 }
 
-Placed placed_span(const Cursor& cursor, TokenSpan span) {
-    return {cursor.text(span), cursor.places(span)};
-}
-
 // Empty: none. A word that something unexpected follows is a misspelt clause, and left to be reported as one.
 Result<std::string> parse_alias(Cursor& cursor) {
     if (cursor.accept({"AS"})) return cursor.name("a name after AS");
@@ -36,34 +29,29 @@ Result<std::string> parse_alias(Cursor& cursor) {
 }
 
 Result<std::string> parse_source_name(Cursor& cursor, std::string_view what) {
-    if (cursor.peek().is("(")) return cursor.unsupported(cursor.peek(), "a subquery cannot be a source: name a stream");
+    if (cursor.peek().is("(")) return cursor.unsupported("a subquery cannot be a source: name a stream");
     std::string name = TRY(cursor.name(what));
-    if (!cursor.peek().is("-") && !cursor.peek().is(".")) return name;
-    return cursor.error(cursor.peek(),
-                        place_of(cursor.peek()) + ": a name that contains '-' or '.' needs double quotes");
+    TRY(cursor.check_name_end());
+    return name;
 }
 
 Status parse_each(Cursor& cursor, Join& join) {
     join.kind = Join::Kind::each;
     join.name = "json_each";
-    cursor.advance();
+    cursor.next();
     TRY(cursor.expect_op("(", "json_each"));
     const syntax::Expr* array = TRY(cursor.tree("the array or object in json_each"));
-    if (cursor.peek().is(","))
-        return cursor.error(cursor.peek(), "json_each takes one argument here: write json_each(x -> '$.path')");
+    if (cursor.peek().is(",")) return cursor.error("json_each takes one argument here: write json_each(x -> '$.path')");
     TRY(refuse_aggregates(cursor, *array));
-    join.on = placed_span(cursor, array->span);
+    join.on = cursor.placed(array->span);
     return cursor.expect_op(")", "the argument of json_each");
 }
 
 // False: no join stands here.
 Result<bool> parse_join(Cursor& cursor, Join& join) {
     const Token& where = cursor.peek();
-    for (const std::string_view word : {"RIGHT", "FULL", "NATURAL"}) {
-        if (where.is_word(word))
-            return cursor.unsupported(where,
-                                      std::string(word) + " JOIN is not supported: use JOIN or LEFT JOIN with ON");
-    }
+    if (cursor.sees_any({"RIGHT", "FULL", "NATURAL"}))
+        return cursor.unsupported(upper_ascii(where.text) + " JOIN is not supported: use JOIN or LEFT JOIN with ON");
     const bool is_cross = cursor.accept_op(",") || cursor.accept({"CROSS", "JOIN"});
     if (!is_cross) {
         const std::size_t before = cursor.at();
@@ -75,7 +63,7 @@ Result<bool> parse_join(Cursor& cursor, Join& join) {
         if (cursor.at() == before && !cursor.sees({"JOIN"})) return false;
         TRY(cursor.expect({"JOIN"}));
     }
-    join.position = static_cast<std::int64_t>(cursor.peek().position);
+    join.position = cursor.position();
     if (cursor.sees({"json_each"}) && cursor.peek(1).is("(")) {
         if (join.is_asof || join.kind == Join::Kind::left)
             return cursor.unsupported(where, "json_each follows a comma: FROM stream, json_each(x)");
@@ -88,11 +76,11 @@ Result<bool> parse_join(Cursor& cursor, Join& join) {
     join.alias = TRY(parse_alias(cursor));
     if (join.alias.empty()) join.alias = join.name;
     if (join.kind == Join::Kind::each) return true;
-    if (cursor.sees({"USING"})) return cursor.unsupported(cursor.peek(), "USING is not supported: write ON a.x = b.x");
+    if (cursor.sees({"USING"})) return cursor.unsupported("USING is not supported: write ON a.x = b.x");
     TRY(cursor.expect({"ON"}));
     const syntax::Expr* on = TRY(cursor.tree("the condition after ON"));
     TRY(refuse_aggregates(cursor, *on));
-    join.on = placed_span(cursor, on->span);
+    join.on = cursor.placed(on->span);
     return true;
 }
 
@@ -114,12 +102,10 @@ class FlowParser {
             TRY(select(query_.unions.emplace_back()));
         }
         TRY(check_union());
-        while (cursor_.peek().kind != TokenKind::end && !cursor_.peek().is(";")) {
-            const Token& word = cursor_.peek();
-            const std::string name = lower_ascii(word.text);
-            if (std::ranges::count(said_, name) > 0)
-                return cursor_.error(word, std::string(word.text) + " is given twice");
-            said_.push_back(name);
+        while (!cursor_.at_end()) {
+            const std::string_view word = cursor_.peek().text;
+            if (find_named(said_, word)) return cursor_.error(concat(word, " is given twice"));
+            said_.push_back(word);
             TRY(clause());
         }
         TRY(cursor_.settle_semantics(query_.semantics));
@@ -128,8 +114,8 @@ class FlowParser {
 
   private:
     Error refuse(const std::string& what, const std::string& instead) const {
-        return cursor_.unsupported(cursor_.peek(), std::string(is_table_ ? "a table" : "a derived stream") +
-                                                       " cannot have " + what + ": " + instead);
+        return cursor_.unsupported(
+            concat(is_table_ ? "a table" : "a derived stream", " cannot have ", what, ": ", instead));
     }
 
     Status select(FlowQuery& into) {
@@ -140,7 +126,7 @@ class FlowParser {
         } while (cursor_.accept_op(","));
         if (!cursor_.accept({"FROM"})) return cursor_.unexpected({"FROM", "','"});
         if (cursor_.peek(1).is("(")) return refuse("a window", "use CREATE MATERIALIZED VIEW");
-        into.stream_position = static_cast<std::int64_t>(cursor_.peek().position);
+        into.stream_position = cursor_.position();
         into.stream = TRY(parse_source_name(cursor_, "a stream after FROM"));
         TRY(parse_joins(cursor_, into.stream, into.alias, into.joins));
         if (cursor_.accept({"WHERE"})) into.where = TRY(expression("the condition after WHERE"));
@@ -165,9 +151,7 @@ class FlowParser {
                     edits.push_back(
                         {Edit::Order::opens, used.position, used.end(), next.is("(") ? text : "(" + text + ")"});
             }
-            Places places;
-            item.value.sql = apply_edits(sql, 0, sql.size(), edits, &places);
-            item.value.places = through(places, item.value.places);
+            item.value = apply_edits(item.value, edits);
             if (item.value.sql.size() > limits::sql_bytes_max) return refuse("so long a WINDOW", "shorten it");
         }
         return {};
@@ -175,11 +159,9 @@ class FlowParser {
 
     Status check_union() {
         if (query_.unions.empty()) return {};
-        const auto refusal = [](std::int64_t position, const std::string& what) {
-            return Error{
-                Errc::unsupported,
-                "a UNION ALL cannot have " + what + ": use another derived stream for it, before or after the union", 0,
-                position};
+        const auto refusal = [](std::int64_t position, const char* what) {
+            const char* instead = ": use another derived stream for it, before or after the union";
+            return error_at(position, concat("a UNION ALL cannot have ", what, instead), Errc::unsupported);
         };
         for (const FlowQuery* one : query_.selects())
             if (!one->joins.empty()) return refusal(one->joins[0].position, "a join");
@@ -202,9 +184,7 @@ class FlowParser {
         return value->span;
     }
 
-    Result<Placed> expression(std::string_view what) {
-        return placed_span(cursor_, TRY(span_without_aggregates(what)));
-    }
+    Result<Placed> expression(std::string_view what) { return cursor_.placed(TRY(span_without_aggregates(what))); }
 
     Status item(FlowQuery& into) {
         const Token& where = cursor_.peek();
@@ -213,12 +193,12 @@ class FlowParser {
         added.position = static_cast<std::int64_t>(where.position);
         if (where.is_name() && cursor_.peek(1).is(".") && cursor_.peek(2).is("*")) {
             added.name = TRY(cursor_.name("an alias"));
-            cursor_.advance();
+            cursor_.next();
         }
         added.is_star = cursor_.accept_op("*");
         if (added.is_star) return {};
         const TokenSpan span = TRY(span_without_aggregates("an expression after SELECT", true));
-        added.value = placed_span(cursor_, span);
+        added.value = cursor_.placed(span);
         const Token& last = cursor_.token(span.last - 1);
         const bool is_followed = cursor_.peek(1).is(",") || cursor_.peek(1).is_word("FROM");
         if (cursor_.accept({"AS"}) || (cursor_.peek().is_name() && !cursor_.sees({"FROM"}) && is_followed))
@@ -232,28 +212,20 @@ class FlowParser {
         return {};
     }
 
-    Status primary_key() {
-        TRY(cursor_.expect_op("(", "PRIMARY KEY"));
-        do {
-            const std::size_t position = cursor_.peek().position;
-            query_.primary_key.push_back({TRY(cursor_.name("a column in PRIMARY KEY")), {{0, position}}});
-        } while (cursor_.accept_op(","));
-        return cursor_.expect_op(")", "the columns of PRIMARY KEY");
-    }
-
     Status clause() {
         const Token& where = cursor_.peek();
-        if (!is_table_ && (cursor_.sees({"PRIMARY"}) || cursor_.sees({"DELETE"})))
+        if (!is_table_ && cursor_.sees_any({"PRIMARY", "DELETE"}))
             return refuse("PRIMARY KEY or DELETE WHEN", "use CREATE TABLE");
-        if (cursor_.accept({"PRIMARY", "KEY"})) return primary_key();
-        if (cursor_.accept({"DELETE", "WHEN"})) {
+        if (cursor_.accept({"PRIMARY", "KEY"})) {
+            for (const NameAt& key : TRY(parse_primary_key(cursor_)))
+                query_.primary_key.push_back({key.name, {{0, key.position}}});
+        } else if (cursor_.accept({"DELETE", "WHEN"})) {
             query_.delete_when = TRY(expression("the condition after DELETE WHEN"));
         } else if (cursor_.accept({"LATENESS"})) {
             query_.lateness_position = static_cast<std::int64_t>(where.position);
             query_.lateness_ms = TRY(cursor_.duration("LATENESS"));
         } else if (cursor_.accept({"RETAIN"})) {
-            query_.retain_ms =
-                cursor_.accept({"FOREVER"}) ? record::retain_forever_ms : TRY(cursor_.duration("RETAIN"));
+            query_.retain_ms = TRY(parse_retain(cursor_));
             if (query_.retain_ms == 0) return cursor_.error(where, "RETAIN 0 would keep nothing");
         } else if (cursor_.accept({"MAX"})) {
             query_.retain_bytes = TRY(parse_size(cursor_));
@@ -262,13 +234,12 @@ class FlowParser {
         } else if (cursor_.accept({"SEMANTICS"})) {
             query_.semantics = static_cast<int>(TRY(cursor_.integer("SEMANTICS", 3, view_semantics)));
             if (query_.semantics >= 4) query_.printed = TRY(parse_printed(cursor_));
-        } else if (cursor_.sees({"GROUP"}) || cursor_.sees({"HAVING"}) || cursor_.sees({"EMIT"})) {
+        } else if (cursor_.sees_any({"GROUP", "HAVING", "EMIT"})) {
             return refuse("GROUP BY, HAVING or EMIT", "use CREATE MATERIALIZED VIEW");
-        } else if (cursor_.sees({"ORDER"}) || cursor_.sees({"LIMIT"})) {
+        } else if (cursor_.sees_any({"ORDER", "LIMIT"})) {
             return refuse("ORDER BY or LIMIT", "use CREATE MATERIALIZED VIEW");
         } else if (cursor_.sees({"UNION"})) {
-            return cursor_.error(where,
-                                 "UNION ALL follows FROM or WHERE; the other clauses come after the last SELECT");
+            return cursor_.error("UNION ALL follows FROM or WHERE; the other clauses come after the last SELECT");
         } else if (cursor_.sees({"QUALIFY"})) {
             return refuse("QUALIFY", "select the value, and filter it in a second derived stream");
         } else if (cursor_.sees({"PARTITIONS"})) {
@@ -282,8 +253,8 @@ class FlowParser {
     Cursor& cursor_;
     const bool is_table_;
     FlowQuery query_;
-    std::int64_t over_position_ = -1;  // of the last OVER
-    std::vector<std::string> said_;    // the first words of the clauses so far
+    std::int64_t over_position_ = -1;     // of the last OVER
+    std::vector<std::string_view> said_;  // the first words of the clauses so far
 };
 
 }  // namespace
@@ -291,13 +262,9 @@ class FlowParser {
 Status parse_joins(Cursor& cursor, const std::string& stream, std::string& alias, std::vector<Join>& joins) {
     alias = TRY(parse_alias(cursor));
     for (Join join; TRY(parse_join(cursor, join)); join = {}) {
-        const auto has_alias = [&join](const Join& other) { return same_word(other.alias, join.alias); };
-        if (same_word(join.alias, alias.empty() ? stream : alias) || std::ranges::any_of(joins, has_alias)) {
-            return Error{Errc::invalid_argument, "two sources are called " + join.alias + ": give one an alias", 0,
-                         join.position};
-        }
-        if (joins.size() == joins_max)
-            return Error{Errc::invalid_argument, "a statement has at most 8 joins", 0, join.position};
+        if (same_word(join.alias, alias.empty() ? stream : alias) || find_named(joins, join.alias, &Join::alias))
+            return error_at(join.position, "two sources are called " + join.alias + ": give one an alias");
+        if (joins.size() == joins_max) return error_at(join.position, "a statement has at most 8 joins");
         joins.push_back(join);
     }
     return {};
@@ -318,16 +285,28 @@ Result<std::vector<Printed>> parse_printed(Cursor& cursor) {
 }
 
 Result<std::string> parse_printed_text(Cursor& cursor) {
-    const Token& text = cursor.peek();
-    if (text.kind != TokenKind::string)
-        return cursor.error(text,
-                            place_of(text) + ": expected text in quotes; the server writes PRINTED, so leave it out");
-    cursor.advance();
-    return token_value(text);
+    return cursor.string("text in quotes; the server writes PRINTED, so leave it out");
 }
 
 Result<FlowQuery> parse_flow_query(Cursor& cursor, bool is_table) {
     return FlowParser(cursor, is_table).parse();
+}
+
+bool FlowQuery::is_whole_event() const {
+    if (items.size() != 1 || !items[0].is_star) return false;
+    return items[0].name.empty() ? joins.empty() : same_word(items[0].name, alias.empty() ? stream : alias);
+}
+
+std::vector<FlowQuery*> FlowQuery::selects() {
+    std::vector<FlowQuery*> all{this};
+    for (FlowQuery& select : unions)
+        all.push_back(&select);
+    return all;
+}
+
+std::vector<const FlowQuery*> FlowQuery::selects() const {
+    const std::vector<FlowQuery*> all = const_cast<FlowQuery*>(this)->selects();
+    return {all.begin(), all.end()};
 }
 
 }  // namespace weir::sql

@@ -1,7 +1,6 @@
-#include "sql/detail/parse_having.h"
-
+// What the names in HAVING and in computed columns mean: GROUP BY terms, items of the SELECT list, aggregates.
 #include "base/limits.h"
-#include "sql/detail/parse_flow.h"
+#include "sql/detail/parsers.h"
 #include "sql/detail/view_aggregates.h"
 #include "syntax/parser.h"
 
@@ -21,9 +20,9 @@ bool is_found_by_third_format(const Cursor& cursor, const syntax::Expr& term, co
     if (binding_of(term) > syntax::Binding::order && !term.is(syntax::Op::power) &&
         term.kind != syntax::Kind::at_time_zone)
         return true;
-    constexpr auto ends = std::to_array<std::string_view>({"case", "when", "then", "else", "end", "as"});
-    const auto is_end = [&ends](const Token& token) {
-        return token.is("(") || token.is(")") || token.is(",") || token.is_one_of(ends);
+    const auto is_end = [](const Token& token) {
+        return token.is("(") || token.is(")") || token.is(",") ||
+               token.is_one_of({"case", "when", "then", "else", "end", "as"});
     };
     return (term.span.first == whole.span.first || is_end(before)) &&
            (term.span.last == whole.span.last || is_end(after));
@@ -103,19 +102,19 @@ class HavingResolver {
                 aggregates += item.is_aggregate ? 1 : 0;
             }
         }
-        if (key < 0 && aggregate < 0 && names_.add_bound &&
-            (same_word(value, "window_start") || same_word(value, "window_end"))) {
-            key = names_.add_bound({i, i + 1});
-            names_.keys.push_back(cursor_.key({i, i + 1}));
-        }
-        if (key < 0 && aggregate < 0 && !is_having_) {
-            return cursor_.error(token, "'" + value.substr(0, 60) + "' is neither an aggregate (" +
-                                            std::string(aggregate_names()) + ") nor in GROUP BY");
-        }
         if (key < 0 && aggregate < 0) {
-            return cursor_.error(token, place_of(token) +
-                                            ": HAVING can only use GROUP BY terms, names given with AS and " +
-                                            "aggregates (" + std::string(aggregate_names()) + ")");
+            if (names_.add_bound && (same_word(value, "window_start") || same_word(value, "window_end"))) {
+                key = names_.add_bound({i, i + 1});
+                names_.keys.push_back(cursor_.key({i, i + 1}));
+            } else if (is_having_) {
+                return cursor_.error(
+                    i, concat(place_of(token),
+                              ": HAVING can only use GROUP BY terms, names given with AS and aggregates (",
+                              aggregate_names, ")"));
+            } else {
+                return cursor_.error(i, concat("'", value.substr(0, 60), "' is neither an aggregate (", aggregate_names,
+                                               ") nor in GROUP BY"));
+            }
         }
         add(key, aggregate, {i, i + 1});
         return {};
@@ -125,7 +124,7 @@ class HavingResolver {
     Status add_computed(const ViewItem& item, std::size_t token) {
         copied_bytes_ += item.computed_sql.size();
         if (copied_bytes_ > limits::sql_bytes_max)
-            return cursor_.error(cursor_.token(token), "with its columns written out, HAVING is too long");
+            return cursor_.error(token, "with its columns written out, HAVING is too long");
         flush(token);
         const Places place = {{0, cursor_.token(token).position}};
         pieces_.push_back({"(", -1, -1, place});
@@ -144,11 +143,10 @@ class HavingResolver {
         const std::string key = call.key(cursor_);
         auto found = std::ranges::find(names_.aggregates, key);
         if (found == names_.aggregates.end()) {
-            if (view_.inner_aggregates.size() == limits::columns_max) {
-                return cursor_.error(cursor_.token(is_having_ ? call.argument.first : span.first),
+            if (view_.inner_aggregates.size() == limits::columns_max)
+                return cursor_.error(is_having_ ? call.argument.first : span.first,
                                      is_having_ ? "HAVING has at most 200 aggregates of its own"
                                                 : "the computed columns have at most 200 aggregates of their own");
-            }
             view_.inner_aggregates.push_back(aggregate_item(cursor_, call));
             names_.aggregates.push_back(key);
             found = names_.aggregates.end() - 1;

@@ -1,14 +1,13 @@
-#include "sql/detail/parse_stream.h"
-
+// CREATE STREAM and CREATE TABLE, and their columns.
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "record/path.h"
 #include "record/stream.h"
 #include "record/time.h"
 #include "record/time_rule.h"
-#include "sql/detail/parse_flow.h"
-#include "sql/detail/parse_type.h"
+#include "sql/detail/parsers.h"
 #include "sql/rewrite.h"
+#include "types/type.h"
 
 #include <algorithm>
 #include <utility>
@@ -16,22 +15,76 @@
 namespace weir::sql {
 namespace {
 
-// A clause and the tokens of its columns: names are resolved when the whole column list is known, for EVENT TIME may
-// stand before its column.
-struct ColumnReference {
-    std::string name;
-    std::size_t token = 0;
-};
+constexpr std::int64_t decimal_digits_max = 38;  // Parquet's and Iceberg's
+constexpr std::uint8_t decimal_scale_default = 9;
+
+Status parse_decimal_digits(Cursor& cursor, record::Column& column) {
+    column.subtype = record::Subtype::decimal;
+    column.precision = decimal_digits_max;
+    column.scale = decimal_scale_default;
+    if (!cursor.accept_op("(")) return {};
+    column.precision = static_cast<std::uint8_t>(TRY(cursor.integer("DECIMAL(", 1, decimal_digits_max)));
+    column.scale = 0;
+    if (cursor.accept_op(","))
+        column.scale = static_cast<std::uint8_t>(TRY(cursor.integer("the precision", 0, column.precision)));
+    return cursor.expect_op(")", "the digits of DECIMAL");
+}
+
+// What may follow TIMESTAMP and TIME. Every time is UTC, whatever its type says about zones.
+Status parse_time_digits(Cursor& cursor, record::Column& column) {
+    constexpr std::int64_t millisecond_digits = 3, microsecond_digits = 6;
+    if (cursor.accept_op("(")) {
+        const std::int64_t digits = TRY(cursor.integer("the type's '('", 0, microsecond_digits));
+        if (digits > millisecond_digits && column.type == record::ColumnType::timestamp)
+            column.subtype = record::Subtype::microseconds;
+        TRY(cursor.expect_op(")", "the digits of a second"));
+    }
+    if (column.type == record::ColumnType::timestamp && cursor.accept({"WITH", "TIME", "ZONE"})) return {};
+    cursor.accept({"WITHOUT", "TIME", "ZONE"});
+    return {};
+}
+
+// Sets the type and the subtype of `column`, which has its name.
+Status parse_column_type(Cursor& cursor, record::Column& column) {
+    const Token& name = cursor.peek();
+    const std::optional<types::Type> type = name.kind == TokenKind::word ? types::type_named(name.text) : std::nullopt;
+    if (!type) {
+        const std::string hint = name.is_word("long")
+                                     ? "; did you mean INTEGER?"
+                                     : suggestion(name.text, {"TEXT", "INTEGER", "REAL", "BOOLEAN", "TIMESTAMP", "JSON",
+                                                              "BLOB", "DATE", "DECIMAL", "BIGINT", "VARCHAR"});
+        return cursor.error_near(concat("expected the type of column ", column.name,
+                                        ": TEXT, INTEGER, REAL, BOOLEAN, TIMESTAMP, JSON or BLOB",
+                                        name.kind == TokenKind::word ? hint : ""));
+    }
+    cursor.next();
+    types::set_type(column, *type);
+    if (name.is_word("decimal") || name.is_word("numeric")) return parse_decimal_digits(cursor, column);
+    if (*type == types::Type::timestamp || *type == types::Type::time) return parse_time_digits(cursor, column);
+    if (name.is_word("double")) cursor.accept({"PRECISION"});
+    if (name.is_word("character") || name.is_word("char")) cursor.accept({"VARYING"});
+    const bool has_length = *type == types::Type::text || *type == types::Type::integer || *type == types::Type::real;
+    if (!has_length || !cursor.accept_op("(")) return {};
+    TRY(cursor.integer(concat(name.text, "("), 1, INT32_MAX));  // it limits nothing
+    return cursor.expect_op(")", "the type's length");
+}
+
+void set_default_path(record::Column& column) {
+    column.path = default_path(column.name);
+    column.path_text = is_word_with(column.name, "_") ? "$." + column.name : "$.\"" + column.name + '"';
+}
 
 class StreamParser {
   public:
     explicit StreamParser(Cursor& cursor) : cursor_(cursor) {}
 
-    Result<CreateStream> parse(bool is_table) {
+    Result<CreateStream> parse(bool is_table, bool or_replace) {
         stream_.is_table = is_table;
-        TRY(parse_new_name(cursor_, is_table ? "TABLE" : "STREAM", stream_.name, stream_.if_not_exists));
+        stream_.or_replace = or_replace;
+        std::tie(stream_.name, stream_.if_not_exists) =
+            TRY(parse_new_name(cursor_, is_table ? "TABLE" : "STREAM", or_replace));
         if (cursor_.sees({"SHARD"}))
-            return cursor_.error(cursor_.peek(), "SHARD follows the columns; AS SELECT is in the shard that it reads");
+            return cursor_.error("SHARD follows the columns; AS SELECT is in the shard that it reads");
         if (cursor_.accept({"AS"})) {
             stream_.query = TRY(parse_flow_query(cursor_, is_table));
             return std::move(stream_);
@@ -43,9 +96,8 @@ class StreamParser {
         if (!cursor_.accept_op(")"))
             return cursor_.unexpected({"',' or ')' after a column", "FROM", "NOT NULL", "DEFAULT", "CHECK"});
         in_columns_ = false;
-        while (true) {
-            if (!TRY(clause())) break;
-        }
+        while (!cursor_.at_end() && !cursor_.sees({"AS"}))
+            TRY(clause());
         if (cursor_.accept({"AS"})) stream_.query = TRY(parse_flow_query(cursor_, is_table));
         TRY(resolve());
         if (is_table) TRY(resolve_table());
@@ -53,12 +105,44 @@ class StreamParser {
         return std::move(stream_);
     }
 
-    Result<AlterStream::NewColumn> one_column() {
-        TRY(column());
+    Result<AlterStream::NewColumn> column() {
+        const Token& where = cursor_.peek();
         AlterStream::NewColumn made;
-        made.column = std::move(schema().columns.back());
-        made.default_places = std::move(stream_.default_places.back());
-        made.check_places = std::move(stream_.check_places.back());
+        record::Column& column = made.column;
+        column.name = TRY(cursor_.name("a column, EVENT TIME or DEDUP KEY"));
+        TRY(check_column_name(where, column.name));
+        if (cursor_.sees({"ANY"})) untyped_ = &cursor_.peek();
+        TRY(type(column));
+        bool has_path = false;
+        while (true) {
+            const Token& at = cursor_.peek();
+            if (cursor_.accept({"FROM"})) {
+                if (has_path) return cursor_.error(at, "column " + column.name + " has a second FROM");
+                has_path = true;
+                TRY(source(column));
+            } else if (cursor_.accept({"NOT", "NULL"})) {
+                column.not_null = true;
+            } else if (cursor_.accept({"NULL"})) {
+                // what a column is anyway
+            } else if (cursor_.accept({"CHECK"})) {
+                if (!made.check_places.empty())
+                    return cursor_.error(at, "column " + column.name + " has a second CHECK; join them with AND");
+                made.check_places = TRY(check_of(column, at));
+            } else if (cursor_.accept({"DEFAULT"})) {
+                if (!made.default_places.empty())
+                    return cursor_.error(at, "column " + column.name + " has a second DEFAULT");
+                made.default_places = TRY(default_of(column));
+            } else if (stream_.is_table && TRY(cursor_.accept_once({"PRIMARY", "KEY"}))) {
+                primary_key_.push_back({column.name, where.position});
+            } else if (stream_.is_table && cursor_.sees({"UNIQUE"})) {
+                return cursor_.unsupported("UNIQUE is not supported: only the PRIMARY KEY identifies a row");
+            } else if (cursor_.sees_any({"PRIMARY", "UNIQUE"})) {
+                return cursor_.unsupported("PRIMARY KEY and UNIQUE: use DEDUP KEY (...) WITHIN d, which drops repeats");
+            } else {
+                break;
+            }
+        }
+        if (!has_path) set_default_path(column);
         return made;
     }
 
@@ -82,70 +166,18 @@ class StreamParser {
 
     // One thing between the parentheses.
     Status item() {
-        if (cursor_.sees({"EVENT", "TIME"}) || cursor_.sees({"DEDUP", "KEY"})) {
-            TRY(clause());
+        if (cursor_.sees({"EVENT", "TIME"}) || cursor_.sees({"DEDUP", "KEY"})) return clause();
+        if (stream_.is_table && TRY(cursor_.accept_once({"PRIMARY", "KEY"}))) {
+            primary_key_ = TRY(parse_primary_key(cursor_));
             return {};
         }
-        if (!stream_.is_table || !cursor_.sees({"PRIMARY", "KEY"})) return column();
-        TRY(once(cursor_.peek(), has_primary_key_, "PRIMARY KEY"));
-        TRY(cursor_.expect({"PRIMARY", "KEY"}));
-        TRY(cursor_.expect_op("(", "PRIMARY KEY"));
-        do {
-            primary_key_.push_back(TRY(reference("a column in PRIMARY KEY")));
-        } while (cursor_.accept_op(","));
-        return cursor_.expect_op(")", "the columns of PRIMARY KEY");
-    }
-
-    Status column() {
         const Token& where = cursor_.peek();
-        record::Column column;
-        column.name = TRY(cursor_.name("a column, EVENT TIME or DEDUP KEY"));
-        TRY(check_column_name(where, column.name));
-        const std::size_t name_token = cursor_.at() - 1;
-        TRY(type(column));
-        if (column.is_untyped) untyped_token_ = name_token + 1;
-        bool has_path = false;
-        Places check_places, default_places;
-        while (true) {
-            const Token& at = cursor_.peek();
-            if (cursor_.accept({"FROM"})) {
-                if (has_path) return cursor_.error(at, "column " + column.name + " has a second FROM");
-                has_path = true;
-                TRY(source(column));
-            } else if (cursor_.accept({"NOT", "NULL"})) {
-                column.not_null = true;
-            } else if (cursor_.accept({"NULL"})) {
-                // what a column is anyway
-            } else if (cursor_.accept({"CHECK"})) {
-                if (!check_places.empty())
-                    return cursor_.error(at, "column " + column.name + " has a second CHECK; join them with AND");
-                check_places = TRY(check_of(column, at));
-            } else if (cursor_.accept({"DEFAULT"})) {
-                if (!default_places.empty())
-                    return cursor_.error(at, "column " + column.name + " has a second DEFAULT");
-                default_places = TRY(default_of(column));
-            } else if (stream_.is_table && cursor_.accept({"PRIMARY", "KEY"})) {
-                TRY(once(at, has_primary_key_, "PRIMARY KEY"));
-                primary_key_.push_back({column.name, name_token});
-            } else if (stream_.is_table && cursor_.sees({"UNIQUE"})) {
-                return cursor_.unsupported(at, "UNIQUE is not supported: only the PRIMARY KEY identifies a row");
-            } else if (cursor_.sees({"PRIMARY"}) || cursor_.sees({"UNIQUE"})) {
-                return cursor_.unsupported(at,
-                                           "PRIMARY KEY and UNIQUE: use DEDUP KEY (...) WITHIN d, which drops repeats");
-            } else {
-                break;
-            }
-        }
-        if (!has_path) {
-            column.path = {default_path_step(column.name)};
-            column.path_text = default_path_text(column.name);
-        }
-        if (schema().columns.size() == limits::columns_max) {
-            return cursor_.error(where, "a stream has at most " + std::to_string(limits::columns_max) + " columns");
-        }
-        schema().columns.push_back(std::move(column));
-        stream_.check_places.push_back(std::move(check_places));
-        stream_.default_places.push_back(std::move(default_places));
+        AlterStream::NewColumn made = TRY(column());
+        if (schema().columns.size() == limits::columns_max)
+            return cursor_.error(where, concat("a stream has at most ", limits::columns_max, " columns"));
+        schema().columns.push_back(std::move(made.column));
+        stream_.check_places.push_back(std::move(made.check_places));
+        stream_.default_places.push_back(std::move(made.default_places));
         return {};
     }
 
@@ -186,29 +218,24 @@ class StreamParser {
                 first_table = table;
                 table = TRY(text_behind("TO", "'2026f'"));
             }
-            if (cursor_.sees({"FORMAT"})) return cursor_.error(cursor_.peek(), "FORMAT must come before ZONE");
+            if (cursor_.sees({"FORMAT"})) return cursor_.error("FORMAT must come before ZONE");
         }
         if (format.empty() && zone.empty()) return {};
         if (column.type == record::ColumnType::real && zone.empty())
             column.number_format = record::number_format_named(format);
         if (column.number_format != record::NumberFormat::plain) return {};
         if (column.type != record::ColumnType::timestamp)
-            return cursor_.error(first, "FORMAT and ZONE only apply to a TIMESTAMP, and column " + column.name +
-                                            " is " + std::string(record::type_name(column.type)) +
-                                            "; a REAL takes FORMAT 'money' or 'percent'");
+            return cursor_.error(first,
+                                 concat("FORMAT and ZONE only apply to a TIMESTAMP, and column ", column.name, " is ",
+                                        record::type_name(column.type), "; a REAL takes FORMAT 'money' or 'percent'"));
         auto rule = record::TimeRule::make(std::move(format), zone, std::move(table), first_table);
-        if (!rule) return cursor_.error(first, "column " + column.name + ": " + rule.error().detail);
+        if (!rule) return cursor_.error(first, concat("column ", column.name, ": ", rule.error().detail));
         column.time_rule = std::move(rule).value();
         return {};
     }
 
     Result<std::string> text_behind(std::string_view word, std::string_view example) {
-        const Token& token = cursor_.peek();
-        if (token.kind != TokenKind::string || token_value(token).empty())
-            return cursor_.error(token, place_of(token) + ": expected text after " + std::string(word) + ", such as " +
-                                            std::string(example));
-        cursor_.advance();
-        return token_value(token);
+        return cursor_.filled_string(concat("text after ", word, ", such as ", example));
     }
 
     // A literal with or without a sign, or an expression in parentheses, as in SQLite.
@@ -219,32 +246,27 @@ class StreamParser {
             if (span.empty()) return cursor_.error(first, "DEFAULT () needs an expression");
             return span;
         }
-        TokenSpan span{cursor_.at(), cursor_.at()};
+        const std::size_t begin = cursor_.at();
         const bool is_signed = cursor_.accept_op("-") || cursor_.accept_op("+");
         const Token& value = cursor_.peek();
-        const bool is_word = value.is_word("TRUE") || value.is_word("FALSE") || value.is_word("NULL");
+        const bool is_word = cursor_.sees_any({"TRUE", "FALSE", "NULL"});
         if (value.kind != TokenKind::number &&
-            (is_signed || (value.kind != TokenKind::string && value.kind != TokenKind::blob && !is_word))) {
-            return cursor_.error(value, place_of(value) +
-                                            ": expected a value after DEFAULT: a number, 'text', x'00ff', TRUE, FALSE, "
-                                            "NULL, or an expression in parentheses");
-        }
-        cursor_.advance();
-        span.last = cursor_.at();
-        return span;
+            (is_signed || (value.kind != TokenKind::string && value.kind != TokenKind::blob && !is_word)))
+            return cursor_.error_near(
+                "expected a value after DEFAULT: a number, 'text', x'00ff', TRUE, FALSE, NULL, or an expression in "
+                "parentheses");
+        cursor_.next();
+        return TokenSpan{begin, cursor_.at()};
     }
 
     Status check_column_name(const Token& where, const std::string& name) {
         if (name.size() > limits::name_bytes_max) {
-            return cursor_.error(where,
-                                 "a column's name has at most " + std::to_string(limits::name_bytes_max) + " bytes");
+            return cursor_.error(where, concat("a column's name has at most ", limits::name_bytes_max, " bytes"));
         }
         if (is_hidden_column(name))
             return cursor_.error(where, "the name " + lower_ascii(name) + " is reserved: every stream has it");
-        for (const record::Column& other : schema().columns) {
-            if (same_word(name, other.name))
-                return cursor_.error(where, "there is a column " + other.name + " already");
-        }
+        if (const record::Column* other = find_named(schema().columns, name, &record::Column::name))
+            return cursor_.error(where, "there is a column " + other->name + " already");
         return {};
     }
 
@@ -270,77 +292,52 @@ class StreamParser {
     }
 
     Status path(record::Column& column) {
-        const Token& token = cursor_.peek();
-        if (token.kind != TokenKind::string) {
-            return cursor_.error(token, place_of(token) +
-                                            ": expected a JSON path in quotes after FROM, such as "
-                                            "'$.properties.status', or KEY, HEADER 'name' or TIMESTAMP");
-        }
-        column.path_text = token_value(token);
+        const std::int64_t position = cursor_.position();
+        column.path_text = TRY(cursor_.string(
+            "a JSON path in quotes after FROM, such as '$.properties.status', or KEY, HEADER 'name' or TIMESTAMP"));
         auto steps = record::parse_path(column.path_text);
         if (!steps) {
-            Error problem = std::move(steps).error();
+            const Error& problem = steps.error();
             // The inner position counts from behind the opening quote; a doubled quote before it shifts it by little.
             const std::int64_t inner = problem.position < 0 ? 0 : 1 + problem.position;
-            problem.position = static_cast<std::int64_t>(token.position) + inner;
-            problem.detail = "path of column " + column.name + ": " + problem.detail;
-            return problem;
+            return error_at(position + inner, concat("path of column ", column.name, ": ", problem.detail),
+                            problem.code);
         }
         column.path = std::move(steps).value();
-        cursor_.advance();
         return {};
     }
 
-    // One clause behind the column list (EVENT TIME and DEDUP KEY: or in it). False: none stands here.
-    Result<bool> clause() {
-        const Token& where = cursor_.peek();
-        if (cursor_.accept({"EVENT", "TIME"}))
-            return done(once(where, has_event_time_, "EVENT TIME"), &StreamParser::event_time);
-        if (cursor_.accept({"DEDUP", "KEY"})) return done(once(where, has_dedup_, "DEDUP KEY"), &StreamParser::dedup);
-        if (cursor_.accept({"PARTITIONS"}))
-            return done(once(where, has_partitions_, "PARTITIONS"), &StreamParser::partitions);
-        if (cursor_.accept({"RETAIN"})) return done(once(where, has_retain_, "RETAIN"), &StreamParser::retain);
-        if (cursor_.accept({"ON"})) return done(once(where, has_on_error_, "ON ERROR"), &StreamParser::on_error);
-        if (TRY(time_option())) return true;
-        if (cursor_.accept({"MAX"})) return done(once(where, has_max_, "MAX"), &StreamParser::max_size);
-        if (cursor_.accept({"WITH"})) return done(once(where, has_with_, "WITH"), &StreamParser::with);
-        if (cursor_.accept({"SCHEMA"})) return done(once(where, has_subject_, "SCHEMA"), &StreamParser::subject);
-        if (cursor_.accept({"SHARD"})) return done(once(where, has_shard_, "SHARD"), &StreamParser::shard);
-        if (cursor_.accept({"MASK"})) return done(once(where, has_masks_, "MASK"), &StreamParser::masks);
-        if (cursor_.accept({"REVISION"})) {
+    // One clause behind the column list (EVENT TIME and DEDUP KEY: or in it).
+    Status clause() {
+        if (TRY(cursor_.accept_once({"EVENT", "TIME"}))) return event_time();
+        if (TRY(cursor_.accept_once({"DEDUP", "KEY"}))) return dedup();
+        if (TRY(cursor_.accept_once({"PARTITIONS"}))) return partitions();
+        if (TRY(cursor_.accept_once({"RETAIN"}))) return retain();
+        if (TRY(cursor_.accept_once({"SHARD"}))) return shard();
+        if (cursor_.accept({"ON"})) return on_error();
+        if (TRY(time_option())) return {};
+        if (TRY(cursor_.accept_once({"MAX"}))) {
+            stream_.retain_bytes = TRY(parse_size(cursor_));
+        } else if (TRY(cursor_.accept_once({"WITH"}))) {
+            with_token_ = cursor_.at();
+            configs_ = TRY(parse_configs(cursor_));
+        } else if (TRY(cursor_.accept_once({"SCHEMA"}))) {
+            schema().subject = TRY(text_behind("SCHEMA", "'orders-value'"));
+        } else if (TRY(cursor_.accept_once({"MASK"}))) {
+            schema().masks = TRY(parse_masks(cursor_));
+        } else if (cursor_.accept({"REVISION"})) {
             schema().revision = static_cast<std::uint32_t>(TRY(cursor_.integer("REVISION", 1, UINT32_MAX)));
-            return true;
-        }
-        if (cursor_.accept({"LENIENT"})) {
+        } else if (cursor_.accept({"LENIENT"})) {
             schema().lenient = true;
-            return true;
+        } else {
+            return cursor_.unexpected({"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON ERROR", "SCHEMA", "WITH",
+                                       "MASK", "or the end of the statement"});
         }
-        if (where.kind == TokenKind::end || where.is(";") || where.is_word("AS")) return false;
-        return cursor_.unexpected({"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON ERROR", "SCHEMA", "WITH",
-                                   "MASK", "or the end of the statement"});
-    }
-
-    Status once(const Token& where, bool& has, std::string_view name) {
-        if (has) return cursor_.error(where, std::string(name) + " is given twice");
-        has = true;
         return {};
-    }
-
-    Result<bool> done(Status first, Status (StreamParser::*rest)()) {
-        TRY(std::move(first));
-        TRY((this->*rest)());
-        return true;
-    }
-
-    Result<ColumnReference> reference(std::string_view what) {
-        ColumnReference found;
-        found.token = cursor_.at();
-        found.name = TRY(cursor_.name(what));
-        return found;
     }
 
     Status event_time() {
-        event_time_ = TRY(reference("a TIMESTAMP column after EVENT TIME"));
+        event_time_ = NameAt{TRY(cursor_.name("a TIMESTAMP column after EVENT TIME")), cursor_.previous().position};
         while (TRY(time_option())) {
         }
         return follows({"DELAY", "MAX", "IDLE"});
@@ -349,55 +346,42 @@ class StreamParser {
     // What belongs to EVENT TIME stands behind its column, or among the clauses. False: none stands here.
     Result<bool> time_option() {
         const Token& where = cursor_.peek();
-        const std::size_t at = cursor_.at();
-        if (cursor_.accept({"DELAY"})) {
-            TRY(once(where, has_delay_, "DELAY"));
+        if (TRY(cursor_.accept_once({"DELAY"}))) {
             schema().delay_ms = TRY(cursor_.duration("DELAY"));
-        } else if (cursor_.accept({"MAX", "FUTURE"})) {
-            TRY(once(where, has_future_, "MAX FUTURE"));
+        } else if (TRY(cursor_.accept_once({"MAX", "FUTURE"}))) {
             schema().max_future_ms = TRY(cursor_.duration("MAX FUTURE"));
         } else if (cursor_.accept({"IDLE"})) {
             TRY(cursor_.expect({"AFTER"}));
-            TRY(once(where, has_idle_, "IDLE AFTER"));
+            TRY(cursor_.once(where, "IDLE AFTER"));
             schema().idle_after_ms = TRY(cursor_.duration("IDLE AFTER"));
         } else if (in_columns_ && cursor_.accept({"MAX"})) {  // elsewhere it may be the stream's
             return cursor_.unexpected({"FUTURE"});
         } else {
             return false;
         }
-        time_option_token_ = at;
+        time_option_ = &where;
         return true;
     }
 
     // A word behind a clause that begins none of those that may follow is most likely a slip in one of `optional`.
     Status follows(const std::vector<std::string_view>& optional) {
-        const Token& token = cursor_.peek();
-        if (token.kind != TokenKind::word) return {};
-        for (const std::string_view word : {"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON", "SCHEMA", "WITH",
-                                            "LENIENT", "DELAY", "IDLE", "AS", "SHARD", "MASK"}) {
-            if (token.is_word(word)) return {};
-        }
-        const std::string_view near = nearest_word(token.text, optional);
-        if (near.empty()) return {};
-        return cursor_.error(token, place_of(token) + ": did you mean " + std::string(near) + "?");
+        if (cursor_.peek().kind != TokenKind::word ||
+            cursor_.sees_any({"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON", "SCHEMA", "WITH", "LENIENT",
+                              "DELAY", "IDLE", "AS", "SHARD", "MASK"}))
+            return {};
+        const std::string_view near = nearest_word(cursor_.peek().text, optional);
+        return near.empty() ? Status() : cursor_.error_near(concat("did you mean ", near, "?"));
     }
 
     Status dedup() {
-        TRY(cursor_.expect_op("(", "DEDUP KEY"));
-        do {
-            dedup_key_.push_back(TRY(reference("a column in DEDUP KEY")));
-        } while (cursor_.accept_op(","));
-        TRY(cursor_.expect_op(")", "the columns of DEDUP KEY"));
-        if (!cursor_.sees({"WITHIN"})) {
-            Error missing = cursor_.unexpected({"WITHIN"});
-            missing.detail += " (how long a key is remembered, such as WITHIN 24h)";
-            return missing;
-        }
-        cursor_.advance();
+        dedup_key_ = TRY(cursor_.names("DEDUP KEY", "a column in DEDUP KEY", "the columns of DEDUP KEY"));
+        if (!cursor_.accept({"WITHIN"}))
+            return cursor_.error(cursor_.unexpected({"WITHIN"}).detail +
+                                 " (how long a key is remembered, such as WITHIN 24h)");
         within_token_ = cursor_.at();
         schema().dedup_within_ms = TRY(cursor_.duration("WITHIN"));
         if (schema().dedup_within_ms == 0)
-            return cursor_.error(cursor_.token(within_token_), "WITHIN 0 would remember nothing; leave DEDUP KEY out");
+            return cursor_.error(within_token_, "WITHIN 0 would remember nothing; leave DEDUP KEY out");
         return {};
     }
 
@@ -411,26 +395,19 @@ class StreamParser {
 
     Status partitions() {
         schema().partitions = static_cast<std::int32_t>(TRY(cursor_.integer("PARTITIONS", 1, limits::partitions_max)));
-        if (cursor_.accept({"BY"})) {
-            partition_by_ = TRY(reference("a column after BY"));
-            has_partition_by_ = true;
-        }
+        if (cursor_.accept({"BY"}))
+            partition_by_ = NameAt{TRY(cursor_.name("a column after BY")), cursor_.previous().position};
         return follows({"BY"});
     }
 
     Status retain() {
-        const Token& where = cursor_.peek();
-        stream_.retain_ms = cursor_.accept({"FOREVER"}) ? record::retain_forever_ms : TRY(cursor_.duration("RETAIN"));
-        if (stream_.retain_ms == 0) return cursor_.error(where, "RETAIN 0 would keep nothing");
+        stream_.retain_ms = TRY(parse_retain(cursor_));
+        if (stream_.retain_ms == 0) return cursor_.error(cursor_.previous(), "RETAIN 0 would keep nothing");
         return follows({"MAX"});
     }
 
-    Status max_size() {
-        stream_.retain_bytes = TRY(parse_size(cursor_));
-        return {};
-    }
-
     Status on_error() {
+        TRY(cursor_.once(cursor_.previous(), "ON ERROR"));
         TRY(cursor_.expect({"ERROR"}));
         if (cursor_.accept({"DEAD", "LETTER"})) {
             schema().on_error = record::OnError::dead_letter;
@@ -444,22 +421,6 @@ class StreamParser {
         return {};
     }
 
-    Status subject() {
-        schema().subject = TRY(text_behind("SCHEMA", "'orders-value'"));
-        return {};
-    }
-
-    Status masks() {
-        schema().masks = TRY(parse_masks(cursor_));
-        return {};
-    }
-
-    Status with() {
-        with_token_ = cursor_.at();
-        configs_ = TRY(parse_configs(cursor_));
-        return {};
-    }
-
     // Some configs are other names for clauses.
     Status resolve_configs() {
         const CreateStream defaults;
@@ -467,93 +428,76 @@ class StreamParser {
         const std::int64_t retain_bytes = std::exchange(stream_.retain_bytes, defaults.retain_bytes);
         configure(stream_, configs_);
         for (const ConfigChange& config : configs_) {
-            const bool is_twice = (has_retain_ && config.name == "retention.ms") ||
-                                  (has_max_ && config.name == "retention.bytes") ||
-                                  (has_future_ && config.name == "message.timestamp.after.max.ms");
+            const bool is_twice = (cursor_.has_had("RETAIN") && config.name == "retention.ms") ||
+                                  (cursor_.has_had("MAX") && config.name == "retention.bytes") ||
+                                  (cursor_.has_had("MAX FUTURE") && config.name == "message.timestamp.after.max.ms");
             if (is_twice && !schema().topic_configs.contains(config.name))
-                return cursor_.error(cursor_.token(with_token_),
+                return cursor_.error(with_token_,
                                      config.name + " is another name for a clause that is also given; remove one");
         }
-        if (has_retain_) stream_.retain_ms = retain_ms;
-        if (has_max_) stream_.retain_bytes = retain_bytes;
+        if (cursor_.has_had("RETAIN")) stream_.retain_ms = retain_ms;
+        if (cursor_.has_had("MAX")) stream_.retain_bytes = retain_bytes;
         return check_topic_clauses(stream_);
     }
 
-    Result<int> index_of(const ColumnReference& reference) {
+    Result<int> index_of(const NameAt& reference) {
         std::vector<std::string_view> names;
         for (std::size_t i = 0; i < schema().columns.size(); ++i) {
             const std::string& name = schema().columns[i].name;
             if (same_word(name, reference.name)) return static_cast<int>(i);
             names.push_back(name);
         }
-        std::string detail = "there is no column " + reference.name;
-        const std::string_view near = nearest_word(reference.name, names);
-        if (!near.empty()) detail += "; did you mean " + std::string(near) + "?";
-        return cursor_.error(cursor_.token(reference.token), std::move(detail));
+        return error_at(reference.position, "there is no column " + reference.name + suggestion(reference.name, names));
     }
 
     Status resolve() {
-        if (schema().columns.empty()) return cursor_.error(cursor_.peek(), "a stream needs at least one column");
-        if (has_event_time_) {
-            schema().event_time = TRY(index_of(event_time_));
+        if (schema().columns.empty()) return cursor_.error("a stream needs at least one column");
+        if (event_time_) {
+            schema().event_time = TRY(index_of(*event_time_));
             const record::Column& column = schema().columns[static_cast<std::size_t>(schema().event_time)];
-            if (column.type != record::ColumnType::timestamp) {
-                return cursor_.error(cursor_.token(event_time_.token), "EVENT TIME needs a TIMESTAMP column; " +
-                                                                           column.name + " is " +
-                                                                           std::string(record::type_name(column.type)));
-            }
-        } else if (!stream_.query && (has_delay_ || has_future_ || has_idle_)) {
-            return cursor_.error(cursor_.token(time_option_token_),
+            if (column.type != record::ColumnType::timestamp)
+                return error_at(event_time_->position, concat("EVENT TIME needs a TIMESTAMP column; ", column.name,
+                                                              " is ", record::type_name(column.type)));
+        } else if (!stream_.query && time_option_ != nullptr) {
+            return cursor_.error(*time_option_,
                                  "DELAY, MAX FUTURE and IDLE AFTER need an event time: add EVENT TIME column");
         }
-        for (const ColumnReference& key : dedup_key_) {
+        for (const NameAt& key : dedup_key_) {
             const int index = TRY(index_of(key));
-            if (std::ranges::find(schema().dedup_key, index) != schema().dedup_key.end()) {
-                return cursor_.error(cursor_.token(key.token), "DEDUP KEY names " + key.name + " twice");
-            }
-            if (schema().columns[static_cast<std::size_t>(index)].source == record::ColumnSource::timestamp) {
-                return cursor_.error(
-                    cursor_.token(key.token),
-                    key.name + " is FROM TIMESTAMP, which the server may set: it cannot be in DEDUP KEY");
-            }
+            if (std::ranges::count(schema().dedup_key, index) > 0)
+                return error_at(key.position, "DEDUP KEY names " + key.name + " twice");
+            if (schema().columns[static_cast<std::size_t>(index)].source == record::ColumnSource::timestamp)
+                return error_at(key.position,
+                                key.name + " is FROM TIMESTAMP, which the server may set: it cannot be in DEDUP KEY");
             schema().dedup_key.push_back(index);
         }
         TRY(resolve_configs());
-        if (has_dedup_ && schema().dedup_within_ms > stream_.retain_ms) {
-            return cursor_.error(cursor_.token(within_token_),
-                                 "DEDUP WITHIN " + record::format_duration(schema().dedup_within_ms) +
-                                     " may not exceed RETAIN " + record::format_duration(stream_.retain_ms) +
-                                     (has_retain_ ? "" : " (the default)"));
-        }
+        if (!dedup_key_.empty() && schema().dedup_within_ms > stream_.retain_ms)
+            return cursor_.error(
+                within_token_,
+                concat("DEDUP WITHIN ", record::format_duration(schema().dedup_within_ms), " may not exceed RETAIN ",
+                       record::format_duration(stream_.retain_ms), cursor_.has_had("RETAIN") ? "" : " (the default)"));
         TRY(check_defaults());
-        TRY(check_untyped());
-        if (has_partition_by_) schema().partition_by = TRY(index_of(partition_by_));
+        if (untyped_ != nullptr && !stream_.query && !schema().keeps_all())
+            return cursor_.error(*untyped_, "ANY is the type of a computed column: declare this one as JSON");
+        if (partition_by_) schema().partition_by = TRY(index_of(*partition_by_));
         return {};
     }
 
-    Status check_untyped() const {
-        if (untyped_token_ == 0 || stream_.query || stream_.schema.keeps_all()) return {};
-        return cursor_.error(cursor_.token(untyped_token_),
-                             "ANY is the type of a computed column: declare this one as JSON");
-    }
-
     Status resolve_table() {
-        const Token& end = cursor_.peek();
-        if (primary_key_.empty()) return cursor_.error(end, "a table needs a key: add PRIMARY KEY to a column");
+        if (primary_key_.empty()) return cursor_.error("a table needs a key: add PRIMARY KEY to a column");
         const bool is_declared = !stream_.query;
-        if (is_declared && (has_event_time_ || has_dedup_ || has_partition_by_ || schema().lenient ||
-                            (has_partitions_ && schema().partitions > 1) || schema().keeps_all()))
-            return cursor_.error(end,
-                                 "a table has one partition, and cannot have EVENT TIME, DEDUP KEY or ON ERROR KEEP");
+        if (is_declared && (event_time_ || !dedup_key_.empty() || partition_by_ || schema().lenient ||
+                            (cursor_.has_had("PARTITIONS") && schema().partitions > 1) || schema().keeps_all()))
+            return cursor_.error("a table has one partition, and cannot have EVENT TIME, DEDUP KEY or ON ERROR KEEP");
         if (schema().column(deleted_column) >= 0)
-            return cursor_.error(end, "the name _deleted is reserved: it marks a row's deletion");
-        if (schema().columns.size() == limits::columns_max)
-            return cursor_.error(end, "a table has at most 199 columns");
+            return cursor_.error("the name _deleted is reserved: it marks a row's deletion");
+        if (schema().columns.size() == limits::columns_max) return cursor_.error("a table has at most 199 columns");
         if (is_declared) schema().partitions = 1;
-        for (const ColumnReference& key : primary_key_) {
+        for (const NameAt& key : primary_key_) {
             const int index = TRY(index_of(key));
             if (std::ranges::count(stream_.primary_key, index) > 0)
-                return cursor_.error(cursor_.token(key.token), "PRIMARY KEY names " + key.name + " twice");
+                return error_at(key.position, "PRIMARY KEY names " + key.name + " twice");
             stream_.primary_key.push_back(index);
         }
         for (std::size_t c = 0; c < schema().columns.size() && is_declared; ++c) {
@@ -562,8 +506,8 @@ class StreamParser {
                 column.not_null = true;
             } else if (column.not_null && column.default_sql.empty()) {  // a deletion has only the key
                 column.not_null = false;
-                column.check_sql = "_deleted IS TRUE OR " + quoted_if_needed(column.name) + " IS NOT NULL" +
-                                   (column.check_sql.empty() ? "" : " AND (" + column.check_sql + ")");
+                column.check_sql = concat("_deleted IS TRUE OR ", quoted_if_needed(column.name), " IS NOT NULL",
+                                          column.check_sql.empty() ? "" : " AND (" + column.check_sql + ")");
                 stream_.check_places[c].clear();
             }
         }
@@ -579,14 +523,11 @@ class StreamParser {
             const Places& places = stream_.default_places[c];
             if (places.empty()) continue;
             const bool is_time = stream_.schema.event_time == static_cast<int>(c);
-            if (!is_time &&
-                std::ranges::find(stream_.schema.dedup_key, static_cast<int>(c)) == stream_.schema.dedup_key.end())
-                continue;
-            return Error{Errc::invalid_argument,
-                         std::string("DEFAULT of column ") + stream_.schema.columns[c].name +
-                             ": an event without its " + (is_time ? "EVENT TIME" : "DEDUP KEY") +
-                             " is always rejected; remove the DEFAULT",
-                         0, origin_of(places, 0)};
+            if (is_time || std::ranges::count(stream_.schema.dedup_key, static_cast<int>(c)) > 0)
+                return error_at(
+                    origin_of(places, 0),
+                    concat("DEFAULT of column ", stream_.schema.columns[c].name, ": an event without its ",
+                           is_time ? "EVENT TIME" : "DEDUP KEY", " is always rejected; remove the DEFAULT"));
         }
         return {};
     }
@@ -594,24 +535,20 @@ class StreamParser {
     Cursor& cursor_;
     CreateStream stream_;
     bool in_columns_ = true;
-    bool has_event_time_ = false, has_dedup_ = false, has_partitions_ = false, has_retain_ = false, has_max_ = false,
-         has_on_error_ = false;
-    bool has_delay_ = false, has_future_ = false, has_idle_ = false;
-    std::size_t time_option_token_ = 0;  // of the last of these three
-    bool has_partition_by_ = false, has_with_ = false, has_subject_ = false, has_shard_ = false, has_masks_ = false;
     std::vector<ConfigChange> configs_;
+    // These are resolved when all columns are known, because EVENT TIME may stand before its column.
+    std::optional<NameAt> event_time_, partition_by_;
+    std::vector<NameAt> dedup_key_, primary_key_;
+    const Token* time_option_ = nullptr;  // the last DELAY, MAX FUTURE or IDLE AFTER
+    const Token* untyped_ = nullptr;      // the last ANY
     std::size_t with_token_ = 0;
-    ColumnReference event_time_, partition_by_;
-    std::vector<ColumnReference> dedup_key_, primary_key_;
-    bool has_primary_key_ = false;
-    std::size_t untyped_token_ = 0;  // of an ANY; 0: there is none
     std::size_t within_token_ = 0;
 };
 
 }  // namespace
 
-Result<CreateStream> parse_create_stream(Cursor& cursor, bool is_table) {
-    return StreamParser(cursor).parse(is_table);
+Result<CreateStream> parse_create_stream(Cursor& cursor, bool is_table, bool or_replace) {
+    return StreamParser(cursor).parse(is_table, or_replace);
 }
 
 record::Column member_column(const std::string& name, std::optional<record::ColumnType> type) {
@@ -619,13 +556,12 @@ record::Column member_column(const std::string& name, std::optional<record::Colu
     column.name = name;
     column.type = type.value_or(record::ColumnType::json);
     column.is_untyped = !type;
-    column.path = {default_path_step(name)};
-    column.path_text = default_path_text(name);
+    set_default_path(column);
     return column;
 }
 
 Result<AlterStream::NewColumn> parse_column(Cursor& cursor) {
-    return StreamParser(cursor).one_column();
+    return StreamParser(cursor).column();
 }
 
 Result<AlterStream::NewColumn> parse_column_part(Cursor& cursor, AlterStream::ColumnChange::Kind kind,
@@ -638,21 +574,23 @@ Result<std::int64_t> parse_size(Cursor& cursor) {
     const bool is_size = size.kind == TokenKind::size || size.kind == TokenKind::string;
     const auto bytes = is_size ? parse_size_bytes(token_value(size)) : std::nullopt;
     if (!bytes || *bytes == 0)
-        return cursor.error(size, place_of(size) +
-                                      ": expected a size after MAX: a number above zero and its unit (B, KB, MB, GB, "
-                                      "TB, KiB, MiB, GiB or TiB), such as 50GB or 512MiB");
-    cursor.advance();
+        return cursor.error_near(
+            "expected a size after MAX: a number above zero and its unit (B, KB, MB, GB, TB, KiB, MiB, GiB or TiB), "
+            "such as 50GB or 512MiB");
+    cursor.next();
     return *bytes;
 }
 
-record::PathStep default_path_step(std::string_view column) {
-    record::PathStep step;
-    step.name = std::string(column);
-    return step;
+Result<std::int64_t> parse_retain(Cursor& cursor) {
+    return cursor.accept({"FOREVER"}) ? record::retain_forever_ms : cursor.duration("RETAIN");
 }
 
-std::string default_path_text(std::string_view column) {
-    return is_word_with(column, "_") ? "$." + std::string(column) : "$.\"" + std::string(column) + "\"";
+Result<std::vector<NameAt>> parse_primary_key(Cursor& cursor) {
+    return cursor.names("PRIMARY KEY", "a column in PRIMARY KEY", "the columns of PRIMARY KEY");
+}
+
+std::vector<record::PathStep> default_path(std::string_view column) {
+    return {{.name = std::string(column)}};
 }
 
 }  // namespace weir::sql

@@ -1,15 +1,136 @@
+// CREATE MATERIALIZED VIEW in its two forms: one that groups a stream, and a row view (sql/row_plan.h).
 #include "base/limits.h"
-#include "sql/detail/parse_flow.h"
-#include "sql/detail/parse_having.h"
-#include "sql/detail/parse_row_view.h"
-#include "sql/detail/parse_stream.h"
-#include "sql/detail/parse_window.h"
+#include "base/number_text.h"
+#include "sql/detail/parsers.h"
 #include "sql/detail/view_aggregates.h"
+#include "sql/row_plan.h"
+#include "syntax/parser.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace weir::sql {
 namespace {
+
+// Whether a clause begins here that views have and queries do not.
+bool begins_view_clause(const Cursor& cursor, std::size_t at) {
+    const Token &word = cursor.token(at), &next = cursor.token(at + 1);
+    const bool is_value =
+        next.kind == TokenKind::duration || next.kind == TokenKind::number || next.kind == TokenKind::string;
+    if (word.is_word("EMIT")) return next.is_word("CHANGES") || next.is_word("FINAL");
+    if (word.is_word("FROM")) return (next.is_word("NOW") && !cursor.token(at + 2).is("(")) || next.is_word("RETAINED");
+    return is_value && word.is_one_of({"LATENESS", "KEEP", "SEMANTICS"});
+}
+
+struct QueryOutline {
+    std::size_t end = 0;           // the token behind the query
+    std::size_t inner_clause = 0;  // of a view, in a subquery; 0: none
+    bool is_nested = false;        // it has a subquery
+    bool has_top = false;          // LIMIT, QUALIFY or OVER
+    bool has_window = false;       // or another function, in FROM
+};
+
+QueryOutline outline_of(const Cursor& cursor, std::size_t first) {
+    QueryOutline outline{first};
+    bool has_from = false;  // a stream may be called `now`
+    for (int depth = 0; cursor.token(outline.end).kind != TokenKind::end; ++outline.end) {
+        const Token &token = cursor.token(outline.end), &next = cursor.token(outline.end + 1);
+        const bool is_clause = has_from && begins_view_clause(cursor, outline.end);
+        if (depth == 0 && (is_clause || token.is(";"))) break;
+        if (is_clause) outline.inner_clause = outline.end;
+        depth += token.is("(") ? 1 : token.is(")") ? -1 : 0;
+        has_from = has_from || token.is_word("FROM");
+        outline.is_nested = outline.is_nested || (token.is("(") && (next.is_word("SELECT") || next.is_word("WITH")));
+        outline.has_top = outline.has_top || token.is_one_of({"LIMIT", "QUALIFY", "row_number"});
+        outline.has_window = outline.has_window || (depth == 0 && token.is_word("FROM") && next.is_name() &&
+                                                    cursor.token(outline.end + 2).is("("));
+    }
+    return outline;
+}
+
+// The first is CreateView::stream, and the others are its joins.
+void list_sources(const syntax::Tree& tree, const syntax::Query& query, std::vector<std::string> with,
+                  CreateView& view) {
+    for (const syntax::CommonTable& named : query.with) {
+        list_sources(tree, *named.query, with, view);
+        with.push_back(named.name);
+    }
+    for (const syntax::Table* table : tables_of(query.selects[0]->from)) {
+        if (table->query != nullptr) list_sources(tree, *table->query, with, view);
+        const bool is_window =
+            !table->args.empty() && table->args[0]->path.size() == 1 && !same_word(table->name, "json_each");
+        if (table->form != syntax::Table::Form::name && !is_window) continue;
+        const std::string& name = is_window ? table->args[0]->path[0].text : table->name;
+        if (!is_window && find_named(with, name)) continue;
+        const auto position = static_cast<std::int64_t>(tree.begin(table->span));
+        if (view.stream.empty()) {
+            view.stream = name;
+            view.stream_position = position;
+        } else {
+            view.joins.push_back({Join::Kind::inner, false, name, name, {}, position});
+        }
+    }
+}
+
+// Its columns and its key, from what the definition stores of them.
+void read_printed_columns(CreateView& view) {
+    for (const Printed& one : view.printed) {
+        if (one.written.starts_with(printed_column))
+            view.items.emplace_back().name = one.written.substr(printed_column.size());
+        if (!one.written.starts_with(printed_key)) continue;
+        const std::size_t shown = number_from<std::size_t>(one.type).value_or(SIZE_MAX);
+        if (shown < view.items.size()) view.items[shown].key = static_cast<int>(view.keys.size());
+        view.keys.emplace_back().name = one.written.substr(printed_key.size());
+    }
+}
+
+Error refuse_view_clause(const Cursor& cursor, const Token& word) {
+    return cursor.unsupported(word, place_of(word) +
+                                        ": LATENESS, KEEP, EMIT and FROM NOW belong to a view that only groups one "
+                                        "stream: create that view first, and read it in this one");
+}
+
+// The view's query begins at token `first`. `named` has only the view's name. `grouping`: the statement read as a view
+// that groups a stream; it is the answer unless only a row view can say the query.
+Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateView named, Result<CreateView> grouping) {
+    const QueryOutline outline = outline_of(cursor, first);
+    TokenSpan span{first, outline.end};
+    if (grouping) {
+        CreateView& view = grouping.value();
+        view.query = cursor.placed(span);
+        for (const Token& later : cursor.tokens().subspan(span.last))  // HAVING may follow EMIT
+            if (later.is_word("HAVING")) view.query.sql += " HAVING " + view.having_sql;
+        return grouping;
+    }
+    const bool is_plain = !outline.is_nested && !outline.has_top;
+    if (span.empty() || (is_plain && outline.has_window)) return grouping;
+    if (outline.inner_clause != 0) return refuse_view_clause(cursor, cursor.token(outline.inner_clause));
+    if (cursor.token(first).is("(") && cursor.token(span.last - 1).is(")")) span = {first + 1, span.last - 1};
+
+    std::vector<Token> tokens(&cursor.token(0), &cursor.token(span.last));
+    tokens.push_back({TokenKind::end, cursor.token(span.last).position, cursor.token(span.last).text.substr(0, 0)});
+    syntax::Tree tree(tokens);
+    const auto query = parse_query(tree, syntax::Grammar::weir, span.first);
+    const bool is_ungrouped = grouping.error().detail.ends_with("an aggregate or GROUP BY");  // fine over a table
+    if (!query) return is_plain && !is_ungrouped ? grouping.error() : query.error();
+    list_sources(tree, *query.value(), {}, named);
+    if (named.stream.empty()) return grouping;
+    named.is_row_view = true;
+    named.query = cursor.placed(span);
+    named.semantics = view_semantics;
+    cursor.back_to(outline.end);
+    cursor.accept({"EMIT", "CHANGES"});
+    named.from_retained = cursor.accept({"FROM", "RETAINED"});
+    if (cursor.accept({"SEMANTICS"})) {
+        if (!cursor.integer("SEMANTICS", 4, view_semantics)) return grouping;
+        named.printed = TRY(parse_printed(cursor));
+        read_printed_columns(named);
+    }
+    if (cursor.at_end()) return named;
+    if (is_plain && grouping.error().position >= static_cast<std::int64_t>(cursor.token(outline.end).position))
+        return grouping;
+    return refuse_view_clause(cursor, cursor.peek());
+}
 
 // One SELECT item before GROUP BY is known.
 struct Item {
@@ -24,8 +145,9 @@ class ViewParser {
   public:
     explicit ViewParser(Cursor& cursor) : cursor_(cursor) {}
 
-    Result<CreateView> parse() {
-        TRY(parse_new_name(cursor_, "VIEW", view_.name, view_.if_not_exists));
+    Result<CreateView> parse(bool or_replace) {
+        view_.or_replace = or_replace;
+        std::tie(view_.name, view_.if_not_exists) = TRY(parse_new_name(cursor_, "VIEW", or_replace));
         TRY(cursor_.expect({"AS"}));
         const std::size_t first = cursor_.at();
         CreateView named = view_;
@@ -38,12 +160,11 @@ class ViewParser {
         TRY(cursor_.expect({"SELECT"}));
         if (cursor_.sees({"DISTINCT"}))
             return cursor_.unsupported(
-                cursor_.peek(), "a view with a window cannot have SELECT DISTINCT: GROUP BY makes rows distinct");
+                "a view with a window cannot have SELECT DISTINCT: GROUP BY makes rows distinct");
         do {
             TRY(item());
         } while (cursor_.accept_op(","));
-        if (!cursor_.sees({"FROM"})) return cursor_.unexpected({"FROM", "','"});
-        cursor_.advance();
+        if (!cursor_.accept({"FROM"})) return cursor_.unexpected({"FROM", "','"});
         const std::size_t source = cursor_.at();
         TRY(parse_source(cursor_, view_));
         // With ksqlDB's WINDOW clause, GROUP BY leaves the window out.
@@ -63,7 +184,7 @@ class ViewParser {
         TRY(cursor_.settle_semantics(view_.semantics));
         if (const std::string_view feature = third_feature(view_);
             semantics_ != nullptr && view_.semantics < 3 && !feature.empty())
-            return cursor_.error(*semantics_, std::string(feature) + " needs SEMANTICS 3");
+            return cursor_.error(*semantics_, concat(feature, " needs SEMANTICS 3"));
         return std::move(view_);
     }
 
@@ -76,8 +197,10 @@ class ViewParser {
         if (const Token* over = find_over(cursor_, *item.value))
             return cursor_.unsupported(*over, "OVER (window functions) in a view is not built yet");
         if (cursor_.sees({"FILTER"}))
-            return cursor_.error(cursor_.peek(), "FILTER follows an aggregate: count(*) FILTER (WHERE condition)");
-        TRY(classify(item));
+            return cursor_.error("FILTER follows an aggregate: count(*) FILTER (WHERE condition)");
+        item.aggregate = TRY(aggregate_of(cursor_, *item.value));
+        item.has_aggregate = TRY(find_aggregate(cursor_, *item.value)) != nullptr;
+        if (!item.has_aggregate) TRY(refuse_aggregates(cursor_, *item.value));
         if (cursor_.accept({"AS"})) {
             item.alias = TRY(cursor_.name("a name after AS"));
         } else if (cursor_.peek().is_name() && !cursor_.sees({"FROM"}) && !slip_of_from()) {
@@ -97,41 +220,33 @@ class ViewParser {
                !nearest_word(token.text, {"FROM"}).empty();
     }
 
-    Status classify(Item& item) {
-        item.aggregate = TRY(aggregate_of(cursor_, *item.value));
-        item.has_aggregate = TRY(find_aggregate(cursor_, *item.value)) != nullptr;
-        return item.has_aggregate ? Status() : refuse_aggregates(cursor_, *item.value);
-    }
-
     bool has_window() const { return view_.window.kind != WindowKind::none; }
 
     Status check_window(const Token& clause, std::string_view what) const {
         if (has_window()) return {};
-        return cursor_.error(clause, std::string(what) + " needs a window, such as FROM TUMBLE(" +
-                                         quoted_if_needed(view_.stream) + ", 1h): without one, a row never ends");
+        return cursor_.error(clause, concat(what, " needs a window, such as FROM TUMBLE(",
+                                            quoted_if_needed(view_.stream), ", 1h): without one, a row never ends"));
     }
 
     Status group_by(const Token& select) {
+        const Token& where = cursor_.peek();
         if (!cursor_.sees({"GROUP"}) && !has_window()) {
             if (std::ranges::any_of(items_, &Item::has_aggregate)) return {};
-            if (cursor_.peek().kind == TokenKind::word && !nearest_word(cursor_.peek().text, {"GROUP"}).empty())
+            if (where.kind == TokenKind::word && !nearest_word(where.text, {"GROUP"}).empty())
                 return cursor_.unexpected({"GROUP"});
             return cursor_.error(select, "a view needs an aggregate or GROUP BY");
         }
         if (!cursor_.sees({"GROUP"})) {
-            const Token& where = cursor_.peek();
-            if (where.kind == TokenKind::word && !cursor_.sees({"LATENESS"}) && !cursor_.sees({"EMIT"})) {
+            if (where.kind == TokenKind::word && !cursor_.sees_any({"LATENESS", "EMIT"})) {
                 TRY(refuse_clause());
                 return cursor_.unexpected({"GROUP", view_.where_sql.empty() ? "WHERE" : "LATENESS", "OFFSET", "EMIT"});
             }
             return cursor_.error(where.kind == TokenKind::end ? select : where,
                                  "a windowed view needs GROUP BY window_start: each row belongs to one window");
         }
-        const Token& where = cursor_.peek();
         TRY(cursor_.expect({"GROUP", "BY"}));
         if (means_all_items())
             return cursor_.unsupported(
-                cursor_.peek(),
                 "GROUP BY ALL is only for queries: in a materialized view, list the terms or their numbers");
         do {
             TRY(group_term());
@@ -140,10 +255,7 @@ class ViewParser {
             std::ranges::any_of(view_.keys, [](const ViewKey& key) { return key.kind != ViewKey::Kind::expression; });
         implies_window_ = implies_window_ && has_window() && !windowed;
         if (implies_window_) {
-            ViewKey key;
-            key.kind = ViewKey::Kind::window_start;
-            key.name = key.sql = "window_start";
-            view_.keys.insert(view_.keys.begin(), std::move(key));
+            view_.keys.insert(view_.keys.begin(), {"window_start", ViewKey::Kind::window_start, "window_start", {}});
             key_texts_.insert(key_texts_.begin(), Cursor(TRY(tokenize("window_start"))).key({0, 1}));
         } else if (has_window() && !windowed) {
             return cursor_.error(
@@ -169,8 +281,7 @@ class ViewParser {
                     view_.keys[static_cast<std::size_t>(item.key)].kind != ViewKey::Kind::expression);
         };
         if (!implies_window_ || std::ranges::any_of(view_.items, is_bound)) return {};
-        if (view_.items.size() == limits::columns_max)
-            return cursor_.error(cursor_.peek(), "a view has at most 200 columns");
+        if (view_.items.size() == limits::columns_max) return cursor_.error("a view has at most 200 columns");
         ViewItem& start = view_.items.emplace_back();
         start.name = "window_start";
         start.key = 0;
@@ -179,9 +290,7 @@ class ViewParser {
 
     Status group_term() {
         const Token& where = cursor_.peek();
-        if (view_.keys.size() == limits::columns_max) {
-            return cursor_.error(where, "GROUP BY has at most 200 terms");
-        }
+        if (view_.keys.size() == limits::columns_max) return cursor_.error("GROUP BY has at most 200 terms");
         const syntax::Expr* term = TRY(cursor_.tree("a term after GROUP BY"));
         if (term->kind == syntax::Kind::number)
             term = TRY(ordinal(where))->value;
@@ -192,9 +301,8 @@ class ViewParser {
         if (span.last == span.first + 1 && !cursor_.token(span.first).is_name())
             return cursor_.error(where, "GROUP BY a constant makes one group");
         const std::string key = cursor_.key(span);
-        if (std::ranges::find(key_texts_, key) != key_texts_.end())
-            return cursor_.error(where, "GROUP BY names this term twice");
-        add_key(span, key);
+        if (std::ranges::count(key_texts_, key) > 0) return cursor_.error(where, "GROUP BY names this term twice");
+        add_key(span);
         return {};
     }
 
@@ -216,80 +324,67 @@ class ViewParser {
         for (const char c : where.text.substr(0, 6))
             number = c >= '0' && c <= '9' ? number * 10 + static_cast<std::size_t>(c - '0') : items_.size() + 1;
         if (number == 0 || number > items_.size()) {
-            return cursor_.error(where, "GROUP BY " + std::string(where.text.substr(0, 20)) + ": there are " +
-                                            std::to_string(items_.size()) + " items");
+            return cursor_.error(
+                where, concat("GROUP BY ", where.text.substr(0, 20), ": there are ", items_.size(), " items"));
         }
         const Item& item = items_[number - 1];
         if (item.has_aggregate)
-            return cursor_.error(
-                where, "GROUP BY " + std::string(where.text) + " is an aggregate: rows cannot be grouped by it");
+            return cursor_.error(where,
+                                 concat("GROUP BY ", where.text, " is an aggregate: rows cannot be grouped by it"));
         return &item;
     }
 
-    void add_key(TokenSpan span, const std::string& text) {
-        ViewKey key;
-        key.sql = cursor_.text(span);
-        key.places = cursor_.places(span);
-        key.name = key.sql;
-        if (span.last == span.first + 1) {
-            const Token& token = cursor_.token(span.first);
-            if (token.is_name()) key.name = token_value(token);
-            const bool may_be_bound = token.is_name() && has_window();
-            if (may_be_bound && same_word(key.name, "window_start")) key.kind = ViewKey::Kind::window_start;
-            if (may_be_bound && same_word(key.name, "window_end")) key.kind = ViewKey::Kind::window_end;
+    void add_key(TokenSpan span) {
+        ViewKey key{cursor_.text(span), ViewKey::Kind::expression, cursor_.text(span), cursor_.places(span)};
+        if (const Token& token = cursor_.token(span.first); span.last == span.first + 1 && token.is_name()) {
+            key.name = token_value(token);
+            if (has_window() && same_word(key.name, "window_start")) key.kind = ViewKey::Kind::window_start;
+            if (has_window() && same_word(key.name, "window_end")) key.kind = ViewKey::Kind::window_end;
         }
         view_.keys.push_back(std::move(key));
-        key_texts_.push_back(text);
-        if (is_joined_name(span)) joined_keys_.emplace_back(text, cursor_.key({span.last - 1, span.last}));
+        key_texts_.push_back(cursor_.key(span));
+        if (is_joined_name(span)) joined_keys_.emplace_back(key_texts_.back(), cursor_.key({span.last - 1, span.last}));
     }
 
-    Status refuse_clause() {
-        const Token& where = cursor_.peek();
-        if (cursor_.sees({"HAVING"})) return cursor_.error(where, "HAVING must come after GROUP BY");
-        if (cursor_.sees({"ORDER"}) || cursor_.sees({"LIMIT"})) {
+    Status refuse_clause() const {
+        if (cursor_.sees({"HAVING"})) return cursor_.error("HAVING must come after GROUP BY");
+        if (cursor_.sees_any({"ORDER", "LIMIT"}))
             return cursor_.unsupported(
-                where, "the rows of a view have no order: add LIMIT to keep the first ones, or sort when you query it");
-        }
+                "the rows of a view have no order: add LIMIT to keep the first ones, or sort when you query it");
         if (cursor_.sees({"LATE", "TO"}))
-            return cursor_.unsupported(where, "LATE TO is not built yet: late rows are in " + view_.name + "_late");
-        if (cursor_.sees({"ZONE"})) return cursor_.error(where, "ZONE must come right after the window, before OFFSET");
+            return cursor_.unsupported("LATE TO is not built yet: late rows are in " + view_.name + "_late");
+        if (cursor_.sees({"ZONE"})) return cursor_.error("ZONE must come right after the window, before OFFSET");
         if (cursor_.sees({"FROM"}))
-            return cursor_.unsupported(where, "a view starts with the first event, or with FROM NOW at its creation");
-        if (cursor_.sees({"UNION"}) || cursor_.sees({"WINDOW"}))
-            return cursor_.unsupported(where, std::string(where.text) + " in a view is not built yet");
+            return cursor_.unsupported("a view starts with the first event, or with FROM NOW at its creation");
+        if (cursor_.sees_any({"UNION", "WINDOW"}))
+            return cursor_.unsupported(concat(cursor_.peek().text, " in a view is not built yet"));
         return {};
     }
 
     Status trailing() {
-        bool has_lateness = false, has_emit = false;
-        while (cursor_.peek().kind != TokenKind::end && !cursor_.peek().is(";")) {
+        while (!cursor_.at_end()) {
             const Token& where = cursor_.peek();
-            if (cursor_.accept({"LATENESS"})) {
-                if (has_lateness) return cursor_.error(where, "LATENESS is given twice");
-                has_lateness = true;
+            if (TRY(cursor_.accept_once({"LATENESS"}))) {
                 TRY(check_window(where, "LATENESS"));
                 view_.lateness_ms = TRY(cursor_.duration("LATENESS"));
-            } else if (cursor_.accept({"KEEP"})) {
-                if (view_.keep_ms >= 0) return cursor_.error(where, "KEEP is given twice");
+            } else if (TRY(cursor_.accept_once({"KEEP"}))) {
                 TRY(check_window(where, "KEEP"));
-                const Token& duration = cursor_.peek();
                 view_.keep_ms = TRY(cursor_.duration("KEEP"));
-                if (view_.keep_ms == 0) return cursor_.error(duration, "KEEP needs a duration above zero");
-            } else if (cursor_.accept({"HAVING"})) {
-                if (having_ != nullptr) return cursor_.error(where, "HAVING is given twice");
+                if (view_.keep_ms == 0) return cursor_.error(cursor_.previous(), "KEEP needs a duration above zero");
+            } else if (TRY(cursor_.accept_once({"HAVING"}))) {
                 having_ = TRY(cursor_.tree("the condition after HAVING"));
                 view_.having_sql = cursor_.text(having_->span);
-            } else if (cursor_.accept({"EMIT"})) {
-                if (has_emit) return cursor_.error(where, "EMIT is given twice");
-                has_emit = true;
+            } else if (TRY(cursor_.accept_once({"EMIT"}))) {
                 emit_ = &where;
                 TRY(emit());
             } else if (cursor_.sees({"OFFSET"})) {
                 TRY(parse_offset(cursor_, view_.window));
-            } else if (cursor_.sees({"FROM", "NOW"}) || cursor_.sees({"FROM", "RETAINED"})) {
-                TRY(start());
-            } else if (cursor_.accept({"SEMANTICS"})) {
-                if (view_.semantics != 0) return cursor_.error(where, "SEMANTICS is given twice");
+            } else if (TRY(cursor_.accept_once({"FROM", "NOW"})) || TRY(cursor_.accept_once({"FROM", "RETAINED"}))) {
+                view_.from_now = cursor_.has_had("FROM NOW");
+                view_.from_retained = cursor_.has_had("FROM RETAINED");
+                if (view_.from_now && view_.from_retained)
+                    return cursor_.error(where, "FROM NOW and FROM RETAINED cannot be combined");
+            } else if (TRY(cursor_.accept_once({"SEMANTICS"}))) {
                 semantics_ = &where;
                 view_.semantics = static_cast<int>(TRY(cursor_.integer("SEMANTICS", 1, view_semantics)));
                 if (view_.semantics >= 4) view_.printed = TRY(parse_printed(cursor_));
@@ -312,37 +407,22 @@ class ViewParser {
                              "with LATENESS, such as LATENESS 0");
     }
 
-    Status start() {
-        const Token& where = cursor_.peek();
-        const bool is_now = cursor_.accept({"FROM", "NOW"});
-        if (!is_now) TRY(cursor_.expect({"FROM", "RETAINED"}));
-        bool& said = is_now ? view_.from_now : view_.from_retained;
-        if (said) return cursor_.error(where, is_now ? "FROM NOW is given twice" : "FROM RETAINED is given twice");
-        if (view_.from_now || view_.from_retained)
-            return cursor_.error(where, "FROM NOW and FROM RETAINED cannot be combined");
-        said = true;
-        return {};
-    }
-
     Status emit() {
         const Token& where = cursor_.peek();
         if (cursor_.accept({"FINAL"})) {
             TRY(check_window(where, "EMIT FINAL"));
             view_.emit = EmitMode::final_only;
             if (cursor_.sees({"EVERY"}))
-                return cursor_.error(cursor_.peek(),
-                                     "EVERY belongs to EMIT CHANGES: EMIT FINAL writes a row when its "
-                                     "window has ended");
+                return cursor_.error(
+                    "EVERY belongs to EMIT CHANGES: EMIT FINAL writes a row when its window has ended");
             return {};
         }
         if (!cursor_.accept({"CHANGES"})) return cursor_.unexpected({"CHANGES", "FINAL"});
         if (cursor_.accept({"EVERY"})) {
-            const Token& token = cursor_.peek();
             view_.emit_every_ms = TRY(cursor_.duration("EVERY"));
-            if (view_.emit_every_ms == 0) return cursor_.error(token, "EVERY needs a duration above zero");
+            if (view_.emit_every_ms == 0) return cursor_.error(cursor_.previous(), "EVERY needs a duration above zero");
         }
-        if (cursor_.sees({"THEN"}))
-            return cursor_.unsupported(cursor_.peek(), "EMIT CHANGES THEN FINAL is not built yet");
+        if (cursor_.sees({"THEN"})) return cursor_.unsupported("EMIT CHANGES THEN FINAL is not built yet");
         return {};
     }
 
@@ -356,7 +436,7 @@ class ViewParser {
             out.name = !item.alias.empty() ? item.alias : plain_name(item.span);
             const std::string key = key_of_item(item.span);
             // The window's other bound: the one in GROUP BY determines it.
-            if (std::ranges::count(key_texts_, key) == 0 && is_window_bound(where, item.span)) add_key(item.span, key);
+            if (std::ranges::count(key_texts_, key) == 0 && is_window_bound(where, item.span)) add_key(item.span);
             if (const auto found = std::ranges::find(key_texts_, key); !item.aggregate && found != key_texts_.end()) {
                 out.key = static_cast<int>(found - key_texts_.begin());
                 view_.keys[static_cast<std::size_t>(out.key)].name = out.name;
@@ -365,11 +445,9 @@ class ViewParser {
             }
             if (out.name.size() > limits::name_bytes_max)
                 return cursor_.error(where, "this column needs a name: add AS name");
-            for (const ViewItem& other : view_.items) {
-                if (same_word(other.name, out.name))
-                    return cursor_.error(
-                        where, "two columns of the view are called " + out.name + "; give one another name with AS");
-            }
+            if (find_named(view_.items, out.name, &ViewItem::name))
+                return cursor_.error(
+                    where, "two columns of the view are called " + out.name + "; give one another name with AS");
             view_.items.push_back(std::move(out));
         }
         return {};
@@ -377,14 +455,13 @@ class ViewParser {
 
     // Computed columns first: HAVING may name them.
     Status resolve_expressions() {
-        HavingNames names;
-        names.keys = key_texts_;
+        HavingNames names{key_texts_, {}, {}};
         for (const Item& item : items_) {
             if (item.aggregate) names.aggregates.push_back(item.aggregate->key(cursor_));
         }
         if (has_window()) {
             names.add_bound = [this](TokenSpan span) {
-                add_key(span, cursor_.key(span));
+                add_key(span);
                 return static_cast<int>(view_.keys.size()) - 1;
             };
         }
@@ -434,8 +511,8 @@ class ViewParser {
 
 }  // namespace
 
-Result<CreateView> parse_create_view(Cursor& cursor) {
-    return ViewParser(cursor).parse();
+Result<CreateView> parse_create_view(Cursor& cursor, bool or_replace) {
+    return ViewParser(cursor).parse(or_replace);
 }
 
 }  // namespace weir::sql

@@ -1,10 +1,9 @@
-#include "sql/detail/parse_window.h"
-
+// What follows FROM in a view: the stream, its window, ZONE and OFFSET.
 #include "base/ascii.h"
 #include "record/calendar.h"
 #include "record/time.h"
 #include "record/time_math.h"
-#include "sql/detail/parse_flow.h"
+#include "sql/detail/parsers.h"
 
 #include <algorithm>
 #include <array>
@@ -28,17 +27,14 @@ struct WindowLength {
 
 // INTERVAL '10' SECOND, INTERVAL '10 seconds', INTERVAL 10 SECOND and 10 SECONDS. Nothing: none of these stands here.
 Result<std::optional<WindowLength>> spelled_length(Cursor& cursor) {
-    const Token& first = cursor.peek();
-    const std::size_t at = first.is_word("INTERVAL") ? 1 : 0;
+    const std::size_t at = cursor.sees({"INTERVAL"}) ? 1 : 0;
     const Token &count = cursor.peek(at), &unit = cursor.peek(at + 1);
     const bool has_unit = unit.kind == TokenKind::word && record::interval_of_unit(unit.text);
     if (at == 0 && (count.kind != TokenKind::number || !has_unit)) return std::optional<WindowLength>();
-    const auto length = record::parse_interval(token_value(count) + (has_unit ? " " + std::string(unit.text) : ""));
+    const auto length = record::parse_interval(token_value(count) + (has_unit ? concat(" ", unit.text) : ""));
     if (!length || length->months < 0 || length->ms < 0 || (length->months > 0 && length->ms > 0) ||
         length->ms > duration_ms_max)
-        return cursor.error(first, place_of(first) +
-                                       ": expected months or a fixed length of up to 100 years, such as INTERVAL '10' "
-                                       "SECOND");
+        return cursor.error_near("expected months or a fixed length of up to 100 years, such as INTERVAL '10' SECOND");
     cursor.back_to(cursor.at() + at + (has_unit ? 2 : 1));
     return std::optional(WindowLength{length->months + length->ms, length->months > 0});
 }
@@ -48,7 +44,7 @@ Result<WindowLength> window_length(Cursor& cursor, const std::string& what, cons
     const bool is_length = token.kind == TokenKind::duration || token.kind == TokenKind::string;
     WindowLength length;
     if (const auto months = is_length ? record::parse_months(token_value(token)) : std::nullopt) {
-        cursor.advance();
+        cursor.next();
         length = {*months, true};
     } else if (const std::optional<WindowLength> spelled = TRY(spelled_length(cursor))) {
         length = *spelled;
@@ -62,15 +58,13 @@ Result<WindowLength> window_length(Cursor& cursor, const std::string& what, cons
 }
 
 Status parse_stream_name(Cursor& cursor, CreateView& view, const std::string& after) {
-    view.stream_position = static_cast<std::int64_t>(cursor.peek().position);
+    view.stream_position = cursor.position();
     view.stream = TRY(cursor.name("a stream after " + after));
-    if (!cursor.peek().is("-") && !cursor.peek().is(".")) return {};
-    return cursor.error(cursor.peek(),
-                        place_of(cursor.peek()) + ": a name that contains '-' or '.' needs double quotes");
+    return cursor.check_name_end();
 }
 
 std::string length_text(const WindowLength& length) {
-    return length.in_months ? std::to_string(length.value) + "mo" : record::format_duration(length.value);
+    return length.in_months ? concat(length.value, "mo") : record::format_duration(length.value);
 }
 
 Status set_size(const Cursor& cursor, const Token& where, ViewWindow& window, const WindowLength& size) {
@@ -90,8 +84,8 @@ Status set_slide(const Cursor& cursor, const Token& where, ViewWindow& window, c
     if (window.slide > window.size) return cursor.error(where, "the slide is longer than the size" + order);
     const std::int64_t windows = (window.size - 1) / window.slide + 1;
     if (windows <= hop_windows_max) return {};
-    return cursor.error(where, "each event would be in " + std::to_string(windows) + " windows, and the limit is " +
-                                   std::to_string(hop_windows_max) + ": use a longer slide");
+    return cursor.error(where, concat("each event would be in ", windows, " windows, and the limit is ",
+                                      hop_windows_max, ": use a longer slide"));
 }
 
 // `ts,` or `DESCRIPTOR(ts),` behind the stream, if one stands there.
@@ -99,7 +93,7 @@ Status parse_time_column(Cursor& cursor, ViewWindow& window) {
     const bool is_described = cursor.sees({"DESCRIPTOR"}) && cursor.peek(1).is("(");
     if (!is_described && (!cursor.peek().is_name() || !cursor.peek(1).is(","))) return {};
     if (is_described) cursor.back_to(cursor.at() + 2);
-    window.time_position = static_cast<std::int64_t>(cursor.peek().position);
+    window.time_position = cursor.position();
     window.time_column = TRY(cursor.name("the time column"));
     if (is_described) TRY(cursor.expect_op(")", "the column of DESCRIPTOR"));
     return cursor.expect_op(",", "the time column");
@@ -109,34 +103,26 @@ Status parse_time_column(Cursor& cursor, ViewWindow& window) {
 Status parse_second_length(Cursor& cursor, CreateView& view, const WindowLength& first) {
     ViewWindow& window = view.window;
     const bool is_size = !window.time_column.empty();
-    if (!cursor.accept_op(",")) {
-        return cursor.error(
-            cursor.peek(),
-            place_of(cursor.peek()) + (is_size ? ": HOP needs a size after its slide, such as HOP(stream, ts, 1m, 10m)"
-                                               : ": HOP needs a slide after its size, such as HOP(stream, 10m, 1m)"));
-    }
+    if (!cursor.accept_op(","))
+        return cursor.error_near(is_size ? "HOP needs a size after its slide, such as HOP(stream, ts, 1m, 10m)"
+                                         : "HOP needs a slide after its size, such as HOP(stream, 10m, 1m)");
     const Token& token = cursor.peek();
     const WindowLength second =
         TRY(window_length(cursor, is_size ? "size" : "slide", is_size ? "the slide in HOP" : "the size in HOP"));
     const std::string order =
-        (is_size ? ", and after a time column the slide comes first: HOP(" : ", and the size comes first: HOP(") +
-        quoted_if_needed(view.stream) + (is_size ? ", " + quoted_if_needed(window.time_column) : "") + ", " +
-        length_text(second) + ", " + length_text(first) + ")";
+        concat(is_size ? ", and after a time column the slide comes first: HOP(" : ", and the size comes first: HOP(",
+               quoted_if_needed(view.stream), is_size ? ", " + quoted_if_needed(window.time_column) : "", ", ",
+               length_text(second), ", ", length_text(first), ")");
     if (is_size) TRY(set_size(cursor, token, window, second));
     return set_slide(cursor, token, window, is_size ? first : second, order);
-}
-
-bool is_window_call(const Token& name) {
-    return name.is_word("TUMBLE") || name.is_word("HOP") || name.is_word("SESSION");
 }
 
 // The cursor stands at TUMBLE, HOP or SESSION.
 Status parse_window_call(Cursor& cursor, CreateView& view) {
     ViewWindow& window = view.window;
-    const std::string name = upper_ascii(cursor.peek().text);
+    const std::string name = upper_ascii(cursor.next().text);
     window.kind = name == "HOP" ? WindowKind::hop : name == "TUMBLE" ? WindowKind::tumble : WindowKind::session;
     const bool is_session = window.kind == WindowKind::session;
-    cursor.advance();
     TRY(cursor.expect_op("(", name));
     if (cursor.peek(1).is_name()) cursor.accept({"TABLE"});
     TRY(parse_stream_name(cursor, view, name + "("));
@@ -173,8 +159,7 @@ Status parse_window_clause(Cursor& cursor, ViewWindow& window) {
         TRY(set_slide(cursor, slide, window, TRY(window_length(cursor, "slide", "ADVANCE BY")), ""));
     }
     if (cursor.peek().is(","))
-        return cursor.unsupported(cursor.peek(),
-                                  "write LATENESS for GRACE PERIOD and KEEP for RETENTION, after GROUP BY");
+        return cursor.unsupported("write LATENESS for GRACE PERIOD and KEEP for RETENTION, after GROUP BY");
     return cursor.expect_op(")", "the window's size");
 }
 
@@ -190,36 +175,26 @@ std::string weekday_warning(std::int64_t offset_ms) {
     if (day == "Monday") return {};
     const std::string time =
         into_week % window_day_ms == 0 ? "" : " " + record::format_duration(into_week % window_day_ms);
-    return "these weeks start on " + day + ", because OFFSET counts from Thursday; write OFFSET MONDAY" + time +
-           " for Monday, or OFFSET " + upper_ascii(day) + time + " if that is what you mean";
+    return concat("these weeks start on ", day, ", because OFFSET counts from Thursday; write OFFSET MONDAY", time,
+                  " for Monday, or OFFSET ", upper_ascii(day), time, " if that is what you mean");
 }
 
 Status refuse_for_sessions(const Cursor& cursor, const ViewWindow& window, const std::string& clause) {
     if (window.kind != WindowKind::session) return {};
-    return cursor.error(cursor.peek(), "a session starts with its first event, so it cannot have " + clause);
-}
-
-Result<std::string> zone_text(Cursor& cursor, std::string_view expected) {
-    const Token& token = cursor.peek();
-    if (token.kind != TokenKind::string || token_value(token).empty())
-        return cursor.error(token, place_of(token) + ": expected " + std::string(expected));
-    cursor.advance();
-    return token_value(token);
+    return cursor.error("a session starts with its first event, so it cannot have " + clause);
 }
 
 // Stored definitions also say VERSION: the table in which the zone is looked up, today and in later releases.
 Status parse_zone(Cursor& cursor, ViewWindow& window) {
-    const Token& word = cursor.peek();
-    if (window.kind == WindowKind::none) return cursor.error(word, "ZONE needs a window, such as TUMBLE(stream, 1d)");
+    if (window.kind == WindowKind::none) return cursor.error("ZONE needs a window, such as TUMBLE(stream, 1d)");
     TRY(refuse_for_sessions(cursor, window, "ZONE"));
     if (!window.in_months && (window.size % window_day_ms != 0 || window.slide % window_day_ms != 0))
-        return cursor.error(word,
-                            "ZONE needs windows of whole days, weeks or months (d, w or mo); OFFSET shifts others");
-    cursor.advance();
+        return cursor.error("ZONE needs windows of whole days, weeks or months (d, w or mo); OFFSET shifts others");
+    cursor.next();
     const Token& name = cursor.peek();
-    const std::string zone = TRY(zone_text(cursor, "a time zone after ZONE, such as 'Europe/Berlin'"));
+    const std::string zone = TRY(cursor.filled_string("a time zone after ZONE, such as 'Europe/Berlin'"));
     std::string table;
-    if (cursor.accept({"VERSION"})) table = TRY(zone_text(cursor, "text after VERSION, such as '2025b'"));
+    if (cursor.accept({"VERSION"})) table = TRY(cursor.filled_string("text after VERSION, such as '2025b'"));
     const auto calendar = record::Calendar::make(record::Calendar::Unit::day, zone, std::move(table));
     if (!calendar) return cursor.error(name, calendar.error().detail);
     window.zone = calendar.value()->zone();
@@ -231,19 +206,17 @@ Status parse_zone(Cursor& cursor, ViewWindow& window) {
 
 Status parse_source(Cursor& cursor, CreateView& view) {
     const Token& where = cursor.peek();
-    if (where.is("(")) {
+    if (where.is("("))
         return cursor.unsupported(
-            where, "a subquery in a view's FROM is not built yet: the source is a stream or TUMBLE(stream, size)");
-    }
+            "a subquery in a view's FROM is not built yet: the source is a stream or TUMBLE(stream, size)");
     if (!cursor.peek(1).is("(")) {
         TRY(parse_stream_name(cursor, view, "FROM"));
         if (cursor.peek(2).is("(") && cursor.accept({"WINDOW"})) TRY(parse_window_clause(cursor, view.window));
-    } else if (is_window_call(where)) {
+    } else if (const bool is_in_table = where.is_word("TABLE");  // Flink's
+               cursor.peek(is_in_table ? 2 : 0).is_one_of({"TUMBLE", "HOP", "SESSION"})) {
+        if (is_in_table) cursor.back_to(cursor.at() + 2);
         TRY(parse_window_call(cursor, view));
-    } else if (where.is_word("TABLE") && is_window_call(cursor.peek(2))) {  // Flink's
-        cursor.back_to(cursor.at() + 2);
-        TRY(parse_window_call(cursor, view));
-        TRY(cursor.expect_op(")", "the window in TABLE"));
+        if (is_in_table) TRY(cursor.expect_op(")", "the window in TABLE"));
     } else if (where.is_word("CUMULATE")) {
         return cursor.unsupported(where, "CUMULATE windows are not built yet: use TUMBLE, HOP or SESSION");
     } else {
@@ -252,28 +225,23 @@ Status parse_source(Cursor& cursor, CreateView& view) {
     if (cursor.sees({"ZONE"})) TRY(parse_zone(cursor, view.window));
     if (cursor.sees({"OFFSET"})) TRY(parse_offset(cursor, view.window));
     TRY(parse_joins(cursor, view.stream, view.alias, view.joins));
-    for (const Join& join : view.joins) {
-        if (join.kind != Join::Kind::each) continue;
-        return Error{Errc::unsupported, "a view cannot have json_each: use it in a derived stream, and read that", 0,
-                     join.position};
-    }
-    return {};
+    const auto each = std::ranges::find(view.joins, Join::Kind::each, &Join::kind);
+    if (each == view.joins.end()) return {};
+    return error_at(each->position, "a view cannot have json_each: use it in a derived stream, and read that",
+                    Errc::unsupported);
 }
 
 Status parse_offset(Cursor& cursor, ViewWindow& window) {
-    const Token& where = cursor.peek();
-    if (window.kind == WindowKind::none)
-        return cursor.error(where, "OFFSET needs a window, such as TUMBLE(stream, 1h)");
+    if (window.kind == WindowKind::none) return cursor.error("OFFSET needs a window, such as TUMBLE(stream, 1h)");
     TRY(refuse_for_sessions(cursor, window, "OFFSET"));
-    if (window.in_months) return cursor.error(where, "windows of months count from January, and cannot have OFFSET");
-    if (window.offset_ms) return cursor.error(where, "OFFSET is given twice");
-    cursor.advance();
+    if (window.in_months) return cursor.error("windows of months count from January, and cannot have OFFSET");
+    if (window.offset_ms) return cursor.error("OFFSET is given twice");
+    cursor.next();
     const bool has_weeks = window.slide % window_week_ms == 0;
     const auto* day = std::ranges::find_if(weekdays, [&cursor](std::string_view name) { return cursor.sees({name}); });
     if (day != weekdays.end()) {
-        if (!has_weeks)
-            return cursor.error(cursor.peek(), "a day of the week needs windows of whole weeks, such as 1w");
-        cursor.advance();
+        if (!has_weeks) return cursor.error("a day of the week needs windows of whole weeks, such as 1w");
+        cursor.next();
         const Token& time = cursor.peek();
         const bool has_time = time.kind == TokenKind::duration || time.kind == TokenKind::string;
         const std::int64_t time_ms = has_time ? TRY(cursor.duration(*day)) : 0;

@@ -39,7 +39,7 @@ bool is_rollup_call(const syntax::Expr* term) {
 }
 
 std::string made_up_column(std::size_t index) {
-    return "\"column " + std::to_string(index + 1) + "\"";
+    return concat("\"column ", index + 1, "\"");
 }
 
 // One SELECT, and the text that a step writes in its place.
@@ -70,9 +70,9 @@ class Step {
         keep_names(tree_, after);
         after.erase(after.begin());
         Placed middle = std::exchange(out_, {});
-        copy_bytes(0, tree_.begin(span_), before);
+        append(apply_edits(text_, 0, tree_.begin(span_), before));
         append(middle);
-        copy_bytes(tree_.end(span_), text_.size(), after);
+        append(apply_edits(text_, tree_.end(span_), text_.size(), after));
         return std::move(out_);
     }
 
@@ -93,22 +93,18 @@ class Step {
         const std::size_t position = tree_.tokens[origin_].position;
         append({words, {{0, position}, {words.size(), position}}});  // the second keeps all of it at that place
     }
-    void copy_bytes(std::size_t from, std::size_t to, std::vector<Edit>& edits) {
-        Placed piece;
-        piece.sql = apply_edits(text_, from, to, edits, &piece.places);
-        append(piece);
-    }
     void copy(TokenSpan span, std::vector<Edit> edits = {}) {
         if (span.empty()) return;
         write(" ");
-        copy_bytes(tree_.begin(span), tree_.end(span), edits);
+        append(apply_edits(text_, tree_.begin(span), tree_.end(span), edits));
     }
     // For a place where SQLite would not see the aliases of the items.
     void copy_without_aliases(const Expr& expr) {
         std::vector<Edit> edits;
         walk(expr, [&](const Expr& part) {
-            if (const syntax::Item* item = aliased(part); item != nullptr && from_.find(*item->alias) == nullptr)
-                edits.push_back(replacing(tree_, part.span, "(" + std::string(tree_.text(item->span)) + ")"));
+            if (const syntax::Item* item = select_.aliased(part);
+                item != nullptr && from_.find(*item->alias) == nullptr)
+                edits.push_back(replacing(tree_, part.span, concat("(", tree_.text(item->span), ")")));
             return true;
         });
         copy(expr.span, std::move(edits));
@@ -116,12 +112,12 @@ class Step {
     // QUALIFY reads results, so there the alias of an aggregate or a window function hides a column, wherever such a
     // call can stand.
     void expand_results(const Expr& expr, bool is_in_window, bool is_in_aggregate, std::vector<Edit>& edits) const {
-        if (const syntax::Item* item = aliased(expr)) {
-            const bool has_window = contains(*item->value, [](const Expr& part) { return part.over != nullptr; });
+        if (const syntax::Item* item = select_.aliased(expr)) {
+            const bool has_window = contains(*item->value, &Expr::over);
             const bool hides =
                 !is_in_aggregate && (has_window ? !is_in_window : contains(*item->value, is_aggregate_call));
             if (hides || from_.find(*item->alias) == nullptr)
-                edits.push_back(replacing(tree_, expr.span, "(" + std::string(tree_.text(item->span)) + ")"));
+                edits.push_back(replacing(tree_, expr.span, concat("(", tree_.text(item->span), ")")));
         }
         for (const Expr* part : parts_of(expr))
             expand_results(*part, is_in_window || expr.over != nullptr, is_in_aggregate || is_aggregate_call(expr),
@@ -137,13 +133,6 @@ class Step {
 
     // Names.
 
-    const syntax::Item* aliased(const Expr& expr) const {
-        if (expr.path.size() != 1) return nullptr;
-        const auto found = std::ranges::find_if(select_.items, [&expr](const syntax::Item& item) {
-            return item.alias && same_word(*item.alias, expr.path[0].text);
-        });
-        return found == select_.items.end() ? nullptr : &*found;
-    }
     static std::size_t ordinal_of(const Expr& term) {
         return term.kind == syntax::Kind::number ? number_from<std::size_t>(term.text).value_or(0) : 0;
     }
@@ -203,7 +192,7 @@ class Step {
             if (item.value != nullptr) continue;
             std::string list;
             for (const FromColumns::Column& column : from_.starred(item)) {
-                const std::string qualifier = qualifier_of(*column.table);
+                const std::string qualifier = column.table->qualifier();
                 list += (list.empty() ? "" : ", ") + (qualifier.empty() ? "" : quoted_name(qualifier) + ".") +
                         quoted_name(column.name);
             }
@@ -230,7 +219,7 @@ class Step {
             return tree_.error(
                 origin_,
                 "ASOF JOIN needs ON with a comparison of times, joined by AND: ON p.sku = o.sku AND p.since <= o.ts");
-        const std::string next = "\"next " + std::to_string(table.span.first) + "\"";
+        const std::string next = concat("\"next ", table.span.first, "\"");
         copy({span_.first, table.join_span.first}, stars_written_out());
         write(table.join == syntax::Join::left ? " LEFT JOIN (SELECT *" : " JOIN (SELECT *");
         for (const FromColumns::Column& column : from_.columns)
@@ -251,7 +240,7 @@ class Step {
             write(", _append_time, _offset");
         write(") AS " + next + " FROM");
         copy({table.span.first, table.end});
-        write(qualifier_of(table).empty() ? ")" : ") AS " + quoted_name(qualifier_of(table)));
+        write(table.qualifier().empty() ? ")" : ") AS " + quoted_name(table.qualifier()));
         write(" ON (" + next + " IS NULL OR NOT");
         copy(time->test->span, {replacing(tree_, time->own->span, next)});
         write(") AND");
@@ -274,10 +263,8 @@ class Step {
             if (is_aggregate_call(part) || part.is_call("grouping") ||
                 std::ranges::any_of(keys, [&](const Expr* key) { return is_same(*key, part); }))
                 return false;
-            const Token& first = tree_.tokens[part.token];
-            if (found == nullptr && part.kind == syntax::Kind::column && !first.is_word("true") &&
-                !first.is_word("false"))
-                found = &part;
+            const bool is_truth = tree_.tokens[part.token].is_one_of({"true", "false"});
+            if (found == nullptr && part.kind == syntax::Kind::column && !is_truth) found = &part;
             return true;
         });
         return found;
@@ -300,7 +287,7 @@ class Step {
             if (item.value != nullptr) (is_key ? keys : others).push_back(&item.value->bare());
             for (std::size_t left = from_.names_of(tree_, item).size(); left > 0; --left) {
                 ++place;
-                if (is_key) numbers += (numbers.empty() ? " GROUP BY " : ", ") + std::to_string(place);
+                if (is_key) numbers += concat(numbers.empty() ? " GROUP BY " : ", ", place);
             }
         }
         const bool has_star = keys.size() + others.size() < select_.items.size();
@@ -308,8 +295,8 @@ class Step {
             if (const Expr* column = has_star ? nullptr : ungrouped_column(*other, keys))
                 return tree_.error(
                     column->token,
-                    "'" + std::string(tree_.text(column->span)) +
-                        "' is in no aggregate, and GROUP BY ALL does not group by it: select it by itself too");
+                    concat("'", tree_.text(column->span),
+                           "' is in no aggregate, and GROUP BY ALL does not group by it: select it by itself too"));
         copy({span_.first, select_.where_end});
         write(numbers);
         copy({numbers.empty() ? select_.group_end : select_.where_end + 3, span_.last});
@@ -333,7 +320,7 @@ class Step {
         const Expr& term = written.bare();
         const std::size_t ordinal = ordinal_of(term);
         const syntax::Item* item =
-            ordinal > 0 && ordinal <= select_.items.size() ? &select_.items[ordinal - 1] : aliased(term);
+            ordinal > 0 && ordinal <= select_.items.size() ? &select_.items[ordinal - 1] : select_.aliased(term);
         const bool is_column = ordinal == 0 && item != nullptr && from_.find(*item->alias) != nullptr;
         return item == nullptr || is_column ? term : item->value->bare();
     }
@@ -357,8 +344,7 @@ class Step {
                     add_keys(*unit, set);
                     longer.insert(longer.begin() + end, set);
                     if (longer.size() > grouping_sets_max)
-                        return tree_.error(origin_,
-                                           "ROLLUP can make at most " + std::to_string(grouping_sets_max) + " levels");
+                        return tree_.error(origin_, concat("ROLLUP can make at most ", grouping_sets_max, " levels"));
                 }
             }
             sets = std::move(longer);
@@ -377,10 +363,10 @@ class Step {
                 !std::ranges::all_of(expr.args, [&](const Expr* key) { return is_key(meant_by(*key)); }))
                 return tree_.error(expr.token, "grouping() takes terms of GROUP BY");
         } else if (!is_key(expr) && !is_aggregate_call(expr)) {
-            if (expr.kind == syntax::Kind::column && aliased(expr) == nullptr &&
+            if (expr.kind == syntax::Kind::column && select_.aliased(expr) == nullptr &&
                 (from_.qualifying(expr) != nullptr || from_.find(expr.path[0].text) != nullptr))
-                return tree_.error(expr.token, "'" + std::string(tree_.text(expr.span)) +
-                                                   "' is neither in an aggregate nor in GROUP BY");
+                return tree_.error(expr.token,
+                                   concat("'", tree_.text(expr.span), "' is neither in an aggregate nor in GROUP BY"));
             for (const Expr* part : parts_of(expr))
                 TRY(regroup(*part, key_count, edits));
             return {};
@@ -394,10 +380,10 @@ class Step {
         for (const Expr* part : parts_of(select_)) {
             const bool is_below = part->span.first >= select_.items_end && part->span.first < select_.group_end;
             const bool is_term = std::ranges::count(select_.distinct_on, part) > 0;
-            if (!is_below && !(is_term && aliased(*part) != nullptr)) TRY(regroup(*part, key_count, edits));
+            if (!is_below && !(is_term && select_.aliased(*part) != nullptr)) TRY(regroup(*part, key_count, edits));
         }
         for (const syntax::Sort& sort : order_by_)
-            if (aliased(*sort.value) == nullptr) TRY(regroup(*sort.value, key_count, edits));
+            if (select_.aliased(*sort.value) == nullptr) TRY(regroup(*sort.value, key_count, edits));
         for (const syntax::Item& item : select_.items)
             if (!item.alias)
                 edits.push_back({Edit::Order::names, tree_.end(item.span), tree_.end(item.span),
@@ -415,7 +401,7 @@ class Step {
                 std::size_t bits = 0;
                 for (const Expr* key : grouped_[i]->args)
                     bits = bits * 2 + (has(grouped_place(meant_by(*key))) ? 0 : 1);
-                write(" " + std::to_string(bits));
+                write(concat(" ", bits));
             } else if (i < key_count && !has(i)) {
                 write(" NULL");
             } else {
@@ -430,7 +416,7 @@ class Step {
             copy_without_aliases(*select_.where);
         }
         for (std::size_t i = 0; i < set.size(); ++i)
-            write((i == 0 ? " GROUP BY " : ", ") + std::to_string(set[i] + 1));
+            write(concat(i == 0 ? " GROUP BY " : ", ", set[i] + 1));
     }
 
     Status rollup() {
@@ -464,7 +450,7 @@ class Step {
             return made_up_column(ordinal - 1);
         std::size_t place = 0;
         for (const syntax::Item& item : select_.items) {
-            const syntax::Item* named = aliased(term);
+            const syntax::Item* named = select_.aliased(term);
             if (named != nullptr ? named == &item : item.value != nullptr && is_same(item.value->bare(), term))
                 return made_up_column(place);
             place += from_.names_of(tree_, item).size();
@@ -489,7 +475,7 @@ class Step {
         }
         write(select_.is_distinct ? "SELECT DISTINCT " : "SELECT ");
         for (std::size_t i = 0; i < names.size(); ++i)
-            write((i == 0 ? "" : ", ") + made_up_column(i) + " AS " + quoted_name(names[i]));
+            write(concat(i == 0 ? "" : ", ", made_up_column(i), " AS ", quoted_name(names[i])));
         if (names.empty()) write("*");  // of a table that does not exist
         const std::size_t verdict = names.size() + added.size();
         open_rows(verdict + 1);
@@ -507,9 +493,10 @@ class Step {
             write(" THEN 1 END");
         }
         copy({select_.items_end, select_.qualify == nullptr ? select_.span.last : select_.qualify->span.first - 1});
-        write(keys.empty() ? ") SELECT *" : ") SELECT *, row_number() OVER (" + keys + order + ") AS \"row number\"");
-        write(" FROM \"all rows\" WHERE " + made_up_column(verdict) +
-              (keys.empty() ? ")" : ") WHERE \"row number\" = 1") + order);
+        write(keys.empty() ? ") SELECT *"
+                           : concat(") SELECT *, row_number() OVER (", keys, order, ") AS \"row number\""));
+        write(concat(" FROM \"all rows\" WHERE ", made_up_column(verdict),
+                     keys.empty() ? ")" : ") WHERE \"row number\" = 1", order));
     }
 
     std::string_view text_;
@@ -534,15 +521,12 @@ Result<std::optional<Placed>> next_step(std::string_view text, const syntax::Tre
     for (const syntax::Query& query : tree.queries) {
         for (const syntax::Select* select : query.selects) {
             if (!needs_a_step(*select)) continue;
-            Placed out;
-            // Steps copy and move parameters.
-            if (std::vector<Edit> edits = number_parameters(tree); !edits.empty()) {
-                keep_names(tree, edits);
-                out.sql = apply_edits(text, 0, text.size(), edits, &out.places);
-            } else {
-                out = TRY(Step(text, tree, query, *select, TRY(FromColumns::of(tree, *select, find))).run());
-            }
-            return std::optional(std::move(out));
+            std::vector<Edit> edits = number_parameters(tree);  // first, because steps copy and move parameters
+            if (edits.empty())
+                return std::optional(
+                    TRY(Step(text, tree, query, *select, TRY(FromColumns::of(tree, *select, find))).run()));
+            keep_names(tree, edits);
+            return std::optional(apply_edits(text, 0, text.size(), edits));
         }
     }
     return std::optional<Placed>();
@@ -556,16 +540,11 @@ Result<std::optional<Placed>> restructure(std::string_view text, const syntax::T
         if (steps > restructure_steps_max || done->sql.size() > limits::sql_bytes_max)
             return Error{Errc::too_large,
                          "the query has too many ASOF JOIN, ROLLUP, QUALIFY and DISTINCT ON clauses, or too long ones"};
-        const auto parsed = read_query(done->sql, syntax::Grammar::weir);
-        auto next =
-            parsed ? next_step(done->sql, parsed.value().tree, find) : Result<std::optional<Placed>>(parsed.error());
-        if (!next) {
-            Error error = std::move(next).error();
-            if (error.position >= 0) error.position = origin_of(done->places, error.position);
-            return error;
-        }
-        if (!next.value()) break;
-        done = Placed{std::move(next.value()->sql), through(next.value()->places, done->places)};
+        const auto parsed = TRY(with_known_origin(read_query(done->sql, syntax::Grammar::weir), done->places));
+        const std::optional<Placed> next =
+            TRY(with_known_origin(next_step(done->sql, parsed.tree, find), done->places));
+        if (!next) break;
+        done = next->within(done->places);
     }
     return done;
 }

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "sql/flow.h"
+#include "sql/places.h"
 #include "sql/rewrite.h"
 #include "syntax/tree.h"
 

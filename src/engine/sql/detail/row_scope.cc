@@ -15,7 +15,7 @@ std::string member_of(const RowColumn& column, const syntax::Expr& name, std::si
     std::string path = "$";
     for (std::size_t i = first; i < name.path.size(); ++i)
         path += name.path[i].quote != 0 ? ".\"" + name.path[i].text + '"' : "." + name.path[i].text;
-    return "(" + quoted_name(column.id) + " ->> " + quote_string(path) + ")";
+    return concat("(", quoted_name(column.id), " ->> ", quote_string(path), ")");
 }
 
 }  // namespace
@@ -50,23 +50,15 @@ Result<std::pair<const RowColumn*, std::size_t>> RowScope::find(const syntax::Ex
         for (const RowColumn& column : ungrouped ? ungrouped->columns : rows.columns) {
             if (!same_word(column.name, name.path[parts - 1].text)) continue;
             if (parts == 2 && !same_word(column.table, name.path[0].text)) continue;
-            if (found != nullptr) {
-                return cursor_.error(cursor_.token(name.span.first), "column " + column.name + " is ambiguous: write " +
-                                                                         found->table + "." + column.name + " or " +
-                                                                         column.table + "." + column.name);
-            }
+            if (found != nullptr)
+                return cursor_.error(name.span.first,
+                                     concat("column ", column.name, " is ambiguous: write ", found->table, ".",
+                                            column.name, " or ", column.table, ".", column.name));
             found = &column;
         }
         if (found != nullptr) return std::pair(found, parts);
     }
     return std::pair<const RowColumn*, std::size_t>();
-}
-
-const syntax::Item* RowScope::aliased(const syntax::Expr& name) const {
-    const auto found = std::ranges::find_if(select_.items, [&name](const syntax::Item& item) {
-        return name.path.size() == 1 && item.alias && same_word(*item.alias, name.path[0].text);
-    });
-    return found == select_.items.end() ? nullptr : &*found;
 }
 
 std::string RowScope::key_of(const syntax::Expr& expr) const {
@@ -81,9 +73,9 @@ Result<const syntax::Expr*> RowScope::item_or(const syntax::Expr& term, bool pre
         const auto is_star = [](const syntax::Item& item) { return item.value == nullptr; };
         if (number >= 1 && number <= select_.items.size() && std::ranges::none_of(select_.items, is_star))
             return select_.items[number - 1].value;
-        return cursor_.error(cursor_.token(term.token), "there is no item " + term.text + ": write the column's name");
+        return cursor_.error(term.token, "there is no item " + term.text + ": write the column's name");
     }
-    const syntax::Item* item = aliased(term);
+    const syntax::Item* item = select_.aliased(term);
     return item == nullptr || (prefers_columns && TRY(find(term)).first != nullptr) ? &term : item->value;
 }
 
@@ -96,9 +88,7 @@ Result<Placed> RowScope::write(const syntax::Expr& expr, bool sees_aliases) {
     std::vector<Edit> edits;
     TRY(visit(expr, sees_aliases, edits));
     const Edit whole = instead_of(expr.bare().span, {});
-    Placed written;
-    written.sql = apply_edits(text_, whole.from, whole.to, edits, &written.places);
-    return written;
+    return apply_edits(text_, whole.from, whole.to, edits);
 }
 
 Status RowScope::visit(const syntax::Expr& expr, bool sees_aliases, std::vector<Edit>& edits) {
@@ -108,7 +98,8 @@ Status RowScope::visit(const syntax::Expr& expr, bool sees_aliases, std::vector<
     };
     const auto is_rank = [&](const syntax::Expr& part) { return part.over != nullptr && held(part) != computed.end(); };
     const TokenSpan qualify = select_.qualify == nullptr ? TokenSpan() : select_.qualify->span;
-    const syntax::Item* item = expr.token >= qualify.first && expr.token < qualify.last ? aliased(expr) : nullptr;
+    const syntax::Item* item =
+        expr.token >= qualify.first && expr.token < qualify.last ? select_.aliased(expr) : nullptr;
     if (item != nullptr && contains(*item->value, is_rank)) {  // as in a query, its name hides a column there
         edits.push_back(instead_of(expr.span, "(" + TRY(write(*item->value, false)).sql + ")"));
         return {};
@@ -147,7 +138,7 @@ Status RowScope::visit_name(const syntax::Expr& name, bool sees_aliases, std::ve
         edits.push_back(instead_of(name.span, member_of(*column, name, parts)));
         return {};
     }
-    if (const syntax::Item* item = sees_aliases ? aliased(name) : nullptr) {
+    if (const syntax::Item* item = sees_aliases ? select_.aliased(name) : nullptr) {
         const std::string sql = TRY(write(*item->value, false)).sql;
         edits.push_back(instead_of(name.span, rows.column_of(sql) >= 0 ? sql : "(" + sql + ")"));
         if (edits.size() * sql.size() <= limits::sql_bytes_max) return {};

@@ -56,7 +56,6 @@ class RowScope {
   private:
     // The column that a name begins with, and how many parts of the name it takes. Null: there is none.
     Result<std::pair<const RowColumn*, std::size_t>> find(const syntax::Expr& name) const;
-    const syntax::Item* aliased(const syntax::Expr& name) const;
     Status visit(const syntax::Expr& expr, bool sees_aliases, std::vector<Edit>& edits);
     Status visit_name(const syntax::Expr& name, bool sees_aliases, std::vector<Edit>& edits);
     Edit instead_of(TokenSpan span, std::string text) const;

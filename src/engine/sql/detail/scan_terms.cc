@@ -4,6 +4,7 @@
 #include "record/json_look_up.h"
 #include "record/time.h"
 #include "sql/tokens.h"
+#include "types/words.h"
 
 #include <algorithm>
 #include <array>
@@ -83,10 +84,6 @@ unsigned orders_of(NodeOp op) {
     return order_if(ScanCondition::less, {NodeOp::less, NodeOp::less_equal, NodeOp::not_equal}) |
            order_if(ScanCondition::equal, {NodeOp::equal, NodeOp::less_equal, NodeOp::greater_equal}) |
            order_if(ScanCondition::greater, {NodeOp::greater, NodeOp::greater_equal, NodeOp::not_equal});
-}
-
-std::optional<std::string> string_at(ScanNode node) {
-    return node->kind == NodeKind::string ? std::optional(node->text) : std::nullopt;
 }
 
 ScanNode operand_at(ScanNode node, std::size_t index) {
@@ -186,21 +183,19 @@ void ScanTerms::resolve(ScanNode node) {
     const syntax::Select& select = table_.select.select;
     const auto& columns = table_.shape.columns;
     const auto column = std::ranges::find_if(columns, [&](const auto& known) { return same_word(known.first, name); });
-    const auto item = std::ranges::find_if(
-        select.items, [&](const syntax::Item& known) { return known.alias && same_word(*known.alias, name); });
+    const syntax::Item* item = select.aliased(*node);
     // A name that tables share means the first table's column, or after a RIGHT JOIN any of them.
     const bool may_be_shared = table_.written.is_natural ||
                                (table_.select.has_right_join && table_.select.shares_names) ||
-                               std::ranges::any_of(table_.written.using_columns,
-                                                   [&](const std::string& used) { return same_word(used, name); });
+                               find_named(table_.written.using_columns, name);
     const bool is_column =
         column != columns.end() &&
         (is_bare ? !may_be_shared : node->path.size() == 2 && same_word(node->path[0].text, table_.alias));
-    const bool is_item = is_bare && item != select.items.end() && node->span.first >= select.items_end;
+    const bool is_item = item != nullptr && node->span.first >= select.items_end;
     const bool is_sorted = std::ranges::count(table_.select.order_by, node) > 0;
     Facts& facts = facts_.at(node);
     if (is_item && (is_sorted || !is_column)) {
-        facts.item = static_cast<std::size_t>(item - select.items.begin());
+        facts.item = static_cast<std::size_t>(item - select.items.data());
         facts.is_own = false;
     } else if (is_column) {
         facts.column = static_cast<std::size_t>(column - columns.begin());
@@ -217,20 +212,20 @@ void ScanTerms::find_member(ScanNode node) {
     const bool is_call = node->is_call("json_extract") && node->over == nullptr;
     if ((!is_call && !node->is(NodeOp::member) && !node->is(NodeOp::member_value)) || node->args.size() != 2) return;
     const Facts& json = facts_.at(operand_at(node, 0));
-    const std::optional<std::string> right = string_at(operand_at(node, 1));
-    if (json.root == none || json.is_member || !right) return;
+    const ScanNode right = operand_at(node, 1);
+    if (json.root == none || json.is_member || right->kind != NodeKind::string) return;
     std::vector<std::string> path = json.path;
-    if (const auto steps = record::parse_sql_path(*right); steps && !steps->empty()) {
+    if (const auto steps = record::parse_sql_path(right->text); steps && !steps->empty()) {
         for (const record::JsonStep& step : *steps) {
             if (step.kind != record::JsonStep::Kind::member || step.name.empty()) return;
             path.push_back(step.name);
         }
     } else {
         // Other labels can also mean an element, or a path.
-        if (is_call || right->find_first_of("$.[") != std::string::npos ||
-            right->find_first_not_of("0123456789") == std::string::npos)
+        if (is_call || right->text.find_first_of("$.[") != std::string::npos || right->text.empty() ||
+            is_digits(right->text))
             return;
-        path.push_back(*right);
+        path.push_back(right->text);
     }
     facts_.at(node).root = json.root;
     facts_.at(node).path = std::move(path);
@@ -249,7 +244,7 @@ std::size_t ScanTerms::input_of(ScanNode node) {
            (scan_.members[known].column != facts.root || scan_.members[known].path != facts.path))
         ++known;
     if (known == scan_.members.size())
-        scan_.members.push_back({scan_.name + " member " + std::to_string(known), facts.root, facts.path});
+        scan_.members.push_back({concat(scan_.name, " member ", known), facts.root, facts.path});
     return table_.shape.columns.size() + known;
 }
 
@@ -258,14 +253,12 @@ const std::string& ScanTerms::member_name(ScanNode node) {
     return scan_.members[input - table_.shape.columns.size()].name;
 }
 
-void ScanTerms::collect_inputs(ScanNode node, std::vector<ScanNode>& nodes) const {
-    if (facts_.at(node).is_member || facts_.at(node).column != none) return nodes.push_back(node);
+std::vector<ScanNode> ScanTerms::inputs_in(ScanNode node) const {
+    if (facts_.at(node).is_member || facts_.at(node).column != none) return {node};
+    std::vector<ScanNode> inputs;
     for (const ScanNode child : operands_of(node))
-        collect_inputs(child, nodes);
-}
-
-Edit ScanTerms::replace(ScanNode node, std::string text) const {
-    return replacing(table_.tree, node->span, std::move(text));
+        std::ranges::copy(inputs_in(child), std::back_inserter(inputs));
+    return inputs;
 }
 
 std::string ScanTerms::stand_in(ScanNode node, const std::string& column) const {
@@ -275,20 +268,16 @@ std::string ScanTerms::stand_in(ScanNode node, const std::string& column) const 
     std::string value = facts_.at(inner).column != none ? "(+" + quoted_name(column) + ")"
                                                         : "coalesce(" + quoted_name(column) + ", NULL)";
     if (node->kind != NodeKind::cast) return value;
-    return "CAST(" + value + " AS " + std::string(table_.tree.text(node->type->span)) + ")";
+    return concat("CAST(", value, " AS ", table_.tree.text(node->type->span), ")");
 }
 
 std::string ScanTerms::text(ScanNode node) {
-    std::vector<ScanNode> inputs;
-    collect_inputs(node, inputs);
     std::vector<Edit> edits;
-    edits.reserve(inputs.size());
-    for (const ScanNode input : inputs)
+    for (const ScanNode input : inputs_in(node))
         edits.push_back(replace(input, facts_.at(input).is_member
                                            ? stand_in(input, member_name(input))
                                            : quoted_name(table_.shape.columns[facts_.at(input).column].first)));
-    const Edit whole = replace(node, "");
-    return "(" + apply_edits(table_.sql, whole.from, whole.to, edits, nullptr) + ")";
+    return "(" + apply_edits(table_.sql, table_.tree.begin(node->span), table_.tree.end(node->span), edits).sql + ")";
 }
 
 bool ScanTerms::is_time_column(ScanNode node) const {
@@ -298,8 +287,9 @@ bool ScanTerms::is_time_column(ScanNode node) const {
 // 0: it is no bucket() of a TIMESTAMP column with a fixed size.
 std::int64_t ScanTerms::bucket_size(ScanNode node) const {
     if (!node->is_call("bucket") || node->args.size() != 2 || !is_time_column(operand_at(node, 0))) return 0;
-    return std::max<std::int64_t>(record::parse_duration_ms(string_at(operand_at(node, 1)).value_or("")).value_or(0),
-                                  0);
+    const ScanNode size = operand_at(node, 1);
+    return size->kind == NodeKind::string ? std::max<std::int64_t>(record::parse_duration_ms(size->text).value_or(0), 0)
+                                          : 0;
 }
 
 // A length of time that divides an hour, and within whose buckets the node has one value. 0: it reads no input.
@@ -311,15 +301,14 @@ std::int64_t ScanTerms::grain(ScanNode node) const {
         const ScanNode last = operand_at(node, call.args.size() - 1);
         const bool is_time = is_time_column(last);
         const bool is_shown = last->is_call("rfc3339") && last->args.size() == 1 && is_time_column(operand_at(last, 0));
-        const std::optional<std::string> first = string_at(operand_at(node, 0));
-        constexpr auto fields = std::to_array<std::string_view>(
-            {"year", "quarter", "month", "week", "day", "dow", "isodow", "doy", "hour"});
+        const std::string* first = operand_at(node, 0)->kind == NodeKind::string ? &operand_at(node, 0)->text : nullptr;
         if (call.args.size() == 1 && ((call.text == "weir_date" && is_time) || (call.text == "date" && is_shown)))
             return grain_hour_ms;
         if (first && ((call.text == "weir_strftime" && (is_time || is_shown)) || (call.text == "strftime" && is_shown)))
             return grain_of_format(*first);
         if (first && call.text == "date_part" && is_time) {
-            if (std::ranges::find(fields, lower_ascii(*first)) != fields.end()) return grain_hour_ms;
+            if (types::has_word("year quarter month week day dow isodow doy hour", lower_ascii(*first)))
+                return grain_hour_ms;
             if (same_word(*first, "minute")) return grain_minute_ms;
         }
     }
@@ -332,9 +321,7 @@ std::int64_t ScanTerms::grain(ScanNode node) const {
 std::size_t ScanTerms::add_term(ScanNode node, const std::string& sql, TermKind kind,
                                 std::vector<std::size_t> operands) {
     PushedScan::Term added{kind, sql, {}, 1, std::move(operands)};
-    std::vector<ScanNode> nodes;
-    collect_inputs(node, nodes);
-    for (const ScanNode input : nodes)
+    for (const ScanNode input : inputs_in(node))
         if (std::ranges::find(added.inputs, input_of(input)) == added.inputs.end())
             added.inputs.push_back(input_of(input));
     if (added.inputs.size() == 1) added.grain_ms = kind == TermKind::bucket ? bucket_size(node) : grain(node);
@@ -352,10 +339,6 @@ std::size_t ScanTerms::combined_term(PushedScan::Term added) {
     return scan_.terms.size() - 1;
 }
 
-std::size_t ScanTerms::constant_term(const std::string& sql) {
-    return combined_term({TermKind::other, sql});
-}
-
 std::size_t ScanTerms::term(ScanNode node) {
     if (input_of(node) != none) return add_term(node, text(node), TermKind::input);
     if (bucket_size(node) > 0) return add_term(node, text(node), TermKind::bucket);
@@ -369,14 +352,14 @@ std::size_t ScanTerms::term(ScanNode node) {
 // Other types of columns have text, but make SQLite convert what looks like a number.
 std::size_t ScanTerms::comparison_term(ScanNode left, NodeOp op, ScanNode right) {
     const auto converts = [this](ScanNode side) {
-        constexpr auto plain = std::to_array<std::string_view>({"TEXT", "INTEGER", "REAL", "TIMESTAMP", "BOOLEAN"});
         const std::size_t column = facts_.at(side).column;
-        return column != none && std::ranges::count(plain, table_.shape.columns[column].second) == 0;
+        return column != none &&
+               !types::has_word("TEXT INTEGER REAL TIMESTAMP BOOLEAN", table_.shape.columns[column].second);
     };
     const unsigned orders = orders_of(op);
     constexpr auto signs = std::to_array<const char*>({"", " < ", " = ", " <= ", " > ", " <> ", " >= "});
     return combined_term({converts(left) || converts(right) ? TermKind::other : TermKind::compare,
-                          "(" + text(left) + signs.at(orders) + text(right) + ")",
+                          concat("(", text(left), signs.at(orders), text(right), ")"),
                           {},
                           1,
                           {term(left), term(right)},
@@ -395,7 +378,7 @@ std::size_t ScanTerms::computed_term(ScanNode node) {
         return comparison_term(sides[0], node->op, sides[1]);
     } else if (node->is(NodeOp::negate)) {
         kind = TermKind::subtract;
-        operands = {constant_term("0"), term(sides[0])};
+        operands = {combined_term({TermKind::other, "0"}), term(sides[0])};
     } else if (node->kind == NodeKind::is_null || (node->is(NodeOp::is) && sides[1]->kind == NodeKind::null)) {
         kind = TermKind::is_null;
         operands = {term(sides[0])};
@@ -425,11 +408,7 @@ std::size_t ScanTerms::computed_term(ScanNode node) {
 }
 
 std::size_t ScanTerms::column_term(std::size_t column) {
-    const std::string sql = "(" + quoted_name(table_.shape.columns[column].first) + ")";
-    const auto known = std::ranges::find(scan_.terms, sql, &PushedScan::Term::sql);
-    if (known != scan_.terms.end()) return static_cast<std::size_t>(known - scan_.terms.begin());
-    scan_.terms.push_back({TermKind::input, sql, {column}});
-    return scan_.terms.size() - 1;
+    return combined_term({TermKind::input, "(" + quoted_name(table_.shape.columns[column].first) + ")", {column}});
 }
 
 std::size_t ScanTerms::number_term(ScanNode node) {
@@ -442,7 +421,7 @@ std::size_t ScanTerms::text_term(ScanNode node) {
 
 std::size_t ScanTerms::truth_term(ScanNode node) {
     return add_term(node, "CASE WHEN " + text(node) + " THEN 1 END", TermKind::choice,
-                    {term(node), constant_term("1")});
+                    {term(node), combined_term({TermKind::other, "1"})});
 }
 
 // JSON is joined from the text of its elements, which SQLite writes.
@@ -452,9 +431,9 @@ std::vector<std::size_t> ScanTerms::function_arguments(ScanNode call) {
     if (name == "json_group_array") return {add_term(sides[0], "json_quote(" + text(sides[0]) + ")", TermKind::other)};
     if (name == "json_group_object" && sides.size() == 2) {
         // SQLite's versions differ in what they make of a name that is NULL.
-        const std::string member =
-            "(SELECT nullif(substr(o, 2, length(o) - 2), '') FROM (SELECT json_group_object(k, v) AS o FROM (SELECT " +
-            text(sides[0]) + " AS k, " + text(sides[1]) + " AS v)))";
+        const std::string member = concat(
+            "(SELECT nullif(substr(o, 2, length(o) - 2), '') FROM (SELECT json_group_object(k, v) AS o FROM (SELECT ",
+            text(sides[0]), " AS k, ", text(sides[1]), " AS v)))");
         return {combined_term({TermKind::other, member, {}, 1, {term(sides[0]), term(sides[1])}})};
     }
     const bool takes_numbers = name.find("var_") != std::string::npos || name.starts_with("stddev") || name == "corr";

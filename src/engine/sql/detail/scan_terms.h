@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <unordered_map>
 #include <vector>
 
@@ -81,7 +80,7 @@ class ScanTerms {
     // What the scan computes for an aggregate. nullopt: it cannot. `is_partial`: it must be able to add up parts.
     std::optional<PushedScan::Output> aggregate(ScanNode call, bool is_partial);
 
-    Edit replace(ScanNode node, std::string text) const;
+    Edit replace(ScanNode node, std::string text) const { return replacing(table_.tree, node->span, std::move(text)); }
     // An expression that reads `column` and compares as `node` does: with its affinity and collation.
     std::string stand_in(ScanNode node, const std::string& column) const;
     const std::string& member_name(ScanNode node);
@@ -90,11 +89,10 @@ class ScanTerms {
     void resolve(ScanNode node);
     void find_member(ScanNode node);
     std::size_t input_of(ScanNode node);
-    void collect_inputs(ScanNode node, std::vector<ScanNode>& nodes) const;
+    std::vector<ScanNode> inputs_in(ScanNode node) const;
     std::size_t add_term(ScanNode node, const std::string& sql, PushedScan::Term::Kind kind,
                          std::vector<std::size_t> operands = {});
     std::size_t computed_term(ScanNode node);
-    std::size_t constant_term(const std::string& sql);
     std::size_t text_term(ScanNode node);
     std::size_t combined_term(PushedScan::Term added);
     std::size_t comparison_term(ScanNode left, syntax::Op op, ScanNode right);
@@ -109,5 +107,15 @@ class ScanTerms {
     std::unordered_map<ScanNode, Facts> facts_;
     bool has_other_names_ = false, has_unknown_calls_ = false;
 };
+
+// Its nodes are those of the SELECT.
+struct FirstRows {
+    std::vector<ScanNode> partition;
+    syntax::Sort sort;  // the first that differs within a group
+    std::string limit;  // SQL
+};
+
+// first_rows.cc. `select` reads only the table `shape`, and has no aggregates.
+std::optional<FirstRows> first_rows_of(const syntax::Tree& tree, const ScannedSelect& select, const TableShape& shape);
 
 }  // namespace weir::sql

@@ -1,13 +1,16 @@
 #include "sql/detail/view_aggregates.h"
 
+#include "base/number_text.h"
+#include "types/words.h"
+
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <utility>
 
 namespace weir::sql {
 namespace {
 
+// The first name of a kind is the canonical one.
 constexpr std::array<std::pair<std::string_view, AggregateKind>, 22> aggregates = {{
     {"count", AggregateKind::count},
     {"sum", AggregateKind::sum},
@@ -25,34 +28,17 @@ constexpr std::array<std::pair<std::string_view, AggregateKind>, 22> aggregates 
     {"stddev_pop", AggregateKind::stddev_pop},
     {"variance", AggregateKind::var_samp},
     {"stddev", AggregateKind::stddev_samp},
-    {"median", AggregateKind::percentile_cont},
     {"percentile_cont", AggregateKind::percentile_cont},
+    {"median", AggregateKind::percentile_cont},
     {"quantile_cont", AggregateKind::percentile_cont},
     {"percentile_disc", AggregateKind::percentile_disc},
     {"quantile_disc", AggregateKind::percentile_disc},
     {"quantile", AggregateKind::percentile_disc},
 }};
 // Aggregates of SQLite and of the dialect's plan that views do not have yet.
-constexpr auto other_aggregates = std::to_array<std::string_view>({"total",
-                                                                   "group_concat",
-                                                                   "string_agg",
-                                                                   "json_group_array",
-                                                                   "json_group_object",
-                                                                   "array_agg",
-                                                                   "mode",
-                                                                   "corr",
-                                                                   "bool_and",
-                                                                   "bool_or",
-                                                                   "count_if",
-                                                                   "countif",
-                                                                   "sumif",
-                                                                   "avgif",
-                                                                   "uniq",
-                                                                   "any_value",
-                                                                   "argmax",
-                                                                   "argmin",
-                                                                   "max_by",
-                                                                   "min_by"});
+constexpr std::string_view other_aggregates =
+    "total group_concat string_agg json_group_array json_group_object array_agg mode corr bool_and bool_or count_if "
+    "countif sumif avgif uniq any_value argmax argmin max_by min_by";
 
 bool is_bare_call(const Cursor& cursor, const syntax::Expr& expr) {
     return expr.kind == syntax::Kind::call && cursor.token(expr.token).kind == TokenKind::word;
@@ -64,12 +50,10 @@ bool takes_share(AggregateKind kind) {
 
 Status read_share(const Cursor& cursor, const std::string& name, AggregateCall& call) {
     const Token& q = cursor.token(call.second.first);
-    const char* const end = q.text.data() + q.text.size();
-    const auto [read_to, failed] = std::from_chars(q.text.data(), end, call.quantile);
-    const bool is_number = q.kind == TokenKind::number && call.second.last == call.second.first + 1 &&
-                           failed == std::errc() && read_to == end;
-    if (!is_number || call.quantile > 1)
+    const std::optional<double> share = number_from<double>(q.text);
+    if (q.kind != TokenKind::number || call.second.last != call.second.first + 1 || !share || *share > 1)
         return cursor.error(q, name + "(x, q) needs a number from 0 to 1 as q, such as 0.99");
+    call.quantile = *share;
     return {};
 }
 
@@ -81,7 +65,7 @@ Result<const syntax::Expr*> read_arguments(const Cursor& cursor, const syntax::E
         if (!name.starts_with("percentile_") || expr.args.size() != 1 || expr.order_by.size() != 1 ||
             expr.order_by[0].is_descending || expr.order_by[0].has_nulls_first)
             return cursor.error(
-                cursor.token(expr.order_by[0].value->span.first - 5),
+                expr.order_by[0].value->span.first - 5,
                 "expected percentile_cont(q) or percentile_disc(q) WITHIN GROUP (ORDER BY x), without DESC");
         call.second = expr.args[0]->span;
         TRY(read_share(cursor, name, call));
@@ -111,9 +95,14 @@ Result<const syntax::Expr*> read_arguments(const Cursor& cursor, const syntax::E
 
 }  // namespace
 
-std::string_view aggregate_names() {
-    return "count, sum, min, max, avg, first, last, arg_max, arg_min, stddev, variance, median, percentile_cont, "
-           "percentile_disc and approx_quantile";
+std::string aggregate_text(const ViewItem& item) {
+    if (item.aggregate == AggregateKind::count_star) return "count(*)";
+    if (item.aggregate == AggregateKind::count_distinct) return "count(DISTINCT " + item.argument_sql + ")";
+    const auto* known =
+        std::ranges::find_if(aggregates, [&item](const auto& one) { return one.second == item.aggregate; });
+    if (!item.second_sql.empty()) return concat(known->first, "(", item.argument_sql, ", ", item.second_sql, ")");
+    return concat(item.aggregate == AggregateKind::percentile_cont ? "median" : known->first, "(", item.argument_sql,
+                  ")");
 }
 
 Result<std::optional<AggregateCall>> aggregate_of(const Cursor& cursor, const syntax::Expr& expr) {
@@ -169,9 +158,9 @@ ViewItem aggregate_item(const Cursor& cursor, const AggregateCall& call) {
 Status refuse_aggregate(const Cursor& cursor, const syntax::Expr& call) {
     if (!is_bare_call(cursor, call)) return {};
     const Token& token = cursor.token(call.token);
-    if (token.is_one_of(other_aggregates))
+    if (types::has_word(other_aggregates, call.text))
         return cursor.unsupported(
-            token, call.text + "() in a view is not built yet: the aggregates are " + std::string(aggregate_names()));
+            token, concat(call.text, "() in a view is not built yet: the aggregates are ", aggregate_names));
     // min and max of one row's values are no aggregates.
     for (const auto& [name, kind] : aggregates) {
         if (kind == AggregateKind::min || kind == AggregateKind::max || call.text != name) continue;
@@ -190,7 +179,7 @@ Status refuse_aggregates(const Cursor& cursor, const syntax::Expr& expr) {
 }
 
 const Token* find_over(const Cursor& cursor, const syntax::Expr& expr) {
-    if (!contains(expr, [](const syntax::Expr& part) { return part.over != nullptr; })) return nullptr;
+    if (!contains(expr, &syntax::Expr::over)) return nullptr;
     std::size_t at = expr.span.first + 1;
     while (!cursor.token(at).is_word("OVER") || !cursor.token(at - 1).is(")"))
         ++at;

@@ -5,9 +5,9 @@
 #include "sql/detail/cursor.h"
 #include "sql/statement.h"
 
-#include <cstddef>
 #include <optional>
 #include <string>
+#include <string_view>
 
 namespace weir::sql {
 
@@ -20,8 +20,7 @@ struct AggregateCall {
 
     // Equal for calls that mean the same.
     std::string key(const Cursor& cursor) const {
-        return std::to_string(static_cast<int>(kind)) + cursor.key(argument) + "," + cursor.key(second) + "," +
-               cursor.key(filter);
+        return concat(static_cast<int>(kind), cursor.key(argument), ",", cursor.key(second), ",", cursor.key(filter));
     }
 };
 
@@ -42,7 +41,12 @@ Status refuse_aggregate(const Cursor& cursor, const syntax::Expr& call);  // wit
 // The token OVER of a window function in `expr`; nullptr: there is none.
 const Token* find_over(const Cursor& cursor, const syntax::Expr& expr);
 
-// "count, sum, ... and approx_quantile", for messages.
-std::string_view aggregate_names();
+// The call as canonical() writes it, without its FILTER.
+std::string aggregate_text(const ViewItem& item);
+
+// For messages.
+constexpr std::string_view aggregate_names =
+    "count, sum, min, max, avg, first, last, arg_max, arg_min, stddev, variance, median, percentile_cont, "
+    "percentile_disc and approx_quantile";
 
 }  // namespace weir::sql

@@ -20,7 +20,7 @@
 //   arg_max, arg_min                        type + 1 | event time | partition | offset | number | type + 1 of y |
 //                                           number of y, and two texts
 //   approx_quantile                         those of a sketch (sketch.h), one for all quantiles of an x
-//   percentile_cont, percentile_disc        those of percentiles.h, one for all percentiles of an x
+//   percentile_cont, percentile_disc        those of sketch.h, one for all percentiles of an x
 //   var_samp, stddev_samp ...              those of spread.h
 #pragma once
 
@@ -31,7 +31,6 @@
 #include "store/value.h"
 #include "stream/aggregation.h"
 #include "stream/detail/group_table.h"
-#include "stream/detail/key_plan.h"
 
 #include <cstdint>
 #include <span>
@@ -63,13 +62,21 @@ enum class Shape : std::uint8_t {
     percentiles,
 };
 
-// What an aggregate reads of a row.
+// What a key or an aggregate reads of a row.
 struct PlannedInput {
     std::size_t column = 0;  // of the batch, where no expression is evaluated
     record::ColumnType type = record::ColumnType::text;
     int expression = -1;                    // of the evaluated ones; -1: reads `column`
     std::size_t text_bytes_max = SIZE_MAX;  // a longer value of a column is NULL
+
+    // Of an expression.
+    const store::Value& result(const store::Evaluated& evaluated, std::size_t row) const {
+        return evaluated.values[row * evaluated.expressions + static_cast<std::size_t>(expression)];
+    }
 };
+
+// The caller numbers an expression. `reader` begins the error: invalid_argument (no such column).
+Result<PlannedInput> plan_input(const record::Schema& schema, const Input& input, std::string_view reader);
 
 struct PlannedAggregate {
     Aggregate kind = Aggregate::count_star;
@@ -101,7 +108,7 @@ struct GroupedRows {
     std::span<const std::uint32_t> rows;           // of the batch
     std::span<const std::uint32_t> groups;         // rows[i] falls in groups[i] of the table
     std::span<std::uint64_t* const> accumulators;  // words of groups[i]
-    const store::Evaluated* evaluated = nullptr;   // row i of it belongs to rows[i]; null: no expressions
+    const store::Evaluated* evaluated = nullptr;   // row i of it belongs to rows[i], if there are expressions
     std::uint32_t partition = 0;
     std::span<const std::int64_t> event_times_ms;  // where the layout has positions
     std::span<const std::int64_t> offsets;         // likewise
@@ -124,14 +131,52 @@ void read_aggregates(const AggregateLayout& layout, Accumulators from, std::vect
 struct MergedAccumulators {
     std::vector<std::uint64_t> words;
     std::vector<std::string> texts;
+
+    Accumulators view() const { return {words.data(), texts.data()}; }
 };
 void merge_aggregates(const AggregateLayout& layout, Accumulators a, Accumulators b, MergedAccumulators& out);
 
 // False: no rows of this layout could have made these.
 bool is_sound(const AggregateLayout& layout, Accumulators accumulators);
 
-// As SQLite orders values: numbers by value, then text, then blobs by bytes. 1 and 1.0 are equal. NULL is not asked
-// for.
-int compare_values(const store::Value& a, const store::Value& b);
+constexpr std::uint32_t no_word = UINT32_MAX;
+
+enum RowSets : std::uint64_t { first_has_rows = 1, second_has_rows = 2 };
+
+// Where the parts of a group's state lie.
+//
+//   words   first set of accumulators | [second set] | [id] | [epoch] | [sets]
+//   texts   first set | [second set]
+//
+// The second set is there where EMIT FINAL must tell apart what came in time: a row that comes after its own
+// partition's watermark has passed the window's end, and before end + lateness, goes to the second set, so that the
+// first one holds what every partition had accepted up to its own close, however the partitions were
+// interleaved.
+struct GroupLayout {
+    AggregateLayout aggregates;
+    bool has_second = false;
+    std::uint32_t id_word = no_word;     // a number that no other group of the view has, for its distinct values
+    std::uint32_t epoch_word = no_word;  // EVERY: in which it changed last
+    std::uint32_t sets_word = no_word;   // RowSets
+    std::uint32_t words = 0;
+    std::uint32_t texts = 0;
+};
+
+// A group's state, wherever it lies.
+struct GroupState {
+    std::string_view key;
+    const std::uint64_t* words = nullptr;
+    const std::string* texts = nullptr;
+
+    Accumulators first() const { return {words, texts}; }
+    Accumulators second(const GroupLayout& layout) const {
+        return {words + layout.aggregates.words, texts + layout.aggregates.texts};
+    }
+};
+
+inline GroupState group_state(GroupTable& table, std::uint32_t index) {
+    const Group& group = table.group(index);
+    return {group.key(), table.words(index), group.texts.get()};
+}
 
 }  // namespace weir::stream::detail

@@ -19,13 +19,19 @@ constexpr std::size_t evaluated_bytes_max = 16 * limits::mib;  // what expressio
 struct CompiledPlan {
     KeyPlan keys;
     AggregateLayout aggregates;
+    std::unique_ptr<RowWriter> row_writer;
     // Null where the plan has none.
     std::unique_ptr<store::Expression> where;
     std::unique_ptr<store::Expression> values;  // keys, then arguments
-    std::unique_ptr<RowExpressions> of_rows;
 };
 
-// Errors: invalid_argument, forbidden.
+// 1 where `sql` is true, else 0; null: `sql` is empty. Errors of both: invalid_argument, forbidden.
+Result<std::unique_ptr<store::Expression>> compile_condition(const record::Schema& schema, const std::string& sql,
+                                                             store::Semantics semantics);
 Result<CompiledPlan> compile_plan(const record::Schema& schema, const AggregationPlan& plan);
+
+// As open_aggregation(), for a view over sessions.
+Result<std::unique_ptr<Operator>> open_sessions(AggregationPlan plan, CompiledPlan compiled, StateReader& state,
+                                                std::string prefix);
 
 }  // namespace weir::stream::detail

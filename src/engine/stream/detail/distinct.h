@@ -5,14 +5,13 @@
 // groups are, a checkpoint writes the values that are new and not whole sets, and memory stays within its bound.
 //
 // A set is a set whatever the order: no row's place shows. Values are equal as SQL's are: 1 and 1.0 are one value, text
-// and blob are two. With a second set of accumulators (group_layout.h), a value that came in time counts in the first
+// and blob are two. With a second set of accumulators (GroupLayout), a value that came in time counts in the first
 // one, another in the second; its word says where it counts now.
 #pragma once
 
 #include "base/result.h"
 #include "stream/detail/aggregate.h"
 #include "stream/detail/group_cache.h"
-#include "stream/detail/group_layout.h"
 #include "stream/detail/key_plan.h"
 
 #include <cstdint>
@@ -23,9 +22,9 @@ namespace weir::stream::detail {
 struct DistinctInput {
     std::uint16_t aggregate = 0;  // index into the layout's
     std::uint32_t word = 0;       // of the group, the size of its set
-    KeyPart argument;
+    PlannedInput argument;
 };
-std::vector<DistinctInput> distinct_inputs(const record::Schema& schema, const AggregateLayout& layout);
+std::vector<DistinctInput> distinct_inputs(const AggregateLayout& layout);
 
 // Equal values of SQL give equal bytes: 1 and 1.0 are one value.
 store::Value one_of_equals(const store::Value& value);
@@ -34,19 +33,17 @@ bool write_distinct(KeyWriter& writer, const DistinctInput& input, const Grouped
 
 class DistinctSets {
   public:
-    DistinctSets(const record::Schema& schema, const AggregationPlan& plan, const GroupLayout& layout,
-                 std::string prefix, std::uint64_t cache_bytes, StateReader& state, std::uint64_t& state_bytes);
+    DistinctSets(const AggregationPlan& plan, const GroupLayout& layout, std::string prefix, StateReader& state,
+                 std::uint64_t& state_bytes);
 
-    Status load() { return values_.load(); }
     GroupCache& values() { return values_; }
     const GroupCache& values() const { return values_; }
 
-    // Finds or makes the values of these rows; new ones count when keep() follows, not when forget() does. Errors:
-    // corrupt, io.
+    // Finds or makes the values of these rows; new ones count when keep() follows, and not after
+    // values().forget_created(). Errors: corrupt, io.
     Status find(const GroupedRows& rows, GroupTable& groups);
     // Counts what find() found.
     void keep(const GroupedRows& rows, GroupTable& groups);
-    void forget() { values_.forget_created(); }
 
   private:
     struct Found {

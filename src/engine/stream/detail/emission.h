@@ -14,11 +14,10 @@
 
 #include "base/result.h"
 #include "stream/aggregation.h"
+#include "stream/detail/aggregate.h"
 #include "stream/detail/group_cache.h"
-#include "stream/detail/group_layout.h"
 #include "stream/detail/key_plan.h"
 #include "stream/detail/row_expressions.h"
-#include "stream/detail/row_writer.h"
 
 #include <cstdint>
 #include <functional>
@@ -34,9 +33,9 @@ class Emission {
   public:
     enum class Mode : std::uint8_t { changes, every, final_rows };
 
-    // The references must outlive it. `expressions`: null where the plan has neither HAVING nor a computed column.
+    // The references must outlive it.
     Emission(const AggregationPlan& plan, const GroupLayout& layout, KeyPlan& keys, GroupCache& groups,
-             std::unique_ptr<RowExpressions> expressions);
+             std::unique_ptr<RowWriter> writer);
 
     Mode mode() const { return mode_; }
 
@@ -66,7 +65,7 @@ class Emission {
     void finish(Window& window);
     // Whether rows of the window may still be wanted when its state goes.
     bool wants(const Window& window) const;
-    void on_closing();
+    void on_closing() { has_closing_rows_ = has_closing_rows_ || mode_ == Mode::every; }
 
     // The groups have other indices: see GroupTable::compact().
     void renumber(const std::vector<std::uint32_t>& moved) {
@@ -79,7 +78,7 @@ class Emission {
     bool has_rows() const { return !dirty_.empty() || !due_windows_.empty() || is_due() || has_closing_rows_; }
     Status take(const OnRow& on_row, const OnGone& on_gone);
     // As if they had been taken.
-    void discard() { forget_due(); }
+    void forget_due();
     void release_all();
     std::int64_t due_at_ms() const;
 
@@ -107,9 +106,7 @@ class Emission {
 
     // Every group whose row is due, EVERY's snapshots left out.
     Status for_each_due(const OnState& on_state);
-    Status for_each_of_due_windows(const OnState& on_state);
     Status for_each_held(const OnState& on_state);
-    void forget_due();
     void forget_held();
 
     const Mode mode_;
@@ -118,7 +115,7 @@ class Emission {
     const GroupLayout& layout_;
     KeyPlan& keys_;
     GroupCache& groups_;
-    std::unique_ptr<RowExpressions> expressions_;
+    std::unique_ptr<RowWriter> writer_;
 
     std::vector<std::uint32_t> dirty_;  // indices with row_dirty, and stale ones
 

@@ -11,6 +11,7 @@
 
 #include "base/result.h"
 #include "stream/aggregation.h"
+#include "stream/detail/aggregate.h"
 #include "stream/detail/group_key.h"
 #include "stream/detail/group_table.h"
 #include "stream/state_drafts.h"
@@ -39,7 +40,7 @@ class GroupCache {
         // Whether a batch wants to know which groups came back from the state store.
         bool tells_loaded = false;
         // Of what was read from the state store; null: anything is.
-        std::function<bool(const std::uint64_t* words, const std::string* texts)> is_sound;
+        std::function<bool(const std::uint64_t* words, const std::string* texts)> is_sound = {};
     };
     using Windows = std::map<std::int64_t, Window>;  // by start; groups point into it
 
@@ -92,20 +93,18 @@ class GroupCache {
         if ((table_.group(index).flags & checkpoint_dirty) == 0) mark_first_change(index);
         table_.group(index).flags |= touched;
     }
-    // The indices of `list` that still have the flag, once each; an index may have been given to another group since.
-    void collect_flagged(const std::vector<std::uint32_t>& list, std::uint8_t flag,
-                         std::vector<std::uint32_t>& out) const;
+    // `found` and the indices of `list` that still have the flag, sorted and once each; an index may have been given to
+    // another group since.
+    std::vector<std::uint32_t> flagged(const std::vector<std::uint32_t>& list, std::uint8_t flag,
+                                       std::vector<std::uint32_t> found = {}) const;
 
-    // Groups of the window that only the state store has, in its order. `words` and `texts` are valid inside the call.
+    // Groups of the window that only the state store has, in its order. They are valid inside the call.
     // Errors: corrupt, io, what on_group answers.
-    Status for_each_stored(const Window& window,
-                           const std::function<Status(std::string_view key, const std::vector<std::uint64_t>& words,
-                                                      const std::vector<std::string>& texts)>& on_group);
+    Status for_each_stored(const Window& window, const std::function<Status(const GroupState& state)>& on_group);
 
+    using OnGroup = std::function<Status(std::string_view key, const std::uint64_t* words, std::uint64_t bytes)>;
     // All groups of the window, in memory or not. on_group must not change the cache. Errors: as for_each_stored().
-    Status for_each(
-        const Window& window,
-        const std::function<Status(std::string_view key, const std::uint64_t* words, std::uint64_t bytes)>& on_group);
+    Status for_each(const Window& window, const OnGroup& on_group);
     // Removes the groups for which `is_erased` holds, also from what the next checkpoint stores. Their window stays,
     // even without groups. Returns whether there were any. Errors: corrupt, io, disk_full.
     Result<bool> erase(Window& window,
@@ -131,16 +130,17 @@ class GroupCache {
 
   private:
     std::uint64_t memory_allowed();
-    std::uint64_t bytes_of(std::uint32_t index) const;  // of its state
+    std::uint64_t bytes_of(const GroupState& state) const;
+    std::uint64_t bytes_of(std::uint32_t index) { return bytes_of(group_state(table_, index)); }
     void mark_first_change(std::uint32_t index);
     void release(std::uint32_t index);
     void release_clean(std::uint32_t index);
     StateChange change_of(std::uint32_t index) const;
-    Status collect_groups(StateChanges& changes);
     Status collect_windows(StateChanges& changes);
     Status collect_dropped(StateChanges& changes);
-    std::string window_record_key(std::int64_t start_ms) const;
-    std::string group_prefix(std::int64_t start_ms) const;
+    std::string key_of(char letter, std::int64_t start_ms) const {
+        return concat(options_.prefix, letter, row_key_from(start_ms));
+    }
 
     Options options_;
     StateReader& state_;

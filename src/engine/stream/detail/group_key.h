@@ -107,10 +107,6 @@ class KeyWriter {
 
 std::int64_t key_window_start(std::string_view key);
 
-// The values of a key, without the window. Text points into `key` or into `scratch`, both of which must live on.
-// False: not a key.
-bool decode_key(std::string_view key, std::vector<store::Value>& values, std::vector<std::string>& scratch);
-
 // 64 bits of a key, for the table. Not keyed: who can choose group keys can slow his own view down, no more.
 inline std::uint64_t hash_key(std::string_view key) {
     __extension__ typedef unsigned __int128 uint128;

@@ -124,7 +124,7 @@ class GroupTable {
     // Into a group that insert() just made. False: not such bytes.
     bool decode(std::string_view bytes, std::uint32_t index);
     // The same into memory of the caller's.
-    bool decode(std::string_view bytes, std::vector<std::uint64_t>& words, std::vector<std::string>& texts) const;
+    bool decode(std::string_view bytes, std::uint64_t* words, std::string* texts) const;
     std::uint32_t size() const { return size_; }            // taken indices
     std::uint32_t index_end() const { return index_end_; }  // all indices are below
 

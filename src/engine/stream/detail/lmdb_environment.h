@@ -14,12 +14,16 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 namespace weir::stream::detail {
 
 // What a code of LMDB's means to a caller. A full map is disk_full without an errno.
-Error lmdb_error(int code, const char* doing);
+Error lmdb_error(int code, std::string_view doing);
+inline Status lmdb_status(int code, std::string_view doing) {
+    return code == MDB_SUCCESS ? Status() : lmdb_error(code, doing);
+}
 
 class LmdbEnvironment {
   public:
@@ -52,30 +56,13 @@ class LmdbEnvironment {
 };
 using LmdbEnvironmentPtr = std::shared_ptr<const LmdbEnvironment>;
 
-// A read transaction for one call; LMDB reuses its slot in the reader table.
-class LmdbReading {
+// Aborts what was not committed.
+class LmdbTransaction {
   public:
-    // nullopt: a write that failed has closed the environment for good, and it must be opened anew.
-    static Result<std::optional<LmdbReading>> begin(LmdbEnvironmentPtr environment);
-    LmdbReading(LmdbReading&& other) noexcept
-        : environment_(std::move(other.environment_)), txn_(std::exchange(other.txn_, nullptr)) {}
-    LmdbReading& operator=(LmdbReading&&) = delete;
-    ~LmdbReading() {
-        if (txn_ != nullptr) mdb_txn_abort(txn_);
-    }
-    MDB_txn* txn() const { return txn_; }
-    const LmdbEnvironment& environment() const { return *environment_; }
-
-  private:
-    explicit LmdbReading(LmdbEnvironmentPtr environment) : environment_(std::move(environment)) {}
-    LmdbEnvironmentPtr environment_;
-    MDB_txn* txn_ = nullptr;
-};
-
-// A write transaction. Aborts what was not committed.
-class LmdbWriting {
-  public:
-    static Result<LmdbWriting> begin(LmdbEnvironmentPtr environment);
+    // For one call; LMDB reuses its slot in the reader table. nullopt: a write that failed has closed the environment
+    // for good, and it must be opened anew.
+    static Result<std::optional<LmdbTransaction>> to_read(LmdbEnvironmentPtr environment);
+    static Result<LmdbTransaction> to_write(LmdbEnvironmentPtr environment);
     MDB_txn* txn() const { return txn_.get(); }
     const LmdbEnvironment& environment() const { return *environment_; }
     // `dir`: where the file is. A write that the disk had room for a part of is EIO to LMDB.
@@ -83,7 +70,7 @@ class LmdbWriting {
 
   private:
     using Txn = std::unique_ptr<MDB_txn, decltype(&mdb_txn_abort)>;
-    LmdbWriting(LmdbEnvironmentPtr environment, MDB_txn* txn)
+    LmdbTransaction(LmdbEnvironmentPtr environment, MDB_txn* txn)
         : environment_(std::move(environment)), txn_(txn, &mdb_txn_abort) {}
     LmdbEnvironmentPtr environment_;
     Txn txn_;

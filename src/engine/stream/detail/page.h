@@ -43,10 +43,8 @@ class Page {
         const Moment own = moment(index);
         return wanted_name && own.time_ms == wanted.time_ms ? name(index).compare(*wanted_name) <=> 0 : own <=> wanted;
     }
-    // The first item that is not before the moment; count(): there is none.
-    std::uint32_t lower_bound(Moment wanted, const std::optional<std::string>& wanted_name) const;
-    // Above level 0: the child whose range holds the moment.
-    std::uint32_t child_for(Moment wanted, const std::optional<std::string>& wanted_name) const;
+    // At level 0: the first item that is not before the moment, or count(). Above: the child whose range holds it.
+    std::uint32_t place_of(Moment wanted, const std::optional<std::string>& wanted_name) const;
 
     void insert(std::uint32_t index, Moment at, std::string_view bytes);
     void replace(std::uint32_t index, std::string_view bytes);

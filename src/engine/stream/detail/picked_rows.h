@@ -5,6 +5,7 @@
 #include "record/columns.h"
 #include "store/expression.h"
 #include "stream/aggregation.h"
+#include "stream/detail/aggregate.h"
 #include "stream/detail/time.h"
 #include "stream/detail/watermarks.h"
 
@@ -24,8 +25,8 @@ struct PickedWants {
 class PickedRows {
   public:
     // `where`: null takes every row.
-    PickedRows(const AggregationPlan& plan, std::unique_ptr<store::Expression> where, PickedWants wants)
-        : windows_(plan.windows), lateness_ms_(plan.lateness_ms), where_(std::move(where)), wants_(wants) {}
+    PickedRows(Windows windows, std::int64_t lateness_ms, std::unique_ptr<store::Expression> where, PickedWants wants)
+        : windows_(std::move(windows)), lateness_ms_(lateness_ms), where_(std::move(where)), wants_(wants) {}
 
     // WHERE, then the test for lateness, record by record. Changes the copies that it is given; `late` is appended to.
     // Errors: io.
@@ -39,6 +40,13 @@ class PickedRows {
     // The watermark from which on a window takes no more rows and its state is dropped.
     std::int64_t closes_at(std::int64_t window_start_ms) const {
         return closes_at({window_start_ms, windows_.end_ms(window_start_ms)});
+    }
+
+    // The rows, once their groups are known.
+    GroupedRows grouped(const PartitionRows& input, std::span<const std::uint32_t> groups,
+                        std::span<std::uint64_t* const> accumulators, const store::Evaluated& evaluated) const {
+        const auto partition = static_cast<std::uint32_t>(input.partition);
+        return {input.columns, rows, groups, accumulators, &evaluated, partition, times_ms, offsets, second};
     }
 
     std::size_t size() const { return rows.size(); }

@@ -9,8 +9,8 @@
 #pragma once
 
 #include "stream/aggregation.h"
+#include "stream/detail/aggregate.h"
 #include "stream/detail/emission.h"
-#include "stream/detail/group_layout.h"
 #include "stream/detail/watermarks.h"
 
 #include <cstdint>
@@ -35,8 +35,8 @@ struct ViewMeta {
 std::string state_shape(const AggregationPlan& plan, const GroupLayout& layout, std::size_t keys);
 
 std::string encode_meta(std::string_view shape, const ViewMeta& meta, const Watermarks& watermarks, bool has_epochs);
-// False: not of this shape.
-bool decode_meta(std::string_view bytes, std::string_view shape, bool has_epochs, ViewMeta& meta,
-                 Watermarks& watermarks);
+// Errors: corrupt (not of this shape).
+Status decode_meta(std::string_view bytes, std::string_view shape, bool has_epochs, ViewMeta& meta,
+                   Watermarks& watermarks);
 
 }  // namespace weir::stream::detail

@@ -4,6 +4,7 @@
 
 #include "base/limits.h"
 #include "store/expression.h"
+#include "stream/detail/aggregate_value.h"
 #include "stream/detail/compiled_plan.h"
 #include "stream/detail/picked_rows.h"
 #include "stream/detail/view_meta.h"
@@ -11,8 +12,6 @@
 #include "stream/event_operator.h"
 #include "stream/timeline.h"
 
-#include <algorithm>
-#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -33,15 +32,12 @@ inline std::int64_t offset_of(Moment moment) {
     return static_cast<std::int64_t>(moment.tie & ((std::uint64_t{1} << offset_bits) - 1));
 }
 
-inline store::Value column_value(const record::Schema& schema, const record::ColumnBatch& batch, int column,
-                                 std::uint32_t row) {
-    const auto c = static_cast<std::size_t>(column);
-    const record::ColumnType type = schema.columns[c].type;
-    if (batch.columns[c].present[row] == 0) return store::Value::null();
-    if (type == record::ColumnType::real) return store::Value::of(batch.real(c, row));
-    if (type == record::ColumnType::blob) return store::Value::of_blob(batch.text(c, row));
-    return record::is_sliced(type) ? store::Value::of(batch.text(c, row))
-                                   : store::Value::of(batch.columns[c].number[row]);
+// `expression`: the place of the row's next one in `evaluated`. It moves on if the input is no column.
+inline store::Value value_of(const Input& input, const record::Schema& schema, const record::ColumnBatch& batch,
+                             std::uint32_t row, const store::Evaluated& evaluated, std::size_t& expression) {
+    if (input.column < 0) return evaluated.values[expression++];
+    const auto column = static_cast<std::size_t>(input.column);
+    return column_value(batch, column, schema.columns[column].type, row);
 }
 
 // Those of the inputs that are no columns; null: all are. Errors: as Expression::compile().
@@ -60,7 +56,7 @@ struct WaitingInput : InputWatermarks {
     // `where`: null takes every event.
     WaitingInput(const record::Schema& schema, std::int64_t lateness_ms, std::unique_ptr<store::Expression> where)
         : marks(schema.partitions, schema.delay_ms),
-          picked(lateness_plan(lateness_ms), std::move(where), {true, false}) {}
+          picked({.size = 1}, lateness_ms, std::move(where), {true, false}) {}
 
     void raise_watermark(PartitionNo partition, std::int64_t at_ms) override { marks.raise(partition, at_ms); }
     void set_delay(std::int64_t delay_ms) override { marks.set_delay(delay_ms); }
@@ -79,20 +75,8 @@ struct WaitingInput : InputWatermarks {
 
     // Calls on_row(at, i) for each picked row `at`, which is then row i of `evaluated`. `expressions` may be null.
     Status for_each_picked(const PartitionRows& input, store::Expression* expressions, store::Evaluated& evaluated,
-                           const std::function<Status(std::size_t at, std::size_t i)>& on_row) const {
-        const std::span<const std::uint32_t> rows = picked.rows;
-        for (std::size_t from = 0, step = 1024; from < rows.size();) {
-            const auto some = rows.subspan(from, std::min(step, rows.size() - from));
-            Status done = expressions != nullptr ? expressions->evaluate(*input.columns, some, evaluated) : Status();
-            if (!done && done.error().code == Errc::overloaded) {
-                step = (some.size() + 1) / 2;
-                continue;
-            }
-            TRY(std::move(done));
-            for (std::size_t i = 0; i < some.size(); ++i, ++from)
-                TRY(on_row(from, i));
-        }
-        return {};
+                           const auto& on_row) const {
+        return evaluate_in_parts(expressions, *input.columns, picked.rows, 1024, evaluated, on_row);
     }
 
     std::string encode() const { return encode_meta({}, {{}, 0, {}, picked.closed_before_ms}, marks, false); }
@@ -104,16 +88,8 @@ struct WaitingInput : InputWatermarks {
         return true;
     }
 
-    // What decides about lateness is that of sessions.
-    static AggregationPlan lateness_plan(std::int64_t lateness_ms) {
-        AggregationPlan plan;
-        plan.windows.size = 1;
-        plan.lateness_ms = lateness_ms;
-        return plan;
-    }
-
     Watermarks marks;
-    PickedRows picked;
+    PickedRows picked;  // with windows of 1 ms: what decides about lateness is that of sessions
 };
 
 }  // namespace weir::stream::detail

@@ -16,8 +16,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 namespace weir::http {
 
@@ -37,7 +35,7 @@ struct Call {
     bool http10 = false;
     bool is_browser = false;            // who sends what was answered 408 again, by itself
     bool was_passed = false;            // by the node that has the client
-    bool is_own_page = false;           // cookies.h
+    bool is_own_page = false;           // browser.h
     std::string cookies, host, origin;  // its headers, if its route is about logins
     auth::Caller caller;
     std::shared_ptr<const AccessRules> rules;
@@ -46,6 +44,7 @@ struct Call {
     // Of a query of a user: when its time is over, and with it the wait for a thread. Monotonic.
     std::int64_t query_deadline_us = INT64_MAX;
     bool is_query() const { return query_deadline_us != INT64_MAX; }
+    std::int64_t usual_deadline_us() const { return arrived_us + limits::sql_timeout_ms_default * 1000; }
     LogIndex committed;  // of the home shard at arrival: a read waits a little for its caller's own writes
     std::shared_ptr<Flow> flow;
 };
@@ -77,10 +76,9 @@ class Reply {
     // A streamed one: begin, any number of pieces, end (or cut). The bools are false once the client is gone, or is not
     // waited for any longer. `trailers`: names of the fields that end() may bring ("A, B"), and then the fields, each
     // line ended by CRLF. Some clients fail on them, and HTTP/1.0 has none. `more_fields`: further ones of the head.
-    bool begin(int status, std::string_view content_type, std::string_view trailers = {},
-               std::string_view more_fields = {});
+    bool begin(std::string_view content_type, std::string_view trailers, std::string_view more_fields);
     bool piece(std::string& bytes);  // sends and clears
-    void end(std::string_view trailers = {});
+    void end(std::string_view trailers);
     void cut();  // an error after begin(): the connection ends without the last chunk, in HTTP/1.0 with a reset
     bool began() const { return began_; }
     // The client's end is closed. It may be so only halfway, with the client listening: what costs nothing more is
@@ -102,8 +100,7 @@ class Reply {
 
 // When the call is a query of a user, which may compute until its deadline: that deadline, of the monotonic clock.
 std::optional<std::int64_t> query_deadline_us(const Call& call);
-std::optional<std::int64_t> sql_deadline_us(const Call& call, const Parameters& parameters);     // reads the statement
-std::optional<std::int64_t> events_deadline_us(const Call& call, const Parameters& parameters);  // with a `where`
+std::optional<std::int64_t> sql_deadline_us(const Call& call, const Parameters& parameters);  // reads the statement
 
 Result<std::string> answer_streams(const RouteContext& context, std::string_view bytes);  // for another shard's list
 

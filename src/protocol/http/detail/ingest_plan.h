@@ -1,7 +1,6 @@
 // What the head of a request with events says about its body, before the body is there. Pure functions; any thread.
 #pragma once
 
-#include "http/detail/cloud_event.h"
 #include "http/detail/media_type.h"
 #include "http/detail/parser.h"
 #include "http/detail/problem.h"
@@ -21,6 +20,7 @@ std::optional<Problem> plan_ingest(const RequestHead& head, std::string stream, 
 // may, at any rate. `allow`: the methods of the address.
 Answer webhook_consent(std::string_view allow);
 
+Problem unsupported_media(std::string detail, std::string headers = {});  // 415
 // The refusal of a Content-Type, with the list of what is taken. `type` empty: there is none.
 Problem unsupported_type(std::string_view type);
 Problem unsupported_coding(std::string_view coding);  // likewise, of a Content-Encoding

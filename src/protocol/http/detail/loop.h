@@ -18,7 +18,6 @@
 #include "http/detail/browser.h"
 #include "http/detail/call.h"
 #include "http/detail/mailbox.h"
-#include "http/detail/metering.h"
 #include "http/detail/parser.h"
 #include "http/detail/routes.h"
 #include "http/detail/server_metrics.h"
@@ -26,12 +25,13 @@
 #include "http/detail/workers.h"
 #include "http/foreign/request.h"
 #include "http/live/live_server.h"
-#include "http/live/web_socket.h"
+#include "http/live/ws_frame.h"
 #include "http/passing/passing.h"
 #include "http/server.h"
 #include "intake/intake.h"
 #include "net/loop.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <list>
 #include <memory>
@@ -53,6 +53,8 @@ inline constexpr std::size_t tls_connections_max = 4'096;
 // A socket takes as much at once from whoever has read what came before; who has not is closed where there is no room.
 inline constexpr std::size_t answer_bytes_tried = 64 * limits::kib;
 
+inline constexpr std::size_t pong_unsent_max = 64 * 1024;  // a peer that reads no pongs gets no more of them
+
 enum class ConnectionState : std::uint8_t {
     handshake,
     idle,
@@ -71,6 +73,13 @@ struct Unsent {
     bool counts = true;
     intake::Lease bytes;
     intake::Lease answer;  // its memory; 0 of a tail
+};
+
+// A connection that has become a WebSocket. What its messages mean is the live thread's.
+struct WebSocket {
+    WsDecoder decoder{ws_message_bytes_max};
+    std::int64_t heard_us = 0;   // when the last bytes came, or some were still on their way to it
+    std::int64_t pinged_us = 0;  // or when it began
 };
 
 struct Connection {
@@ -133,7 +142,7 @@ class Loop final : private net::Protocol {
     const std::string& address() const { return address_; }
     // Serves until the drain of stop() is over. `workers` outlives the call.
     void run(Workers& workers);
-    void stop(std::int64_t drain_ms);  // does not wait
+    void stop(std::int64_t drain_ms) { net_->stop(std::max<std::int64_t>(drain_ms, 0)); }  // does not wait
 
     // For Passes and Guests
     bool is_draining() const { return draining_; }
@@ -148,6 +157,10 @@ class Loop final : private net::Protocol {
     void close_socket(Connection& c, WsClose code, std::string_view reason);
     void close(Connection& c);
     void forget(ConnectionId id);  // once its link is closed, and nothing on the stack uses it
+    // The key's usage and the trace of a request with events (metering.cc)
+    void count_body(Connection& c, std::size_t bytes);
+    void count_receipt(Connection& c, const intake::Receipt& receipt);
+    void end_trace(Connection& c, int status);  // if it has one
 
   private:
     Loop(const ServerOptions& options, ServerParts parts, auth::Authenticator& auth, LiveServer& live,
@@ -196,7 +209,8 @@ class Loop final : private net::Protocol {
     void on_receipt(Connection& c, const intake::Receipt& receipt);
     void replay_applied();
 
-    // Rate limits of requests with events (metering.cc)
+    // Rate limits and traces of requests with events (metering.cc)
+    void begin_trace(Connection& c);
     bool is_over_limit(Connection& c);  // at the head. True: refused
     bool is_held_back(Connection& c);   // with the whole body. True: ask again at the next tick
 
@@ -210,7 +224,7 @@ class Loop final : private net::Protocol {
     void on_mail();
     void on(AnswerRead&& mail);
     void on(QueryFound&& mail);
-    void on(WorkerFree&& mail);
+    void on(WorkerFree&& mail) { workers_->on_free(mail.worker); }
     void on(SocketRoom&& mail);
     void on(TailsWait&& mail);
     void on(RulesChanged&& mail);
@@ -223,17 +237,16 @@ class Loop final : private net::Protocol {
     std::shared_ptr<const AccessRules> rules_;
     auth::Authenticator& auth_;
     LiveServer& live_;
-    BrowserRules browsers_;
     intake::Ledger own_ledger_;  // unless ServerParts has one
     intake::Budget budget_;
     intake::Intake intake_;
     ShortSql short_sql_;
     ServerMetrics metrics_;
-    Metering metering_;
     Passes passes_;
     Guests guests_;
 
     bool draining_ = false, has_stopped_queries_ = false;
+    std::uint64_t requests_without_parent_ = 0;  // for sampling traces
     std::string address_;
     std::string date_;
     std::vector<Mail> mail_;

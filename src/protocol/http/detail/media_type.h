@@ -13,6 +13,9 @@ namespace weir::http {
 
 bool starts_with_text(std::string_view text, std::string_view prefix);  // ignores the case of ASCII letters
 
+// Takes what stands before the first `separator` off `list`, and the separator too. Without one: all of it.
+std::string_view take_item(std::string_view& list, char separator);
+
 // Whether a list such as Accept's has an element of that name, and not with q=0. Wildcards are names as others.
 bool is_accepted(std::string_view list, std::string_view name);
 

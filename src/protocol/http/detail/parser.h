@@ -53,6 +53,8 @@ struct RequestHead {
     bool keep_alive = true;
     bool content_type_twice = false, idempotency_key_twice = false;
     std::size_t authorizations = 0;
+
+    std::string_view path() const { return target.substr(0, target.find('?')); }
 };
 
 enum class ParseStep : std::uint8_t {

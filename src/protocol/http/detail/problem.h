@@ -1,11 +1,13 @@
 // What the door answers: a whole answer, and the problem documents (RFC 9457) that refusals are.
 #pragma once
 
+#include "base/json_text.h"
 #include "base/result.h"
 
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace weir::http {
 
@@ -35,6 +37,29 @@ struct Answer {
     std::string body = {};
 };
 
+Answer json_answer(std::initializer_list<JsonMember> members);  // one object, and a line feed
+
+// ["a","b"]
+std::string json_strings(const auto& texts) {
+    std::string out = "[";
+    for (const std::string_view text : texts) {
+        append_comma(out);
+        append_json_string(out, text);
+    }
+    return out + ']';
+}
+
+inline Error bad_input(std::string detail) {
+    return {Errc::invalid_argument, std::move(detail)};
+}
+
+// An error of query::check_where(). A name that the stream does not know is the caller's mistake, not a 404.
+inline Error bad_where(Error error) {
+    if (error.code == Errc::not_found) error.code = Errc::invalid_argument;
+    error.detail = "where: " + error.detail;
+    return error;
+}
+
 // The one place where an Errc becomes a status.
 Problem problem_of(const Error& error);
 // The same for a statement: a mistake in it is `sql_error`, with line and column of the byte.
@@ -46,10 +71,12 @@ inline Answer refused(const Error& error) {
 inline Answer refused(const Error& error, std::string_view statement) {
     return answer_of(sql_problem_of(error, statement));
 }
+// The problem as Iceberg's clients read it (routes/iceberg_route.cc). `type` names an exception of its Java library;
+// "": one that fits the status.
+Answer iceberg_refusal(Problem problem, std::string_view type = {});
 // The same refusal under another status.
 void change_status(Answer& refusal, int status);
 
-std::string_view status_phrase(int status);
 // A Retry-After that spreads clients which were refused at the same moment: `base_s` or up to two seconds more.
 int retry_after_s(int base_s);
 
@@ -67,6 +94,8 @@ struct Head {
     std::string_view headers = {};  // further lines
 };
 void append_head(std::string& out, const Head& head);
+// The head of a 200 whose length is not known. HTTP/1.0 has no chunks: the end of the connection ends the answer.
+std::string streamed_head(std::string_view content_type, Head way);
 // A whole answer as it goes out; `way` says what belongs to the connection, its `headers` come before the answer's. The
 // head is written in front of the body, where that has room for it: a large one is never there twice.
 std::string whole_answer(Answer&& answer, Head way, bool head_only);

@@ -9,7 +9,6 @@
 #include "statement/freshness.h"
 #include "store/reader.h"
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -26,15 +25,9 @@ using statement::ShardIndex;
 // "0:17" or "0:17,1:3", at most 64. Errors: invalid_argument.
 Result<std::vector<ShardIndex>> parse_min_index(std::string_view text);
 
-// statement/freshness.h, for handlers.
-inline Status check_ready(const RouteContext& context) {
-    return statement::check_ready(context.statements);
-}
-inline Status check_disk_space(const RouteContext& context) {
-    return statement::check_disk_space(context.statements);
-}
-inline bool wait_visible(const RouteContext& context, shard::Handle& shard, LogIndex index, std::int64_t timeout_ms) {
-    return statement::wait_visible(context.statements, shard, index, timeout_ms);
+// False: `shard` still lacks something that was committed when the call came.
+inline bool wait_for_own_writes(const RouteContext& context, const Call& call, shard::Handle& shard) {
+    return statement::wait_visible(context.statements, shard, call.committed, own_writes_wait_ms);
 }
 // Header lines for the answer; "" if the read is current.
 std::string freshness_fields(const statement::Freshness& freshness);
@@ -52,6 +45,14 @@ Result<query::Cursor> check_place(query::Cursor place, shard::Handle& shard, boo
 // so this waits briefly until this node has caught up.
 std::shared_ptr<const catalog::CatalogSnapshot> definitions_with(catalog::Catalog& catalog, std::string_view name);
 
+struct CalledStream {
+    std::shared_ptr<const catalog::CatalogSnapshot> snapshot;  // what the caller may see
+    record::StreamPtr stream;
+    shard::Handle& shard;
+};
+// The stream that the call's path names. Errors: not_found; as statement::check_ready().
+Result<CalledStream> called_stream(const RouteContext& context, const Call& call);
+
 // The tables of `shard`, for statements of our own that read little. What users ask runs in a worker.
 Result<std::unique_ptr<store::Reader>> open_tables(const RouteContext& context, const shard::Handle& shard);
 
@@ -61,9 +62,11 @@ std::optional<std::int64_t> parse_unsigned(std::string_view text, std::int64_t m
 // An RFC 3339 time, epoch milliseconds, or an age such as 15m.
 std::optional<std::int64_t> parse_time(std::string_view text, std::int64_t now_ms);
 
-// Whether every parameter is one of `known`; else the problem that names the first that is not.
-std::optional<Problem> check_known(const Parameters& parameters, std::initializer_list<std::string_view> known);
+// Errors of these: invalid_argument, with the parameter's name.
+Status check_known(const Parameters& parameters, std::initializer_list<std::string_view> known);
+Result<bool> flag_parameter(const Parameters& parameters, std::string_view name);  // false if it is absent
+Result<std::int64_t> parse_count(std::string_view name, std::string_view text, std::int64_t max);  // from 1
 
-Problem bad_parameter(std::string detail);
+std::optional<std::string_view> filled_parameter(const Parameters& parameters, std::string_view name);  // not if empty
 
 }  // namespace weir::http

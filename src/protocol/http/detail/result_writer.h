@@ -11,7 +11,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 namespace weir::http {
@@ -65,6 +64,24 @@ class ResultWriter {
     std::vector<std::string> keys_;  // `"name":`
     std::int64_t rows_ = 0;
     bool began_ = false;
+};
+
+// Keeps the whole result as text.
+class TextSink final : public query::ResultSink {
+  public:
+    explicit TextSink(ResultFormat format) : writer(format) {}
+    bool columns(const std::vector<query::QueryColumn>& columns) override {
+        writer.columns(columns, text);
+        rows_begin = text.size();
+        return true;
+    }
+    bool row(const std::vector<store::Value>& values) override {
+        writer.row(values, text);
+        return true;
+    }
+    ResultWriter writer;
+    std::string text;
+    std::size_t rows_begin = 0;  // in `text`
 };
 
 // The answer to a query whose rows `writer` wrote into `text`, all of them.

@@ -4,7 +4,9 @@
 
 #include "base/limits.h"
 #include "base/result.h"
+#include "http/detail/problem.h"
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -105,13 +107,13 @@ enum class Scope : std::uint8_t {
 using Parameters = std::vector<std::pair<std::string, std::string>>;
 
 // These are in call.h.
-struct Answer;
 struct Call;
 class Reply;
 struct RouteContext;
 
-// Runs on a pool thread. Its answer is ignored if it streamed through the Reply. The handlers are in routes/.
-using Handler = Answer(const RouteContext&, const Call&, const Parameters&, Reply&);
+// Runs on a pool thread. An Error becomes its problem document. The answer is ignored if the handler streamed through
+// the Reply. The handlers are in routes/.
+using Handler = Result<Answer>(const RouteContext&, const Call&, const Parameters&, Reply&);
 Handler handle_sql;
 Handler handle_streams, handle_stream, handle_views;
 Handler handle_events, handle_event, handle_histogram, handle_resend;
@@ -147,6 +149,11 @@ inline constexpr std::size_t object_body_bytes_max = 512 * limits::kib;  // esca
 
 constexpr Route data_route(RouteId id, std::string_view name, std::string_view pattern, Scope scope, Handler* handler) {
     return {id, name, "GET", pattern, Permission::read, scope, Place::pool, handler, 0, true};
+}
+
+constexpr Route admin_route(RouteId id, std::string_view name, std::string_view method, std::string_view pattern,
+                            Handler* handler) {
+    return {id, name, method, pattern, Permission::admin, Scope::refused, Place::pool, handler};
 }
 
 constexpr Route open_route(RouteId id, std::string_view name, std::string_view pattern) {
@@ -197,10 +204,10 @@ inline constexpr auto routes = std::to_array<Route>({
      Place::pool, handle_put_object, object_body_bytes_max},
     {RouteId::drop_dashboard, "drop_dashboard", "DELETE", "/v1/dashboards/{dashboard}", Permission::write,
      Scope::refused, Place::pool, handle_drop_dashboard},
-    {RouteId::share_dashboard, "share_dashboard", "POST", "/v1/dashboards/{dashboard}/link", Permission::admin,
-     Scope::refused, Place::pool, handle_share_dashboard},
-    {RouteId::unshare_dashboard, "unshare_dashboard", "DELETE", "/v1/dashboards/{dashboard}/link", Permission::admin,
-     Scope::refused, Place::pool, handle_unshare_dashboard},
+    admin_route(RouteId::share_dashboard, "share_dashboard", "POST", "/v1/dashboards/{dashboard}/link",
+                handle_share_dashboard),
+    admin_route(RouteId::unshare_dashboard, "unshare_dashboard", "DELETE", "/v1/dashboards/{dashboard}/link",
+                handle_unshare_dashboard),
     // The handler checks the link.
     {RouteId::shared_dashboard, "shared_dashboard", "GET", "/v1/dashboards/{dashboard}/shared", Permission::open,
      Scope::filtered, Place::pool, handle_shared_dashboard},
@@ -219,30 +226,21 @@ inline constexpr auto routes = std::to_array<Route>({
     iceberg_route("PUT"),
     iceberg_route("DELETE"),
     {RouteId::cluster, "cluster", "GET", "/v1/cluster", Permission::read, Scope::filtered, Place::pool, handle_cluster},
-    {RouteId::replace_node, "replace_node", "POST", "/v1/cluster/nodes/{node}/replace", Permission::admin,
-     Scope::refused, Place::pool, handle_replace_node},
-    {RouteId::add_node, "add_node", "POST", "/v1/cluster/nodes/{node}/add", Permission::admin, Scope::refused,
-     Place::pool, handle_add_node},
-    {RouteId::remove_node, "remove_node", "POST", "/v1/cluster/nodes/{node}/remove", Permission::admin, Scope::refused,
-     Place::pool, handle_remove_node},
-    {RouteId::add_shard, "add_shard", "POST", "/v1/cluster/shards", Permission::admin, Scope::refused, Place::pool,
-     handle_add_shard},
-    {RouteId::remove_shard, "remove_shard", "POST", "/v1/cluster/shards/{shard}/remove", Permission::admin,
-     Scope::refused, Place::pool, handle_remove_shard},
-    {RouteId::lead, "lead", "POST", "/v1/cluster/nodes/{node}/lead", Permission::admin, Scope::refused, Place::pool,
-     handle_lead},
-    {RouteId::scrub, "scrub", "POST", "/v1/cluster/scrub", Permission::admin, Scope::refused, Place::pool,
-     handle_scrub},
+    admin_route(RouteId::replace_node, "replace_node", "POST", "/v1/cluster/nodes/{node}/replace", handle_replace_node),
+    admin_route(RouteId::add_node, "add_node", "POST", "/v1/cluster/nodes/{node}/add", handle_add_node),
+    admin_route(RouteId::remove_node, "remove_node", "POST", "/v1/cluster/nodes/{node}/remove", handle_remove_node),
+    admin_route(RouteId::add_shard, "add_shard", "POST", "/v1/cluster/shards", handle_add_shard),
+    admin_route(RouteId::remove_shard, "remove_shard", "POST", "/v1/cluster/shards/{shard}/remove",
+                handle_remove_shard),
+    admin_route(RouteId::lead, "lead", "POST", "/v1/cluster/nodes/{node}/lead", handle_lead),
+    admin_route(RouteId::scrub, "scrub", "POST", "/v1/cluster/scrub", handle_scrub),
     {RouteId::backup, "backup", "POST", "/v1/backup", Permission::admin, Scope::refused, Place::pool, handle_backup,
      limits::kib},
-    {RouteId::reload, "reload", "POST", "/v1/config/reload", Permission::admin, Scope::refused, Place::pool,
-     handle_reload},
-    {RouteId::test_connection, "test_connection", "POST", "/v1/connections/{name}/test", Permission::admin,
-     Scope::refused, Place::pool, handle_test_connection},
-    {RouteId::add_key, "add_key", "POST", "/v1/keys/{key}", Permission::admin, Scope::refused, Place::pool,
-     handle_add_key},
-    {RouteId::remove_key, "remove_key", "DELETE", "/v1/keys/{key}", Permission::admin, Scope::refused, Place::pool,
-     handle_remove_key},
+    admin_route(RouteId::reload, "reload", "POST", "/v1/config/reload", handle_reload),
+    admin_route(RouteId::test_connection, "test_connection", "POST", "/v1/connections/{name}/test",
+                handle_test_connection),
+    admin_route(RouteId::add_key, "add_key", "POST", "/v1/keys/{key}", handle_add_key),
+    admin_route(RouteId::remove_key, "remove_key", "DELETE", "/v1/keys/{key}", handle_remove_key),
     {RouteId::login, "login", "GET", "/login", Permission::open, Scope::filtered, Place::pool, handle_login_ways},
     {RouteId::login, "login", "POST", "/login", Permission::read, Scope::filtered, Place::pool, handle_log_in},
     {RouteId::logout, "logout", "DELETE", "/login", Permission::open, Scope::filtered, Place::pool, handle_log_out},
@@ -301,12 +299,7 @@ inline constexpr auto routes = std::to_array<Route>({
     open_route(RouteId::shell, "shell", "/manual/*"),
 });
 
-constexpr bool every_route_says_what_it_needs() {
-    for (const Route& route : routes)
-        if (route.needs == Permission::undecided) return false;
-    return true;
-}
-static_assert(every_route_says_what_it_needs());
+static_assert(std::ranges::count(routes, Permission::undecided, &Route::needs) == 0);
 
 // What a request's line leads to.
 struct Match {
@@ -320,10 +313,13 @@ Match match_route(std::string_view method, std::string_view path);
 // "%41+b" -> "A+b". False: a '%' without two hex digits, or a NUL comes out.
 bool percent_decode(std::string_view text, std::string& out);
 
+// "/a//b%2Fc" -> "a", "b/c". nullopt: where percent_decode() fails.
+std::optional<std::vector<std::string>> path_segments(std::string_view path);
+
 std::optional<std::string_view> parameter(const Parameters& all, std::string_view name);
 // "a=1&b=%20x": '+' is a space, the first '=' of a pair divides it. Errors: invalid_argument (a '%' without two hex
 // digits, or a NUL comes out).
 Result<Parameters> parse_query(std::string_view text);
-Result<Parameters> parameters_of(std::string_view target);  // the same, for a whole target
+std::string_view query_of(std::string_view target);  // raw, behind '?'
 
 }  // namespace weir::http

@@ -7,7 +7,7 @@
 // Of those threads one caller (Call::who) has half at most, and the last one that is free goes only to a caller who has
 // none: so who comes with one query finds a thread beside two callers who take all they get. In the line the caller
 // goes first who has fewest queries running, then who has taken least time lately, then who came first.
-// Owner: the loop (submit, on_free); the constructor and stop() are for the main thread, before and after the loop
+// Owner: the loop (submit, on_free); the constructor and destructor are for the main thread, before and after the loop
 // runs.
 #pragma once
 
@@ -20,7 +20,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <deque>
-#include <functional>
 #include <memory>
 #include <string>
 #include <thread>
@@ -42,7 +41,7 @@ class Workers {
   public:
     Workers(const RouteContext& context, std::shared_ptr<Mailbox> mailbox, std::size_t threads,
             std::size_t waiting_max);
-    ~Workers();
+    ~Workers();  // waits for what runs; what waits is dropped
     // `threads` for queries, as many for everything else; `waiting_max` likewise is of each. Call with is_query() are
     // queries. False: `waiting_max` jobs wait already, or half of the places that are left are the caller's.
     bool submit(Job&& job);
@@ -50,7 +49,6 @@ class Workers {
     void expire(std::int64_t now_us);  // queries whose time went by while they waited are answered
     // Out of the line: what `who` wants of this route, beside queries.
     std::vector<std::shared_ptr<Call>> take_waiting(const std::string& who, RouteId route);
-    void stop();  // waits for what runs; what waits is dropped
 
   private:
     struct Worker {

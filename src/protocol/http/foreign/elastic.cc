@@ -66,14 +66,9 @@ void append_elastic_error(std::string& out, int status, std::string_view reason)
                                   : status == 429                ? "es_rejected_execution_exception"
                                   : status == 503                ? "unavailable_shards_exception"
                                                                  : "illegal_argument_exception";
-    append_name(out, "error");
-    out += "{\"root_cause\":[{";
-    for (const std::string_view end : {"}]", "}"}) {
-        append_member(out, "type", type);
-        append_member(out, "reason", reason);
-        out += end;
-    }
-    append_member(out, "status", status);
+    const std::string causes = '[' + json_object({{"type", type}, {"reason", reason}}) + ']';
+    const std::string error = json_object({{"root_cause", RawJson{causes}}, {"type", type}, {"reason", reason}});
+    append_members(out, {{"error", RawJson{error}}, {"status", status}});
 }
 
 class ElasticRequest final : public ForeignRequest {
@@ -102,14 +97,9 @@ class ElasticRequest final : public ForeignRequest {
 
   private:
     std::optional<Problem> make_plan(const RequestHead& head, const SenderAccess& access, intake::Plan& plan) override {
-        std::vector<std::string> path;
-        std::string_view rest = head.target.substr(0, head.target.find('?')).substr(std::string_view("/es").size());
-        while (!rest.empty()) {
-            const std::string_view segment = rest.substr(0, rest.find('/'));
-            rest.remove_prefix(std::min(segment.size() + 1, rest.size()));
-            if (!segment.empty() && !percent_decode(segment, path.emplace_back()))
-                return Problem{.detail = "a '%' in the path must be followed by two hex digits other than 00"};
-        }
+        const auto segments = path_segments(head.path().substr(std::string_view("/es").size()));
+        if (!segments) return Problem{.detail = "a '%' in the path must be followed by two hex digits other than 00"};
+        const std::vector<std::string>& path = *segments;
         const bool reads = head.method == "GET" || head.method == "HEAD";
         const bool writes = head.method == "POST" || head.method == "PUT";
         const bool has_index = !path.empty() && !path[0].starts_with('_');
@@ -166,12 +156,10 @@ class ElasticRequest final : public ForeignRequest {
         const BulkStream& stream = progress_->streams.at(0);
         if (!stream.status) return refusal(problem_of(stream.status.error()));
         if (outcome.rejected > 0) return refusal({.detail = rejected_text(outcome)});
-        Answer out{.status = outcome.accepted > 0 ? 201 : 200, .headers = elastic_lines, .body = "{"};
-        append_member(out.body, "_index", stream.name);
-        append_member(out.body, "_id", id_);
-        append_member(out.body, "result", outcome.accepted > 0 ? "created" : "noop");
-        out.body += '}';
-        return out;
+        const bool is_new = outcome.accepted > 0;
+        return {.status = is_new ? 201 : 200,
+                .headers = elastic_lines,
+                .body = json_object({{"_index", stream.name}, {"_id", id_}, {"result", is_new ? "created" : "noop"}})};
     }
 
     Answer bulk_answer() const {

@@ -47,10 +47,10 @@ class InfluxRequest final : public ForeignRequest {
 
   private:
     std::optional<Problem> make_plan(const RequestHead& head, const SenderAccess& access, intake::Plan& plan) override {
-        const auto query = parameters_of(head.target);
+        const auto query = parse_query(query_of(head.target));
         if (!query) return problem_of(query.error());
         const auto value_of = [&query](std::string_view name) { return parameter(query.value(), name).value_or(""); };
-        path_ = head.target.substr(0, head.target.find('?'));
+        path_ = head.path();
         statement_ = value_of("q");
         if (!path_.ends_with("/write")) return std::nullopt;
         const std::string_view bucket = value_of(path_ == "/write" ? "db" : "bucket");
@@ -68,11 +68,8 @@ class InfluxRequest final : public ForeignRequest {
     // Version 2 reads code and message, version 1 reads error.
     void describe(const Problem& problem, Answer& out) const override {
         out.headers += influx_lines;
-        out.body = "{";
-        append_member(out.body, "code", influx_code_of(problem.status));
-        append_member(out.body, "message", problem.detail);
-        append_member(out.body, "error", problem.detail);
-        out.body += '}';
+        out.body = json_object(
+            {{"code", influx_code_of(problem.status)}, {"message", problem.detail}, {"error", problem.detail}});
     }
 
     std::string path_, statement_;

@@ -54,15 +54,12 @@ class OtlpRequest final : public ForeignRequest {
         if (!outcome.status) return refusal(problem_of(outcome.status.error()));
         if (outcome.rejected == 0) return is_json_ ? Answer{.body = "{}"} : Answer{.content_type = protobuf_type};
         if (outcome.accepted + outcome.duplicates == 0) return refusal({.detail = rejected_text(outcome)});
-        Answer out;
         if (is_json_) {
-            out.body = "{\"partialSuccess\":{";
-            append_member(out.body, signal_.rejected_member, std::to_string(outcome.rejected));
-            append_member(out.body, "errorMessage", rejected_text(outcome));
-            out.body += "}}";
-            return out;
+            const std::string counts = json_object({{signal_.rejected_member, std::to_string(outcome.rejected)},
+                                                    {"errorMessage", rejected_text(outcome)}});
+            return {.body = json_object({{"partialSuccess", RawJson{counts}}})};
         }
-        out.content_type = protobuf_type;
+        Answer out{.content_type = protobuf_type};
         protobuf::Writer response(out.body);
         const std::size_t partial_success = response.open(1);
         write_number_and_text(outcome.rejected, rejected_text(outcome), response);
@@ -87,10 +84,7 @@ class OtlpRequest final : public ForeignRequest {
 
     void describe(const Problem& problem, Answer& out) const override {
         if (is_json_) {
-            out.body = "{";
-            append_member(out.body, "code", rpc_code_of(problem.status));
-            append_member(out.body, "message", problem.detail);
-            out.body += '}';
+            out.body = json_object({{"code", rpc_code_of(problem.status)}, {"message", problem.detail}});
             return;
         }
         out.content_type = protobuf_type;

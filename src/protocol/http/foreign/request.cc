@@ -49,12 +49,10 @@ Status check_destination(auth::Authenticator& keys, const auth::Caller& caller, 
 }
 
 std::string rejected_text(const replica::IngestOutcome& outcome) {
-    std::string text = std::to_string(outcome.rejected) + " of " +
-                       std::to_string(outcome.accepted + outcome.duplicates + outcome.rejected) +
-                       " records were rejected";
+    std::string text = concat(outcome.rejected, " of ", outcome.accepted + outcome.duplicates + outcome.rejected,
+                              " records were rejected");
     if (outcome.errors.empty()) return text;
-    return text + "; the first, number " + std::to_string(outcome.errors[0].index + 1) + ": " +
-           outcome.errors[0].message;
+    return concat(text, "; the first, number ", outcome.errors[0].index + 1, ": ", outcome.errors[0].message);
 }
 
 }  // namespace weir::http

@@ -33,10 +33,6 @@ FilterThread::~FilterThread() {
     if (thread_.joinable()) thread_.join();
 }
 
-void FilterThread::post(FilterJob&& job) {
-    (void)inbox_.post(std::move(job));
-}
-
 void FilterThread::run() {
     bool resting = true;
     while (true) {
@@ -84,29 +80,26 @@ void FilterThread::start_worker() {
     has_worker_ = pool_.run(request, sink).has_value();
 }
 
+Result<query::EventPage> FilterThread::evaluate(const FilterJob& job) {
+    if (job.only_check) {
+        TRY(query::check_where(pool_, job.query));
+        return query::EventPage();
+    }
+    auto& reader = readers_[job.query.events.shard_dir];
+    if (!reader) reader = TRY(query::EventReader::open(parts_.disk, job.query.events.shard_dir));
+    return query::read_where(*reader, pool_, job.query);
+}
+
 FilterDone FilterThread::step(FilterJob& job) {
     if (!has_worker_) start_worker();
-    FilterDone done;
-    done.tail = job.tail;
+    FilterDone done{.tail = job.tail};
     job.query.now_ms = parts_.clock.wall_ms();
     const bool held_before = pool_.held();
     const std::int64_t began_us = parts_.clock.monotonic_us();
-    if (job.only_check) {
-        const Status good = query::check_where(pool_, job.query);
-        done.page = good ? Result<query::EventPage>(query::EventPage()) : Result<query::EventPage>(good.error());
-    } else {
-        auto& reader = readers_[job.query.events.shard_dir];
-        if (!reader) {
-            auto opened = query::EventReader::open(parts_.disk, job.query.events.shard_dir);
-            if (opened)
-                reader = std::move(opened).value();
-            else
-                done.page = opened.error();
-        }
-        if (reader) done.page = query::read_where(*reader, pool_, job.query);
-        if (!done.page && done.page.error().code != Errc::deadline) readers_.erase(job.query.events.shard_dir);
-    }
+    done.page = evaluate(job);
     has_worker_ = done.page.has_value();  // an error may have cost it
+    if (!job.only_check && !done.page && done.page.error().code != Errc::deadline)
+        readers_.erase(job.query.events.shard_dir);
     const std::int64_t now_us = parts_.clock.monotonic_us();
     done.took_us = now_us - began_us;
     of_callers_.add(job.who, done.took_us, now_us);

@@ -43,12 +43,13 @@ class FilterThread {
     // `done` is called on this thread. All outlive it.
     FilterThread(ServerParts parts, std::function<void(FilterDone&&)> done);
     ~FilterThread();  // waits for the step that runs: the pool is stopped before
-    void post(FilterJob&& job);
+    void post(FilterJob&& job) { (void)inbox_.post(std::move(job)); }
 
   private:
     void run();
     FilterJob take_next();
     FilterDone step(FilterJob& job);
+    Result<query::EventPage> evaluate(const FilterJob& job);
     void start_worker();
 
     ServerParts parts_;

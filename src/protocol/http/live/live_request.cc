@@ -1,6 +1,7 @@
 #include "http/live/live_request.h"
 
 #include "http/detail/json_object.h"
+#include "http/detail/problem.h"
 #include "record/time.h"
 #include "sql/statement.h"
 
@@ -13,15 +14,11 @@ namespace {
 constexpr std::uint64_t id_max = (1ull << 53) - 1;  // what a double holds whole
 constexpr std::size_t series_asked_max = 200;
 
-Error bad_message(std::string detail) {
-    return {Errc::invalid_argument, std::move(detail)};
-}
-
 Status check_members(const Json& message, std::initializer_list<std::string_view> known) {
     for (const auto& [key, value] : message.items()) {
         if (key == "op" || key == "id") continue;
-        if (std::find(known.begin(), known.end(), key) == known.end())
-            return bad_message("this message has no member \"" + key.substr(0, 100) + '"');
+        if (std::ranges::find(known, key) == known.end())
+            return bad_input("this message has no member \"" + key.substr(0, 100) + '"');
     }
     return {};
 }
@@ -29,14 +26,14 @@ Status check_members(const Json& message, std::initializer_list<std::string_view
 Result<std::string> text_member(const Json& message, const char* name) {
     const auto found = message.find(name);
     if (found == message.end() || found->is_null()) return std::string();
-    if (!found->is_string()) return bad_message(std::string(name) + " must be a string");
+    if (!found->is_string()) return bad_input(concat(name, " must be a string"));
     return found->get<std::string>();
 }
 
 Result<std::int64_t> count_member(const Json& message, const char* name, std::int64_t otherwise) {
     const auto found = message.find(name);
     if (found == message.end()) return otherwise;
-    if (!found->is_number_unsigned()) return bad_message(std::string(name) + " must be a number, 0 or more");
+    if (!found->is_number_unsigned()) return bad_input(concat(name, " must be a number, 0 or more"));
     return static_cast<std::int64_t>(
         std::min<std::uint64_t>(found->get<std::uint64_t>(), static_cast<std::uint64_t>(credit_max)));
 }
@@ -46,16 +43,16 @@ Result<Subscribe> read_subscribe(const Json& message) {
     subscribe.credit = TRY(count_member(message, "credit", credit_default));
     const std::string topic = TRY(text_member(message, "topic"));
     const std::string from = TRY(text_member(message, "from"));
-    const Error what = bad_message("topic must be streams/NAME, views/NAME or metrics");
+    const Error what = bad_input("topic must be streams/NAME, views/NAME or metrics");
     if (topic == "metrics") {
         TRY(check_members(message, {"topic", "series", "credit"}));
         subscribe.topic = Topic::metrics;
         const auto series = message.find("series");
         if (series == message.end()) return subscribe;
         if (!series->is_array() || series->size() > series_asked_max)
-            return bad_message("series must be an array of names");
+            return bad_input("series must be an array of names");
         for (const Json& name : *series) {
-            if (!name.is_string()) return bad_message("series must be an array of names");
+            if (!name.is_string()) return bad_input("series must be an array of names");
             subscribe.series.push_back(name.get<std::string>());
         }
         return subscribe;
@@ -76,42 +73,27 @@ Result<Subscribe> read_subscribe(const Json& message) {
         return what;
     }
     if (!sql::check_name(subscribe.name))
-        return Error{Errc::not_found, "there is no " + std::string(kind.substr(0, kind.size() - 1)) + " of that name"};
+        return make_error(Errc::not_found, "there is no ", kind.substr(0, kind.size() - 1), " of that name");
     return subscribe;
 }
 
 }  // namespace
 
 Result<TailFrom> parse_stream_from(std::string_view text) {
-    TailFrom from;
-    if (text.empty() || text == "end") return from;
-    if (text == "beginning") {
-        from.kind = TailFrom::Kind::beginning;
-    } else if (const auto cursor = query::Cursor::parse(text)) {
-        from.kind = TailFrom::Kind::cursor;
-        from.cursor = cursor.value();
-    } else if (const auto time = record::parse_time(text)) {
-        from.kind = TailFrom::Kind::time;
-        from.time_ms = *time;
-    } else {
-        return bad_message("from is a cursor (shard:index:ordinal), beginning, end, or an RFC 3339 time");
-    }
-    return from;
+    using Kind = TailFrom::Kind;
+    if (text.empty() || text == "end") return TailFrom{Kind::end};
+    if (text == "beginning") return TailFrom{Kind::beginning};
+    if (const auto cursor = query::Cursor::parse(text)) return TailFrom{Kind::cursor, cursor.value()};
+    if (const auto time = record::parse_time(text)) return TailFrom{Kind::time, {}, *time};
+    return bad_input("from is a cursor (shard:index:ordinal), beginning, end, or an RFC 3339 time");
 }
 
 Result<TailFrom> parse_view_from(std::string_view text) {
-    TailFrom from;
-    from.kind = TailFrom::Kind::beginning;
-    if (text.empty() || text == "beginning") return from;
-    if (text == "end") {
-        from.kind = TailFrom::Kind::end;
-        return from;
-    }
-    const auto place = query::Cursor::parse(std::string(text) + ":0");
-    if (!place) return bad_message("from is an index (shard:index) as `id` gave it, beginning, or end");
-    from.kind = TailFrom::Kind::index;
-    from.cursor = place.value();
-    return from;
+    if (text.empty() || text == "beginning") return TailFrom{TailFrom::Kind::beginning};
+    if (text == "end") return TailFrom{TailFrom::Kind::end};
+    const auto place = query::Cursor::parse(concat(text, ":0"));
+    if (!place) return bad_input("from is an index (shard:index) as `id` gave it, beginning, or end");
+    return TailFrom{TailFrom::Kind::index, place.value()};
 }
 
 Result<WsRequest> parse_ws_request(std::string_view text, std::uint64_t& id) {
@@ -120,7 +102,7 @@ Result<WsRequest> parse_ws_request(std::string_view text, std::uint64_t& id) {
     WsRequest request;
     const auto given = message.find("id");
     if (given == message.end() || !given->is_number_unsigned() || given->get<std::uint64_t>() > id_max)
-        return bad_message("id must be a number, 0 or more");
+        return bad_input("id must be a number, 0 or more");
     request.id = id = given->get<std::uint64_t>();
     const std::string op = TRY(text_member(message, "op"));
     if (op == "sub") {
@@ -133,7 +115,7 @@ Result<WsRequest> parse_ws_request(std::string_view text, std::uint64_t& id) {
         request.op = WsRequest::Op::credit;
         request.credit = TRY(count_member(message, "n", 0));
     } else {
-        return bad_message("op must be sub, unsub or credit");
+        return bad_input("op must be sub, unsub or credit");
     }
     return request;
 }

@@ -39,8 +39,8 @@ inline constexpr std::int64_t credit_max = 1'000'000'000;
 // Where a tail begins.
 struct TailFrom {
     enum class Kind : std::uint8_t { beginning, end, cursor, time, index } kind = Kind::end;
-    query::Cursor cursor;      // cursor; of an index (views) only shard and index
-    std::int64_t time_ms = 0;  // append time
+    query::Cursor cursor = {};  // cursor; of an index (views) only shard and index
+    std::int64_t time_ms = 0;   // append time
 };
 // "beginning", "end", a cursor, an RFC 3339 time; empty: end. Errors: invalid_argument.
 Result<TailFrom> parse_stream_from(std::string_view text);

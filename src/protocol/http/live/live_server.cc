@@ -2,6 +2,7 @@
 
 #include "os/thread.h"
 
+#include <atomic>
 #include <chrono>
 #include <utility>
 #include <vector>
@@ -14,18 +15,14 @@ constexpr std::int64_t wait_us_max = 500'000;  // the clock may be another than 
 
 }  // namespace
 
-LiveServer::LiveServer(const ServerOptions& options, ServerParts parts, std::shared_ptr<Mailbox> mailbox)
-    : mailbox_(std::move(mailbox)),
-      inbox_(std::make_shared<Inbox>(changes_bytes_max)),
+LiveServer::LiveServer(const ServerOptions& options, ServerParts parts, Mailbox& mailbox)
+    : inbox_(std::make_shared<os::Inbox<Task>>(changes_bytes_max)),
       feed_(parts.feed != nullptr ? *parts.feed : own_feed_),
       subscriber_(feed_.new_subscriber()),
-      tails_(options, parts,
-             {[this](Mail&& mail) { mailbox_->post(std::move(mail)); },
-              [this](FilterJob&& job) { filter_.post(std::move(job)); },
-              [this](shard::Handle& port, std::uint64_t number, std::set<ObjectId> views) {
-                  watch(port, number, std::move(views));
-              }}),
-      filter_(parts, [inbox = inbox_](FilterDone&& done) { (void)inbox->post(Message(std::move(done))); }) {}
+      tails_(options, parts, {mailbox, filter_, std::bind_front(&LiveServer::watch, this)}),
+      filter_(parts, [inbox = inbox_](FilterDone&& done) {
+          (void)inbox->post([step = std::move(done)](Tails& tails) mutable { tails.filtered(std::move(step)); });
+      }) {}
 
 LiveServer::~LiveServer() {
     inbox_->close();
@@ -37,40 +34,30 @@ void LiveServer::start() {
 }
 
 void LiveServer::open(LiveOpen&& open) {
-    (void)inbox_->post(Message(std::move(open)));
+    (void)inbox_->post([asked = std::move(open)](Tails& tails) mutable { tails.open(std::move(asked)); });
 }
 
 void LiveServer::text(ConnectionId connection, const std::shared_ptr<Flow>& flow, std::string&& message) {
-    static_assert(sizeof(Message) <= Flow::message_cost);
     flow->incoming.fetch_add(message.size() + Flow::message_cost);
-    (void)inbox_->post(Message(Text{connection, std::move(message)}));
-}
-
-void LiveServer::credited(ConnectionId connection) {
-    (void)inbox_->post(Message(Credited{connection}));
-}
-
-void LiveServer::stop() {
-    (void)inbox_->post(Message(Stop{}));
+    auto task = [connection, said = std::move(message)](Tails& tails) mutable {
+        tails.text(connection, std::move(said));
+    };
+    static_assert(sizeof(Task) + sizeof task <= Flow::message_cost);
+    (void)inbox_->post(std::move(task));
 }
 
 void LiveServer::run() {
-    std::vector<Message> messages;
+    std::vector<Task> tasks;
     std::int64_t wait_us = 0;
     while (true) {
         if (wait_us > 0) inbox_->wait_for(std::chrono::microseconds(std::min(wait_us, wait_us_max)));
-        messages.clear();
-        inbox_->drain(messages);
-        for (Message& message : messages)
-            std::visit([this]<class M>(M&& m) { on(std::forward<M>(m)); }, std::move(message));
+        tasks.clear();
+        inbox_->drain(tasks);
+        for (const Task& task : tasks)
+            task(tails_);
         if (inbox_->closed()) return;
         wait_us = tails_.step();
     }
-}
-
-void LiveServer::on(Lost&& lost) {
-    lost.told->store(false);  // before looking: what is lost from here on is said again
-    tails_.lost_changes(lost.shard);
 }
 
 void LiveServer::watch(shard::Handle& port, std::uint64_t number, std::set<ObjectId> views) {
@@ -81,8 +68,13 @@ void LiveServer::watch(shard::Handle& port, std::uint64_t number, std::set<Objec
     watch.told = [inbox = inbox_, shard = port.id(),
                   lost = std::make_shared<std::atomic<bool>>(false)](log::Changes&& changes) {
         const std::size_t bytes = changes.bytes();
-        if (inbox->post(Message(Changed{shard, std::move(changes)}), bytes)) return;
-        if (!lost->exchange(true)) (void)inbox->post(Message(Lost{shard, lost}));
+        Task tell = [shard, news = std::move(changes)](Tails& tails) mutable { tails.changed(shard, std::move(news)); };
+        if (inbox->post(std::move(tell), bytes) || lost->exchange(true)) return;
+        // The changes found no room.
+        (void)inbox->post([shard, lost](Tails& tails) {
+            lost->store(false);  // before looking: what is lost from here on is said again
+            tails.lost_changes(shard);
+        });
     };
     feed_.watch(subscriber_, port, std::move(watch));
 }

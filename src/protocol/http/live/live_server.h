@@ -10,59 +10,36 @@
 #include "http/live/tails.h"
 #include "os/inbox.h"
 
-#include <atomic>
+#include <functional>
 #include <memory>
 #include <string>
 #include <thread>
-#include <variant>
 
 namespace weir::http {
 
 class LiveServer {
   public:
-    LiveServer(const ServerOptions& options, ServerParts parts, std::shared_ptr<Mailbox> mailbox);
+    LiveServer(const ServerOptions& options, ServerParts parts, Mailbox& mailbox);  // all outlive it
     ~LiveServer();
     void start();
     void open(LiveOpen&& open);
     // A WebSocket's message; its `flow` counts what has not been looked at.
     void text(ConnectionId connection, const std::shared_ptr<Flow>& flow, std::string&& message);
-    void credited(ConnectionId connection);  // any thread: Flow's wake
-    void stop();                             // an end to each tail; later ones are turned away
+    // Any thread: Flow's wake.
+    void credited(ConnectionId id) {
+        (void)inbox_->post([id](Tails& tails) { tails.credited(id); });
+    }
+    void stop() { (void)inbox_->post(&Tails::stop); }  // an end to each tail; later ones are turned away
 
   private:
-    struct Text {
-        ConnectionId connection;
-        std::string message;
-    };
-    struct Credited {
-        ConnectionId connection;
-    };
-    struct Changed {
-        ShardId shard;
-        log::Changes changes;
-    };
-    struct Lost {  // changes that found no room
-        ShardId shard;
-        std::shared_ptr<std::atomic<bool>> told;
-    };
-    struct Stop {};
-    using Message = std::variant<LiveOpen, Text, Credited, Changed, Lost, FilterDone, Stop>;
-    using Inbox = os::Inbox<Message>;
+    using Task = std::function<void(Tails&)>;
 
     void run();
     void watch(shard::Handle& port, std::uint64_t number, std::set<ObjectId> views);
-    void on(LiveOpen&& open) { tails_.open(std::move(open)); }
-    void on(Text&& text) { tails_.text(text.connection, std::move(text.message)); }
-    void on(Credited&& credited) { tails_.credited(credited.connection); }
-    void on(Changed&& changed) { tails_.changed(changed.shard, std::move(changed.changes)); }
-    void on(Lost&& lost);
-    void on(FilterDone&& done) { tails_.filtered(std::move(done)); }
-    void on(Stop&&) { tails_.stop(); }
 
-    std::shared_ptr<Mailbox> mailbox_;
     // Changes count as bytes, the rest is bounded by connections and Flow. A shard may tell of changes after this
     // object has gone, so it holds the inbox too.
-    std::shared_ptr<Inbox> inbox_;
+    std::shared_ptr<os::Inbox<Task>> inbox_;
     feed::Feed own_feed_;  // unless ServerParts has one
     feed::Feed& feed_;
     feed::SubscriberId subscriber_;

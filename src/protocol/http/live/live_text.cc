@@ -1,5 +1,6 @@
 #include "http/live/live_text.h"
 
+#include "base/concat.h"
 #include "base/encodings.h"
 #include "base/json_text.h"
 #include "http/detail/result_writer.h"
@@ -111,21 +112,11 @@ std::size_t view_row_bytes_max(const std::vector<query::QueryColumn>& columns, s
 }
 
 void append_sse(std::string& out, std::string_view event, std::string_view id, std::string_view data) {
-    if (!event.empty()) {
-        out += "event: ";
-        out += event;
-        out += '\n';
-    }
-    if (!id.empty()) {
-        out += "id: ";
-        out += id;
-        out += '\n';
-    }
+    if (!event.empty()) out.append("event: ").append(event).push_back('\n');
+    if (!id.empty()) out.append("id: ").append(id).push_back('\n');
     while (true) {
         const std::size_t end = data.find_first_of("\r\n");
-        out += "data: ";
-        out += data.substr(0, end);
-        out += '\n';
+        out.append("data: ").append(data.substr(0, end)).push_back('\n');
         if (end == std::string_view::npos) break;
         data.remove_prefix(data.substr(end).starts_with("\r\n") ? end + 2 : end + 1);
     }
@@ -133,13 +124,7 @@ void append_sse(std::string& out, std::string_view event, std::string_view id, s
 }
 
 void append_sse_beat(std::string& out, std::string_view id) {
-    out += ":\n";
-    if (!id.empty()) {
-        out += "id: ";
-        out += id;
-        out += '\n';
-    }
-    out += '\n';
+    out += id.empty() ? ":\n\n" : concat(":\nid: ", id, "\n\n");
 }
 
 void append_point(std::string& out, float value) {

@@ -6,7 +6,6 @@
 #pragma once
 
 #include "base/result.h"
-#include "http/live/live_request.h"
 #include "os/disk.h"
 #include "query/events.h"
 
@@ -33,12 +32,12 @@ struct EncodedPage {
         std::size_t begin = 0, end = 0;
     };
     query::Cursor from, next;
-    std::string text;
-    std::vector<Event> events;
     std::uint64_t scanned = 0;
     query::Skipped skipped;
     bool at_end = false;
     log::JournalPlace at;
+    std::string text = {};
+    std::vector<Event> events = {};
     std::string_view text_of(const Event& event) const {
         return std::string_view(text).substr(event.begin, event.end - event.begin);
     }
@@ -49,16 +48,12 @@ class StreamFeed {
   public:
     explicit StreamFeed(os::Disk& disk) : disk_(disk) {}
 
-    // The page that holds what comes at `cursor` (it may begin before it). Errors: as EventReader::read().
-    Result<std::shared_ptr<const EncodedPage>> page(const std::string& shard_dir, ObjectId stream, query::Cursor cursor,
-                                                    log::JournalPlace at);
-    // The first page of a tail that begins at an append time; not kept.
-    Result<std::shared_ptr<const EncodedPage>> page_of_time(const std::string& shard_dir, ObjectId stream,
-                                                            std::int64_t append_time_ms, std::uint32_t log_number);
+    // The page that holds what comes at the query's cursor (it may begin before it). The first page of a tail that
+    // begins at an append time is not kept. Errors: as EventReader::read().
+    Result<std::shared_ptr<const EncodedPage>> page(const query::EventQuery& query);
     void forget(ObjectId stream);
     // Drops what was kept before the call before this one: nobody came for it in between or all have passed.
     void age();
-    std::size_t kept_bytes() const { return kept_bytes_; }
 
   private:
     using Place = std::pair<ObjectId, query::Cursor>;
@@ -70,9 +65,9 @@ class StreamFeed {
             return key(a) < key(b);
         }
     };
-    Result<query::EventReader*> reader(const std::string& shard_dir);
-    Result<query::EventPage> read(query::EventQuery& query);
+    Result<query::EventPage> read(const query::EventQuery& query);
     void keep(const Place& place, std::shared_ptr<const EncodedPage> page);
+    void drop(const Place& place);
     void drop_oldest();
 
     os::Disk& disk_;

@@ -7,13 +7,16 @@
 #include "http/detail/read_wait.h"
 #include "http/detail/result_writer.h"
 #include "http/live/live_text.h"
-#include "http/live/ws_frame.h"
 
 #include <algorithm>
 #include <utility>
 
 namespace weir::http {
 namespace {
+
+Head way_of(const LiveOpen& open, std::string_view date) {
+    return {.keep_alive = open.keep_alive, .http10 = open.http10, .date = date, .headers = open.headers};
+}
 
 Error stopping() {
     return {Errc::shutting_down, "this node is leaving"};
@@ -32,40 +35,32 @@ Tails::Tails(const ServerOptions& options, ServerParts parts, Outputs outputs)
       skipped_(parts.metrics.counter("weir_tail_skipped_total", "Events that retention took before a tail read them")),
       left_out_(parts.metrics.counter("weir_tail_filtered_total", "Events that the `where` of a tail left out")),
       resyncs_(parts.metrics.counter("weir_tail_resyncs_total", "Tails of views that got all rows again")) {}
-Tails::~Tails() = default;
 
 // ---- coming ---------------------------------------------------------------------------------------------------------
 
 void Tails::open(LiveOpen&& open) {
     // What is left of an earlier request of the same connection has ended before this one could come.
     remove_client(open.connection);
-    const std::uint64_t id = open.connection.value;
-    Client& client = clients_[id];
+    Client& client = clients_[open.connection.value];
     client.open = std::move(open);
     client.said_us = parts_.clock.monotonic_us();
     client.is_socket = client.open.route == RouteId::socket;
     if (client.is_socket) {
         client.began = true;
-        if (stopping_) {
-            std::string frame;
-            append_ws_frame(frame, WsOpcode::close, ws_close_payload(WsClose::going_away, "this node is leaving"));
-            post(client, std::move(frame), true);
-            remove_client(ConnectionId(id));
-        }
+        if (stopping_) close_socket(client, WsClose::going_away, "this node is leaving");
         return;
     }
-    const LiveOpen asked = client.open;
-    if (const Status good = open_tail(client, asked); !good) refuse(client, problem_of(good.error()));
+    if (const Status good = open_tail(client); !good) refuse(client, problem_of(good.error()));
 }
 
-Status Tails::open_tail(Client& client, const LiveOpen& open) {
+Status Tails::open_tail(Client& client) {
+    const LiveOpen& open = client.open;
     const Parameters parameters = TRY(parse_query(open.query));
     const bool is_view = open.route == RouteId::view_tail;
     for (const auto& [name, value] : parameters) {
-        const bool known = name == "from" || (name == "where" && !is_view);
-        if (!known)
-            return Error{Errc::invalid_argument,
-                         "unknown parameter " + name + "; this route takes from" + (is_view ? "" : " and where")};
+        if (name != "from" && (name != "where" || is_view))
+            return make_error(Errc::invalid_argument, "unknown parameter ", name, "; this route takes from",
+                              is_view ? "" : " and where");
     }
     Subscribe subscribe;
     subscribe.topic = is_view ? Topic::view : Topic::stream;
@@ -83,13 +78,12 @@ Status Tails::begin(Client& client, std::uint64_t client_id, Subscribe&& subscri
     if (stopping_) return stopping();
     if (!parts_.catalog.home().ready()) return parts_.catalog.home().not_ready();
     if (tails_.size() >= options_.tails_max)
-        return Error{Errc::overloaded,
-                     std::to_string(options_.tails_max) + " tails are open, which is as many as there may be"};
+        return make_error(Errc::overloaded, options_.tails_max, " tails are open, which is as many as there may be");
     if (subscribe.where.size() > query::where_bytes_max)
-        return Error{Errc::too_large, "where has more than " + std::to_string(query::where_bytes_max) + " bytes"};
+        return make_error(Errc::too_large, "where has more than ", query::where_bytes_max, " bytes");
     if (!subscribe.where.empty() && filtered_ >= filtered_max)
-        return Error{Errc::overloaded,
-                     std::to_string(filtered_max) + " tails with `where` are open, which is as many as there may be"};
+        return make_error(Errc::overloaded, filtered_max,
+                          " tails with `where` are open, which is as many as there may be");
     Tail tail;
     tail.id = next_id_++;
     tail.client = client.open.connection;
@@ -98,17 +92,9 @@ Status Tails::begin(Client& client, std::uint64_t client_id, Subscribe&& subscri
     tail.name = subscribe.name;
     tail.credit = subscribe.credit;
     tail.from = subscribe.from;
-    switch (subscribe.topic) {
-        case Topic::stream:
-            TRY(begin_stream(tail, std::move(subscribe)));
-            break;
-        case Topic::view:
-            TRY(begin_view(tail, subscribe));
-            break;
-        case Topic::metrics:
-            TRY(begin_metrics(tail, subscribe));
-            break;
-    }
+    if (tail.topic == Topic::stream) TRY(begin_stream(tail, subscribe));
+    if (tail.topic == Topic::view) TRY(begin_view(tail, subscribe));
+    if (tail.topic == Topic::metrics) TRY(begin_metrics(tail, subscribe));
     if (parts_.activity != nullptr && tail.topic != Topic::metrics)
         parts_.activity->note_read({client.open.peer, client.open.key}, "tail", tail.name);
     const TailId id = tail.id;
@@ -116,17 +102,17 @@ Status Tails::begin(Client& client, std::uint64_t client_id, Subscribe&& subscri
     client.tails[client_id] = id;
     tails_gauge_.set(static_cast<double>(tails_.size()));
     if (kept.topic != Topic::metrics) wait_for_own_writes(kept);
-    if (!kept.where.empty()) {
+    if (kept.where.empty()) {
+        confirm(kept);
+    } else {
         ++filtered_;
         kept.phase = Phase::checking;
         start_filter(kept, true);
-        return {};
     }
-    confirm(kept);
     return {};
 }
 
-Status Tails::begin_stream(Tail& tail, Subscribe&& subscribe) {
+Status Tails::begin_stream(Tail& tail, const Subscribe& subscribe) {
     const auto snapshot = catalog::within(definitions_with(parts_.catalog, tail.name), client_of(tail).open.streams);
     const auto stream = snapshot->stream(snapshot->declared_name(tail.name));
     if (!stream) return catalog::no_stream(*snapshot, tail.name);
@@ -134,25 +120,18 @@ Status Tails::begin_stream(Tail& tail, Subscribe&& subscribe) {
     tail.name = stream->name;
     tail.object = stream->id;
     tail.shard = port.id();
-    tail.where = std::move(subscribe.where);
+    tail.where = subscribe.where;
     tail.cursor.shard = stream->id.shard;
     tail.cursor.log = current_log(port.logs());
     const LogIndex visible = port.visible();
-    switch (subscribe.from.kind) {
-        case TailFrom::Kind::beginning:
-        case TailFrom::Kind::index:
-            break;
-        case TailFrom::Kind::end:  // of what is acknowledged, which may not be visible yet
-            tail.cursor.index = LogIndex(port.committed().value + 1);
-            break;
-        case TailFrom::Kind::cursor:
-            if (subscribe.from.cursor.shard != stream->id.shard)
-                return Error{Errc::invalid_argument, "that cursor is of another shard"};
-            tail.cursor = TRY(check_place(subscribe.from.cursor, port));
-            break;
-        case TailFrom::Kind::time:
-            tail.time_ms = subscribe.from.time_ms;
-            break;
+    const TailFrom& from = subscribe.from;
+    if (from.kind == TailFrom::Kind::end) {  // of what is acknowledged, which may not be visible yet
+        tail.cursor.index = LogIndex(port.committed().value + 1);
+    } else if (from.kind == TailFrom::Kind::cursor) {
+        if (from.cursor.shard != stream->id.shard) return bad_input("that cursor is of another shard");
+        tail.cursor = TRY(check_place(from.cursor, port));
+    } else if (from.kind == TailFrom::Kind::time) {
+        tail.time_ms = from.time_ms;
     }
     Shard& shard = shard_of(port);
     shard.outdated |= shard.streams.empty() && shard.views.empty();
@@ -174,19 +153,20 @@ Status Tails::begin_view(Tail& tail, const Subscribe& subscribe) {
     query::ViewShape shape = TRY(shard.rows->shape(view->name));
     // OR REPLACE may have given the name to a view of another stream, which the snapshot does not show yet.
     if (shape.id != view->id && client_of(tail).open.streams.is_limited())
-        return Error{Errc::building, "view " + view->name + " is being replaced"};
+        return make_error(Errc::building, "view ", view->name, " is being replaced");
     tail.name = view->name;
     tail.object = shape.id;
     tail.shard = port->id();
     tail.cursor.log = current_log(port->logs());
     tail.phase = Phase::waiting;
-    if (subscribe.from.kind == TailFrom::Kind::index && subscribe.from.cursor.shard != port->id())
-        return Error{Errc::invalid_argument, "that index is of another shard"};
-    if (subscribe.from.kind == TailFrom::Kind::index) TRY(check_place(subscribe.from.cursor, *port, true));
+    if (subscribe.from.kind == TailFrom::Kind::index) {
+        if (subscribe.from.cursor.shard != port->id()) return bad_input("that index is of another shard");
+        TRY(check_place(subscribe.from.cursor, *port, true));
+    }
     auto found = shard.views.find(shape.id);
     if (found == shard.views.end()) {
         const ObjectId view_id = shape.id;
-        found = shard.views.emplace(view_id, FollowedView{ViewFeed(std::move(shape), port->data_dir()), {}, 0}).first;
+        found = shard.views.emplace(view_id, FollowedView{ViewFeed(std::move(shape)), {}, 0}).first;
         shard.outdated = true;
     }
     found->second.tails.insert(tail.id);
@@ -200,7 +180,7 @@ Status Tails::begin_metrics(Tail& tail, const Subscribe& subscribe) {
     const auto& known = parts_.history->series();
     for (const std::string& name : subscribe.series) {
         const auto found = std::ranges::find(known, name, &obs::SeriesSpec::name);
-        if (found == known.end()) return Error{Errc::not_found, "there is no series " + name};
+        if (found == known.end()) return make_error(Errc::not_found, "there is no series ", name);
         tail.series.push_back(static_cast<std::size_t>(found - known.begin()));
     }
     for (std::size_t i = 0; subscribe.series.empty() && i < known.size(); ++i)
@@ -250,19 +230,10 @@ void Tails::confirm(Tail& tail) {
     Client& client = client_of(tail);
     if (tail.phase == Phase::checking) tail.phase = Phase::following;
     if (!client.is_socket) {
-        if (client.open.head_only)
-            return answer(client, {.status = 200, .content_type = "text/event-stream", .headers = {}, .body = {}});
+        if (client.open.head_only) return answer(client, {.content_type = "text/event-stream"});
         client.began = true;
-        std::string head;
         const std::string date = http_date(parts_.clock.wall_ms());
-        append_head(head, {.status = 200,
-                           .content_type = "text/event-stream",
-                           .length = client.open.http10 ? -2 : -1,
-                           .keep_alive = client.open.keep_alive && !client.open.http10,
-                           .http10 = client.open.http10,
-                           .date = date,
-                           .headers = client.open.headers});
-        post(client, std::move(head), false);
+        post(client, streamed_head("text/event-stream", way_of(client.open, date)), false);
         std::string first = "retry: 1000\n";
         append_sse_beat(first, beat_id(tail));
         send(client, std::move(first));
@@ -274,14 +245,12 @@ void Tails::confirm(Tail& tail) {
         } else if (tail.topic == Topic::view) {
             append_view_columns(members, tail);
         } else {
-            members = ",\"series\":[";
-            for (std::size_t i = 0; i < tail.series.size(); ++i) {
-                if (i > 0) members += ',';
-                append_json_string(members, parts_.history->series()[tail.series[i]].name);
-            }
-            members += ']';
+            std::vector<std::string_view> names;
+            for (const std::size_t series : tail.series)
+                names.push_back(parts_.history->series()[series].name);
+            members = ",\"series\":" + json_strings(names);
         }
-        say(tail, "subscribed", {}, members);
+        say(tail, "subscribed", members);
     }
     if (tail.topic == Topic::metrics) send_points();  // the newest there is: the next may be a second away
     enqueue(tail);
@@ -301,12 +270,8 @@ void Tails::text(ConnectionId connection, std::string&& message) {
     unheard_bytes_ += message.size() + Flow::message_cost;
     client.unheard.push_back(std::move(message));
     unheard_.insert(connection.value);
-    if (unheard_bytes_ <= all_unheard_max) return;
-    std::string frame;
-    append_ws_frame(frame, WsOpcode::close,
-                    ws_close_payload(WsClose::try_again, "too many clients read nothing of what they are told"));
-    post(client, std::move(frame), true);
-    remove_client(connection);
+    if (unheard_bytes_ > all_unheard_max)
+        close_socket(client, WsClose::try_again, "too many clients read nothing of what they are told");
 }
 
 // Those that have read what they were told, or may be told again.
@@ -327,15 +292,12 @@ void Tails::hear(Client& client, std::string_view message) {
     const std::size_t cost = message.size() + Flow::message_cost;
     const std::size_t before = client.open.flow->incoming.fetch_sub(cost);
     if (before > Flow::incoming_max && before - cost <= Flow::incoming_max)
-        outputs_.mail(SocketRoom{client.open.connection});
+        outputs_.loop.post(SocketRoom{client.open.connection});
     std::uint64_t id = 0;
     auto request = parse_ws_request(message, id);
     const auto answer = [&](std::string_view op, const Error& error) {
-        std::string out = "{\"op\":\"";
-        out += op;
-        out += "\",\"id\":" + std::to_string(id);
-        append_member(out, "code", errc_name(error.code));
-        append_member(out, "detail", error.detail);
+        std::string out = "{";
+        append_members(out, {{"op", op}, {"id", id}, {"code", errc_name(error.code)}, {"detail", error.detail}});
         append_log_change(out, error.detail);
         if (error.position >= 0) append_member(out, "position", error.position);
         send(client, out + '}');
@@ -346,11 +308,10 @@ void Tails::hear(Client& client, std::string_view message) {
         case WsRequest::Op::subscribe: {
             if (tail != client.tails.end())
                 return answer("error", {Errc::conflict,
-                                        "a subscription has this id; ids are free again after \"end\" or "
-                                        "\"unsub\""});
+                                        R"(a subscription has this id; ids are free again after "end" or "unsub")"});
             if (client.tails.size() >= socket_tails_max)
-                return answer("end", {Errc::overloaded,
-                                      "one WebSocket takes " + std::to_string(socket_tails_max) + " subscriptions"});
+                return answer("end",
+                              {Errc::overloaded, concat("one WebSocket takes ", socket_tails_max, " subscriptions")});
             const Status begun = begin(client, id, std::move(request.value().subscribe));
             if (!begun) answer("end", begun.error());
             return;
@@ -378,48 +339,43 @@ void Tails::refuse(Client& client, const Problem& problem) {
 Answer tail_refusal(const Problem& problem, bool is_event_source) {
     if (!is_event_source || !problem.retryable) return answer_of(problem);
     return {.content_type = "text/event-stream",
-            .body = ": " + problem.code + "\nretry: " + std::to_string(problem.retry_after_s) + "000\n\n"};
+            .body = concat(": ", problem.code, "\nretry: ", problem.retry_after_s, "000\n\n")};
 }
 
 void Tails::answer(Client& client, Answer whole) {
     CHECK(!client.began);
     const std::string date = http_date(parts_.clock.wall_ms());
-    const ConnectionId id = client.open.connection;
     const int status = whole.status;
-    std::string out = whole_answer(std::move(whole),
-                                   {.keep_alive = client.open.keep_alive,
-                                    .http10 = client.open.http10,
-                                    .date = date,
-                                    .headers = client.open.headers},
-                                   client.open.head_only);
+    std::string out = whole_answer(std::move(whole), way_of(client.open, date), client.open.head_only);
     post(client, std::move(out), true, status);
-    remove_client(id);
+    remove_client(client.open.connection);
 }
 
-void Tails::end(Tail& tail, std::string_view code, std::string_view detail, std::int64_t position) {
+void Tails::close_socket(Client& client, WsClose code, std::string_view reason) {
+    post(client, ws_close_frame(code, reason), true);
+    remove_client(client.open.connection);
+}
+
+void Tails::end_or_refuse(Tail& tail, const Error& error) {
     Client& client = client_of(tail);
-    const TailId id = tail.id;
+    client.began ? end(tail, error) : refuse(client, problem_of(error));
+}
+
+void Tails::end(Tail& tail, const Error& error, std::int64_t position) {
+    Client& client = client_of(tail);
     std::string members = client.is_socket ? "" : "{";
-    append_member(members, "code", code);
-    append_member(members, "detail", detail);
+    append_members(members, {{"code", errc_name(error.code)}, {"detail", error.detail}});
     if (position >= 0) append_member(members, "position", position);
     if (const std::string place = place_text(tail); !place.empty()) append_member(members, "cursor", place);
     if (client.is_socket) {
-        say(tail, "end", {}, members);
-        return remove(id);
+        say(tail, "end", members);
+        return remove(tail.id);
     }
-    std::string last;
+    std::string last, chunks;
     append_sse(last, "end", {}, members + '}');
-    std::string bytes;
-    if (client.open.http10) {
-        bytes = std::move(last);
-    } else {
-        append_chunk(bytes, last);
-        bytes += "0\r\n\r\n";
-    }
-    const ConnectionId connection = tail.client;
-    post(client, std::move(bytes), true);
-    remove_client(connection);
+    append_chunk(chunks, last);
+    post(client, client.open.http10 ? std::move(last) : chunks + "0\r\n\r\n", true);
+    remove_client(tail.client);
 }
 
 void Tails::remove(TailId id) {
@@ -462,27 +418,10 @@ void Tails::remove_client(ConnectionId id) {
 
 void Tails::stop() {
     stopping_ = true;
-    std::vector<TailId> open;
-    for (const auto& [id, tail] : tails_)
-        open.push_back(id);
-    for (const TailId id : open) {
-        Tail* tail = find(id);
-        if (tail == nullptr) continue;
-        Client& client = client_of(*tail);
-        if (client.is_socket || client.began)
-            end(*tail, stopping());
-        else
-            refuse(client, problem_of(stopping()));
-    }
-    std::vector<std::uint64_t> sockets;
-    for (const auto& [id, client] : clients_)
-        sockets.push_back(id);
-    for (const std::uint64_t id : sockets) {
-        std::string frame;
-        append_ws_frame(frame, WsOpcode::close, ws_close_payload(WsClose::going_away, "this node is leaving"));
-        post(clients_.at(id), std::move(frame), true);
-        remove_client(ConnectionId(id));
-    }
+    while (!tails_.empty())
+        end_or_refuse(tails_.begin()->second, stopping());
+    while (!clients_.empty())  // only WebSockets are left
+        close_socket(clients_.begin()->second, WsClose::going_away, "this node is leaving");
 }
 
 // Streams that are not there any more, or are others of the same name; views that are not there, or were replaced.
@@ -510,12 +449,8 @@ void Tails::check_catalog() {
         if (tail == nullptr) continue;
         const bool is_renamed =
             tail->topic == Topic::stream && catalog::find_stream(*seen_catalog_, tail->name, tail->object) != nullptr;
-        const Error dropped{Errc::not_found, std::string(tail->topic == Topic::stream ? "the stream " : "the view ") +
-                                                 tail->name + (is_renamed ? " was renamed" : " was dropped")};
-        if (client_of(*tail).began)
-            end(*tail, dropped);
-        else
-            refuse(client_of(*tail), problem_of(dropped));
+        end_or_refuse(*tail, {Errc::not_found, concat(tail->topic == Topic::stream ? "the stream " : "the view ",
+                                                      tail->name, is_renamed ? " was renamed" : " was dropped")});
     }
 }
 

@@ -23,6 +23,7 @@
 #include "http/live/live_request.h"
 #include "http/live/stream_feed.h"
 #include "http/live/view_feed.h"
+#include "http/live/ws_frame.h"
 #include "http/server.h"
 #include "log/changes.h"
 #include "shard/handle.h"
@@ -80,13 +81,12 @@ Answer tail_refusal(const Problem& problem, bool is_event_source);
 class Tails {
   public:
     struct Outputs {
-        std::function<void(Mail&&)> mail;
-        std::function<void(FilterJob&&)> filter;
+        Mailbox& loop;
+        FilterThread& filter;
         // Look on at a shard's changes of these views and all streams, or (no `number`) no more.
         std::function<void(shard::Handle&, std::uint64_t number, std::set<ObjectId> views)> watch;
     };
     Tails(const ServerOptions& options, ServerParts parts, Outputs outputs);
-    ~Tails();
 
     void open(LiveOpen&& open);
     void text(ConnectionId connection, std::string&& message);  // of a WebSocket
@@ -98,8 +98,6 @@ class Tails {
 
     // Does what is due. Returns microseconds until something is due again; 0: at once.
     std::int64_t step();
-
-    std::size_t size() const { return tails_.size(); }
 
   private:
     using TailId = std::uint64_t;
@@ -170,17 +168,18 @@ class Tails {
     };
 
     // Coming and going
-    Status open_tail(Client& client, const LiveOpen& open);
+    Status open_tail(Client& client);
     Status begin(Client& client, std::uint64_t client_id, Subscribe&& subscribe);
-    Status begin_stream(Tail& tail, Subscribe&& subscribe);
+    Status begin_stream(Tail& tail, const Subscribe& subscribe);
     Status begin_view(Tail& tail, const Subscribe& subscribe);
     Status begin_metrics(Tail& tail, const Subscribe& subscribe);
     void follow_successor(Tail& tail);
     void leave_view(Shard& shard, ObjectId view, TailId tail);
     void wait_for_own_writes(Tail& tail);
     void confirm(Tail& tail);
-    void end(Tail& tail, std::string_view code, std::string_view detail, std::int64_t position = -1);
-    void end(Tail& tail, const Error& error) { end(tail, errc_name(error.code), error.detail); }
+    void end(Tail& tail, const Error& error, std::int64_t position = -1);
+    void end_or_refuse(Tail& tail, const Error& error);
+    void close_socket(Client& client, WsClose code, std::string_view reason);
     void remove(TailId id);
     void remove_client(ConnectionId id);
     bool may_be_told(const Client& client) const;
@@ -192,10 +191,12 @@ class Tails {
 
     // Serving
     void enqueue(Tail& tail);
+    void enqueue(const std::set<TailId>& tails);
     void starve(Tail& tail);
     void release_early(Shard& shard);
     bool has_more(const Tail& tail) const;
     void serve(Tail& tail);
+    query::EventQuery next_events(const Tail& tail) const;
     void serve_stream(Tail& tail);
     void serve_page(Tail& tail, const EncodedPage& page);
     void start_filter(Tail& tail, bool only_check);
@@ -211,8 +212,7 @@ class Tails {
     std::int64_t until_due(std::int64_t now_us) const;
 
     // Saying
-    void say(Tail& tail, std::string_view event, std::string_view id, std::string_view members);
-    static void begin_message(std::string& out, const Tail& tail, std::string_view event);
+    void say(Tail& tail, std::string_view event, std::string_view members);
     void send(Client& client, std::string&& payload, std::string_view before = {}, std::string_view behind = {});
     void post(Client& client, std::string&& bytes, bool last, int status = 200);
     void count_unsent(Client& client, std::int64_t more);

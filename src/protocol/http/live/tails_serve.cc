@@ -1,10 +1,7 @@
 // What tails are sent, and when.
-#include "base/check.h"
 #include "base/limits.h"
-#include "http/detail/read_wait.h"
 #include "http/live/live_text.h"
 #include "http/live/tails.h"
-#include "http/live/ws_frame.h"
 
 #include <algorithm>
 #include <span>
@@ -23,6 +20,11 @@ constexpr std::int64_t step_long_us = 200'000;         // a longer one: at less
 constexpr std::uint32_t scan_most = 32'768;
 constexpr int lost_files_max = 3;
 
+// How a WebSocket's message begins; members and '}' follow.
+std::string message_start(std::string_view op, std::uint64_t id) {
+    return concat("{\"op\":\"", op, "\",\"id\":", id);
+}
+
 }  // namespace
 
 // ---- news -----------------------------------------------------------------------------------------------------------
@@ -33,8 +35,7 @@ void Tails::credited(ConnectionId connection) {
     Client& client = found->second;
     std::vector<std::int64_t> credits;
     client.open.flow->credits.drain(credits);
-    const bool has_gone = std::ranges::find(credits, Flow::gone) != credits.end();
-    if (has_gone) {
+    if (std::ranges::count(credits, Flow::gone) > 0) {
         remove_client(connection);
     } else {
         for (const std::int64_t credit : credits)
@@ -66,16 +67,14 @@ void Tails::changed(ShardId id, log::Changes&& changes) {
         for (auto& [stream, followed] : shard.streams) {
             if (followed.touched >= changes.visible) continue;
             followed.touched = changes.visible;
-            for (const TailId tail : followed.tails)
-                enqueue(tails_.at(tail));
+            enqueue(followed.tails);
         }
     }
     for (const ObjectId stream : changes.streams) {
         const auto followed = shard.streams.find(stream);
         if (followed == shard.streams.end()) continue;
         followed->second.touched = std::max(followed->second.touched, changes.visible);
-        for (const TailId tail : followed->second.tails)
-            enqueue(tails_.at(tail));
+        enqueue(followed->second.tails);
     }
     for (const log::Changes::Rows& rows : changes.views)
         if (const auto view = shard.views.find(rows.view); view != shard.views.end())
@@ -83,8 +82,7 @@ void Tails::changed(ShardId id, log::Changes&& changes) {
     bound_rings();
     for (auto& [view_id, view] : shard.views) {
         if (changes.watch == shard.asked && !shard.outdated) view.feed.begin(changes.visible);
-        for (const TailId tail : view.tails)
-            enqueue(tails_.at(tail));
+        enqueue(view.tails);
     }
     release_early(shard);
 }
@@ -175,6 +173,11 @@ void Tails::enqueue(Tail& tail) {
         ready_.push_back(tail.id);
 }
 
+void Tails::enqueue(const std::set<TailId>& tails) {
+    for (const TailId id : tails)
+        enqueue(tails_.at(id));
+}
+
 std::int64_t Tails::step() {
     watch_shards();
     const std::int64_t now_us = now_us_ = parts_.clock.monotonic_us();
@@ -255,7 +258,7 @@ void Tails::starve(Tail& tail) {
     starved_.push_back(tail.id);
     if (now_us_ < next_complaint_us_) return;
     next_complaint_us_ = now_us_ + complain_every_us;
-    outputs_.mail(TailsWait{all_unsent_ >= all_unsent_max ? 0 : large_page_bytes});
+    outputs_.loop.post(TailsWait{all_unsent_ >= all_unsent_max ? 0 : large_page_bytes});
 }
 
 void Tails::after_batch(Tail& tail, bool caught_up) {
@@ -265,10 +268,26 @@ void Tails::after_batch(Tail& tail, bool caught_up) {
 
 // ---- streams --------------------------------------------------------------------------------------------------------
 
+query::EventQuery Tails::next_events(const Tail& tail) const {
+    query::EventQuery query;
+    query.shard_dir = shards_.at(tail.shard.value).port->data_dir();
+    query.stream = tail.object;
+    query.limit = tail_page_events;
+    query.bytes_max = tail_page_bytes;
+    if (tail.time_ms) {
+        query.from = query::EventQuery::From::append_time;
+        query.append_time_ms = *tail.time_ms;
+        query.cursor.log = tail.cursor.log;
+    } else {
+        query.from = query::EventQuery::From::cursor;
+        query.cursor = tail.cursor;
+        query.at = tail.at;
+    }
+    return query;
+}
+
 void Tails::serve_stream(Tail& tail) {
-    const std::string dir = shards_.at(tail.shard.value).port->data_dir();
-    auto page = tail.time_ms ? feed_.page_of_time(dir, tail.object, *tail.time_ms, tail.cursor.log)
-                             : feed_.page(dir, tail.object, tail.cursor, tail.at);
+    const auto page = feed_.page(next_events(tail));
     if (!page) {
         const TailId id = tail.id;
         check_catalog();  // a stream that was dropped a moment ago, and the tail with it
@@ -295,11 +314,10 @@ void Tails::serve_page(Tail& tail, const EncodedPage& page) {
     const bool whole = count == there;
     if (at_begin && page.skipped.any() && !is_at_beginning(tail)) {
         skipped_.add(static_cast<double>(page.skipped.events));
-        std::string members = client.is_socket ? "," : "{";
-        members += "\"events\":";
-        members += page.skipped.uncounted ? "null" : std::to_string(page.skipped.events);
-        members += ",\"reason\":\"retention\",\"from\":\"" + tail.cursor.text() + '"';
-        say(tail, "skipped", {}, client.is_socket ? members : members + '}');
+        const std::string members =
+            concat("\"events\":", page.skipped.uncounted ? "null" : std::to_string(page.skipped.events),
+                   R"(,"reason":"retention","from":")", tail.cursor.text(), '"');
+        say(tail, "skipped", client.is_socket ? ',' + members : '{' + members + '}');
     }
     tail.cursor = whole ? page.next : (first + count)->cursor;
     tail.at = whole ? page.at : log::JournalPlace{};
@@ -317,13 +335,12 @@ void Tails::serve_page(Tail& tail, const EncodedPage& page) {
     out.reserve((events.empty() ? 0 : events.back().end - events.front().begin) + events.size() * 64 + frame_bytes);
     if (client.is_socket) {
         if (count > 0 || says_live || !tail.where.empty()) {
-            begin_message(out, tail, "events");
-            out += ",\"events\":[";
+            append_all(out, message_start("events", tail.client_id), ",\"events\":[");
             for (const auto& event : events) {
                 if (out.back() != '[') out += ',';
                 out += page.text_of(event);
             }
-            out += "],\"next\":\"" + tail.cursor.text() + "\",\"scanned\":" + std::to_string(looked_at);
+            out += concat("],\"next\":\"", tail.cursor.text(), "\",\"scanned\":", looked_at);
             out += caught_up ? ",\"at_end\":true}" : ",\"at_end\":false}";
         }
     } else {
@@ -348,21 +365,10 @@ void Tails::start_filter(Tail& tail, bool only_check) {
     query.scope = client_of(tail).open.streams;
     query.scan_max = tail.scan_max;
     query.timeout_ms = filter_timeout_ms;
-    query.events.shard_dir = shards_.at(tail.shard.value).port->data_dir();
-    query.events.stream = tail.object;
+    query.events = next_events(tail);
     query.events.limit = static_cast<std::uint32_t>(std::min<std::int64_t>(tail_page_events, tail.credit));
-    query.events.bytes_max = tail_page_bytes;
-    if (tail.time_ms) {
-        query.events.from = query::EventQuery::From::append_time;
-        query.events.append_time_ms = *tail.time_ms;
-        query.events.cursor.log = tail.cursor.log;
-    } else {
-        query.events.from = query::EventQuery::From::cursor;
-        query.events.cursor = tail.cursor;
-        query.events.at = tail.at;
-    }
     tail.filtering = true;
-    outputs_.filter(std::move(job));
+    outputs_.filter.post(std::move(job));
 }
 
 void Tails::filtered(FilterDone&& done) {
@@ -377,12 +383,9 @@ void Tails::filtered(FilterDone&& done) {
     if (tail->phase == Phase::checking) {
         if (done.page) return confirm(*tail);
         if (done.held && done.page.error().code == Errc::deadline) return start_filter(*tail, true);
-        Error error = done.page.error();
-        // To the client a name that its expression does not know is no missing stream.
-        if (error.code == Errc::not_found) error.code = Errc::invalid_argument;
-        error.detail = "where: " + error.detail;
+        const Error error = bad_where(done.page.error());
         Client& client = client_of(*tail);
-        if (client.is_socket) return end(*tail, errc_name(error.code), error.detail, error.position);
+        if (client.is_socket) return end(*tail, error, error.position);
         return refuse(client, sql_problem_of(error, tail->where));
     }
     if (done.page) {
@@ -395,10 +398,9 @@ void Tails::filtered(FilterDone&& done) {
     const bool fails = error.code == Errc::invalid_argument;  // over some event: those before it come first
     const bool less_may_do = fails || error.code == Errc::deadline || error.code == Errc::too_large;
     const bool lost_file = error.code == Errc::not_found && ++tail->lost_files < lost_files_max;
+    const char* why = fails ? "where fails over" : "where takes too much for";
     if (less_may_do && !done.held && tail->scan_max == 1)
-        return end(
-            *tail, errc_name(error.code),
-            (fails ? "where fails over" : "where takes too much for") + (" the event at the cursor: " + error.detail));
+        return end(*tail, make_error(error.code, why, " the event at the cursor: ", error.detail));
     if (!less_may_do && !lost_file) return end(*tail, error);
     if (less_may_do && !done.held) tail->scan_max = std::max(tail->scan_max / 8, 1u);
     enqueue(*tail);
@@ -421,7 +423,7 @@ void Tails::serve_view(Tail& tail) {
         const bool is_socket = client_of(tail).is_socket;
         std::string members = is_socket ? "" : "{}";
         if (is_socket) append_view_columns(members, tail);
-        say(tail, "resync", {}, members);
+        say(tail, "resync", members);
         tail.phase = Phase::snapshot;
         tail.begins = true;
         tail.place = feed.end();
@@ -435,7 +437,7 @@ void Tails::serve_view(Tail& tail) {
         if (Tail* still = find(id)) end(*still, error);
     };
     if (!shard.rows) {
-        auto opened = query::ViewRows::open(parts_.disk, feed.shard_dir());
+        auto opened = query::ViewRows::open(parts_.disk, shard.port->data_dir());
         if (!opened) return failed(opened.error());
         shard.rows = std::move(opened).value();
     }
@@ -464,13 +466,10 @@ void Tails::serve_view(Tail& tail) {
 // The next row is large: it is read again when there is room, or never.
 void Tails::hold_back(Tail& tail, std::size_t row_bytes) {
     if (row_bytes > view_row_sent_max) {
-        const auto mib = [](std::size_t bytes) {
-            return std::to_string((bytes + limits::mib - 1) / limits::mib) + " MiB";
-        };
-        return end(tail, errc_name(Errc::too_large),
-                   "a row of the view " + tail.name + " takes " + mib(row_bytes) +
-                       " as JSON, and a tail sends rows of " + mib(view_row_sent_max) +
-                       " at most: ask for it with SQL");
+        const auto mib = [](std::size_t bytes) { return concat((bytes + limits::mib - 1) / limits::mib, " MiB"); };
+        return end(tail, make_error(Errc::too_large, "a row of the view ", tail.name, " takes ", mib(row_bytes),
+                                    " as JSON, and a tail sends rows of ", mib(view_row_sent_max),
+                                    " at most: ask for it with SQL"));
     }
     tail.waits_large = true;
     starve(tail);
@@ -484,21 +483,17 @@ void Tails::serve_rows(Tail& tail, EncodedRows&& rows, std::string_view phase, b
     const bool says_live = caught_up && !tail.said_live;
     tail.said_live |= caught_up;
     if (client.is_socket) {
-        std::string behind = "],\"phase\":\"";
-        behind += phase;
-        behind += caught_up ? "\",\"at_end\":true" : "\",\"at_end\":false";
+        std::string behind = concat("],\"phase\":\"", phase, "\",\"at_end\":", caught_up ? "true" : "false");
         if (!place.empty()) behind += ",\"index\":\"" + place + '"';
         if (rows.is_large()) {
-            std::string before;
-            begin_message(before, tail, "rows");
-            send(client, std::move(rows.text), before + ",\"rows\":[", behind + '}');
+            send(client, std::move(rows.text), message_start("rows", tail.client_id) + ",\"rows\":[", behind + '}');
         } else if (!rows.ends.empty() || says_live) {
             std::string out = ",\"rows\":[";
             for (std::size_t i = 0; i < rows.ends.size(); ++i) {
                 if (i > 0) out += ',';
                 out += rows.row(i);
             }
-            say(tail, "rows", {}, out + behind);
+            say(tail, "rows", out + behind);
         }
     } else if (rows.is_large()) {
         std::string behind = "\n\n";
@@ -534,7 +529,7 @@ void Tails::serve_metrics(Tail& tail) {
     query.step_ms = obs::History::second_ms;
     const auto answer = parts_.history->read(query);
     if (!answer) return;
-    std::string out = ",\"time\":" + std::to_string(query.from_ms) + ",\"values\":[";
+    std::string out = concat(",\"time\":", query.from_ms, ",\"values\":[");
     for (std::size_t i = 0; i < answer.value().values.size(); ++i) {
         if (i > 0) out += ',';
         append_point(out, answer.value().values[i].front());
@@ -542,29 +537,17 @@ void Tails::serve_metrics(Tail& tail) {
     tail.point_ms = query.from_ms;
     --tail.credit;
     sent_.add();
-    say(tail, "point", {}, out + ']');
+    say(tail, "point", out + ']');
 }
 
 // ---- saying ---------------------------------------------------------------------------------------------------------
 
-// How a WebSocket's message begins; members and '}' follow.
-void Tails::begin_message(std::string& out, const Tail& tail, std::string_view event) {
-    out += "{\"op\":\"";
-    out += event;
-    out += "\",\"id\":" + std::to_string(tail.client_id);
-}
-
 // A WebSocket's message {"op":event,"id":..} with further members, or a server-sent event with them as its data.
-void Tails::say(Tail& tail, std::string_view event, std::string_view id, std::string_view members) {
+void Tails::say(Tail& tail, std::string_view event, std::string_view members) {
     Client& client = client_of(tail);
+    if (client.is_socket) return send(client, concat(message_start(event, tail.client_id), members, '}'));
     std::string out;
-    if (client.is_socket) {
-        begin_message(out, tail, event);
-        out += members;
-        out += '}';
-    } else {
-        append_sse(out, event, id, members);
-    }
+    append_sse(out, event, {}, members);
     send(client, std::move(out));
 }
 
@@ -594,12 +577,11 @@ void Tails::post(Client& client, std::string&& bytes, bool last, int status) {
     const auto size = static_cast<std::int64_t>(bytes.size());
     count_unsent(client, size);
     client.said_us = parts_.clock.monotonic_us();
-    outputs_.mail(ReplyPart{.connection = client.open.connection,
-                            .bytes = std::move(bytes),
-                            .status = status,
-                            .last = last,
-                            .close = last && client.open.http10 && client.began,
-                            .cut = false});
+    outputs_.loop.post(ReplyPart{.connection = client.open.connection,
+                                 .bytes = std::move(bytes),
+                                 .status = status,
+                                 .last = last,
+                                 .close = last && client.open.http10 && client.began});
 }
 
 }  // namespace weir::http

@@ -73,15 +73,14 @@ Result<EncodedRows> ViewFeed::page(query::ViewRows& rows, bool begins, const std
     CHECK(room.rows > 0);
     EncodedRows out;
     out.at_end = true;
-    out.index =
-        TRY(rows.page(shape_, begins, after, [&](std::string_view key, const std::vector<store::Value>* values) {
-            out.at_end = false;
-            if (out.ends.size() >= room.rows || !put(out, key, values, room.large_bytes)) return false;
-            out.last_key = key;
-            if (out.is_large()) return false;  // a look at the next one would cost as much again
-            out.at_end = true;
-            return true;
-        }));
+    TRY(rows.page(shape_, begins, after, [&](std::string_view key, const std::vector<store::Value>* values) {
+        out.at_end = false;
+        if (out.ends.size() >= room.rows || !put(out, key, values, room.large_bytes)) return false;
+        out.last_key = key;
+        if (out.is_large()) return false;  // a look at the next one would cost as much again
+        out.at_end = true;
+        return true;
+    }));
     return out;
 }
 
@@ -115,7 +114,7 @@ Result<bool> ViewFeed::read_changes(query::ViewRows& rows, std::uint64_t place, 
         first_at.push_back(at);
     }
     std::size_t behind_last = 0;
-    out.index = TRY(rows.rows(shape_, keys, [&](std::string_view key, const std::vector<store::Value>* values) {
+    TRY(rows.rows(shape_, keys, [&](std::string_view key, const std::vector<store::Value>* values) {
         const std::size_t number = numbers.find(key)->second;
         const bool is_first = number == 0;
         if (!put(out, key, values, is_first ? room.large_bytes : 0)) {

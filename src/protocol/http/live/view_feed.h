@@ -9,12 +9,10 @@
 
 #include "base/result.h"
 #include "log/changes.h"
-#include "os/disk.h"
 #include "query/view_rows.h"
 
 #include <cstdint>
 #include <deque>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -42,7 +40,6 @@ struct EncodedRows {
     std::vector<std::size_t> ends;  // of each row in `text`
     // What the next row takes, which is large and more than there is room for: it was not made, and there are no rows.
     std::size_t held_back = 0;
-    LogIndex index;  // that they are of
     // Of a page: the last key and whether it was the last page. Of changes: the place behind them.
     std::string last_key;
     bool at_end = false;
@@ -57,11 +54,9 @@ struct EncodedRows {
 // One view that somebody tails.
 class ViewFeed {
   public:
-    ViewFeed(query::ViewShape shape, std::string shard_dir)
-        : shape_(std::move(shape)), shard_dir_(std::move(shard_dir)) {}
+    explicit ViewFeed(query::ViewShape shape) : shape_(std::move(shape)) {}
 
     const query::ViewShape& shape() const { return shape_; }
-    const std::string& shard_dir() const { return shard_dir_; }
 
     // The shard tells of this view from `visible` on.
     void begin(LogIndex visible);
@@ -91,7 +86,6 @@ class ViewFeed {
     Result<bool> read_changes(query::ViewRows& rows, std::uint64_t place, const BatchRoom& room, EncodedRows& out);
 
     query::ViewShape shape_;
-    std::string shard_dir_;
     std::deque<Change> ring_;
     std::uint64_t first_ = 0;  // place of ring_.front()
     std::size_t ring_bytes_ = 0;

@@ -1,6 +1,4 @@
 // Connections that stay: tails and WebSockets, on the loop's side.
-#include "http/live/web_socket.h"
-
 #include "cluster/shard_calls.h"
 #include "http/detail/loop.h"
 #include "http/detail/media_type.h"
@@ -10,6 +8,9 @@
 
 namespace weir::http {
 
+constexpr std::int64_t socket_ping_us = 15'000'000;    // keeps proxies that end silent connections from it
+constexpr std::int64_t socket_silent_us = 45'000'000;  // of a peer that answers no ping: it has gone
+
 void Loop::start_live(Connection& c) {
     const RequestHead& head = c.parser->head();
     const bool is_socket = c.route->id == RouteId::socket;
@@ -17,11 +18,9 @@ void Loop::start_live(Connection& c) {
     open.connection = c.id;
     open.route = c.route->id;
     open.parameter = std::exchange(c.live_parameter, {});
-    if (const std::size_t query = head.target.find('?'); query != std::string_view::npos)
-        open.query = head.target.substr(query + 1, head.target.find('#') - query - 1);
+    open.query = query_of(head.target);
     open.last_event_id = head.last_event_id;
-    open.headers = c.cors;
-    open.headers.append("X-Accel-Buffering: no\r\n").append(interface_lines);
+    open.headers = concat(c.cors, "X-Accel-Buffering: no\r\n", interface_lines);
     open.who = c.who();
     open.key = c.caller.name;
     open.peer = c.caller.peer;
@@ -51,25 +50,19 @@ void Loop::on_socket_bytes(Connection& c, std::string_view bytes) {
     while (c.state == ConnectionState::upgraded) {
         WsDecoder::Put put = c.socket->decoder.put(bytes);
         bytes.remove_prefix(put.consumed);
-        if (put.failure) {
-            const std::string too_big = "a message has at most " + std::to_string(ws_message_bytes_max) + " bytes";
-            return close_socket(
-                c, *put.failure,
-                *put.failure == WsClose::too_big ? std::string_view(too_big) : "invalid WebSocket frame");
-        }
+        if (put.failure == WsClose::too_big)
+            return close_socket(c, *put.failure, concat("a message has at most ", ws_message_bytes_max, " bytes"));
+        if (put.failure) return close_socket(c, *put.failure, "invalid WebSocket frame");
         if (!put.message) break;
         switch (put.message->opcode) {
             case WsOpcode::text:
                 if (cluster::is_sharded(options_.shards) && passes_.take_message(c, put.message->bytes)) break;
                 live_.text(c.id, c.flow, std::move(put.message->bytes));
                 break;
-            case WsOpcode::ping: {
+            case WsOpcode::ping:
                 if (c.unsent_bytes > pong_unsent_max) break;  // the latest that is answered stands for those before it
-                std::string pong;
-                append_ws_frame(pong, WsOpcode::pong, put.message->bytes);
-                write(c, std::move(pong), false);
+                write(c, ws_frame(WsOpcode::pong, put.message->bytes), false);
                 break;
-            }
             case WsOpcode::pong:
                 break;
             case WsOpcode::close:
@@ -83,9 +76,7 @@ void Loop::on_socket_bytes(Connection& c, std::string_view bytes) {
 }
 
 void Loop::close_socket(Connection& c, WsClose code, std::string_view reason) {
-    std::string frame;
-    append_ws_frame(frame, WsOpcode::close, ws_close_payload(code, reason));
-    write(c, std::move(frame), false);
+    write(c, ws_close_frame(code, reason), false);
     end_socket(c);
 }
 
@@ -108,9 +99,7 @@ void Loop::tick_socket(Connection& c, std::int64_t now_us) {
     }
     if (now_us - socket.pinged_us < socket_ping_us) return;
     socket.pinged_us = now_us;
-    std::string ping;
-    append_ws_frame(ping, WsOpcode::ping, {});
-    write(c, std::move(ping), false);
+    write(c, ws_frame(WsOpcode::ping, {}), false);
 }
 
 void Loop::on(SocketRoom&& mail) {

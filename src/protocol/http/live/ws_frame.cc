@@ -1,6 +1,7 @@
 #include "http/live/ws_frame.h"
 
 #include "base/check.h"
+#include "base/wire.h"
 #include "record/json.h"
 
 #include <algorithm>
@@ -110,8 +111,7 @@ std::optional<WsClose> WsDecoder::on_head() {
 
 std::optional<WsClose> WsDecoder::on_frame(Put& put) {
     if (is_control(opcode_)) {
-        if (opcode_ == WsOpcode::close)
-            if (const auto failure = check_close(control_)) return failure;
+        if (const auto failure = opcode_ == WsOpcode::close ? check_close(control_) : std::nullopt) return failure;
         put.message = WsMessage{opcode_, std::exchange(control_, {})};
         return std::nullopt;
     }
@@ -123,36 +123,31 @@ std::optional<WsClose> WsDecoder::on_frame(Put& put) {
     return std::nullopt;
 }
 
-void append_ws_frame(std::string& out, WsOpcode opcode, std::string_view payload) {
+std::string ws_frame(WsOpcode opcode, std::string_view payload) {
+    std::string out;
     append_ws_head(out, opcode, payload.size());
     out += payload;
+    return out;
 }
 
 void append_ws_head(std::string& out, WsOpcode opcode, std::size_t payload_bytes) {
     CHECK(!is_control(opcode) || payload_bytes <= control_bytes_max);
     out.push_back(static_cast<char>(0x80u | static_cast<unsigned>(opcode)));
-    const std::uint64_t size = payload_bytes;
-    const auto put_length = [&out, size](int bytes) {
-        for (int i = bytes - 1; i >= 0; --i)
-            out.push_back(static_cast<char>(size >> (8 * i) & 0xffu));
-    };
-    if (size < 126) {
-        put_length(1);
-    } else if (size <= 0xffff) {
+    if (payload_bytes < 126) {
+        out.push_back(static_cast<char>(payload_bytes));
+    } else if (payload_bytes <= 0xffff) {
         out.push_back(126);
-        put_length(2);
+        out += bytes_of(be16(static_cast<std::int16_t>(payload_bytes)));
     } else {
         out.push_back(127);
-        put_length(8);
+        out += bytes_of(beu64(payload_bytes));
     }
 }
 
-std::string ws_close_payload(WsClose code, std::string_view reason) {
-    const auto number = static_cast<unsigned>(code);
-    std::string out{static_cast<char>(number >> 8), static_cast<char>(number & 0xffu)};
-    out += reason.substr(0, control_bytes_max - 2);
+std::string ws_close_frame(WsClose code, std::string_view reason) {
     CHECK(record::is_utf8(reason));
-    return out;
+    const be16 number(static_cast<std::int16_t>(code));
+    return ws_frame(WsOpcode::close, std::string(bytes_of(number)).append(reason.substr(0, control_bytes_max - 2)));
 }
 
 }  // namespace weir::http

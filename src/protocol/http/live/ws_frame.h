@@ -71,11 +71,9 @@ class WsDecoder {
     std::optional<WsOpcode> of_;  // opcode of the message that has begun
 };
 
-// One unfragmented frame at the end of `out`, not masked, as a server sends it; and what stands in front of its
-// payload.
-void append_ws_frame(std::string& out, WsOpcode opcode, std::string_view payload);
+// One unfragmented frame, not masked, as a server sends it; and what stands in front of its payload.
+std::string ws_frame(WsOpcode opcode, std::string_view payload);
 void append_ws_head(std::string& out, WsOpcode opcode, std::size_t payload_bytes);
-// A Close frame's payload.
-std::string ws_close_payload(WsClose code, std::string_view reason);
+std::string ws_close_frame(WsClose code, std::string_view reason);
 
 }  // namespace weir::http

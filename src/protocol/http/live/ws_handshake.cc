@@ -5,8 +5,6 @@
 #include "http/detail/media_type.h"
 #include "os/digest.h"
 
-#include <algorithm>
-
 namespace weir::http {
 namespace {
 
@@ -14,15 +12,11 @@ constexpr std::string_view guid = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 constexpr std::string_view protocol = "weir";
 constexpr std::string_view key_prefix = "weir.key.";
 
-// Whether one of the comma-separated elements fits.
-template <class Fits>
-bool any_element(std::string_view list, Fits fits) {
-    while (true) {
-        const std::size_t comma = std::min(list.find(','), list.size());
-        if (fits(trimmed(list.substr(0, comma)))) return true;
-        if (comma == list.size()) return false;
-        list.remove_prefix(comma + 1);
-    }
+// Whether it is one of the comma-separated elements, in any case.
+bool has_element(std::string_view list, std::string_view wanted) {
+    while (!list.empty())
+        if (same_text(trimmed(take_item(list, ',')), wanted)) return true;
+    return false;
 }
 
 // 16 bytes in base64.
@@ -33,25 +27,16 @@ bool is_nonce(std::string_view key) {
 }
 
 Answer refusal(int status, std::string code, std::string detail, const std::string& headers) {
-    Problem p;
-    p.status = status;
-    p.code = std::move(code);
-    p.detail = std::move(detail);
-    Answer a = answer_of(p);
-    a.headers += headers;
-    return a;
+    return answer_of({.status = status, .code = std::move(code), .detail = std::move(detail), .headers = headers});
 }
 
 }  // namespace
 
 std::optional<Answer> refuse_upgrade(const RequestHead& head) {
-    const auto is = [](std::string_view wanted) {
-        return [wanted](std::string_view element) { return same_text(element, wanted); };
-    };
-    if (!any_element(head.upgrade, is("websocket")))
+    if (!has_element(head.upgrade, "websocket"))
         return refusal(426, "upgrade_required", "this route needs a WebSocket: connect with ws:// or wss://",
                        "Upgrade: websocket\r\n");
-    if (head.http10 || head.method != "GET" || !any_element(head.connection, is("upgrade")))
+    if (head.http10 || head.method != "GET" || !has_element(head.connection, "upgrade"))
         return refusal(400, "bad_request", "a WebSocket begins with GET in HTTP/1.1 and Connection: Upgrade", "");
     if (head.ws_version != "13")
         return refusal(426, "upgrade_required", "only WebSocket version 13 is supported",
@@ -62,29 +47,23 @@ std::optional<Answer> refuse_upgrade(const RequestHead& head) {
 
 std::string accept_upgrade(const RequestHead& head, std::string_view date) {
     std::string out = "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n";
-    out += "Sec-WebSocket-Accept: " + ws_accept_of(head.ws_key) + "\r\nDate: ";
-    out += date;
-    out += "\r\n";
-    if (any_element(head.ws_protocols, [](std::string_view offered) { return offered == protocol; }))
-        out += "Sec-WebSocket-Protocol: weir\r\n";
+    append_all(out, "Sec-WebSocket-Accept: ", ws_accept_of(head.ws_key), "\r\nDate: ", date, "\r\n");
+    for (std::string_view offered = head.ws_protocols; !offered.empty();)
+        if (trimmed(take_item(offered, ',')) == protocol) return out + "Sec-WebSocket-Protocol: weir\r\n\r\n";
     return out + "\r\n";
 }
 
 std::optional<std::string> key_of_protocols(std::string_view protocols) {
-    std::optional<std::string> key;
-    any_element(protocols, [&](std::string_view offered) {
-        if (!offered.starts_with(key_prefix)) return false;
-        key = bytes_of_base64(offered.substr(key_prefix.size()));
-        return true;
-    });
-    return key;
+    while (!protocols.empty()) {
+        const std::string_view offered = trimmed(take_item(protocols, ','));
+        if (offered.starts_with(key_prefix)) return bytes_of_base64(offered.substr(key_prefix.size()));
+    }
+    return std::nullopt;
 }
 
 std::string ws_accept_of(std::string_view key) {
-    const auto digest = os::sha1(std::string(key) + std::string(guid));
-    std::string out;
-    append_base64(out, {reinterpret_cast<const char*>(digest.data()), digest.size()});
-    return out;
+    const auto digest = os::sha1(concat(key, guid));
+    return to_base64({reinterpret_cast<const char*>(digest.data()), digest.size()});
 }
 
 }  // namespace weir::http

@@ -103,9 +103,7 @@ void Guests::on(GuestCalled&& mail) {
     if (step == PassStep::close) drop(id);
     if (step == PassStep::hang_up && c != nullptr && c->flow) c->flow->hung_up.store(true);
     if (step == PassStep::credit && c != nullptr && c->state == ConnectionState::upgraded)
-        live_.text(c->id, c->flow,
-                   R"({"op":"credit","id":)" + std::to_string(guest.subscription) +
-                       ",\"n\":" + std::to_string(in.i64()) + '}');
+        live_.text(c->id, c->flow, concat(R"({"op":"credit","id":)", guest.subscription, ",\"n\":", in.i64(), '}'));
     mail.reply(std::string());
 }
 

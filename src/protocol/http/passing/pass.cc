@@ -37,18 +37,15 @@ std::string pass_call(PassStep step, std::uint64_t number) {
 }
 
 std::string subscription_frame(std::string_view op, std::uint64_t id, const Error& error) {
-    std::string message = "{\"op\":\"" + std::string(op) + "\",\"id\":" + std::to_string(id), frame;
-    append_member(message, "code", errc_name(error.code));
-    append_member(message, "detail", error.detail);
-    append_ws_frame(frame, WsOpcode::text, message + '}');
-    return frame;
+    return ws_frame(WsOpcode::text,
+                    json_object({{"op", op}, {"id", id}, {"code", errc_name(error.code)}, {"detail", error.detail}}));
 }
 
 }  // namespace
 
 // Other nodes may still have guests with the numbers from before a restart.
-Passes::Passes(const PassingParts& parts, ServerMetrics& metrics, Metering& metering)
-    : parts_(parts), metrics_(metrics), metering_(metering), next_pass_(1 + os::random_u64() / 2) {}
+Passes::Passes(const PassingParts& parts, ServerMetrics& metrics)
+    : parts_(parts), metrics_(metrics), next_pass_(1 + os::random_u64() / 2) {}
 
 bool Passes::take_request(Connection& c) {
     if (c.guest != nullptr || c.foreign) return false;
@@ -68,7 +65,7 @@ bool Passes::take_request(Connection& c) {
         pass.shard = cluster::first_shard;
     }
     const std::string body = c.parser->take_body();
-    if (route.place == Place::ingest) metering_.count_body(c, body.size());
+    if (route.place == Place::ingest) parts_.loop.count_body(c, body.size());
     c.is_live = route.place == Place::live;
     pass.flow = c.flow = std::make_shared<Flow>();
     c.body.resize(2 * body.size());  // the links have a copy
@@ -110,7 +107,7 @@ bool Passes::take_message(Connection& c, std::string_view message) {
     } else if (known != c.passes.end()) {
         parts_.loop.write(c, subscription_frame("error", id, {Errc::conflict, "a subscription has this id"}), false);
     } else {
-        const std::string limit = "one WebSocket takes " + std::to_string(socket_tails_max) + " subscriptions";
+        const std::string limit = concat("one WebSocket takes ", socket_tails_max, " subscriptions");
         parts_.loop.write(c, subscription_frame("end", id, {Errc::overloaded, limit}), false);
     }
     return true;
@@ -234,7 +231,7 @@ void Passes::on(PassAnswered&& mail) {
         return fail_pass(mail.number, {Errc::not_leader, "its shard keeps changing; nothing was done, send it again"});
     }
     counted.plan.stream = pass->name;
-    if (counted.outcome.accepted > 0) metering_.count_receipt(*c, counted);
+    if (counted.outcome.accepted > 0) parts_.loop.count_receipt(*c, counted);
     pass->is_open = true;
     pass->has_output |= !bytes.empty();
     if (pass->has_output) std::string().swap(pass->request);
@@ -250,7 +247,7 @@ void Passes::on(PassAnswered&& mail) {
     if (bytes.empty() && !is_last) return;
     std::vector<std::int64_t> credits;  // nobody waits for them
     c->flow->credits.drain(credits);
-    if (is_last) metering_.end_trace(*c, status);
+    if (is_last) parts_.loop.end_trace(*c, status);
     if (end == PassEnd::done_and_close) c->cut_short = c->keep_alive && !parts_.loop.is_draining();
     parts_.loop.on(ReplyPart{c->id, std::move(bytes), status, is_last, end == PassEnd::done_and_close});
 }
@@ -261,9 +258,9 @@ void Passes::retry_pass(std::uint64_t number, Pass& pass, const Error& error) {
     const ShardId shard = pass.shard.value_or(cluster::first_shard);
     if (error.code == Errc::timed_out && !pass.is_read)
         return fail_pass(number,
-                         {Errc::timed_out, "shard " + std::to_string(shard.value) + " did not answer (" + error.detail +
-                                               "), so the request may have taken effect; send it again only if "
-                                               "DEDUP, an Idempotency-Key or IF NOT EXISTS covers it"});
+                         {Errc::timed_out, concat("shard ", shard.value, " did not answer (", error.detail,
+                                                  "), so the request may have taken effect; send it again only if "
+                                                  "DEDUP, an Idempotency-Key or IF NOT EXISTS covers it")});
     if (pass.has_output || pass.attempts >= pass_attempts_max || error.code == Errc::too_large)
         return fail_pass(number, cluster::failed_in(shard, error));
     pass.node.clear();

@@ -19,9 +19,10 @@
 #include "base/wire.h"
 #include "cluster/shards.h"
 #include "http/detail/mailbox.h"
-#include "http/detail/metering.h"
 #include "http/detail/server_metrics.h"
+#include "http/server.h"
 #include "intake/budget.h"
+#include "intake/intake.h"
 #include "net/loop.h"
 
 #include <cstdint>
@@ -36,6 +37,7 @@
 
 namespace weir::http {
 
+struct Connection;
 class LiveServer;
 class Loop;
 
@@ -79,7 +81,7 @@ struct PassingParts {
 // On the node that has the client.
 class Passes {
   public:
-    Passes(const PassingParts& parts, ServerMetrics& metrics, Metering& metering);
+    Passes(const PassingParts& parts, ServerMetrics& metrics);
 
     // These two return false if this shard serves it.
     bool take_request(Connection& c);
@@ -106,7 +108,6 @@ class Passes {
 
     const PassingParts parts_;
     ServerMetrics& metrics_;
-    Metering& metering_;
     std::unordered_map<std::uint64_t, Pass> passes_;
     std::vector<std::uint64_t> due_passes_;  // have no call on its way
     std::uint64_t next_pass_;

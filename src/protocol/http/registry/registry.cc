@@ -1,5 +1,6 @@
 #include "http/registry/registry.h"
 
+#include "base/text.h"
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "http/detail/read_wait.h"
@@ -22,7 +23,7 @@ constexpr std::array<std::string_view, 7> compatibility_levels = {
 constexpr std::array<std::string_view, 3> registry_modes = {"READWRITE", "READONLY", "IMPORT"};
 
 std::string subject_text(std::string_view name) {
-    return "subject '" + std::string(cut_utf8(name, apply::subject_bytes_max)) + "'";
+    return concat("subject '", cut_utf8(name, apply::subject_bytes_max), "'");
 }
 
 std::size_t schema_bytes(const apply::ObjectBody& body) {
@@ -95,7 +96,7 @@ Result<SubjectVersion> Registry::version(const std::string& name, std::string_vi
     if (is_latest) return own.latest() != nullptr ? *own.latest() : own.versions.back();
     const auto at = std::ranges::find(own.versions, number, &SubjectVersion::version);
     if (at != own.versions.end()) return *at;
-    return refuse(RegistryCode::no_version, subject_text(name) + " has no version " + std::to_string(number));
+    return refuse(RegistryCode::no_version, concat(subject_text(name), " has no version ", number));
 }
 
 Result<apply::StoredSchema> Registry::schema(std::int32_t id) {
@@ -104,7 +105,7 @@ Result<apply::StoredSchema> Registry::schema(std::int32_t id) {
     };
     auto stored = apply::StoredSchema::load(find_, id);
     if (stored && (!scope_.is_limited() || std::ranges::any_of(subjects(true), has_id))) return stored;
-    return refuse(RegistryCode::no_schema, "there is no schema with id " + std::to_string(id));
+    return refuse(RegistryCode::no_schema, concat("there is no schema with id ", id));
 }
 
 Result<std::string> Registry::text_of(const apply::StoredSchema& stored, bool is_serialized) const {
@@ -128,25 +129,24 @@ std::vector<std::int32_t> Registry::ids_referring_to(const std::string& name, st
 // Fills the references and the imports of `stored`.
 Status Registry::resolve(const SentSchema& sent, apply::StoredSchema& stored) {
     for (apply::SchemaReference reference : sent.references) {
-        const auto target = version(reference.subject, std::to_string(reference.version), false);
-        if (!target) return Error{Errc::invalid_argument, "reference " + reference.name + ": " + target.error().detail};
-        reference.version = target.value().version;
-        reference.id = target.value().id;
+        const SubjectVersion target = TRY(prefixed(version(reference.subject, std::to_string(reference.version), false),
+                                                   "reference ", reference.name, ": "));
+        reference.version = target.version;
+        reference.id = target.id;
         apply::StoredSchema referred = TRY(apply::StoredSchema::load(find_, reference.id));
         if (referred.type != stored.type)
-            return Error{Errc::invalid_argument, "reference " + reference.name + " is a schema of another type"};
+            return make_error(Errc::invalid_argument, "reference ", reference.name, " is a schema of another type");
         referred.imports.push_back(reference);
         for (const apply::SchemaReference& import : referred.imports) {
             const auto same = std::ranges::find(stored.imports, import.name, &apply::SchemaReference::name);
             if (same == stored.imports.end())
                 stored.imports.push_back(import);
             else if (same->id != import.id)
-                return Error{Errc::invalid_argument, "two different schemas are referred to as " + import.name};
+                return make_error(Errc::invalid_argument, "two different schemas are referred to as ", import.name);
         }
         stored.references.push_back(std::move(reference));
         if (std::max(stored.imports.size(), stored.references.size()) > schemas::imports_max)
-            return Error{Errc::too_large,
-                         "a schema is limited to " + std::to_string(schemas::imports_max) + " references"};
+            return make_error(Errc::too_large, "a schema is limited to ", schemas::imports_max, " references");
     }
     return {};
 }
@@ -169,11 +169,10 @@ Result<Registry::Candidate> Registry::prepare(const SentSchema& sent) {
         made.stored.text =
             is_protobuf ? source.text : std::make_shared<const std::string>(record::compact_json(sent.text));
 
-        std::string identity = std::string(schemas::name_of(*type)) + made.compiled->normalised();
+        std::string identity = concat(schemas::name_of(*type), made.compiled->normalised());
         std::set<std::string> references;
         for (const apply::SchemaReference& one : made.stored.references)
-            references.insert(one.name + '\0' + one.subject + '\0' + std::to_string(one.version) + ':' +
-                              std::to_string(one.id));
+            references.insert(concat(one.name, '\0', one.subject, '\0', one.version, ':', one.id));
         for (const std::string& reference : references)
             WireWriter(identity).bytes(reference);
         made.stored.digest = os::hex_of(os::Sha256().of(identity));
@@ -224,14 +223,14 @@ Result<std::vector<std::string>> Registry::conflicts(const Subject& own, const C
         if (only != nullptr ? one->version != only->version : one->is_deleted) continue;
         const apply::StoredSchema stored = TRY(apply::StoredSchema::load(find_, one->id));
         const auto earlier = TRY(schemas::Schema::compile(TRY(stored.source(find_))));
-        const std::string old_name = "version " + std::to_string(one->version);
+        const std::string old_name = concat("version ", one->version);
         if (!level.starts_with("FORWARD")) {
             for (const std::string& why : candidate.compiled->cannot_read(*earlier))
-                found.push_back(level + ": the new schema (reader) cannot read " + old_name + " (writer): " + why);
+                found.push_back(concat(level, ": the new schema (reader) cannot read ", old_name, " (writer): ", why));
         }
         if (!level.starts_with("BACKWARD")) {
             for (const std::string& why : earlier->cannot_read(*candidate.compiled))
-                found.push_back(level + ": " + old_name + " (reader) cannot read the new schema (writer): " + why);
+                found.push_back(concat(level, ": ", old_name, " (reader) cannot read the new schema (writer): ", why));
         }
         if (!level.ends_with("TRANSITIVE")) break;
     }
@@ -251,8 +250,8 @@ Result<std::vector<std::string>> Registry::test(const std::string& name, const S
 
 Status Registry::check_name(const std::string& name) {
     if (!sees(name))
-        return Error{Errc::forbidden, "this key is limited to the streams " + scope_.text(", ") + ", and " +
-                                          subject_text(name) + " belongs to none of them"};
+        return make_error(Errc::forbidden, "this key is limited to the streams ", scope_.text(", "), ", and ",
+                          subject_text(name), " belongs to none of them");
     const auto is_control = [](char c) { return static_cast<unsigned char>(c) < ' ' || c == '\x7F'; };
     if (!name.empty() && name.size() <= apply::subject_bytes_max && record::is_utf8(name) &&
         std::ranges::none_of(name, is_control))
@@ -268,12 +267,12 @@ Status Registry::check_writable(const std::string& name, const Subject& own) {
 Status Registry::put(const char* kind, const std::string& name, apply::ObjectBody body) {
     const auto changed = catalog_.put_object(*apply::find_catalog_kind(kind), name, std::move(body));
     if (changed) return {};
-    if (changed.error().code == Errc::too_large && std::string_view(kind) == apply::schema_kind_name)
-        return refuse(RegistryCode::too_large,
-                      "the registry is limited to 10,000 distinct schemas with 16 MiB together; delete some "
-                      "permanently, and drop the streams that had them");
-    return changed.error().code == Errc::too_large ? refuse(RegistryCode::too_large, changed.error().detail)
-                                                   : changed.error();
+    if (changed.error().code != Errc::too_large) return changed.error();
+    if (std::string_view(kind) != apply::schema_kind_name)
+        return refuse(RegistryCode::too_large, changed.error().detail);
+    return refuse(RegistryCode::too_large,
+                  "the registry is limited to 10,000 distinct schemas with 16 MiB together; delete some permanently, "
+                  "and drop the streams that had them");
 }
 
 // A version counts against the key that registered it, until it is deleted permanently.
@@ -293,11 +292,11 @@ Status Registry::check_share(const Candidate& candidate, const std::string& owne
         }
     }
     if (count < count_max && bytes <= bytes_max) return {};
-    return refuse(RegistryCode::too_large, "API key " + owner + " has registered " + std::to_string(count) +
-                                               " versions, and a key's share is " + std::to_string(count_max) +
-                                               " with " + std::to_string(bytes_max / limits::mib) +
-                                               " MiB; ask an admin to register this schema, or to delete others "
-                                               "permanently");
+    return refuse(RegistryCode::too_large,
+                  concat("API key ", owner, " has registered ", count, " versions, and a key's share is ", count_max,
+                         " with ", bytes_max / limits::mib,
+                         " MiB; ask an admin to register this schema, or to delete others "
+                         "permanently"));
 }
 
 // A stream keeps the schemas that its events may have, so what a sender has filled may not be possible to free.
@@ -325,8 +324,7 @@ Result<std::int32_t> Registry::id_for(const Candidate& candidate, std::int32_t w
         const auto id = static_cast<std::int32_t>(parse_unsigned(name, INT32_MAX).value_or(0));
         const bool is_same = object->body[apply::StoredSchema::digest_member] == candidate.stored.digest;
         if (is_same && (wanted == 0 || wanted == id) && is_stored_as(candidate, id)) return id;
-        if (id == wanted)
-            return refuse(RegistryCode::id_mismatch, "id " + std::string(name) + " belongs to another schema");
+        if (id == wanted) return refuse(RegistryCode::id_mismatch, concat("id ", name, " belongs to another schema"));
         highest = std::max<std::int64_t>(highest, id);
     }
     if (wanted == 0 && highest == INT32_MAX) return refuse(RegistryCode::too_large, "the highest id is taken");
@@ -347,13 +345,10 @@ Result<SubjectVersion> Registry::add(const std::string& name, const SentSchema& 
         return refuse(RegistryCode::not_permitted,
                       imports ? subject_text(name) + " is in mode IMPORT, so a schema needs an id"
                               : "only mode IMPORT keeps a given id");
-    if (const auto found = imports ? std::vector<std::string>() : TRY(conflicts(own, candidate, nullptr));
-        !found.empty()) {
-        std::string message = "the schema is incompatible with " + subject_text(name);
-        for (const std::string& why : found)
-            message += (&why == found.data() ? ". " : "; ") + why;
-        return refuse(RegistryCode::incompatible, std::move(message));
-    }
+    const auto found = imports ? std::vector<std::string>() : TRY(conflicts(own, candidate, nullptr));
+    if (!found.empty())
+        return refuse(RegistryCode::incompatible,
+                      concat("the schema is incompatible with ", subject_text(name), ". ", join_with(found, "; ")));
     std::size_t versions = 0;
     for (const auto& other : apply::objects_of(*objects_, *apply::find_catalog_kind(apply::subject_kind_name)))
         versions += Subject::count_versions(*other.second);
@@ -366,8 +361,7 @@ Result<SubjectVersion> Registry::add(const std::string& name, const SentSchema& 
     SubjectVersion added{imports && sent.version != 0 ? sent.version : last + 1, 0, catalog_.home().append_clock_ms()};
     const auto place = std::ranges::lower_bound(own.versions, added.version, {}, &SubjectVersion::version);
     if (place != own.versions.end() && place->version == added.version)
-        return refuse(RegistryCode::not_permitted,
-                      subject_text(name) + " has a version " + std::to_string(added.version));
+        return refuse(RegistryCode::not_permitted, concat(subject_text(name), " has a version ", added.version));
     if (!owner.empty()) {
         if (!fits_any_share(*objects_, versions, candidate.stored)) {
             TRY(check_share(candidate, owner, all_subjects()));
@@ -385,7 +379,7 @@ Result<SubjectVersion> Registry::add(const std::string& name, const SentSchema& 
 Result<std::vector<std::int32_t>> Registry::remove(const std::string& name, std::string_view which, bool is_permanent) {
     Subject own = TRY(subject(name, true));
     const std::int32_t number = which.empty() ? 0 : TRY(version(name, which, true)).version;
-    const std::string what = (number == 0 ? "" : "version " + std::to_string(number) + " of ") + subject_text(name);
+    const std::string what = (number == 0 ? "" : concat("version ", number, " of ")) + subject_text(name);
     TRY(check_writable(name, own));
     const auto is_meant = [number](const SubjectVersion& one) { return number == 0 || one.version == number; };
     std::vector<std::int32_t> removed;

@@ -39,7 +39,10 @@ class RegistryCall {
 
     // The body of the answer.
     Result<std::string> run() {
-        TRY(split_path());
+        // A subject may contain %2F, so the path is divided before it is decoded.
+        auto segments = path_segments(std::string_view(call_.path).substr(std::string_view("/registry").size()));
+        if (!segments) return no_route();
+        path_ = std::move(*segments);
         if (is("GET", {})) return std::string("{}");
         if (is("GET", {"contexts"})) return std::string(R"(["."])");
         if (is("GET", {"schemas", "types"})) return std::string(R"(["AVRO","JSON","PROTOBUF"])");
@@ -70,18 +73,7 @@ class RegistryCall {
   private:
     Error no_route() {
         return registry_.refuse(RegistryCode::no_route,
-                                "the registry has no " + call_.method + " " + std::string(cut_utf8(call_.path, 200)));
-    }
-
-    // A subject may contain %2F, so the path is divided before it is decoded.
-    Status split_path() {
-        std::string_view rest = std::string_view(call_.path).substr(std::string_view("/registry").size());
-        while (!rest.empty()) {
-            const std::string_view segment = rest.substr(0, rest.find('/'));
-            rest.remove_prefix(std::min(segment.size() + 1, rest.size()));
-            if (!segment.empty() && !percent_decode(segment, path_.emplace_back())) return no_route();
-        }
-        return {};
+                                concat("the registry has no ", call_.method, " ", cut_utf8(call_.path, 200)));
     }
 
     bool is(std::string_view method, std::initializer_list<std::string_view> pattern) const {
@@ -100,7 +92,7 @@ class RegistryCall {
         TRY(needs_admin ? keys.check_role(call_.caller, auth::Role::admin, what)
                         : keys.check_sends(call_.caller, what));
         TRY(keys.check_changes(call_.caller, what));
-        return check_disk_space(context_);
+        return statement::check_disk_space(context_.statements);
     }
 
     Result<Json> body() {
@@ -151,13 +143,8 @@ class RegistryCall {
         if (!stored.references.empty()) {
             append_name(out, "references");
             out += '[';
-            for (const apply::SchemaReference& reference : stored.references) {
-                append_comma(out);
-                append_member(out += '{', "name", reference.name);
-                append_member(out, "subject", reference.subject);
-                append_member(out, "version", reference.version);
-                out += '}';
-            }
+            for (const apply::SchemaReference& one : stored.references)
+                append_object(out, {{"name", one.name}, {"subject", one.subject}, {"version", one.version}});
             out += ']';
         }
         append_member(out, "schema", TRY(text(stored)));
@@ -166,9 +153,7 @@ class RegistryCall {
 
     Result<std::string> describe(const std::string& name, const apply::SubjectVersion& version) {
         std::string out = "{";
-        append_member(out, "subject", name);
-        append_member(out, "version", version.version);
-        append_member(out, "id", version.id);
+        append_members(out, {{"subject", name}, {"version", version.version}, {"id", version.id}});
         return describe(TRY(registry_.schema_of(version)), std::move(out));
     }
 
@@ -182,26 +167,18 @@ class RegistryCall {
 
     // `id` 0: all of them.
     std::string list_subjects(std::int32_t id) const {
-        std::string out = "[";
-        for (const auto& [name, subject] : chosen_subjects()) {
-            if (id != 0 && std::ranges::count(subject.versions, id, &apply::SubjectVersion::id) == 0) continue;
-            append_comma(out);
-            append_json_string(out, name);
-        }
-        return out + "]";
+        std::vector<std::string> names;
+        for (const auto& [name, subject] : chosen_subjects())
+            if (id == 0 || std::ranges::count(subject.versions, id, &apply::SubjectVersion::id) > 0)
+                names.push_back(name);
+        return json_strings(names);
     }
 
     std::string list_uses(std::int32_t id) const {
         std::string out = "[";
-        for (const auto& [name, subject] : chosen_subjects()) {
-            for (const apply::SubjectVersion& version : subject.versions) {
-                if (version.id != id) continue;
-                append_comma(out);
-                append_member(out += '{', "subject", name);
-                append_member(out, "version", version.version);
-                out += '}';
-            }
-        }
+        for (const auto& [name, subject] : chosen_subjects())
+            for (const apply::SubjectVersion& version : subject.versions)
+                if (version.id == id) append_object(out, {{"subject", name}, {"version", version.version}});
         return out + "]";
     }
 
@@ -222,16 +199,8 @@ class RegistryCall {
 
     Result<std::string> test(std::string_view which) {
         const std::vector<std::string> found = TRY(registry_.test(path_[2], TRY(sent_schema()), which));
-        std::string out = "{";
-        append_flag(out, "is_compatible", found.empty());
-        if (!flag("verbose")) return out + "}";
-        append_name(out, "messages");
-        out += '[';
-        for (const std::string& why : found) {
-            append_comma(out);
-            append_json_string(out, why);
-        }
-        return out + "]}";
+        return json_object({{"is_compatible", found.empty()},
+                            JsonMember("messages", RawJson{json_strings(found)}).only_if(flag("verbose"))});
     }
 
     Result<std::string> on_subject(const std::string& name) {
@@ -241,7 +210,7 @@ class RegistryCall {
         if (is("POST", {"*", "*", "versions"})) {
             TRY(may_change(false, "registering a schema"));
             const apply::SubjectVersion added = TRY(registry_.add(name, TRY(sent_schema()), call_.caller.owner()));
-            return "{\"id\":" + std::to_string(added.id) + "}";
+            return concat("{\"id\":", added.id, "}");
         }
         if (is("DELETE", {"*", "*"}) || is("DELETE", {"*", "*", "versions", "*"})) {
             TRY(may_change(true, "deleting a schema"));
@@ -272,17 +241,14 @@ class RegistryCall {
         if (method != "GET" && name.empty())
             TRY(context_.statements.auth.check_unlimited(call_.caller, "the settings of all subjects"));
         const char* const sent_name = is_mode ? "mode" : "compatibility";
-        std::string out = "{";
         if (method == "PUT") {
             const std::string value = string_in(TRY(body()), sent_name);
             TRY(registry_.set(name, which, value));
-            append_member(out, sent_name, value);
-            return out + "}";
+            return json_object({{sent_name, value}});
         }
-        append_member(out, is_mode ? "mode" : "compatibilityLevel",
-                      TRY(registry_.setting(name, which, flag("defaultToGlobal"))));
+        const std::string value = TRY(registry_.setting(name, which, flag("defaultToGlobal")));
         if (method == "DELETE") TRY(registry_.set(name, which, std::nullopt));
-        return out + "}";
+        return json_object({{is_mode ? "mode" : "compatibilityLevel", value}});
     }
 
     const RouteContext& context_;
@@ -301,18 +267,17 @@ Answer registry_refusal(const Error& error, RegistryCode code) {
         number = answer.status * 100 + 1;
         if (answer.status == 503) answer.headers = "Retry-After: 1\r\n";
     }
-    append_member(answer.body = "{", "error_code", number);
-    append_member(answer.body, "message", error.detail);
-    answer.body += "}\n";
+    answer.body = json_object({{"error_code", number}, {"message", error.detail}}) + '\n';
     return answer;
 }
 
 }  // namespace
 
-Answer handle_registry(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
-    if (const Status ready = check_ready(context); !ready) return registry_refusal(ready.error(), RegistryCode::none);
+Result<Answer> handle_registry(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    if (const Status ready = statement::check_ready(context.statements); !ready)
+        return registry_refusal(ready.error(), RegistryCode::none);
     catalog::Catalog& names = context.parts.catalog;
-    const bool seen = wait_visible(context, names.home(), call.committed, own_writes_wait_ms);
+    const bool seen = wait_for_own_writes(context, call, names.home());
     for (int attempt = 1;; ++attempt) {
         Registry registry(names, call.caller.streams);
         RegistryCall served(context, call, parameters, registry);
@@ -320,7 +285,7 @@ Answer handle_registry(const RouteContext& context, const Call& call, const Para
         if (const auto subject = body ? served.changed_subject() : std::nullopt)
             if (const Status spread = statement::spread_schemas(context.statements, *subject); !spread)
                 return registry_refusal(spread.error(), RegistryCode::none);
-        if (body) return {.content_type = registry_content_type, .body = std::move(body).value()};
+        if (body) return Answer{.content_type = registry_content_type, .body = std::move(body).value()};
         // Deserializers give up at a 404, so only a node that is up to date may say that something is missing.
         const RegistryCode code = registry.code();
         const bool is_missing =

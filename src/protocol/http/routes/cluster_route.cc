@@ -39,7 +39,7 @@ std::string outlook_of_all(const std::vector<cluster::ShardState>& shards) {
     };
     const cluster::ShardState& worst = *std::ranges::min_element(shards, {}, margin);
     if (shards.size() == 1 || margin(worst) > 0) return worst.cluster.outlook;
-    return "Shard " + std::to_string(worst.id.value) + ": " + worst.cluster.outlook;
+    return concat("Shard ", worst.id.value, ": ", worst.cluster.outlook);
 }
 
 // `own`: the shard of this node. Of the others it knows only what their nodes have applied.
@@ -54,17 +54,12 @@ void append_shard(std::string& out, const cluster::ShardState& state, const shar
     }
     append_comma(out);
     out += '{';
-    append_member(out, "shard", state.id.value);
-    append_member(out, "leader", state.cluster.leader);
+    append_members(out, {{"shard", state.id.value}, {"leader", state.cluster.leader}});
     append_flag(out, "ready", state.id == own.id() ? own.ready() : state.state == "ready");
-    append_member(out, "committed", static_cast<std::int64_t>(committed));
-    append_member(out, "visible", static_cast<std::int64_t>(visible));
-    append_member(out, "state", state.state);
-    if (shows_counts &&
-        std::ranges::count(state.cluster.nodes, "away", &cluster::NodeState::role) < std::ssize(state.cluster.nodes)) {
-        append_member(out, "streams", std::int64_t{state.streams});
-        append_member(out, "views", std::int64_t{state.views});
-    }
+    append_members(out, {{"committed", committed}, {"visible", visible}, {"state", state.state}});
+    const auto away = std::ranges::count(state.cluster.nodes, "away", &cluster::NodeState::role);
+    if (shows_counts && away < std::ssize(state.cluster.nodes))
+        append_members(out, {{"streams", state.streams}, {"views", state.views}});
     if (!state.problem.empty()) append_member(out, "problem", state.problem);
     out += '}';
 }
@@ -72,15 +67,10 @@ void append_shard(std::string& out, const cluster::ShardState& state, const shar
 void append_node(std::string& out, const cluster::NodeState& node, bool names_streams) {
     append_comma(out);
     out += '{';
-    append_member(out, "name", node.name);
-    append_member(out, "role", node.role);
-    append_member(out, "address", node.address);
-    append_member(out, "version", node.version);
-    append_member(out, "applied", static_cast<std::int64_t>(node.applied));
-    append_member(out, "lag_entries", static_cast<std::int64_t>(node.lag_entries));
-    append_member(out, "lag_ms", node.lag_ms);
-    append_member(out, "last_contact_ms", node.last_contact_ms);
-    append_flag(out, "voter", node.is_voter);
+    append_members(out,
+                   {{"name", node.name}, {"role", node.role}, {"address", node.address}, {"version", node.version}});
+    append_members(out, {{"applied", node.applied}, {"lag_entries", node.lag_entries}, {"lag_ms", node.lag_ms}});
+    append_members(out, {{"last_contact_ms", node.last_contact_ms}, {"voter", node.is_voter}});
     if (!node.version.empty()) {
         append_member(out, "format", static_cast<std::int64_t>(node.format));
         append_member(out, "format_max", static_cast<std::int64_t>(node.format_max));
@@ -92,8 +82,7 @@ void append_node(std::string& out, const cluster::NodeState& node, bool names_st
     if (node.scrub.finished_at_ms > 0)
         append_member(out, "scrubbed_at", record::format_rfc3339(node.scrub.finished_at_ms));
     if (names_streams && !node.scrub.damage.empty()) append_member(out, "damage", node.scrub.damage);
-    append_member(out, "number", std::int64_t{node.number});
-    append_member(out, "shard", node.shard.value);
+    append_members(out, {{"number", node.number}, {"shard", node.shard.value}});
     out += '}';
 }
 
@@ -101,43 +90,34 @@ void append_node(std::string& out, const cluster::NodeState& node, bool names_st
 void append_caller(std::string& out, const Call& call) {
     const auth::Caller& caller = call.caller;
     out += ",\"caller\":{";
-    append_member(out, "name", caller.name);
-    append_member(out, "role", auth::role_name(caller.role));
-    if (caller.streams.is_limited()) {
-        out += ",\"streams\":[";
-        for (const std::string& pattern : caller.streams.patterns()) {
-            append_comma(out);
-            append_json_string(out, pattern);
-        }
-        out += ']';
-    }
+    append_members(out, {{"name", caller.name}, {"role", auth::role_name(caller.role)}});
+    if (caller.streams.is_limited()) out += ",\"streams\":" + json_strings(caller.streams.patterns());
     const auth::Login* login = caller.login ? auth::find_login(call.rules->logins, *caller.login) : nullptr;
     if (login != nullptr && !login->user.empty()) append_member(out, "user", login->user);
-    append_flag(out, "manages_keys", caller.manages_keys());
-    append_flag(out, "logged_in", login != nullptr);
+    append_members(out, {{"manages_keys", caller.manages_keys()}, {"logged_in", login != nullptr}});
     out += '}';
 }
 
-Answer run_cluster_command(const RouteContext& context, const cluster::Command& command) {
+Result<Answer> run_cluster_command(const RouteContext& context, const cluster::Command& command) {
     if (!context.options.cluster_command)
-        return refused({Errc::conflict, "this is a single node: the command is for a cluster"});
-    const auto done = context.options.cluster_command(command);
-    if (!done) return refused(done.error());
-    Answer answer{.body = "{"};
-    append_member(answer.body, "message", done.value());
-    answer.body += "}\n";
-    return answer;
+        return Error{Errc::conflict, "this is a single node: the command is for a cluster"};
+    const std::string message = TRY(context.options.cluster_command(command));
+    return json_answer({{"message", message}});
+}
+
+// 202: the copy is being prepared.
+Result<Answer> copy_answer(Result<std::string> piece, const std::string& fields) {
+    if (!piece && piece.error().code != Errc::building) return piece.error();
+    return Answer{piece ? 200 : 202, "application/octet-stream", fields, piece ? std::move(piece).value() : ""};
 }
 
 }  // namespace
 
-Answer handle_cluster(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+Result<Answer> handle_cluster(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     const shard::Handle& shard = context.parts.catalog.home();
     const std::vector<cluster::ShardState> shards = shard_states(context);
     const cluster::ClusterState& state = std::ranges::find(shards, shard.id(), &cluster::ShardState::id)->cluster;
-    Answer answer;
-    std::string& out = answer.body;
-    out += "{\"nodes\":[";
+    std::string out = "{\"nodes\":[";
     bool is_highly_available = true;
     for (const cluster::ShardState& one : shards) {
         is_highly_available = is_highly_available && (one.cluster.is_highly_available || one.state == "forming");
@@ -145,124 +125,100 @@ Answer handle_cluster(const RouteContext& context, const Call& call, const Param
             append_node(out, node, !call.caller.streams.is_limited());
     }
     out += ']';
-    append_member(out, "node", context.options.node_id);
-    append_member(out, "leader", state.leader);
-    append_flag(out, "highly_available", is_highly_available);
-    append_member(out, "outlook", outlook_of_all(shards));
+    append_members(out, {{"node", context.options.node_id}, {"leader", state.leader}});
+    append_members(out, {{"highly_available", is_highly_available}, {"outlook", outlook_of_all(shards)}});
     if (shards.size() > 1) append_member(out, "id", context.options.shards->home_id());
     append_member(out, "format", static_cast<std::int64_t>(state.format));
     if (!state.format_waits_for.empty()) append_member(out, "format_waits_for", state.format_waits_for);
-    out += ",\"waiting\":[";
-    for (const std::string& name : state.waiting) {
-        const auto has_it = [&name](const cluster::ShardState& one) {
-            return std::ranges::count(one.cluster.nodes, name, &cluster::NodeState::name) > 0;
-        };
-        if (std::ranges::any_of(shards, has_it)) continue;
-        append_comma(out);
-        out += '"' + name + '"';  // a node's name needs no escapes
-    }
-    out += ']';
-    out += ",\"elections\":[";
-    for (const cluster::Election& election : state.elections) {
-        append_comma(out);
-        out += '{';
-        append_member(out, "time", record::format_rfc3339(election.at_ms));
-        append_member(out, "term", static_cast<std::int64_t>(election.term));
-        append_member(out, "leader", election.leader);
-        append_member(out, "reason", election.reason);
-        out += '}';
+    std::vector<std::string> waiting = state.waiting;
+    for (const cluster::ShardState& one : shards)
+        for (const cluster::NodeState& node : one.cluster.nodes)
+            std::erase(waiting, node.name);
+    out += ",\"waiting\":" + json_strings(waiting) + ",\"elections\":[";
+    for (const cluster::Election& one : state.elections) {
+        const std::string time = record::format_rfc3339(one.at_ms);
+        append_object(out, {{"time", time}, {"term", one.term}, {"leader", one.leader}, {"reason", one.reason}});
     }
     out += "],\"shards\":[";
     for (const cluster::ShardState& one : shards)
         append_shard(out, one, shard, !call.caller.streams.is_limited());
     out += ']';
-    append_member(out, "label", call.rules->label);
-    append_member(out, "colour", call.rules->colour);
+    append_members(out, {{"label", call.rules->label}, {"colour", call.rules->colour}});
     append_flag(out, "page_reads_only", call.rules->page_reads_only);
     if (!call.caller.name.empty()) append_caller(out, call);
-    out += "}\n";
-    return answer;
+    return Answer{.body = out + "}\n"};
 }
 
-Answer handle_add_node(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
-    if (auto problem = check_known(parameters, {"vote", "shard"})) return answer_of(*problem);
-    const std::string_view vote = parameter(parameters, "vote").value_or("false");
-    if (vote != "true" && vote != "false") return answer_of(bad_parameter("vote is true or false"));
+Result<Answer> handle_add_node(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    TRY(check_known(parameters, {"vote", "shard"}));
     using Kind = cluster::Command::Kind;
-    cluster::Command command{vote == "true" ? Kind::add_voter : Kind::add_replica, call.parameter};
+    cluster::Command command{TRY(flag_parameter(parameters, "vote")) ? Kind::add_voter : Kind::add_replica,
+                             call.parameter};
     if (const auto said = parameter(parameters, "shard")) {
         const auto number = parse_unsigned(*said, UINT16_MAX);
-        if (!number) return answer_of(bad_parameter("shard is the number of a shard"));
+        if (!number) return bad_input("shard is the number of a shard");
         command.shard = ShardId(static_cast<std::uint16_t>(*number));
     }
     return run_cluster_command(context, command);
 }
 
-Answer handle_add_shard(const RouteContext& context, const Call&, const Parameters& parameters, Reply&) {
-    if (auto problem = check_known(parameters, {"nodes"})) return answer_of(*problem);
+Result<Answer> handle_add_shard(const RouteContext& context, const Call&, const Parameters& parameters, Reply&) {
+    TRY(check_known(parameters, {"nodes"}));
     return run_cluster_command(
         context, {cluster::Command::Kind::add_shard, std::string(parameter(parameters, "nodes").value_or(""))});
 }
 
-Answer handle_remove_shard(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
-    if (auto problem = check_known(parameters, {"force"})) return answer_of(*problem);
-    const std::string_view force = parameter(parameters, "force").value_or("false");
-    if (force != "true" && force != "false") return answer_of(bad_parameter("force is true or false"));
+Result<Answer> handle_remove_shard(const RouteContext& context, const Call& call, const Parameters& parameters,
+                                   Reply&) {
+    TRY(check_known(parameters, {"force"}));
+    const bool forces = TRY(flag_parameter(parameters, "force"));
     const auto number = parse_unsigned(call.parameter, UINT16_MAX);
-    if (!number) return answer_of(bad_parameter("a shard is named by its number"));
+    if (!number) return bad_input("a shard is named by its number");
     using Kind = cluster::Command::Kind;
     return run_cluster_command(
-        context,
-        {force == "true" ? Kind::forget_shard : Kind::remove_shard, {}, ShardId(static_cast<std::uint16_t>(*number))});
+        context, {forces ? Kind::forget_shard : Kind::remove_shard, {}, ShardId(static_cast<std::uint16_t>(*number))});
 }
 
-Answer handle_remove_node(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+Result<Answer> handle_remove_node(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     return run_cluster_command(context, {cluster::Command::Kind::remove, call.parameter});
 }
 
-Answer handle_replace_node(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+Result<Answer> handle_replace_node(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     return run_cluster_command(context, {cluster::Command::Kind::replace, call.parameter});
 }
 
-Answer handle_lead(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+Result<Answer> handle_lead(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     return run_cluster_command(context, {cluster::Command::Kind::lead, call.parameter});
 }
 
-Answer handle_scrub(const RouteContext& context, const Call&, const Parameters& parameters, Reply&) {
-    if (auto problem = check_known(parameters, {"give_up"})) return answer_of(*problem);
-    const std::string_view give_up = parameter(parameters, "give_up").value_or("false");
-    if (give_up != "true" && give_up != "false") return answer_of(bad_parameter("give_up is true or false"));
-    if (!context.options.scrub) return refused({Errc::conflict, "this server has no scrub"});
+Result<Answer> handle_scrub(const RouteContext& context, const Call&, const Parameters& parameters, Reply&) {
+    TRY(check_known(parameters, {"give_up"}));
+    const bool gives_up = TRY(flag_parameter(parameters, "give_up"));
+    if (!context.options.scrub) return Error{Errc::conflict, "this server has no scrub"};
     const cluster::ClusterState state = cluster_state(context);
     const auto may_heal = [](const cluster::NodeState& node) { return node.scrub.damaged_files == 0; };
-    if (give_up == "true" && state.nodes.size() > 1 &&
+    if (gives_up && state.nodes.size() > 1 &&
         (state.leader != context.options.node_id || std::ranges::any_of(state.nodes, may_heal)))
-        return refused({Errc::conflict,
-                        "a cluster heals itself. Only if all its nodes stay damaged, run this against the leader"});
-    context.options.scrub(give_up == "true" ? shard::ScrubAsk::to_give_up : shard::ScrubAsk::by_operator);
-    Answer answer{.body = "{"};
-    append_member(answer.body, "message", "the scrub has started; `weir node ls` and sys.nodes show what it finds");
-    answer.body += "}\n";
-    return answer;
+        return Error{Errc::conflict,
+                     "a cluster heals itself. Only if all its nodes stay damaged, run this against the leader"};
+    context.options.scrub(gives_up ? shard::ScrubAsk::to_give_up : shard::ScrubAsk::by_operator);
+    return json_answer({{"message", "the scrub has started; `weir node ls` and sys.nodes show what it finds"}});
 }
 
-// The body and the answer are those of shard::CopyRequest. 202: the copy is being prepared. `node`: whose copy, for a
-// shard other than this node's.
-Answer handle_backup(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+// The body and the answer are those of shard::CopyRequest. `node`: whose copy, for a shard other than this node's.
+Result<Answer> handle_backup(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
     if (const auto node = parameter(parameters, "node"); node && *node != context.options.node_id) {
-        if (context.options.shards == nullptr) return refused({Errc::conflict, "this is a single node"});
-        auto piece =
-            context.options.shards->ask(*node, cluster::ShardCall::copy, std::string(call.body), copy_answer_max);
-        if (!piece && piece.error().code != Errc::building) return refused(piece.error());
-        return {piece ? 200 : 202, "application/octet-stream", {}, piece ? std::move(piece).value() : std::string()};
+        if (context.options.shards == nullptr) return Error{Errc::conflict, "this is a single node"};
+        return copy_answer(
+            context.options.shards->ask(*node, cluster::ShardCall::copy, std::string(call.body), copy_answer_max), {});
     }
-    if (const Status ready = check_ready(context); !ready) return refused(ready.error());
+    TRY(statement::check_ready(context.statements));
     // A backup has what any node acknowledged before it. Without a majority it has this node's whole log, and
     // the answer says so.
     auto request = shard::CopyRequest::decode(call.body);
     const bool opens = request && request.value().kind == shard::CopyRequest::Kind::open;
     const std::string staleness = opens ? catch_up_with_leader(context) : "";
-    if (staleness.starts_with("X-Behind")) return {202, "application/octet-stream"};
+    if (staleness.starts_with("X-Behind")) return Answer{202, "application/octet-stream"};
     if (!staleness.empty()) request.value().kind = shard::CopyRequest::Kind::open_with_log;
     const auto answered = std::make_shared<std::promise<Result<std::string>>>();
     auto future = answered->get_future();
@@ -270,10 +226,8 @@ Answer handle_backup(const RouteContext& context, const Call& call, const Parame
         staleness.empty() ? std::string(call.body) : request.value().encode(),
         [answered](Result<std::string> bytes) { answered->set_value(std::move(bytes)); });
     if (future.wait_for(copy_answer_max) != std::future_status::ready)
-        return refused({Errc::overloaded, "the server's disk did not deliver a part of the backup in time"});
-    Result<std::string> bytes = future.get();
-    if (!bytes && bytes.error().code != Errc::building) return refused(bytes.error());
-    return {bytes ? 200 : 202, "application/octet-stream", staleness, bytes ? std::move(bytes).value() : std::string()};
+        return Error{Errc::overloaded, "the server's disk did not deliver a part of the backup in time"};
+    return copy_answer(future.get(), staleness);
 }
 
 }  // namespace weir::http

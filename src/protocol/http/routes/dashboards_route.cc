@@ -1,9 +1,8 @@
 // What /v1/dashboards has beyond other catalog objects (objects_route.cc): the views that tiles read, and the links
 // that open a dashboard without a key.
-#include "base/json_text.h"
+#include "base/json.h"
 #include "cluster/shard_calls.h"
 #include "http/detail/call.h"
-#include "http/detail/json_object.h"
 #include "http/detail/read_wait.h"
 #include "os/digest.h"
 #include "query/query_log.h"
@@ -17,7 +16,6 @@
 #include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
 namespace weir::http {
 namespace {
@@ -54,9 +52,9 @@ Result<StoredDashboard> find_dashboard(std::shared_ptr<const catalog::CatalogSna
 }
 
 Result<StoredDashboard> called_dashboard(const RouteContext& context, const Call& call) {
-    TRY(check_ready(context));
+    TRY(statement::check_ready(context.statements));
     catalog::Catalog& names = context.parts.catalog;
-    [[maybe_unused]] const bool seen = wait_visible(context, names.home(), call.committed, own_writes_wait_ms);
+    wait_for_own_writes(context, call, names.home());
     if (!call.caller.streams.is_limited()) return find_dashboard(names.snapshot(), call.parameter);
     auto visible = TRY(statement::VisibleTables::of(context.statements, call.caller));
     StoredDashboard stored = TRY(find_dashboard(names.snapshot(), call.parameter));
@@ -81,10 +79,7 @@ std::set<std::string> views_named_in(const std::string& text, const catalog::Cat
 }
 
 Answer dashboard_answer(const Json& json) {
-    Answer answer;
-    answer.headers = "Cache-Control: no-store\r\n";
-    answer.body = json_text(json) + '\n';
-    return answer;
+    return {.headers = "Cache-Control: no-store\r\n", .body = json_text(json) + '\n'};
 }
 
 Answer whole_dashboard(const RouteContext& context, const std::string& name, const StoredDashboard& stored) {
@@ -109,18 +104,11 @@ Answer whole_dashboard(const RouteContext& context, const std::string& name, con
     return dashboard_answer(out);
 }
 
-Answer dashboard_changed(const RouteContext& context, const Call& call, const Result<catalog::Changed>& changed,
+Answer dashboard_changed(const RouteContext& context, const Call& call, const catalog::Changed& changed,
                          Json out = Json::object()) {
-    if (!changed) return refused(changed.error());
     out["name"] = call.parameter;
-    out["applied_index"] = index_text(context.parts.catalog.home().id(), changed.value().index);
+    out["applied_index"] = index_text(context.parts.catalog.home().id(), changed.index);
     return dashboard_answer(out);
-}
-
-Result<catalog::Changed> drop_dashboard(const RouteContext& context, const Call& call) {
-    const auto unshared = context.parts.catalog.drop_object(kind_of_links(), call.parameter);
-    if (!unshared && unshared.error().code != Errc::not_found) return unshared.error();
-    return context.parts.catalog.drop_object(kind_of_dashboards(), call.parameter);
 }
 
 // The body for /v1/sql that runs a tile. A link has the stored range and defaults: other values could show other rows.
@@ -132,7 +120,7 @@ Result<std::string> tile_request(const StoredDashboard& stored, const std::strin
     values[":to"] = record::format_rfc3339(now_ms);
     for (const Json& variable : stored.variables())
         values[":" + variable.value("name", "")] = variable.value("default", Json());
-    std::string query = std::string(query::QueryLog::page_mark) + ' ';
+    std::string query = concat(query::QueryLog::page_mark, ' ');
     Json params = Json::array();
     std::size_t copied = 0;
     for (sql::Token token = sql::next_token(text, 0); token.kind != sql::TokenKind::end;
@@ -140,10 +128,10 @@ Result<std::string> tile_request(const StoredDashboard& stored, const std::strin
         if (token.kind != sql::TokenKind::parameter) continue;
         const auto value = values.find(std::string(token.text));
         if (value == values.end())
-            return Error{Errc::invalid_argument,
-                         std::string(token.text) + " is no variable of this dashboard; add it under Settings"};
+            return make_error(Errc::invalid_argument, token.text,
+                              " is no variable of this dashboard; add it under Settings");
         params.push_back(*value);
-        query += text.substr(copied, token.end() - token.text.size() - copied) + '?' + std::to_string(params.size());
+        query += concat(text.substr(copied, token.end() - token.text.size() - copied), '?', params.size());
         copied = token.end();
     }
     Json request = Json::object();
@@ -154,55 +142,53 @@ Result<std::string> tile_request(const StoredDashboard& stored, const std::strin
 
 }  // namespace
 
-Answer handle_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
-    const auto stored = called_dashboard(context, call);
-    return stored ? whole_dashboard(context, call.parameter, stored.value()) : refused(stored.error());
+Result<Answer> handle_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    return whole_dashboard(context, call.parameter, TRY(called_dashboard(context, call)));
 }
 
-Answer handle_drop_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
-    return dashboard_changed(context, call, drop_dashboard(context, call));
+Result<Answer> handle_drop_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    const auto unshared = context.parts.catalog.drop_object(kind_of_links(), call.parameter);
+    if (!unshared && unshared.error().code != Errc::not_found) return unshared.error();
+    return dashboard_changed(context, call,
+                             TRY(context.parts.catalog.drop_object(kind_of_dashboards(), call.parameter)));
 }
 
-Answer handle_share_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
-    if (const auto stored = called_dashboard(context, call); !stored) return refused(stored.error());
-    if (const Status room = check_disk_space(context); !room) return refused(room.error());
+Result<Answer> handle_share_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    TRY(called_dashboard(context, call));
+    TRY(statement::check_disk_space(context.statements));
     const std::string secret = os::random_secret();
-    Json out = Json::object();
-    out["link"] = secret;
     const apply::ObjectBody body{os::hex_of(os::Sha256().of(secret))};
-    return dashboard_changed(context, call, context.parts.catalog.put_object(kind_of_links(), call.parameter, body),
-                             out);
+    const catalog::Changed changed = TRY(context.parts.catalog.put_object(kind_of_links(), call.parameter, body));
+    return dashboard_changed(context, call, changed, Json::object({{"link", secret}}));
 }
 
-Answer handle_unshare_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
-    return dashboard_changed(context, call, context.parts.catalog.drop_object(kind_of_links(), call.parameter));
+Result<Answer> handle_unshare_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    return dashboard_changed(context, call, TRY(context.parts.catalog.drop_object(kind_of_links(), call.parameter)));
 }
 
 // The caller has no key. It gets the dashboard, or with `tile` the result of that tile's stored query.
-Answer handle_shared_dashboard(const RouteContext& context, const Call& call, const Parameters& parameters,
-                               Reply& reply) {
-    if (auto problem = check_known(parameters, {"link", "tile"})) return answer_of(*problem);
-    if (const Status ready = check_ready(context); !ready) return refused(ready.error());
+Result<Answer> handle_shared_dashboard(const RouteContext& context, const Call& call, const Parameters& parameters,
+                                       Reply& reply) {
+    TRY(check_known(parameters, {"link", "tile"}));
+    TRY(statement::check_ready(context.statements));
     const os::Digest presented = os::Sha256().of(parameter(parameters, "link").value_or(""));
     const auto stored = find_dashboard(context.parts.catalog.snapshot(), call.parameter);
     const auto known = stored && stored.value().link != nullptr ? os::parse_digest(stored.value().link->body[0])
                                                                 : std::optional<os::Digest>();
     // The same answer whether or not the dashboard exists.
     if (!known || !os::same_digest(*known, presented))
-        return refused({Errc::not_found, "this link opens no dashboard; it may have been revoked or replaced"});
+        return Error{Errc::not_found, "this link opens no dashboard; it may have been revoked or replaced"};
     const auto number = parameter(parameters, "tile");
     if (!number) return whole_dashboard(context, call.parameter, stored.value());
     const Json tiles = stored.value().tiles();
     const auto tile = parse_unsigned(*number, INT32_MAX);
     if (!tile || static_cast<std::size_t>(*tile) >= tiles.size())
-        return answer_of(bad_parameter("tile must be a number below " + std::to_string(tiles.size())));
-    const auto body = tile_request(stored.value(), tiles[static_cast<std::size_t>(*tile)].value("sql", ""),
-                                   context.parts.clock.wall_ms());
-    if (!body) return refused(body.error());
+        return bad_input(concat("tile must be a number below ", tiles.size()));
+    const std::string text = tiles[static_cast<std::size_t>(*tile)].value("sql", "");
     Call asked = call;
     asked.caller = {.peer = call.caller.peer, .name = "link:" + call.parameter, .only_reads = true};
     asked.content_type = "application/json";
-    asked.body = body.value();
+    asked.body = TRY(tile_request(stored.value(), text, context.parts.clock.wall_ms()));
     return handle_sql(context, asked, {}, reply);
 }
 

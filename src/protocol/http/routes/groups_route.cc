@@ -37,10 +37,10 @@ struct GroupsRead {
 // enough; they may include hidden streams then.
 Result<GroupsRead> read_visible_groups(const RouteContext& context, const Call& call,
                                        std::optional<std::string_view> name, bool only_commits = false) {
-    TRY(check_ready(context));
+    TRY(statement::check_ready(context.statements));
     if (name) TRY(context.statements.auth.check_group(call.caller, *name, call.route->name));
     shard::Handle& shard = context.parts.catalog.home();
-    [[maybe_unused]] const bool seen = wait_visible(context, shard, call.committed, own_writes_wait_ms);
+    wait_for_own_writes(context, call, shard);
     GroupsRead read;
     read.reader = TRY(open_tables(context, shard));
     TRY(read.reader->begin_snapshot());
@@ -54,22 +54,18 @@ Result<GroupsRead> read_visible_groups(const RouteContext& context, const Call& 
     return read;
 }
 
-void append_known(std::string& out, std::string_view name, std::optional<std::int64_t> number) {
-    append_name(out, name);
-    out += number ? std::to_string(*number) : "null";
+JsonMember number_or_null(std::string_view name, std::optional<std::int64_t> number) {
+    return number ? JsonMember(name, *number) : JsonMember(name, RawJson{"null"});
 }
 
-void append_text_or_null(std::string& out, std::string_view name, std::string_view text) {
-    text.empty() ? append_known(out, name, std::nullopt) : append_member(out, name, text);
+JsonMember text_or_null(std::string_view name, std::string_view text) {
+    return text.empty() ? JsonMember(name, RawJson{"null"}) : JsonMember(name, text);
 }
 
 void append_group_summary(std::string& out, const log::GroupGeneration& group, GroupPositions positions) {
-    append_member(out, "name", group.group);
-    append_member(out, "state", group.members.empty() ? "Empty" : "Stable");
-    append_member(out, "generation", group.generation);
-    append_member(out, "members", std::ssize(group.members));
-    append_text_or_null(out, "protocol_type", group.protocol_type);
-    append_text_or_null(out, "protocol", group.protocol);
+    append_members(out, {{"name", group.group}, {"state", group.members.empty() ? "Empty" : "Stable"}});
+    append_members(out, {{"generation", group.generation}, {"members", group.members.size()}});
+    append_members(out, {text_or_null("protocol_type", group.protocol_type), text_or_null("protocol", group.protocol)});
     std::set<std::string_view> streams;
     std::optional<std::int64_t> lag, lag_ms;
     bool knows_times = true;
@@ -79,48 +75,33 @@ void append_group_summary(std::string& out, const log::GroupGeneration& group, G
         lag_ms = std::max(lag_ms, position.lag_ms);
         knows_times = knows_times && position.lag.has_value() == position.lag_ms.has_value();
     }
-    append_name(out, "streams");
-    out += '[';
-    for (const std::string_view stream : streams) {
-        append_comma(out);
-        append_json_string(out, stream);
-    }
-    out += ']';
-    append_known(out, "lag", lag);
-    append_known(out, "lag_ms", knows_times ? lag_ms : std::nullopt);
+    out += ",\"streams\":" + json_strings(streams);
+    append_members(out, {number_or_null("lag", lag), number_or_null("lag_ms", knows_times ? lag_ms : std::nullopt)});
 }
 
 void append_group_details(std::string& out, const log::GroupGeneration& group, GroupPositions positions) {
     out += ",\"consumers\":[";
-    for (const log::GroupMember& member : group.members) {
-        append_comma(out);
-        out += '{';
-        append_member(out, "member", member.id);
-        append_text_or_null(out, "instance_id", member.instance_id);
-        append_member(out, "client_id", member.client_id);
-        append_member(out, "host", member.host);
-        out += '}';
-    }
+    for (const log::GroupMember& member : group.members)
+        append_object(out, {{"member", member.id},
+                            text_or_null("instance_id", member.instance_id),
+                            {"client_id", member.client_id},
+                            {"host", member.host}});
     out += "],\"offsets\":[";
-    for (const query::GroupPosition& position : positions) {
-        append_comma(out);
-        out += '{';
-        append_member(out, "stream", position.stream);
-        append_member(out, "partition", position.at.partition);
-        append_known(out, "committed", position.committed);
-        append_member(out, "end_offset", position.end_offset);
-        append_known(out, "lag", position.lag);
-        append_known(out, "lag_ms", position.lag_ms);
-        append_text_or_null(out, "member", position.member);
-        out += '}';
-    }
+    for (const query::GroupPosition& position : positions)
+        append_object(out, {{"stream", position.stream},
+                            {"partition", position.at.partition},
+                            number_or_null("committed", position.committed),
+                            {"end_offset", position.end_offset},
+                            number_or_null("lag", position.lag),
+                            number_or_null("lag_ms", position.lag_ms),
+                            text_or_null("member", position.member)});
     out += ']';
 }
 
-Result<std::string> groups_json(const RouteContext& context, const Call& call, std::optional<std::string_view> name) {
+Result<Answer> groups_answer(const RouteContext& context, const Call& call, std::optional<std::string_view> name) {
     GroupsRead read = TRY(read_visible_groups(context, call, name));
     if (name && read.groups.empty())
-        return Error{Errc::not_found, "there is no group named " + call.parameter.substr(0, 300)};
+        return make_error(Errc::not_found, "there is no group named ", call.parameter.substr(0, 300));
     Clock& clock = context.parts.clock;
     const auto has_time = [&clock, until_us = clock.monotonic_us() + lag_times_us_max] {
         return clock.monotonic_us() < until_us;
@@ -139,7 +120,7 @@ Result<std::string> groups_json(const RouteContext& context, const Call& call, s
         if (name) append_group_details(out, group, own);
         out += '}';
     }
-    return out + (name ? "\n" : "]}\n");
+    return Answer{.body = std::move(out) + (name ? "\n" : "]}\n")};
 }
 
 // Apply refuses it if the group has members.
@@ -161,65 +142,22 @@ struct ResetWanted {
 };
 
 Result<ResetWanted> parse_reset(const Parameters& parameters, std::int64_t now_ms) {
-    const auto wrong = [](const char* what) { return Error{Errc::invalid_argument, what}; };
     const auto to = parameter(parameters, "to"), offset = parameter(parameters, "offset");
     const auto partition = parameter(parameters, "partition");
     const std::string_view dry_run = parameter(parameters, "dry_run").value_or("false");
     ResetWanted wanted{parameter(parameters, "stream"), parse_unsigned(partition.value_or(""), limits::partitions_max),
                        parse_unsigned(offset.value_or(""), INT64_MAX), std::nullopt, dry_run == "true"};
-    if (to.has_value() == offset.has_value()) return wrong("give either `to` or `offset`");
+    if (to.has_value() == offset.has_value()) return bad_input("give either `to` or `offset`");
     if (to == "beginning" || to == "end")
         wanted.offset = to == "end" ? INT64_MAX : 0;
     else if (to)
         wanted.time_ms = parse_time(*to, now_ms);
     if (!wanted.offset && !wanted.time_ms)
-        return wrong(to ? "`to` must be beginning, end, a time, or an age such as 15m"
-                        : "`offset` must be a whole number");
-    if (partition && !wanted.partition) return wrong("`partition` must be the number of a partition");
-    if (!wanted.is_dry_run && dry_run != "false") return wrong("`dry_run` must be true or false");
+        return bad_input(to ? "`to` must be beginning, end, a time, or an age such as 15m"
+                            : "`offset` must be a whole number");
+    if (partition && !wanted.partition) return bad_input("`partition` must be the number of a partition");
+    if (!wanted.is_dry_run && dry_run != "false") return bad_input("`dry_run` must be true or false");
     return wanted;
-}
-
-Result<std::string> reset_group(const RouteContext& context, const Call& call, const Parameters& parameters) {
-    const ResetWanted wanted = TRY(parse_reset(parameters, context.parts.clock.wall_ms()));
-    TRY(log::check_group_name(call.parameter));
-    const GroupsRead read = TRY(read_visible_groups(context, call, call.parameter, wanted.stream.has_value()));
-    std::set<std::string_view> streams;
-    std::map<log::GroupPartition, std::optional<std::int64_t>> before;
-    for (const query::GroupPosition& position : read.positions) {
-        before[position.at] = position.committed;
-        streams.insert(position.stream);
-    }
-    if (wanted.stream) streams = {*wanted.stream};
-    if (streams.empty())
-        return Error{Errc::not_found, "group " + call.parameter + " has no offsets: name a stream to give it some"};
-    log::GroupCommit commit{call.parameter};
-    std::string out = "{\"offsets\":[";
-    for (const std::string_view name : streams) {
-        const statement::StreamOffsets found = TRY(statement::find_offsets(
-            context.statements, name, call.caller.streams, {wanted.offset.value_or(-1), wanted.time_ms}));
-        log::GroupPartition at{found.stream, -1};
-        for (const auto [offset, end_offset] : found.partitions) {
-            at.partition++;
-            if (wanted.partition && at.partition != wanted.partition) continue;
-            commit.offsets.push_back({at, offset});
-            append_comma(out);
-            out += '{';
-            append_member(out, "stream", name);
-            append_member(out, "partition", at.partition);
-            append_known(out, "before", before[at]);
-            append_member(out, "committed", offset);
-            append_member(out, "lag", end_offset - offset);
-            out += '}';
-        }
-    }
-    read.reader->end_snapshot();
-    if (commit.offsets.empty()) return Error{Errc::not_found, "there is no such partition"};
-    if (!wanted.is_dry_run) {
-        TRY(check_disk_space(context));
-        TRY(change_group(context, commit));
-    }
-    return out + "]}\n";
 }
 
 // A limited key must not delete offsets in streams that it does not see.
@@ -233,43 +171,64 @@ Status check_sees_all_offsets(const RouteContext& context, const Call& call) {
     return context.statements.auth.check_unlimited(call.caller, "deleting a group that has offsets in other streams");
 }
 
-Result<std::string> drop_group(const RouteContext& context, const Call& call) {
-    TRY(check_ready(context));
+}  // namespace
+
+Result<Answer> handle_groups(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    TRY(check_known(parameters, {}));
+    return groups_answer(context, call, std::nullopt);
+}
+
+Result<Answer> handle_group(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    return groups_answer(context, call, call.parameter);
+}
+
+Result<Answer> handle_reset_group(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    TRY(check_known(parameters, {"to", "offset", "stream", "partition", "dry_run"}));
+    const ResetWanted wanted = TRY(parse_reset(parameters, context.parts.clock.wall_ms()));
+    TRY(log::check_group_name(call.parameter));
+    const GroupsRead read = TRY(read_visible_groups(context, call, call.parameter, wanted.stream.has_value()));
+    std::set<std::string_view> streams;
+    std::map<log::GroupPartition, std::optional<std::int64_t>> before;
+    for (const query::GroupPosition& position : read.positions) {
+        before[position.at] = position.committed;
+        streams.insert(position.stream);
+    }
+    if (wanted.stream) streams = {*wanted.stream};
+    if (streams.empty())
+        return make_error(Errc::not_found, "group ", call.parameter, " has no offsets: name a stream to give it some");
+    log::GroupCommit commit{call.parameter};
+    std::string out = "{\"offsets\":[";
+    for (const std::string_view name : streams) {
+        const statement::StreamOffsets found = TRY(statement::find_offsets(
+            context.statements, name, call.caller.streams, {wanted.offset.value_or(-1), wanted.time_ms}));
+        log::GroupPartition at{found.stream, -1};
+        for (const auto [offset, end_offset] : found.partitions) {
+            at.partition++;
+            if (wanted.partition && at.partition != wanted.partition) continue;
+            commit.offsets.push_back({at, offset});
+            append_object(out, {{"stream", name},
+                                {"partition", at.partition},
+                                number_or_null("before", before[at]),
+                                {"committed", offset},
+                                {"lag", end_offset - offset}});
+        }
+    }
+    read.reader->end_snapshot();
+    if (commit.offsets.empty()) return Error{Errc::not_found, "there is no such partition"};
+    if (!wanted.is_dry_run) {
+        TRY(statement::check_disk_space(context.statements));
+        TRY(change_group(context, commit));
+    }
+    return Answer{.body = std::move(out) + "]}\n"};
+}
+
+Result<Answer> handle_drop_group(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    TRY(statement::check_ready(context.statements));
     TRY(context.statements.auth.check_group(call.caller, call.parameter, call.route->name));
     TRY(log::check_group_name(call.parameter));
     TRY(check_sees_all_offsets(context, call));
     TRY(change_group(context, log::GroupDrop{call.parameter}));
-    std::string out = "{";
-    append_member(out, "name", call.parameter);
-    return out + "}\n";
-}
-
-Answer group_answer(Result<std::string> body) {
-    if (!body) return refused(body.error());
-    Answer answer;
-    answer.body = std::move(body).value();
-    return answer;
-}
-
-}  // namespace
-
-Answer handle_groups(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
-    if (auto problem = check_known(parameters, {})) return answer_of(*problem);
-    return group_answer(groups_json(context, call, std::nullopt));
-}
-
-Answer handle_group(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
-    return group_answer(groups_json(context, call, call.parameter));
-}
-
-Answer handle_reset_group(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
-    if (auto problem = check_known(parameters, {"to", "offset", "stream", "partition", "dry_run"}))
-        return answer_of(*problem);
-    return group_answer(reset_group(context, call, parameters));
-}
-
-Answer handle_drop_group(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
-    return group_answer(drop_group(context, call));
+    return json_answer({{"name", call.parameter}});
 }
 
 }  // namespace weir::http

@@ -14,27 +14,27 @@ constexpr std::int64_t span_ms_default = 15 * 60'000;
 
 }  // namespace
 
-Answer handle_metrics(const RouteContext& context, const Call&, const Parameters&, Reply&) {
-    return {.content_type = "text/plain; version=0.0.4", .body = context.parts.metrics.text()};
+Result<Answer> handle_metrics(const RouteContext& context, const Call&, const Parameters&, Reply&) {
+    return Answer{.content_type = "text/plain; version=0.0.4", .body = context.parts.metrics.text()};
 }
 
-Answer handle_history(const RouteContext& context, const Call&, const Parameters& parameters, Reply&) {
-    if (auto problem = check_known(parameters, {"series", "from", "to", "step"})) return answer_of(*problem);
+Result<Answer> handle_history(const RouteContext& context, const Call&, const Parameters& parameters, Reply&) {
+    TRY(check_known(parameters, {"series", "from", "to", "step"}));
     const obs::History* history = context.parts.history;
-    if (history == nullptr) return refused({Errc::unsupported, "this server keeps no history of its metrics"});
+    if (history == nullptr) return Error{Errc::unsupported, "this server keeps no history of its metrics"};
     const std::int64_t now_ms = context.parts.clock.wall_ms();
     obs::History::Query query;
     query.to_ms = now_ms;
     const auto& known = history->series();
-    if (const auto names = parameter(parameters, "series"); names && !names->empty()) {
+    if (const auto names = filled_parameter(parameters, "series")) {
         std::string_view rest = *names;
         while (true) {
             const std::string_view name = rest.substr(0, rest.find(','));
             const auto found = std::ranges::find(known, name, &obs::SeriesSpec::name);
             if (found == known.end())
-                return answer_of(bad_parameter("there is no series " + std::string(name.substr(0, 100)) +
-                                               "; without `series` the answer has all of them"));
-            if (query.series.size() == known.size()) return answer_of(bad_parameter("a series is named twice"));
+                return bad_input(concat("there is no series ", name.substr(0, 100),
+                                        "; without `series` the answer has all of them"));
+            if (query.series.size() == known.size()) return bad_input("a series is named twice");
             query.series.push_back(static_cast<std::size_t>(found - known.begin()));
             if (name.size() == rest.size()) break;
             rest.remove_prefix(name.size() + 1);
@@ -43,41 +43,32 @@ Answer handle_history(const RouteContext& context, const Call&, const Parameters
         for (std::size_t i = 0; i < known.size(); ++i)
             query.series.push_back(i);
     }
-    if (const auto text = parameter(parameters, "to"); text && !text->empty()) {
+    if (const auto text = filled_parameter(parameters, "to")) {
         const auto to = parse_time(*text, now_ms);
-        if (!to) return answer_of(bad_parameter("to is an RFC 3339 time, epoch milliseconds, or an age such as 5m"));
+        if (!to) return bad_input("to is an RFC 3339 time, epoch milliseconds, or an age such as 5m");
         query.to_ms = std::min(*to, now_ms);
     }
     query.from_ms = std::max<std::int64_t>(query.to_ms - span_ms_default, 0);
-    if (const auto text = parameter(parameters, "from"); text && !text->empty()) {
+    if (const auto text = filled_parameter(parameters, "from")) {
         const auto from = parse_time(*text, now_ms);
-        if (!from)
-            return answer_of(bad_parameter("from is an RFC 3339 time, epoch milliseconds, or an age such as 15m"));
+        if (!from) return bad_input("from is an RFC 3339 time, epoch milliseconds, or an age such as 15m");
         query.from_ms = *from;
     }
-    if (const auto text = parameter(parameters, "step"); text && !text->empty()) {
+    if (const auto text = filled_parameter(parameters, "step")) {
         const auto step = record::parse_duration_ms(*text);
-        if (!step || *step <= 0) return answer_of(bad_parameter("step is a duration such as 1s or 30s"));
+        if (!step || *step <= 0) return bad_input("step is a duration such as 1s or 30s");
         query.step_ms = *step;
     }
-    const auto read = history->read(query);
-    if (!read) return refused(read.error());
-    const obs::History::Answer& past = read.value();
-    Answer answer;
-    std::string& out = answer.body;
-    out += '{';
-    append_member(out, "from", record::format_rfc3339(past.from_ms));
-    append_member(out, "from_ms", past.from_ms);
-    append_member(out, "step_ms", past.step_ms);
-    append_member(out, "resolution_ms", past.resolution_ms);
+    const obs::History::Answer past = TRY(history->read(query));
+    std::string out = "{";
+    append_members(out, {{"from", record::format_rfc3339(past.from_ms)}, {"from_ms", past.from_ms}});
+    append_members(out, {{"step_ms", past.step_ms}, {"resolution_ms", past.resolution_ms}});
     out += ",\"series\":[";
     for (std::size_t i = 0; i < query.series.size(); ++i) {
         const obs::SeriesSpec& spec = known[query.series[i]];
         append_comma(out);
         out += '{';
-        append_member(out, "name", spec.name);
-        append_member(out, "unit", spec.unit);
-        append_member(out, "help", spec.help);
+        append_members(out, {{"name", spec.name}, {"unit", spec.unit}, {"help", spec.help}});
         out += ",\"values\":[";
         for (std::size_t p = 0; p < past.values[i].size(); ++p) {
             if (p > 0) out += ',';
@@ -85,8 +76,7 @@ Answer handle_history(const RouteContext& context, const Call&, const Parameters
         }
         out += "]}";
     }
-    out += "]}\n";
-    return answer;
+    return Answer{.body = std::move(out) + "]}\n"};
 }
 
 }  // namespace weir::http

@@ -1,8 +1,6 @@
 // A read-only Iceberg REST catalog under /iceberg (Apache Iceberg's rest-catalog-open-api.yaml). It stores nothing: a
 // namespace is a connection to S3 or a folder, and a table is a sink with FORMAT ICEBERG. Both come from `sys` tables,
 // so every node knows the sinks of all shards.
-#include "http/routes/iceberg_route.h"
-
 #include "auth/activity.h"
 #include "base/json_text.h"
 #include "base/text.h"
@@ -12,6 +10,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <utility>
 #include <variant>
@@ -78,11 +77,7 @@ class IcebergCall {
     }
 
   private:
-    static std::string levels(const std::string& space) {
-        std::string out = "[";
-        append_json_string(out, space);
-        return out + ']';
-    }
+    static std::string levels(const std::string& space) { return json_strings(std::span(&space, 1)); }
     static std::string shown(const std::string& name) { return printable(name.substr(0, 300)); }
     static Answer missing(std::string_view type, std::string why) {
         return iceberg_refusal(problem_of({Errc::not_found, std::move(why)}), type);
@@ -93,8 +88,8 @@ class IcebergCall {
                        "there is no namespace " + shown(space) + "; a namespace is a connection to S3 or a folder");
     }
     static Answer no_table(const std::string& space, const std::string& name) {
-        return missing("NoSuchTableException", "there is no table " + shown(space) + '.' + shown(name) +
-                                                   "; a table is named after its sink, which needs FORMAT ICEBERG");
+        return missing("NoSuchTableException", concat("there is no table ", shown(space), '.', shown(name),
+                                                      "; a table is named after its sink, which needs FORMAT ICEBERG"));
     }
     Error no_route() const {
         return {Errc::not_found, "there is nothing at " + shown(call_.path) + "; the catalog's URI ends in /iceberg"};
@@ -150,12 +145,8 @@ class IcebergCall {
     Result<Answer> tables(const std::string& space) const {
         const std::vector<IcebergSink> sinks = TRY(sinks_into(space));
         std::string out = R"({"identifiers":[)";
-        for (const IcebergSink& sink : sinks) {
-            append_comma(out);
-            out += "{\"namespace\":" + levels(space);
-            append_member(out, "name", sink.said.name);
-            out += '}';
-        }
+        for (const IcebergSink& sink : sinks)
+            append_object(out, {{"namespace", RawJson{levels(space)}}, {"name", sink.said.name}});
         return Answer{.body = out + "]}"};
     }
 
@@ -178,18 +169,11 @@ class IcebergCall {
 };
 
 std::string_view iceberg_exception(int status) {
-    switch (status) {
-        case 401:
-            return "NotAuthorizedException";
-        case 403:
-            return "ForbiddenException";
-        case 404:
-            return "NotFoundException";
-        case 503:
-            return "ServiceUnavailableException";
-        default:
-            return status < 500 ? "BadRequestException" : "ServiceFailureException";
-    }
+    if (status == 401) return "NotAuthorizedException";
+    if (status == 403) return "ForbiddenException";
+    if (status == 404) return "NotFoundException";
+    if (status == 503) return "ServiceUnavailableException";
+    return status < 500 ? "BadRequestException" : "ServiceFailureException";
 }
 
 }  // namespace
@@ -198,19 +182,17 @@ Answer iceberg_refusal(Problem problem, std::string_view type) {
     if (problem.status == 408 || problem.status == 504) problem.status = 503;  // a read can always be tried again
     Answer answer = answer_of(problem);
     answer.content_type = "application/json";
-    answer.body = R"({"error":{)";
-    append_member(answer.body, "code", problem.status);
-    append_member(answer.body, "type", type.empty() ? iceberg_exception(problem.status) : type);
-    append_member(answer.body, "message", problem.detail);
-    answer.body += "}}\n";
+    if (type.empty()) type = iceberg_exception(problem.status);
+    const std::string error = json_object({{"code", problem.status}, {"type", type}, {"message", problem.detail}});
+    answer.body = "{\"error\":" + error + "}\n";
     return answer;
 }
 
-Answer handle_iceberg(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+Result<Answer> handle_iceberg(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
     Result<Answer> answer = IcebergCall(context, call).run(parameters);
     if (!answer) return iceberg_refusal(problem_of(answer.error()));
-    if (call.method == "HEAD" && answer.value().status == 200) return {.status = 204};
-    return std::move(answer).value();
+    if (call.method == "HEAD" && answer.value().status == 200) return Answer{.status = 204};
+    return answer;
 }
 
 }  // namespace weir::http

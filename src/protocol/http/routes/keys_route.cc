@@ -21,14 +21,14 @@ Result<login::Keyring*> keyring_for(const RouteContext& context, const Call& cal
 Result<sql::StreamScope> scope_parameter(const Parameters& parameters, const char* name, sql::StreamScope otherwise) {
     const auto text = parameter(parameters, name);
     auto scope = text ? login::scope_of(*text) : std::move(otherwise);
-    if (!scope) return Error{Errc::invalid_argument, name + (": " + scope.error().detail)};
+    if (!scope) return bad_input(name + (": " + scope.error().detail));
     return scope;
 }
 
 Result<std::uint64_t> rate_parameter(const Parameters& parameters, const std::string& name) {
     const auto text = parameter(parameters, name);
     const std::int64_t rate = text ? parse_unsigned(*text, auth::RateLimit::rate_max).value_or(0) : 0;
-    if (text && rate == 0) return Error{Errc::invalid_argument, name + " must be a whole number from 1 to 10^12"};
+    if (text && rate == 0) return make_error(Errc::invalid_argument, name, " must be a whole number from 1 to 10^12");
     return static_cast<std::uint64_t>(rate);
 }
 
@@ -39,50 +39,34 @@ Result<std::int64_t> expiry_parameter(const Parameters& parameters, std::int64_t
     const auto time_ms = record::parse_time_literal(*text);
     const std::int64_t left_ms = time_ms ? *time_ms - now_ms : record::parse_duration_ms(*text).value_or(0);
     if (left_ms > 0 && left_ms <= lifetime_ms_max) return now_ms + left_ms;
-    return Error{Errc::invalid_argument,
-                 "expires must be a duration such as 30d, or a date or time, within the next 100 years"};
+    return bad_input("expires must be a duration such as 30d, or a date or time, within the next 100 years");
 }
 
-Result<std::string> add_key(const RouteContext& context, const Call& call, const Parameters& parameters) {
+}  // namespace
+
+Result<Answer> handle_add_key(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    TRY(check_known(parameters, {"role", "streams", "groups", "events_per_second", "bytes_per_second", "expires"}));
     login::Keyring& keyring = *TRY(keyring_for(context, call));
     TRY(auth::check_key_name(call.parameter));
     const auto role = auth::parse_role(parameter(parameters, "role").value_or(""));
-    if (!role) return Error{Errc::invalid_argument, "role must be sender, reader, writer or admin"};
+    if (!role) return bad_input("role must be sender, reader, writer or admin");
     auth::ApiKey key{call.parameter, {}, *role, TRY(scope_parameter(parameters, "streams", {}))};
     key.groups = TRY(scope_parameter(parameters, "groups", key.streams));
     key.limit.events_per_second = TRY(rate_parameter(parameters, "events_per_second"));
     key.limit.bytes_per_second = TRY(rate_parameter(parameters, "bytes_per_second"));
     const std::int64_t expires_at_ms = TRY(expiry_parameter(parameters, context.parts.clock.wall_ms()));
-    std::string out = "{";
-    append_member(out, "name", key.name);
-    append_member(out, "role", auth::role_name(key.role));
-    append_member(out, "key", TRY(keyring.add_key(call.caller, key, expires_at_ms)));
-    if (expires_at_ms != 0) append_member(out, "expires_at", record::format_rfc3339(expires_at_ms));
-    return out + "}\n";
+    const std::string secret = TRY(keyring.add_key(call.caller, key, expires_at_ms));
+    return json_answer({{"name", key.name},
+                        {"role", auth::role_name(key.role)},
+                        {"key", secret},
+                        JsonMember("expires_at", record::format_rfc3339(expires_at_ms)).only_if(expires_at_ms != 0)});
 }
 
-}  // namespace
-
-Answer handle_add_key(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
-    if (auto problem =
-            check_known(parameters, {"role", "streams", "groups", "events_per_second", "bytes_per_second", "expires"}))
-        return answer_of(*problem);
-    const Result<std::string> added = add_key(context, call, parameters);
-    return added ? Answer{.body = added.value()} : refused(added.error());
-}
-
-Answer handle_remove_key(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
-    const auto keyring = keyring_for(context, call);
-    const auto behind = keyring ? keyring.value()->remove_key(call.parameter) : keyring.error();
-    if (!behind) return refused(behind.error());
-    Answer answer{.body = "{"};
-    append_member(answer.body, "name", call.parameter);
-    const std::string nodes = join_with(behind.value(), ", ");
-    if (!nodes.empty())
-        append_member(answer.body, "warning",
-                      nodes + " did not confirm, and may accept the key until back in the cluster");
-    answer.body += "}\n";
-    return answer;
+Result<Answer> handle_remove_key(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    login::Keyring& keyring = *TRY(keyring_for(context, call));
+    const std::string behind = join_with(TRY(keyring.remove_key(call.parameter)), ", ");
+    const std::string warning = behind + " did not confirm, and may accept the key until back in the cluster";
+    return json_answer({{"name", call.parameter}, JsonMember("warning", warning).only_if(!behind.empty())});
 }
 
 }  // namespace weir::http

@@ -2,8 +2,8 @@
 #include "base/encodings.h"
 #include "base/json_text.h"
 #include "base/text.h"
+#include "http/detail/browser.h"
 #include "http/detail/call.h"
-#include "http/detail/cookies.h"
 #include "login/keyring.h"
 #include "login/oidc.h"
 
@@ -20,9 +20,9 @@ std::string set_cookie(const Call& call, std::string_view name, const std::strin
                        bool is_https) {
     const std::string port = call.host.substr(call.host.find_last_not_of("0123456789") + 1);
     const bool is_login = name == login_cookie;
-    return "Set-Cookie: " + std::string(name) + (call.host.ends_with(':' + port) ? '_' + port : "") + '=' + value +
-           "; Max-Age=" + std::to_string(seconds) + "; HttpOnly; SameSite=" + (is_login ? "Strict" : "Lax") +
-           (is_https || call.rules->tls || call.origin.starts_with("https://") ? "; Secure\r\n" : "\r\n");
+    return concat("Set-Cookie: ", name, call.host.ends_with(':' + port) ? '_' + port : "", '=', value,
+                  "; Max-Age=", seconds, "; HttpOnly; SameSite=", is_login ? "Strict" : "Lax",
+                  is_https || call.rules->tls || call.origin.starts_with("https://") ? "; Secure\r\n" : "\r\n");
 }
 
 bool offers_sso(const RouteContext& context, const Call& call) {
@@ -59,83 +59,75 @@ Result<Answer> finish_sso(const RouteContext& context, const Call& call, const P
     if (parameter(parameters, "iss").value_or(provider.issuer) != provider.issuer)
         return Error{Errc::unauthorised, "the answer is from another issuer"};
     if (const auto error = parameter(parameters, "error"))
-        return Error{Errc::unauthorised, "the provider says " + printable(error->substr(0, 100))};
+        return make_error(Errc::unauthorised, "the provider says ", printable(error->substr(0, 100)));
     const login::SignedIn user = TRY(
         login::redeem(provider, attempt, parameter(parameters, "code").value_or(""), context.parts.clock.wall_ms()));
     const std::string token = TRY(context.options.keyring->log_in(user.login));
     auth::Activity& activity = context.statements.auth.activity();
     activity.note_change(
         {call.caller.peer, user.login.caller, user.group.role}, "login", user.login.user,
-        "single sign-on as " + std::string(auth::role_name(user.group.role)) + ", by the group " + user.group.name);
+        concat("single sign-on as ", auth::role_name(user.group.role), ", by the group ", user.group.name));
     activity.store();
     const bool is_https = attempt.redirect_uri.starts_with("https://");
     return Answer{.status = 303,
                   .content_type = "text/plain",
-                  .headers = "Location: ." + to + "\r\n" +
-                             set_cookie(call, login_cookie, token, login::login_ms / 1000, is_https) +
-                             set_cookie(call, attempt_cookie, "", 0, is_https)};
+                  .headers = concat("Location: .", to, "\r\n",
+                                    set_cookie(call, login_cookie, token, login::login_ms / 1000, is_https),
+                                    set_cookie(call, attempt_cookie, "", 0, is_https))};
 }
 
 }  // namespace
 
-Answer handle_login_ways(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
-    Answer answer{.body = "{"};
-    append_flag(answer.body, "single_sign_on", offers_sso(context, call));
-    answer.body += "}\n";
-    return answer;
+Result<Answer> handle_login_ways(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    return json_answer({{"single_sign_on", offers_sso(context, call)}});
 }
 
-Answer handle_log_in(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+Result<Answer> handle_log_in(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     const auto key = std::ranges::find(call.rules->keys, call.caller.name, &auth::ApiKey::name);
     // A login that could make another would never end.
     if (context.options.keyring == nullptr || key == call.rules->keys.end() || call.caller.login)
-        return refused(
-            {Errc::invalid_argument, "a login needs an API key in the header Authorization, on a server with keys"});
-    const auto token = context.options.keyring->log_in({login::basis_of(*key), key->name, ""});
-    if (!token) return refused(token.error());
-    return {.headers = set_cookie(call, login_cookie, token.value(), login::login_ms / 1000, false), .body = "{}\n"};
+        return bad_input("a login needs an API key in the header Authorization, on a server with keys");
+    const std::string token = TRY(context.options.keyring->log_in({login::basis_of(*key), key->name, ""}));
+    return Answer{.headers = set_cookie(call, login_cookie, token, login::login_ms / 1000, false), .body = "{}\n"};
 }
 
-Answer handle_log_out(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
-    if (!call.is_own_page) return refused(not_own_page());
+Result<Answer> handle_log_out(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    if (!call.is_own_page) return not_own_page();
     auth::Activity& activity = context.statements.auth.activity();
     for (const auth::Login* login : logins_in(call.cookies, *call.rules)) {
-        if (const Status ended = context.options.keyring->log_out(login->token); !ended) return refused(ended.error());
+        TRY(context.options.keyring->log_out(login->token));
         activity.note_change({call.caller.peer, login->key.name, login->key.role}, "logout", login->user, "");
         activity.store();
     }
-    return {.headers = set_cookie(call, login_cookie, "", 0, false), .body = "{}\n"};
+    return Answer{.headers = set_cookie(call, login_cookie, "", 0, false), .body = "{}\n"};
 }
 
 // Only the page knows the address that the browser uses: `base` is the path that a proxy puts in front.
-Answer handle_begin_sso(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
-    if (!offers_sso(context, call)) return refused({Errc::not_found, "single sign-on is off; see [auth.oidc]"});
-    if (!call.is_own_page || !call.origin.starts_with("http")) return refused(not_own_page());
+Result<Answer> handle_begin_sso(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    if (!offers_sso(context, call)) return Error{Errc::not_found, "single sign-on is off; see [auth.oidc]"};
+    if (!call.is_own_page || !call.origin.starts_with("http")) return not_own_page();
     const std::string base(parameter(parameters, "base").value_or(""));
-    if (!base.empty() && !is_plain_path(base))
-        return refused({Errc::invalid_argument, "base must be a path such as /weir"});
+    if (!base.empty() && !is_plain_path(base)) return bad_input("base must be a path such as /weir");
     const std::string_view to = parameter(parameters, "to").value_or("");
     const login::Attempt attempt{os::random_secret(), call.origin + base + "/sso"};
     const auto url = login::authorization_url(call.rules->oidc, attempt);
-    if (!url) return refused({url.error().code, "single sign-on is not available: " + url.error().detail});
+    if (!url) return Error{url.error().code, "single sign-on is not available: " + url.error().detail};
     const std::string value =
         attempt.secret + '|' + percent_encoded(attempt.redirect_uri) + '|' + to_base64(is_return_path(to) ? to : "/");
-    Answer answer{.headers = set_cookie(call, attempt_cookie, value, attempt_s, false), .body = "{"};
-    append_member(answer.body, "url", url.value());
-    answer.body += "}\n";
-    return answer;
+    return Answer{.headers = set_cookie(call, attempt_cookie, value, attempt_s, false),
+                  .body = json_object({{"url", url.value()}}) + '\n'};
 }
 
 // A person reads its errors, so they are plain text.
-Answer handle_finish_sso(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+Result<Answer> handle_finish_sso(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
     Result<Answer> answer = finish_sso(context, call, parameters);
-    if (answer) return std::move(answer).value();
+    if (answer) return answer;
     const Error& error = answer.error();
     context.statements.auth.note(error.code == Errc::forbidden ? auth::Failure::role : auth::Failure::wrong_key,
                                  call.caller, "single sign-on");
-    return {.status = problem_of(error).status,
-            .content_type = "text/plain; charset=utf-8",
-            .body = "The login failed: " + error.detail + ".\n\nGo back to try again.\n"};
+    return Answer{.status = problem_of(error).status,
+                  .content_type = "text/plain; charset=utf-8",
+                  .body = "The login failed: " + error.detail + ".\n\nGo back to try again.\n"};
 }
 
 }  // namespace weir::http

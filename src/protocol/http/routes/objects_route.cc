@@ -32,9 +32,9 @@ const CatalogKind& kind_of_call(const Call& call) {
 Result<std::shared_ptr<const apply::ObjectMap>> visible_objects(const RouteContext& context, const Call& call) {
     const bool is_limited = call.caller.streams.is_limited();
     if (is_limited && call.route->id != RouteId::dashboards) return std::make_shared<const apply::ObjectMap>();
-    TRY(check_ready(context));
+    TRY(statement::check_ready(context.statements));
     catalog::Catalog& names = context.parts.catalog;
-    [[maybe_unused]] const bool seen = wait_visible(context, names.home(), call.committed, own_writes_wait_ms);
+    wait_for_own_writes(context, call, names.home());
     auto all = names.snapshot()->objects;
     if (!is_limited) return all;
     const auto visible = TRY(statement::VisibleTables::of(context.statements, call.caller));
@@ -51,12 +51,8 @@ void append_catalog_object(std::string& out, const CatalogKind& kind, std::strin
     append_member(out, "name", name);
     for (std::size_t i = 0; i < kind.members.size(); i++) {
         const CatalogKind::Member& member = kind.members[i];
-        if (!member.is_json) {
-            append_member(out, member.name, object.body[i]);
-        } else if (!object.body[i].empty()) {
-            append_name(out, member.name);
-            out += object.body[i];
-        }
+        if (!member.is_json) append_member(out, member.name, object.body[i]);
+        if (member.is_json && !object.body[i].empty()) append_members(out, {{member.name, RawJson{object.body[i]}}});
     }
     append_member(out, "created_at", record::format_rfc3339(object.created_at_ms));
     append_member(out, "updated_at", record::format_rfc3339(object.updated_at_ms));
@@ -77,12 +73,12 @@ Result<apply::ObjectBody> parse_object_body(const CatalogKind& kind, std::string
     for (const auto& item : json.items()) {
         const auto member = std::ranges::find(kind.members, item.key(), &CatalogKind::Member::name);
         if (member == kind.members.end()) {
-            return Error{Errc::invalid_argument, "unknown member " + item.key().substr(0, 100) + "; a " + kind.noun +
-                                                     " has " + member_names(kind)};
+            return make_error(Errc::invalid_argument, "unknown member ", item.key().substr(0, 100), "; a ", kind.noun,
+                              " has ", member_names(kind));
         }
         const Json& value = item.value();
         if (!member->is_json && !value.is_string())
-            return Error{Errc::invalid_argument, member->name + " must be a string"};
+            return make_error(Errc::invalid_argument, member->name, " must be a string");
         if (value.is_null()) continue;
         body[static_cast<std::size_t>(member - kind.members.begin())] =
             member->is_json ? value.dump() : value.get<std::string>();
@@ -90,56 +86,44 @@ Result<apply::ObjectBody> parse_object_body(const CatalogKind& kind, std::string
     return body;
 }
 
-Answer object_changed(const RouteContext& context, const Call& call, const Result<catalog::Changed>& changed) {
-    if (!changed) return refused(changed.error());
-    Answer answer;
-    answer.body = "{";
-    append_member(answer.body, "name", call.parameter);
-    append_member(answer.body, "applied_index", index_text(context.parts.catalog.home().id(), changed.value().index));
-    answer.body += "}\n";
-    return answer;
+Answer object_changed(const RouteContext& context, const Call& call, const catalog::Changed& changed) {
+    return json_answer(
+        {{"name", call.parameter}, {"applied_index", index_text(context.parts.catalog.home().id(), changed.index)}});
 }
 
 }  // namespace
 
-Answer handle_objects(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
-    if (auto problem = check_known(parameters, {})) return answer_of(*problem);
+Result<Answer> handle_objects(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    TRY(check_known(parameters, {}));
     const CatalogKind& kind = kind_of_call(call);
-    const auto objects = visible_objects(context, call);
-    if (!objects) return refused(objects.error());
-    Answer answer;
-    answer.body = "{\"" + kind.plural + "\":[";
-    for (const auto& [name, object] : apply::objects_of(*objects.value(), kind)) {
-        append_comma(answer.body);
-        append_catalog_object(answer.body, kind, name, *object);
+    const auto objects = TRY(visible_objects(context, call));
+    std::string out = "{\"" + kind.plural + "\":[";
+    for (const auto& [name, object] : apply::objects_of(*objects, kind)) {
+        append_comma(out);
+        append_catalog_object(out, kind, name, *object);
     }
-    answer.body += "]}\n";
-    return answer;
+    return Answer{.body = std::move(out) + "]}\n"};
 }
 
-Answer handle_object(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+Result<Answer> handle_object(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     const CatalogKind& kind = kind_of_call(call);
-    const auto objects = visible_objects(context, call);
-    if (!objects) return refused(objects.error());
-    const auto found = objects.value()->find({kind.name, call.parameter});
-    if (found == objects.value()->end()) return refused(apply::no_object(kind, call.parameter));
-    Answer answer;
-    append_catalog_object(answer.body, kind, call.parameter, *found->second);
-    answer.body += '\n';
-    return answer;
+    const auto objects = TRY(visible_objects(context, call));
+    const auto found = objects->find({kind.name, call.parameter});
+    if (found == objects->end()) return apply::no_object(kind, call.parameter);
+    std::string out;
+    append_catalog_object(out, kind, call.parameter, *found->second);
+    return Answer{.body = out + '\n'};
 }
 
-Answer handle_put_object(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+Result<Answer> handle_put_object(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     const CatalogKind& kind = kind_of_call(call);
-    auto body = parse_object_body(kind, call.body);
-    if (!body) return refused(body.error());
-    if (const Status room = check_disk_space(context); !room) return refused(room.error());
-    return object_changed(context, call,
-                          context.parts.catalog.put_object(kind, call.parameter, std::move(body).value()));
+    apply::ObjectBody body = TRY(parse_object_body(kind, call.body));
+    TRY(statement::check_disk_space(context.statements));
+    return object_changed(context, call, TRY(context.parts.catalog.put_object(kind, call.parameter, std::move(body))));
 }
 
-Answer handle_drop_object(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
-    return object_changed(context, call, context.parts.catalog.drop_object(kind_of_call(call), call.parameter));
+Result<Answer> handle_drop_object(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    return object_changed(context, call, TRY(context.parts.catalog.drop_object(kind_of_call(call), call.parameter)));
 }
 
 }  // namespace weir::http

@@ -41,9 +41,7 @@ std::string folder_of(const RequestHead& head, std::string_view path) {
         for (std::size_t i = std::min<std::size_t>(1, path.size()); i < path.size(); ++i)
             if (path[i] == '/') out += "../";
     }
-    out += assets.substr(1);
-    out += page::version();
-    return out + '/';
+    return concat(out, assets.substr(1), page::version(), '/');
 }
 
 std::string inflated(const page::File& file) {
@@ -58,28 +56,28 @@ bool is_plain_path(std::string_view prefix) {
     return prefix.size() < 200 && prefix.starts_with('/') && !prefix.starts_with("//") && is_word_with(prefix, "/-_.~");
 }
 
+std::string with_replaced(std::string text, std::string_view mark, std::string_view value) {
+    for (std::size_t at = text.find(mark); at != std::string::npos; at = text.find(mark, at + value.size()))
+        text.replace(at, mark.size(), value);
+    return text;
+}
+
 bool wants_html(std::string_view accept) {
     return is_accepted(accept, "text/html");
 }
 
 Answer page_shell(const RequestHead& head, std::string_view path) {
     const std::string folder = folder_of(head, path);
-    const std::string tag = '"' + std::string(page::version()) + '"';
-    Answer answer{.status = 200, .content_type = "text/html; charset=utf-8", .headers = {}, .body = {}};
-    answer.headers = "Cache-Control: no-cache\r\nVary: Accept, X-Forwarded-Prefix\r\nETag: " + tag + "\r\n";
-    answer.headers += policy;
-    answer.headers += fences;
-    if (head.if_none_match.find(tag) != std::string_view::npos) {
-        answer.status = 304;
-        answer.content_type = {};
-        return answer;
-    }
+    const std::string tag = concat('"', page::version(), '"');
+    const std::string fields =
+        concat("Cache-Control: no-cache\r\nVary: Accept, X-Forwarded-Prefix\r\nETag: ", tag, "\r\n", policy, fences);
+    if (head.if_none_match.find(tag) != std::string_view::npos)
+        return {.status = 304, .content_type = {}, .headers = fields};
     const page::File* index = page::find("index.html");
     CHECK(index != nullptr);
-    answer.body = inflated(*index);
-    for (std::size_t at = answer.body.find(placeholder); at != std::string::npos; at = answer.body.find(placeholder))
-        answer.body.replace(at, placeholder.size(), folder);
-    return answer;
+    return {.content_type = "text/html; charset=utf-8",
+            .headers = fields,
+            .body = with_replaced(inflated(*index), placeholder, folder)};
 }
 
 Answer page_asset(const RequestHead& head, std::string_view path) {
@@ -91,16 +89,10 @@ Answer page_asset(const RequestHead& head, std::string_view path) {
         file = page::find(path.substr(slash + 1));
     if (file == nullptr)
         return refused({Errc::not_found, "the page has no such file; reload the page if the server was upgraded"});
-    Answer answer{.status = 200, .content_type = file->content_type, .headers = {}, .body = {}};
-    answer.headers = "Cache-Control: public, max-age=31536000, immutable\r\nVary: Accept-Encoding\r\n";
-    answer.headers += fences;
-    if (takes_gzip(head.accept_encoding)) {
-        answer.headers += "Content-Encoding: gzip\r\n";
-        answer.body = file->gzip;
-    } else {
-        answer.body = inflated(*file);
-    }
-    return answer;
+    const std::string fields =
+        concat("Cache-Control: public, max-age=31536000, immutable\r\nVary: Accept-Encoding\r\n", fences);
+    if (!takes_gzip(head.accept_encoding)) return {200, file->content_type, fields, inflated(*file)};
+    return {200, file->content_type, fields + "Content-Encoding: gzip\r\n", std::string(file->gzip)};
 }
 
 }  // namespace weir::http

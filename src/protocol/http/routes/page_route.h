@@ -18,6 +18,7 @@
 
 namespace weir::http {
 
+std::string with_replaced(std::string text, std::string_view mark, std::string_view value);  // at each `mark`
 // Whether this client shows HTML: who asks for `/` without saying so gets text.
 bool wants_html(std::string_view accept);
 // The shell at `path`. Addresses in it are relative, so it works below any prefix that a proxy takes away; where the

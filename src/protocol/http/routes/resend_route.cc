@@ -17,7 +17,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 namespace weir::http {
@@ -37,37 +36,33 @@ struct Resend {
     bool is_dry_run = false;
 };
 
-Error bad_resend(std::string detail) {
-    return {Errc::invalid_argument, std::move(detail)};
-}
-
 // The condition must stay inside its parentheses.
 Status check_letter_condition(const std::string& where) {
     if (where.find_first_not_of(" \t\r\n") == std::string::npos)
-        return bad_resend("where is empty; give a condition, or leave it out to resend all dead letters");
+        return bad_input("where is empty; give a condition, or leave it out to resend all dead letters");
     int open = 0;
     const auto tokens = TRY(sql::tokenize(where));
     for (const sql::Token& token : tokens) {
-        if (token.kind == sql::TokenKind::bad) return bad_resend("where: " + sql::bad_token_reason(token));
-        if (token.kind == sql::TokenKind::parameter) return bad_resend("where takes no parameters");
+        if (token.kind == sql::TokenKind::bad) return bad_input("where: " + sql::bad_token_reason(token));
+        if (token.kind == sql::TokenKind::parameter) return bad_input("where takes no parameters");
         open += token.is("(") ? 1 : token.is(")") ? -1 : 0;
         if (open < 0) break;
     }
-    if (open != 0) return bad_resend("where has unbalanced parentheses");
+    if (open != 0) return bad_input("where has unbalanced parentheses");
     return {};
 }
 
 Result<std::string> corrected_sql(const Json& set) {
     if (set.empty()) return std::string("raw");
-    if (set.size() > letter_edits_max) return bad_resend("set has more than 32 entries");
+    if (set.size() > letter_edits_max) return bad_input("set has more than 32 entries");
     std::string edits;
     for (std::size_t i = 0; i < set.size(); ++i) {
         const Json& edit = set[i];
         if (edit.size() != 2 || !edit.contains("value") || !edit.contains("path") || !edit["path"].is_string() ||
             !edit["path"].get<std::string>().starts_with("$."))
-            return bad_resend(R"(each entry of set must look like {"path": "$.status", "value": 200})");
-        edits += ", " + store::quote_text(edit["path"].get<std::string>()) + ", json(?1 -> '$.set[" +
-                 std::to_string(i) + "].value')";
+            return bad_input(R"(each entry of set must look like {"path": "$.status", "value": 200})");
+        edits +=
+            concat(", ", store::quote_text(edit["path"].get<std::string>()), ", json(?1 -> '$.set[", i, "].value')");
     }
     return "iif(typeof(raw) = 'text' AND json_valid(raw), json_set(raw" + edits + "), raw)";
 }
@@ -90,12 +85,12 @@ Result<Resend> parse_resend(std::string_view body) {
         else if (name == "dry_run" && value.is_boolean())
             resend.is_dry_run = value.get<bool>();
         else
-            return bad_resend(name.substr(0, 100) +
-                              " is unknown or has the wrong type; use where (text), set (array), id (number), event "
-                              "(text), after (number) and dry_run (boolean)");
+            return bad_input(name.substr(0, 100) +
+                             " is unknown or has the wrong type; use where (text), set (array), id (number), event "
+                             "(text), after (number) and dry_run (boolean)");
     }
     if (resend.event && (!resend.id || json.contains("set")))
-        return bad_resend("event replaces one dead letter: give its id, and no set");
+        return bad_input("event replaces one dead letter: give its id, and no set");
     TRY(check_letter_condition(resend.where));
     if (json.contains("set"))
         for (const Json& edit : json["set"])
@@ -119,9 +114,9 @@ Status check_dedup_key_is_kept(const record::Schema& schema, const Resend& resen
         const record::Column& column = schema.columns[static_cast<std::size_t>(index)];
         for (const std::string& path : resend.set_paths)
             if (comparable_path(column.path_text).starts_with(comparable_path(path)))
-                return bad_resend("set gives several dead letters the same " + column.name +
-                                  ", which is part of the DEDUP KEY, so all but one could be dropped as duplicates for "
-                                  "good; nothing was resent. Select one letter at a time, such as with where id = 7");
+                return bad_input("set gives several dead letters the same " + column.name +
+                                 ", which is part of the DEDUP KEY, so all but one could be dropped as duplicates for "
+                                 "good; nothing was resent. Select one letter at a time, such as with where id = 7");
     }
     return {};
 }
@@ -162,12 +157,12 @@ Status read_letters(const RouteContext& context, const Call& call, const std::st
     // The letters are scanned in order of id. ORDER BY would read all that are left for each page, and the CASE keeps
     // SQLite from choosing another order for the condition.
     const std::string after = std::to_string(resend.after);
-    request.text = "SELECT id, content_type LIKE 'application/cloudevents%', " + resend.corrected + " FROM " +
-                   store::quote_name(stream + "_dead_letters") + " WHERE id > " + after +
-                   (resend.id ? " AND id = " + std::to_string(*resend.id) : "") +
-                   " AND id NOT IN (SELECT id FROM sys.resent WHERE stream = " + store::quote_text(stream) +
-                   " AND id > " + after + ") AND CASE WHEN (" + resend.where + "\n) THEN 1 END LIMIT " +
-                   std::to_string(page_letters_max + 1);
+    request.text =
+        concat("SELECT id, content_type LIKE 'application/cloudevents%', ", resend.corrected, " FROM ",
+               store::quote_name(stream + "_dead_letters"), " WHERE id > ", after,
+               resend.id ? concat(" AND id = ", *resend.id) : "",
+               " AND id NOT IN (SELECT id FROM sys.resent WHERE stream = ", store::quote_text(stream), " AND id > ",
+               after, ") AND CASE WHEN (", resend.where, "\n) THEN 1 END LIMIT ", page_letters_max + 1);
     if (resend.corrected != "raw") request.parameters.push_back({.type = store::ValueType::text, .text = call.body});
     request.arrived_us = call.arrived_us;
     request.committed = call.committed;
@@ -185,24 +180,20 @@ void append_letter(std::string& out, const intake::Letter& letter) {
     constexpr auto outcomes = std::to_array<std::string_view>({"stored", "duplicate", "invalid", "already_resent"});
     append_comma(out);
     out += '{';
-    append_member(out, "id", letter.id);
-    append_member(out, "outcome", outcomes.at(static_cast<std::size_t>(letter.outcome)));
-    if (letter.outcome == intake::Letter::Outcome::invalid) {
-        append_member(out, "reason", record::reject_name(letter.reason));
-        append_member(out, "message", letter.message);
-    } else if (letter.place) {
-        append_member(out, "partition", letter.place->partition);
-        append_member(out, "offset", letter.place->offset);
-    }
+    append_members(out, {{"id", letter.id}, {"outcome", outcomes.at(static_cast<std::size_t>(letter.outcome))}});
+    if (letter.outcome == intake::Letter::Outcome::invalid)
+        append_members(out, {{"reason", record::reject_name(letter.reason)}, {"message", letter.message}});
+    else if (letter.place)
+        append_members(out, {{"partition", letter.place->partition}, {"offset", letter.place->offset}});
     out += '}';
 }
 
-Result<std::string> resend_page(const RouteContext& context, const Call& call) {
+}  // namespace
+
+Result<Answer> handle_resend(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    TRY(check_known(parameters, {}));
     const Resend resend = TRY(parse_resend(call.body));
-    TRY(check_ready(context));
-    const auto snapshot = catalog::within(context.parts.catalog.snapshot(), call.caller.streams);
-    const record::StreamPtr stream = snapshot->stream(snapshot->declared_name(call.parameter));
-    if (!stream) return catalog::no_stream(*snapshot, call.parameter);
+    const auto [snapshot, stream, shard] = TRY(called_stream(context, call));
     TRY(require_format(snapshot->format, Format::v3, "resending dead letters"));
     LetterPage page;
     TRY(read_letters(context, call, stream->name, resend, page));
@@ -212,25 +203,13 @@ Result<std::string> resend_page(const RouteContext& context, const Call& call) {
     const LogIndex index = TRY(intake::resend(parts, stream, page.letters, resend.is_dry_run));
 
     std::string out = "{";
-    append_member(out, "stream", stream->name);
-    append_flag(out, "dry_run", resend.is_dry_run);
+    append_members(out, {{"stream", stream->name}, {"dry_run", resend.is_dry_run}});
     out += ",\"letters\":[";
     for (const intake::Letter& letter : page.letters)
         append_letter(out, letter);
     out += "],\"next\":" + (page.is_full ? std::to_string(page.letters.back().id) : "null");
-    append_member(out, "applied_index", index_text(context.parts.catalog.shard_of(*stream).id(), index));
-    return out + "}\n";
-}
-
-}  // namespace
-
-Answer handle_resend(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
-    if (auto problem = check_known(parameters, {})) return answer_of(*problem);
-    auto body = resend_page(context, call);
-    if (!body) return refused(body.error());
-    Answer answer;
-    answer.body = std::move(body).value();
-    return answer;
+    append_member(out, "applied_index", index_text(shard.id(), index));
+    return Answer{.body = out + "}\n"};
 }
 
 }  // namespace weir::http

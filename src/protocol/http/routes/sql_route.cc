@@ -1,6 +1,7 @@
 // GET and POST /v1/sql: a statement (statement/execute.h), and its rows as they come.
 #include "http/detail/bearer.h"
 #include "http/detail/call.h"
+#include "http/detail/ingest_plan.h"
 #include "http/detail/parquet_result.h"
 #include "http/detail/read_wait.h"
 #include "http/detail/result_writer.h"
@@ -92,7 +93,7 @@ class AnswerSink : public query::ResultSink {
             return true;
         }
         const bool is_wanted =
-            (reply_.began() || reply_.begin(200, content_type_of(format_), end_field_names(format_), fields_)) &&
+            (reply_.began() || reply_.begin(content_type_of(format_), end_field_names(format_), fields_)) &&
             reply_.piece(text_) && !context_.stopping.load();
         text_.clear();
         return is_wanted;
@@ -142,24 +143,18 @@ std::optional<std::int64_t> sql_deadline_us(const Call& call, const Parameters& 
     return call.arrived_us + request.value().timeout_ms * 1000;
 }
 
-Answer handle_sql(const RouteContext& context, const Call& call, const Parameters& parameters, Reply& reply) {
+Result<Answer> handle_sql(const RouteContext& context, const Call& call, const Parameters& parameters, Reply& reply) {
     auto read = read_sql_request(call.content_type, call.body, parameters);
-    if (!read) {
-        Problem problem = problem_of(read.error());
-        if (read.error().code == Errc::unsupported) {
-            problem.status = 415;
-            problem.code = "unsupported_media_type";
-        }
-        return answer_of(problem);
-    }
+    if (!read && read.error().code == Errc::unsupported) return answer_of(unsupported_media(read.error().detail));
+    if (!read) return read.error();
     SqlRequest& asked = read.value();
     if (call.route->id == RouteId::get_sql) {
         if (!parameter(parameters, "query"))
-            return answer_of(bad_parameter("the parameter query is missing: GET /v1/sql?query=SELECT+1"));
+            return bad_input("the parameter query is missing: GET /v1/sql?query=SELECT+1");
         if (const auto parsed = sql::parse(asked.statement); parsed && !sql::is_read(parsed.value()))
-            return answer_of(bad_parameter("GET only runs queries; send this statement with POST"));
+            return bad_input("GET only runs queries; send this statement with POST");
         // Rows are streamed, and a response to HEAD must have none.
-        if (call.method == "HEAD") return {.content_type = content_type_of(asked.format)};
+        if (call.method == "HEAD") return Answer{.content_type = content_type_of(asked.format)};
     }
     AnswerSink sink(context, asked.format, reply);
     const statement::Request request{
@@ -178,21 +173,19 @@ Answer handle_sql(const RouteContext& context, const Call& call, const Parameter
     const statement::Outcome outcome = statement::execute(context.statements, call.caller, request, sink);
     if (outcome.elsewhere) {
         reply.pass_to(*outcome.elsewhere, outcome.is_read);
-        return {};
+        return Answer();
     }
     if (!outcome.summary && reply.began()) {
         reply.cut();
-        return {};
+        return Answer();
     }
-    if (!sink.written()) return answer_of(sql_problem_of(sink.written().error(), request.text));
+    if (!sink.written()) return refused(sink.written().error(), request.text);
     if (!outcome.summary) return answer_of(statement_problem(outcome, request.text));
     const query::QuerySummary& summary = outcome.summary.value();
-    ResultEnd end;
-    end.truncated = summary.truncated;
-    end.warnings = summary.warnings;
-    end.applied_index = index_text(context.parts.catalog.home().id(), summary.applied_index);
-    end.elapsed_ms = static_cast<double>(context.parts.clock.monotonic_us() - call.arrived_us) / 1000;
-    return sink.finish(std::move(end));
+    return sink.finish({.truncated = summary.truncated,
+                        .applied_index = index_text(context.parts.catalog.home().id(), summary.applied_index),
+                        .elapsed_ms = static_cast<double>(context.parts.clock.monotonic_us() - call.arrived_us) / 1000,
+                        .warnings = summary.warnings});
 }
 
 }  // namespace weir::http

@@ -29,34 +29,6 @@ namespace {
 constexpr std::int64_t page_default = 100;
 constexpr std::int64_t page_max = 10'000;  // as many as the page lists with one request
 
-// Rows as objects in one array.
-class ObjectSink : public query::ResultSink {
-  public:
-    bool columns(const std::vector<query::QueryColumn>& columns) override {
-        for (const auto& c : columns) {
-            types_.push_back(c.type);
-            std::string key;
-            append_json_string(key, c.name);
-            keys_.push_back(key + ':');
-        }
-        return true;
-    }
-    bool row(const std::vector<store::Value>& values) override {
-        out += out.empty() ? "{" : ",{";
-        for (std::size_t i = 0; i < values.size(); ++i) {
-            if (i > 0) out += ',';
-            out += keys_[i];
-            append_json_value(out, types_[i], values[i]);
-        }
-        out += '}';
-        return true;
-    }
-    std::string out;
-
-  private:
-    std::vector<std::string> types_, keys_;
-};
-
 struct StreamState {
     std::vector<std::array<std::int64_t, 3>> offsets;  // a partition: start, end, gaps
     std::array<std::int64_t, 4> counters{};            // stored, duplicate, dead_lettered, refused
@@ -67,13 +39,12 @@ struct StreamState {
 
 // `row`: time, key, object, statement.
 void append_change(std::string& out, const std::vector<store::Value>& row) {
-    out += out.empty() ? "{" : ",{";
-    append_member(out, "time", record::format_rfc3339(row[0].integer));
-    append_name(out, "key");
-    append_json_value(out, "TEXT", row[1]);
-    append_member(out, "object", row[2].text);
-    append_member(out, "statement", row[3].text);
-    out += '}';
+    std::string key;
+    append_json_value(key, "TEXT", row[1]);
+    append_object(out, {{"time", record::format_rfc3339(row[0].integer)},
+                        {"key", RawJson{key}},
+                        {"object", row[2].text},
+                        {"statement", row[3].text}});
 }
 
 // Ends, counters and changes of one stream, in one snapshot.
@@ -116,8 +87,7 @@ Result<StreamState> read_stream_state(const RouteContext& context, const record:
 void append_settings(std::string& out, const record::Stream& stream) {
     const record::Schema& schema = stream.schema;
     auto column = [&](int c) { return schema.columns[static_cast<std::size_t>(c)].name; };
-    append_name(out, "settings");
-    out += '{';
+    out += ",\"settings\":{";
     append_member(out, "partitions", schema.partitions);
     if (schema.partition_by >= 0) append_member(out, "partition_by", column(schema.partition_by));
     append_member(out, "retain", record::format_duration(stream.retain_ms));
@@ -129,12 +99,9 @@ void append_settings(std::string& out, const record::Stream& stream) {
         append_member(out, "max_future", record::format_duration(schema.max_future_ms));
     }
     if (!schema.dedup_key.empty()) {
-        out += ",\"dedup_key\":[";
-        for (std::size_t i = 0; i < schema.dedup_key.size(); ++i) {
-            if (i > 0) out += ',';
-            append_json_string(out, column(schema.dedup_key[i]));
-        }
-        out += ']';
+        std::vector<std::string> names(schema.dedup_key.size());
+        std::ranges::transform(schema.dedup_key, names.begin(), column);
+        out += ",\"dedup_key\":" + json_strings(names);
         append_member(out, "dedup_within", record::format_duration(schema.dedup_within_ms));
     }
     append_member(out, "on_error", record::on_error_name(schema.on_error));
@@ -148,20 +115,17 @@ void append_settings(std::string& out, const record::Stream& stream) {
 }
 
 void append_columns(std::string& out, const record::Schema& schema) {
-    append_name(out, "columns");
-    out += '[';
+    out += ",\"columns\":[";
     for (const record::Column& c : schema.columns) {
         append_comma(out);
         out += '{';
-        append_member(out, "name", c.name);
-        append_member(out, "type", c.is_untyped ? "ANY" : record::type_name(c.type));
+        append_members(out, {{"name", c.name}, {"type", c.is_untyped ? "ANY" : record::type_name(c.type)}});
         if (c.time_rule != nullptr && !c.time_rule->format().empty())
             append_member(out, "format", c.time_rule->format());
         if (c.number_format != record::NumberFormat::plain)
             append_member(out, "format", record::number_format_name(c.number_format));
         if (c.time_rule != nullptr && !c.time_rule->zone().empty()) append_member(out, "zone", c.time_rule->zone());
-        append_member(out, "path", c.path_text);
-        append_flag(out, "not_null", c.not_null);
+        append_members(out, {{"path", c.path_text}, {"not_null", c.not_null}});
         if (!c.check_sql.empty()) append_member(out, "check", c.stated_check());
         if (!c.default_sql.empty()) append_member(out, "default", c.default_sql);
         out += '}';
@@ -285,7 +249,7 @@ struct Sort {
         return column == "name" && descending ? b.name < a.name : a.name < b.name;
     }
     std::string text_of(const Position& place) const {
-        return (column == "name" ? "" : std::to_string(place.number) + ':') + std::string(place.name);
+        return concat(column == "name" ? "" : concat(place.number, ':'), place.name);
     }
     std::optional<Position> parse_position(std::string_view text) const {
         if (column == "name") return Position{0, text};
@@ -351,11 +315,9 @@ std::optional<std::vector<const Field*>> parse_fields(std::string_view text) {
         for (const Field& field : fields)
             wanted.push_back(&field);
     while (!text.empty()) {
-        const std::size_t comma = std::min(text.find(','), text.size());
-        const auto* field = std::ranges::find(fields, text.substr(0, comma), &Field::name);
+        const auto* field = std::ranges::find(fields, take_item(text, ','), &Field::name);
         if (field == std::end(fields) || std::ranges::find(wanted, field) != wanted.end()) return std::nullopt;
         wanted.push_back(field);
-        text.remove_prefix(std::min(comma + 1, text.size()));
     }
     return wanted;
 }
@@ -365,7 +327,7 @@ std::optional<std::vector<const Field*>> parse_fields(std::string_view text) {
 Result<std::string> answer_streams(const RouteContext& context, std::string_view bytes) {
     WireReader in(bytes);
     const sql::StreamScope scope = TRY(statement::read_scope(in));
-    TRY(check_ready(context));
+    TRY(statement::check_ready(context.statements));
     (void)catch_up_with_leader(context);
     std::string answer;
     WireWriter out(answer);
@@ -384,38 +346,28 @@ Result<std::string> answer_streams(const RouteContext& context, std::string_view
     return answer;
 }
 
-Answer handle_streams(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
-    if (auto problem = check_known(parameters, {"prefix", "sort", "after", "limit", "fields", "partial"}))
-        return answer_of(*problem);
-    const auto partial = parameter(parameters, "partial").value_or("false");
-    if (partial != "true" && partial != "false") return answer_of(bad_parameter("partial is true or false"));
+Result<Answer> handle_streams(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    TRY(check_known(parameters, {"prefix", "sort", "after", "limit", "fields", "partial"}));
+    const bool may_be_partial = TRY(flag_parameter(parameters, "partial"));
     const auto sort = parse_sort(parameter(parameters, "sort").value_or("name"));
-    if (!sort)
-        return answer_of(bad_parameter("sort is name, events, bytes or created_at, with - in front for descending"));
-    std::size_t limit = page_default;
-    if (const auto text = parameter(parameters, "limit")) {
-        const auto value = parse_unsigned(*text, page_max);
-        if (!value || *value == 0) return answer_of(bad_parameter("limit is a number from 1 to 10000"));
-        limit = static_cast<std::size_t>(*value);
-    }
+    if (!sort) return bad_input("sort is name, events, bytes or created_at, with - in front for descending");
+    const auto limit_text = parameter(parameters, "limit");
+    const auto limit =
+        static_cast<std::size_t>(limit_text ? TRY(parse_count("limit", *limit_text, page_max)) : page_default);
     const auto wanted = parse_fields(parameter(parameters, "fields").value_or(""));
-    if (!wanted) return answer_of(bad_parameter("fields are members of a stream, each once, such as name,events"));
+    if (!wanted) return bad_input("fields are members of a stream, each once, such as name,events");
     std::optional<Position> after;
-    const auto after_text = parameter(parameters, "after");
-    if (after_text && !after_text->empty()) {
+    if (const auto after_text = filled_parameter(parameters, "after")) {
         after = sort->parse_position(*after_text);
-        if (!after) return answer_of(bad_parameter("after is the `next` of a page in the same order"));
+        if (!after) return bad_input("after is the `next` of a page in the same order");
     }
-    if (const Status ready = check_ready(context); !ready) return refused(ready.error());
-    auto read = read_streams(context, call.caller.streams);
-    if (!read) return refused(read.error());
-    std::vector<Listed>& all = read.value();
+    TRY(statement::check_ready(context.statements));
+    std::vector<Listed> all = TRY(read_streams(context, call.caller.streams));
     std::string missing;
     if (cluster::is_sharded(context.options.shards)) {
-        const auto down = add_other_shards(*context.options.shards, call.caller.streams, partial == "true", all);
-        if (!down) return refused(down.error());
-        for (const ShardId shard : down.value())
-            missing += (missing.empty() ? "" : ",") + std::to_string(shard.value);
+        const auto down = TRY(add_other_shards(*context.options.shards, call.caller.streams, may_be_partial, all));
+        for (const ShardId shard : down)
+            missing += concat(missing.empty() ? "" : ",", shard.value);
     }
     const std::string prefix(parameter(parameters, "prefix").value_or(""));
     for (Listed& listed : all)
@@ -427,97 +379,75 @@ Answer handle_streams(const RouteContext& context, const Call& call, const Param
     std::ranges::sort(all, before, &Listed::position);
     const std::string leader = context.statements.leader();
     const ShardId own = context.parts.catalog.home().id();
-    Answer answer;
-    answer.body = "{\"streams\":[";
+    std::string out = "{\"streams\":[";
     for (const Listed& listed : std::span(all).first(std::min(limit, all.size()))) {
-        append_comma(answer.body);
-        answer.body += '{';
+        append_comma(out);
+        out += '{';
         for (const Field* field : *wanted) {
-            append_name(answer.body, field->name);
-            field->append(answer.body, listed, listed.stream->id.shard == own ? leader : listed.leader);
+            append_name(out, field->name);
+            field->append(out, listed, listed.stream->id.shard == own ? leader : listed.leader);
         }
-        answer.body += '}';
+        out += '}';
     }
-    answer.body += ']';
-    if (!missing.empty()) answer.body += ",\"missing_shards\":[" + missing + "]";
-    append_name(answer.body, "next");
+    out += ']';
+    if (!missing.empty()) out += ",\"missing_shards\":[" + missing + "]";
     if (all.size() > limit)
-        append_json_string(answer.body, sort->text_of(all[limit - 1].position));
+        append_member(out, "next", sort->text_of(all[limit - 1].position));
     else
-        answer.body += "null";
-    answer.body += "}\n";
-    return answer;
+        out += ",\"next\":null";
+    return Answer{.body = std::move(out) + "}\n"};
 }
 
-Answer handle_views(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
-    if (const Status ready = check_ready(context); !ready) return refused(ready.error());
+Result<Answer> handle_views(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    TRY(statement::check_ready(context.statements));
     query::QueryRequest request;
     request.sql = "SELECT * FROM sys.views ORDER BY name";
     request.rows_max = page_max;
     request.scope = call.caller.streams;
     request.now_ms = context.parts.clock.wall_ms();
-    ObjectSink sink;
+    TextSink sink(ResultFormat::json_objects);
     const statement::Request gathered{.text = request.sql,
                                       .arrived_us = call.arrived_us,
                                       .committed = call.committed,
                                       .pool = &context.own_queries()};
-    const auto summary = cluster::is_sharded(context.options.shards)
-                             ? statement::execute(context.statements, call.caller, gathered, sink).summary
-                             : context.own_queries().run(request, sink);
-    if (!summary) return refused(summary.error());
-    Answer answer;
-    answer.body = "{\"views\":[" + sink.out + "]}\n";
-    return answer;
+    TRY(cluster::is_sharded(context.options.shards)
+            ? statement::execute(context.statements, call.caller, gathered, sink).summary
+            : context.own_queries().run(request, sink));
+    return Answer{.body = "{\"views\":[" + sink.text.substr(sink.rows_begin) + "]}\n"};
 }
 
-Answer handle_stream(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
-    // Before the name: a node that is still reading its log does not know its streams.
-    if (const Status ready = check_ready(context); !ready) return refused(ready.error());
-    const auto snapshot = catalog::within(context.parts.catalog.snapshot(), call.caller.streams);
-    const auto stream = snapshot->stream(snapshot->declared_name(call.parameter));
-    if (!stream) return refused(catalog::no_stream(*snapshot, call.parameter));
-    shard::Handle& shard = context.parts.catalog.shard_of(*stream);
-    [[maybe_unused]] const bool seen = wait_visible(context, shard, call.committed, own_writes_wait_ms);
-    const auto read = read_stream_state(context, *stream, call.caller.streams, *snapshot);
-    if (!read) return refused(read.error());
-    const StreamState& state = read.value();
+Result<Answer> handle_stream(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    const auto [snapshot, stream, shard] = TRY(called_stream(context, call));
+    wait_for_own_writes(context, call, shard);
+    const StreamState state = TRY(read_stream_state(context, *stream, call.caller.streams, *snapshot));
     const std::string node = context.statements.leader();
-    Answer answer;
-    std::string& out = answer.body;
-    out += '{';
-    append_member(out, "name", stream->name);
-    append_member(out, "id", stream->id.text());
-    append_member(out, "leader", node);
-    append_member(out, "shard", static_cast<std::int64_t>(shard.id().value));
-    append_member(out, "version", static_cast<std::int64_t>(stream->version));
-    append_member(out, "created_at", record::format_rfc3339(stream->created_at_ms));
+    std::string out = "{";
+    append_members(out,
+                   {{"name", stream->name}, {"id", stream->id.text()}, {"leader", node}, {"shard", shard.id().value}});
+    append_members(out, {{"version", stream->version}, {"created_at", record::format_rfc3339(stream->created_at_ms)}});
     out += ",\"partitions\":[";
     for (std::size_t p = 0; p < state.offsets.size(); ++p) {
-        append_comma(out);
-        out += '{';
-        append_member(out, "partition", static_cast<std::int64_t>(p));
-        append_member(out, "leader", node);
-        append_member(out, "start_offset", state.offsets[p][0]);
-        append_member(out, "end_offset", state.offsets[p][1]);
-        if (state.offsets[p][2] > 0) append_member(out, "removed", state.offsets[p][2]);
-        out += '}';
+        const auto [start, end, removed] = state.offsets[p];
+        append_object(out, {{"partition", p},
+                            {"leader", node},
+                            {"start_offset", start},
+                            {"end_offset", end},
+                            JsonMember("removed", removed).only_if(removed > 0)});
     }
     out += ']';
     append_columns(out, stream->schema);
     append_settings(out, *stream);
     const auto& [stored, duplicate, dead_lettered, refused_count] = state.counters;
-    out += ",\"counters\":{";
-    append_member(out, "received", stored + duplicate + dead_lettered + refused_count);
-    append_member(out, "stored", stored);
-    append_member(out, "duplicate", duplicate);
-    append_member(out, "dead_lettered", dead_lettered);
-    append_member(out, "refused", refused_count);
-    out += '}';
+    append_name(out, "counters");
+    append_object(out, {{"received", stored + duplicate + dead_lettered + refused_count},
+                        {"stored", stored},
+                        {"duplicate", duplicate},
+                        {"dead_lettered", dead_lettered},
+                        {"refused", refused_count}});
     append_member(out, "bad_times", state.bad_times);
     out += ",\"changes\":[" + state.changes + ']';
     append_member(out, "applied_index", index_text(shard.id(), state.applied));
-    out += "}\n";
-    return answer;
+    return Answer{.body = out + "}\n"};
 }
 
 }  // namespace weir::http

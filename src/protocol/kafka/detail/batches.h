@@ -3,7 +3,6 @@
 
 #include "intake/intake.h"
 
-#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>

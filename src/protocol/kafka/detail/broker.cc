@@ -1,5 +1,6 @@
 #include "kafka/detail/broker.h"
 
+#include "base/encodings.h"
 #include "log/producers.h"
 #include "os/digest.h"
 
@@ -18,15 +19,10 @@ constexpr std::int64_t in_sync_lag_ms_max = 10'000;
 
 // As Kafka prints its ids: base64url without padding.
 std::string uuid_text(const Uuid& id) {
-    constexpr std::string_view digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-    std::string text;
-    unsigned bits = 0, count = 0;
-    for (const char byte : id) {
-        bits = bits << 8 | static_cast<unsigned char>(byte);
-        for (count += 8; count >= 6; count -= 6)
-            text += digits[bits >> (count - 6) & 63];
-    }
-    return text + digits[bits << (6 - count) & 63];
+    std::string text = to_base64(bytes_of(id));
+    std::ranges::replace(text, '+', '-');
+    std::ranges::replace(text, '/', '_');
+    return text.substr(0, text.find('='));
 }
 
 }  // namespace
@@ -50,7 +46,7 @@ Broker::Broker(Options given, const Parts& node_parts, net::Loop& loop)
     for (std::size_t i = 0; i < fetch_threads; ++i)
         tables_.emplace_back(parts.disk, parts.clock, home().data_dir());
     // The key of the fingerprints is the one value that stays with the data for good. It must remain secret.
-    const os::Digest digest = os::Sha256().of("kafka cluster " + std::to_string(home().fingerprint_key().seed));
+    const os::Digest digest = os::Sha256().of(concat("kafka cluster ", home().fingerprint_key().seed));
     std::memcpy(cluster_uuid_.data(), digest.data(), cluster_uuid_.size());
     cluster_id_ = uuid_text(cluster_uuid_);
 }
@@ -177,10 +173,6 @@ void Broker::new_producer(std::function<void(std::int64_t id)> done) {
     propose(log::NewProducer{}, applied, /*gives_id=*/true);
 }
 
-void Broker::soon(std::function<void()> task) {
-    soon_.push_back(std::move(task));
-}
-
 void Broker::read(std::function<void(Tables&)> task) {
     readers_.post([this, work = std::move(task)] {
         Tables& tables = tables_[os::TaskPool::thread_index()];
@@ -189,8 +181,10 @@ void Broker::read(std::function<void(Tables&)> task) {
     });
 }
 
-void Broker::change(std::function<void()> task) {
-    changers_.post(std::move(task));
+void Broker::catch_up_and_read(std::function<void(Tables&, Freshness)> task) {
+    catch_up([this, work = std::move(task)](Freshness freshness) {
+        read([work, freshness](Tables& tables) { work(tables, freshness); });
+    });
 }
 
 bool Broker::may_warn() {

@@ -29,9 +29,9 @@
 #include <deque>
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::kafka {
@@ -93,10 +93,11 @@ class Broker {
     void survey(std::function<void(SurveyPtr)> then);
     const SurveyPtr& last_survey() const { return last_survey_; }  // null: there was none
     void propose(const log::Section& section, std::function<void(LogIndex, const Status&)> done, bool gives_id = false);
-    void new_producer(std::function<void(std::int64_t id)> done);  // -1: it failed
-    void soon(std::function<void()> task);                         // on the loop, within a second
+    void new_producer(std::function<void(std::int64_t id)> done);                // -1: it failed
+    void soon(std::function<void()> task) { soon_.push_back(std::move(task)); }  // on the loop, within a second
     void read(std::function<void(Tables&)> task);
-    void change(std::function<void()> task);
+    void catch_up_and_read(std::function<void(Tables&, Freshness)> task);
+    void change(std::function<void()> task) { changers_.post(std::move(task)); }
     bool may_warn();  // true at most once a second, so that no client can fill the log
 
     // For the connections.

@@ -92,15 +92,16 @@ Code Call::check_transaction(std::string_view name, Need need) const {
 
 void Call::audit(std::string_view action, std::string_view object, std::string_view detail) const {
     broker.auth.activity().note_change(client->caller, action, printable(object),
-                                       detail.empty() ? std::string("Kafka ") + header.api->name : std::string(detail));
+                                       detail.empty() ? concat("Kafka ", header.api->name) : std::string(detail));
 }
 
-Writer Call::response() const {
+Writer Call::response(ThrottleSince throttle) const {
     Writer out(header.is_offered() ? header.version : std::int16_t{0}, header.is_flexible());
     out.i32(0);  // the size, once it is known
     out.i32(header.correlation_id);
     // A client reads this response before it knows which versions it may use.
     if (header.api->key != Key::api_versions) out.tags();
+    if (out.since(static_cast<int>(throttle))) out.i32(throttle_ms);
     return out;
 }
 
@@ -112,21 +113,15 @@ void Call::answer(Writer&& out, Response::Then then, std::vector<std::string> be
     for (const std::string& piece : response.pieces)
         bytes += piece.size();
     if (!out.ok() || bytes > response_bytes_max)
-        return hang_up(std::string("the response to ") + header.api->name + " would be too large");
+        return hang_up(concat("the response to ", header.api->name, " would be too large"));
     const be32 size(static_cast<std::int32_t>(bytes - sizeof(be32)));
     std::ranges::copy(bytes_of(size), response.pieces.front().begin());
+    end(std::move(response));
+}
+
+void Call::end(Response response) {
     CHECK(deliver_ != nullptr);
     std::exchange(deliver_, nullptr)(std::move(response));
-}
-
-void Call::answer_nothing() {
-    CHECK(deliver_ != nullptr);
-    std::exchange(deliver_, nullptr)({});
-}
-
-void Call::hang_up(std::string why) {
-    CHECK(deliver_ != nullptr);
-    std::exchange(deliver_, nullptr)({{}, Response::Then::close, std::move(why)});
 }
 
 }  // namespace weir::kafka

@@ -53,6 +53,11 @@ struct Login {
     std::shared_ptr<const Client> client;
 };
 
+// SASL PLAIN (RFC 4616) with API keys: the user is the key's name, and the password is the key. `token`: authorisation
+// id, NUL, user, NUL, password. A server without keys takes any user and password.
+// Errors: unauthorised; the connection must end then.
+Status log_in(auth::Authenticator& authenticator, Login& login, std::string_view token);
+
 struct FoundTopic {
     Code code = Code::none;
     record::StreamPtr stream = nullptr;  // null unless the code is none
@@ -62,12 +67,22 @@ struct FoundTopic {
     }
 };
 
+struct CheckedPartition {
+    PartitionNo partition = 0;
+    Code code = Code::none;
+};
+using CheckedPartitions = std::vector<Topic<CheckedPartition>>;
+
 struct Response {
     enum class Then : std::uint8_t { go_on, close };
     std::vector<std::string> pieces;  // of its bytes, which begin with their size; none: nothing is sent
     Then then = Then::go_on;
     std::string why = {};  // of a close, for the log
 };
+
+// The first version in which a response begins with throttle_time_ms.
+enum class ThrottleSince : std::int16_t {};
+inline constexpr ThrottleSince no_throttle{INT16_MAX};  // it comes later in the response, or not at all
 
 class Call {
   public:
@@ -105,14 +120,17 @@ class Call {
     // Lists a change in sys.audit, with the request's name. Does not wait until that is stored.
     void audit(std::string_view action, std::string_view object, std::string_view detail = {}) const;
 
-    Writer response() const;  // with its header
+    Writer response(ThrottleSince throttle = {}) const;  // with its header, and throttle_time_ms
     // Exactly one of these three ends the call. Any thread.
     // Adds the last tags. `before`: what was taken from `out` earlier, with large values between that were not copied.
     void answer(Writer&& out, Response::Then then = Response::Then::go_on, std::vector<std::string> before = {});
-    void answer_nothing();
-    void hang_up(std::string why);  // after the responses to earlier requests
+    void answer_nothing() { end({}); }
+    // After the responses to earlier requests.
+    void hang_up(std::string why) { end({{}, Response::Then::close, std::move(why)}); }
 
   private:
+    void end(Response response);
+
     std::function<void(Response)> deliver_;
 };
 

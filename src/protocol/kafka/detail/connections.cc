@@ -1,6 +1,5 @@
 #include "kafka/detail/connections.h"
 
-#include "kafka/detail/sasl.h"
 #include "obs/log.h"
 #include "record/json.h"
 #include "tls/session.h"
@@ -45,7 +44,7 @@ bool is_part_of_login(Key key) {
 std::string bad_size_text(std::string_view size, std::size_t bytes_max) {
     if (size.starts_with("\x16\x03")) return "the client uses TLS, and kafka.tls is off";
     if (size == "GET " || size == "POST" || size == "PUT " || size == "HEAD") return "this port takes Kafka, not HTTP";
-    return "a request is empty, or larger than " + std::to_string(bytes_max) + " bytes";
+    return concat("a request is empty, or larger than ", bytes_max, " bytes");
 }
 
 }  // namespace
@@ -289,7 +288,7 @@ void Connections::begin(Peer& peer) {
     call->header = request.value().header;
     requests_[static_cast<std::size_t>(call->header.api - apis().data())].add();
     const std::size_t bytes = call->body.size();
-    if (cluster::is_sharded(broker_->options.shards) && needs_survey(call->header.api->key)) {
+    if (cluster::is_sharded(broker_->options.shards) && call->header.api->needs_survey) {
         broker_->survey([call, action = request.value().action](SurveyPtr survey) {
             call->survey = std::move(survey);
             action(call);

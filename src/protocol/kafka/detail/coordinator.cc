@@ -234,9 +234,8 @@ std::string Coordinator::vote(const Group& group) {
 // ---- syncing
 
 void Coordinator::sync(Sync request, std::function<void(const Synced&)> done) {
-    Group* group = nullptr;
-    Member* member = nullptr;
-    if (const Code code = find(request.member, group, member); code != Code::none) return done({code});
+    const auto [refusal, group, member] = find(request.member);
+    if (refusal != Code::none) return done({refusal});
     if ((!request.protocol_type.empty() && request.protocol_type != group->protocol_type) ||
         (!request.protocol.empty() && request.protocol != group->protocol))
         return done({Code::inconsistent_group_protocol});
@@ -285,25 +284,22 @@ void Coordinator::on_assignments_stored(const std::string& name, std::int32_t ge
 // ---- staying and leaving
 
 // A member that is found has been heard.
-Code Coordinator::find(const MemberClaim& claim, Group*& group, Member*& member) {
+Coordinator::Found Coordinator::find(const MemberClaim& claim) {
     const auto present = groups_.find(claim.group);
-    if (present == groups_.end()) return Code::unknown_member_id;
-    group = &present->second;
-    const auto at = group->members.find(claim.id);
-    if (at == group->members.end() ||
-        (!claim.instance_id.empty() && at->second.stored.instance_id != claim.instance_id))
-        return with_instance(*group, claim.instance_id) == nullptr ? Code::unknown_member_id : Code::fenced_instance_id;
-    member = &at->second;
-    if (claim.generation != group->generation) return Code::illegal_generation;
-    member->heard_us = clock_.monotonic_us();
-    return Code::none;
+    if (present == groups_.end()) return {Code::unknown_member_id};
+    Group& group = present->second;
+    const auto at = group.members.find(claim.id);
+    if (at == group.members.end() || (!claim.instance_id.empty() && at->second.stored.instance_id != claim.instance_id))
+        return {with_instance(group, claim.instance_id) == nullptr ? Code::unknown_member_id
+                                                                   : Code::fenced_instance_id};
+    if (claim.generation != group.generation) return {Code::illegal_generation};
+    at->second.heard_us = clock_.monotonic_us();
+    return {Code::none, &group, &at->second};
 }
 
 Code Coordinator::heartbeat(const MemberClaim& claim) {
-    Group* group = nullptr;
-    Member* member = nullptr;
-    if (const Code code = find(claim, group, member); code != Code::none) return code;
-    return group->state == GroupState::preparing ? Code::rebalance_in_progress : Code::none;
+    const auto [code, group, member] = find(claim);
+    return code == Code::none && group->state == GroupState::preparing ? Code::rebalance_in_progress : code;
 }
 
 Code Coordinator::check_commit(const MemberClaim& claim) {
@@ -311,10 +307,8 @@ Code Coordinator::check_commit(const MemberClaim& claim) {
     // A client that assigns partitions itself is no member, and may use a group that has none.
     if (claim.generation < 0 && (present == groups_.end() || present->second.members.empty())) return Code::none;
     if (present == groups_.end()) return Code::illegal_generation;
-    Group* group = nullptr;
-    Member* member = nullptr;
-    if (const Code code = find(claim, group, member); code != Code::none) return code;
-    return group->state == GroupState::completing ? Code::rebalance_in_progress : Code::none;
+    const auto [code, group, member] = find(claim);
+    return code == Code::none && group->state == GroupState::completing ? Code::rebalance_in_progress : code;
 }
 
 Code Coordinator::leave(const MemberClaim& claim) {
@@ -392,11 +386,10 @@ std::vector<std::string> Coordinator::names() const {
 }
 
 void Coordinator::forget_if_empty(const std::string& name) {
-    if (const auto present = groups_.find(name); present != groups_.end()) {
-        if (present->second.state != GroupState::empty) return;
-        bytes_ -= present->second.bytes;
-        groups_.erase(present);
-    }
+    const auto present = groups_.find(name);
+    if (present == groups_.end() || present->second.state != GroupState::empty) return;
+    bytes_ -= present->second.bytes;
+    groups_.erase(present);
 }
 
 log::GroupGeneration Coordinator::generation_of(const Group& group, bool with_members) {

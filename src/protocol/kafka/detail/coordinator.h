@@ -19,7 +19,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 namespace weir::kafka {
@@ -123,7 +122,13 @@ class Coordinator {
         std::size_t bytes = 0;
     };
 
-    Code find(const MemberClaim& claim, Group*& group, Member*& member);
+    struct Found {
+        Code code = Code::none;
+        Group* group = nullptr;  // both are null unless the code is none
+        Member* member = nullptr;
+    };
+
+    Found find(const MemberClaim& claim);
     Code check_join(const Group& group, const Join& request, const Member* known) const;
     void add_member(Group& group, Join request, std::function<void(const Joined&)> done);
     void replace_member(Group& group, const std::string& old_id, Join request, std::function<void(const Joined&)> done);

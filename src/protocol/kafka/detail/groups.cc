@@ -4,6 +4,7 @@
 #include "os/clock.h"
 #include "query/groups.h"
 
+#include <set>
 #include <utility>
 
 namespace weir::kafka {
@@ -24,14 +25,12 @@ std::vector<log::GroupPartition> partitions_of(const catalog::CatalogSnapshot& p
 // Apply has the last word, because it knows which time the clock has jumped over.
 Result<std::vector<std::string>> read_expired(Tables& tables, std::int64_t now_ms) {
     std::vector<std::string> names;
-    store::Reader* reader = TRY(tables.snapshot());
-    TRY(
-        reader->query_internal("SELECT name FROM main._groups g WHERE members = 0 AND coalesce((SELECT "
-                               "max(max(committed_at), g.changed_at) < ?1 "
-                               "FROM main._group_offsets o WHERE o.name = g.name), changed_at < ?2)",
-                               [&names](const std::vector<store::Value>& row) { names.emplace_back(row[0].text); },
-                               {store::Value::of(now_ms - log::group_kept_ms),
-                                store::Value::of(now_ms - log::group_without_offsets_kept_ms)}));
+    const char* sql =
+        "SELECT name FROM main._groups g WHERE members = 0 AND coalesce((SELECT max(max(committed_at), g.changed_at) "
+        "< ?1 FROM main._group_offsets o WHERE o.name = g.name), changed_at < ?2)";
+    TRY(tables.select(sql, [&names](const std::vector<store::Value>& row) { names.emplace_back(row[0].text); },
+                      {store::Value::of(now_ms - log::group_kept_ms),
+                       store::Value::of(now_ms - log::group_without_offsets_kept_ms)}));
     return names;
 }
 
@@ -75,17 +74,12 @@ Code Groups::follow_leadership() {
 
 void Groups::load() {
     is_loading_ = true;
-    broker_.catch_up([this, term = broker_.leadership().term](Freshness freshness) {
-        broker_.read([this, term, freshness](Tables& tables) {
-            const auto read = [&]() -> Result<std::vector<log::GroupGeneration>> {
-                if (freshness != Freshness::current) return Error{Errc::recovering, "this node is behind"};
-                store::Reader* reader = TRY(tables.snapshot());
-                return query::read_groups(*reader, std::nullopt, true);
-            };
-            auto groups = read();
-            if (!groups) tables.report(groups.error());
-            broker_.post([this, term, stored = std::move(groups)]() mutable { on_loaded(term, std::move(stored)); });
-        });
+    broker_.catch_up_and_read([this, term = broker_.leadership().term](Tables& tables, Freshness freshness) {
+        const auto reader =
+            freshness == Freshness::current ? tables.snapshot() : Error{Errc::recovering, "this node is behind"};
+        auto groups = reader ? query::read_groups(*reader.value(), std::nullopt, true) : reader.error();
+        if (!groups) tables.report(groups.error());
+        broker_.post([this, term, stored = std::move(groups)]() mutable { on_loaded(term, std::move(stored)); });
     });
 }
 
@@ -95,12 +89,8 @@ void Groups::on_loaded(Term term, Result<std::vector<log::GroupGeneration>> stor
     if (stored && now.is_here && now.term == term) {
         term_ = term;
         next_expiry_us_ = 0;
-        coordinator_ = std::make_shared<Coordinator>(
-            std::move(stored).value(),
-            [this](log::GroupGeneration generation, std::function<void(Code)> done) {
-                store(std::move(generation), std::move(done));
-            },
-            broker_.parts.clock, os::random_u64(), first_rebalance_delay_ms);
+        coordinator_ = std::make_shared<Coordinator>(std::move(stored).value(), std::bind_front(&Groups::store, this),
+                                                     broker_.parts.clock, os::random_u64(), first_rebalance_delay_ms);
     }
     const Code failed = now.is_here ? Code::coordinator_load_in_progress : Code::not_coordinator;
     for (const Work& work : std::exchange(waiting_, {}))

@@ -90,7 +90,7 @@ Status read_staged_batches(Tables& tables, LaneCursor& at, std::vector<ReleasedB
     std::map<ObjectId, std::string> names;
     for (std::size_t bytes = 0; bytes < chunk_bytes_max && at.next < at.step.end;) {
         const std::optional<std::string_view> wrapper = TRY(stored->next());
-        if (!wrapper) return Error{Errc::corrupt, lane->dir + " lacks the staged batch " + std::to_string(at.next)};
+        if (!wrapper) return make_error(Errc::corrupt, lane->dir, " lacks the staged batch ", at.next);
         auto records = TRY(record::RecordIterator::open(TRY(record::read_batch(*wrapper)), limits::batch_bytes_max));
         for (record::Record one; TRY(records.next(one));) {
             if (one.offset < at.next || one.offset >= at.step.end) continue;
@@ -267,8 +267,7 @@ void Participant::on_tick() {
 // A call that came late, or a restore of one shard, can leave a transaction that the coordinator has finished with.
 void Participant::end_orphans() {
     broker_.read([this, before_ms = broker_.home().append_clock_ms() - orphan_age_ms_min](Tables& tables) {
-        const Result<store::Reader*> reader = tables.snapshot();
-        const auto old = reader ? query::read_staged(*reader.value(), "started_at < ?1", before_ms) : reader.error();
+        const auto old = tables.staged("started_at < ?1", before_ms);
         if (!old) return static_cast<void>(tables.report(old.error()));
         for (const log::StagedTransaction& one : old.value()) {
             const log::StagingStep step{StepKind::aborted, one.producer, one.started_ms, one.name};

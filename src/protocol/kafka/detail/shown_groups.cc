@@ -29,8 +29,7 @@ OffsetReader::OffsetReader(const Call& call, Tables& tables) : call_(call), tabl
 
 Result<ShownOffsets> OffsetReader::read(std::string_view group) const {
     ShownOffsets shown;
-    store::Reader* reader = TRY(tables_.snapshot());
-    TRY(reader->query_internal(
+    TRY(tables_.select(
         "SELECT stream, partition, committed, leader_epoch, metadata, committed_at FROM main._group_offsets WHERE name "
         "= ?1",
         [&](const std::vector<store::Value>& row) {

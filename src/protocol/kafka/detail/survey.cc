@@ -79,16 +79,6 @@ Result<Survey::Shard> read_survey(const Result<std::string>& answer, const Surve
 
 }  // namespace
 
-bool needs_survey(Key key) {
-    constexpr auto keys = std::to_array<Key>(
-        {Key::metadata, Key::describe_cluster, Key::find_coordinator, Key::sync_group, Key::offset_commit,
-         Key::offset_fetch, Key::offset_delete, Key::list_groups, Key::describe_groups, Key::delete_groups,
-         Key::create_topics, Key::delete_topics, Key::create_partitions, Key::describe_configs, Key::alter_configs,
-         Key::incremental_alter_configs, Key::add_partitions_to_txn, Key::txn_offset_commit,
-         Key::describe_transactions});
-    return std::ranges::count(keys, key) > 0;
-}
-
 SurveyPtr take_survey(const Broker& broker, const SurveyPtr& previous) {
     cluster::Shards& shards = *broker.options.shards;
     const auto survey = std::make_shared<Survey>();

@@ -36,7 +36,6 @@ struct Survey {
 };
 using SurveyPtr = std::shared_ptr<const Survey>;
 
-bool needs_survey(Key key);
 // Both block. `previous` may be null.
 SurveyPtr take_survey(const Broker& broker, const SurveyPtr& previous);
 Result<std::string> answer_survey(const Broker& broker, std::string_view call);

@@ -21,6 +21,15 @@ Result<store::Reader*> Tables::snapshot() {
     return reader_.get();
 }
 
+Status Tables::select(const std::string& sql, const std::function<void(const std::vector<store::Value>&)>& on_row,
+                      const std::vector<store::Value>& parameters) {
+    return TRY(snapshot())->query_internal(sql, on_row, parameters);
+}
+
+Result<std::vector<log::StagedTransaction>> Tables::staged(std::string_view where, std::int64_t value) {
+    return query::read_staged(*TRY(snapshot()), where, value);
+}
+
 Result<const query::StoredPartition*> Tables::partition(ObjectId stream, PartitionNo number) {
     store::Reader* reader = TRY(snapshot());
     if (stream != stream_) {

@@ -7,8 +7,10 @@
 #include "kafka/codes.h"
 #include "os/disk.h"
 #include "query/partition_reads.h"
+#include "query/transactions.h"
 #include "store/reader.h"
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -25,6 +27,10 @@ class Tables {
 
     // Begins at the first call. Errors: corrupt, io; deadline, so that no request keeps a thread from the others.
     Result<store::Reader*> snapshot();
+    // These two read in that snapshot: as store::Reader::query_internal(), and as query::read_staged().
+    Status select(const std::string& sql, const std::function<void(const std::vector<store::Value>&)>& on_row,
+                  const std::vector<store::Value>& parameters = {});
+    Result<std::vector<log::StagedTransaction>> staged(std::string_view where, std::int64_t value);
     // Valid until the next call. Errors: also not_found.
     Result<const query::StoredPartition*> partition(ObjectId stream, PartitionNo number);
     void end_snapshot();

@@ -115,7 +115,7 @@ Refusal create_topic(const Call& call, const NewTopic& topic) {
     if (const Status free = check_companion_names(call, topic.name); !free)
         return {Code::invalid_topic, free.error().detail};
     if (topic.partitions < 1 || topic.partitions > limits::partitions_max)
-        return {Code::invalid_partitions, "a topic has 1 to " + std::to_string(limits::partitions_max) + " partitions"};
+        return {Code::invalid_partitions, concat("a topic has 1 to ", limits::partitions_max, " partitions")};
     if (Refusal wrong = check_topic_configs(topic.configs); wrong.code != Code::none) return wrong;
     Refusal refusal = config_refusal(create_stream_of(call, topic));
     if (refusal.code != Code::topic_already_exists) return refusal;
@@ -133,14 +133,11 @@ Refusal alter_topic(const Call& call, std::string_view name, std::span<const sql
 Refusal grow_topic(const Call& call, const record::Stream& stream, std::int32_t partitions, bool only_checks) {
     const std::int32_t before = stream.schema.partitions;
     if (partitions <= before || partitions > limits::partitions_max)
-        return {Code::invalid_partitions, "the topic has " + std::to_string(before) +
-                                              " partitions, and can only get more, up to " +
-                                              std::to_string(limits::partitions_max)};
-    std::string text =
-        "ALTER STREAM " + sql::quoted_if_needed(stream.name) + " SET PARTITIONS " + std::to_string(partitions);
+        return {Code::invalid_partitions,
+                concat("the topic has ", before, " partitions, and can only get more, up to ", limits::partitions_max)};
+    std::string text = concat("ALTER STREAM ", sql::quoted_if_needed(stream.name), " SET PARTITIONS ", partitions);
     // retention.bytes is that of one partition, and stays.
-    if (stream.retain_bytes >= 0)
-        text += ", ('retention.bytes' = '" + std::to_string(stream.retain_bytes / before) + "')";
+    if (stream.retain_bytes >= 0) text += concat(", ('retention.bytes' = '", stream.retain_bytes / before, "')");
     const Status grown = alter_stream_of(call, text, only_checks);
     if (grown) return {};
     const bool is_fixed = grown.error().code == Errc::invalid_argument || grown.error().code == Errc::conflict;

@@ -312,15 +312,10 @@ void Transactions::sweep() {
                 if (!lines_.contains(name)) take_turn(name, nullptr, nullptr);
             });
         };
-        const Result<store::Reader*> reader = tables.snapshot();
-        const Status read =
-            reader
-                ? reader.value()->query_internal(
-                      "SELECT name FROM main._transactions WHERE is_unfinished = 1 AND (state <> ?1 OR started_at + "
-                      "timeout < ?2)",
-                      take,
-                      {store::Value::of(static_cast<std::int64_t>(TransactionState::open)), store::Value::of(now_ms)})
-                : reader.error();
+        const Status read = tables.select(
+            "SELECT name FROM main._transactions WHERE is_unfinished = 1 "
+            "AND (state <> ?1 OR started_at + timeout < ?2)",
+            take, {store::Value::of(static_cast<std::int64_t>(TransactionState::open)), store::Value::of(now_ms)});
         if (!read) tables.report(read.error());
     });
 }

@@ -28,7 +28,6 @@ std::int8_t read_acl(Reader& in) {
 Action refuse_each_acl(Reader& in, bool lists_matches) {
     return [acls = in.structs([&in] { return read_acl(in); }), lists_matches](const CallPtr& call) {
         Writer out = call->response();
-        out.i32(call->throttle_ms);
         out.structs(acls, [&](std::int8_t) {
             write_no_acls(out);
             if (lists_matches) out.count(0);
@@ -43,7 +42,6 @@ Action read_describe_acls(Reader& in) {
     read_acl(in);
     return [](const CallPtr& call) {
         Writer out = call->response();
-        out.i32(call->throttle_ms);
         write_no_acls(out);
         out.count(0);
         call->answer(std::move(out));

@@ -1,9 +1,12 @@
+// DeleteGroups, and OffsetDelete for some offsets of a group.
 #include "kafka/detail/broker.h"
 #include "kafka/detail/shown_groups.h"
 #include "kafka/requests/readers.h"
 
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <utility>
 
 namespace weir::kafka {
@@ -17,7 +20,6 @@ struct GroupDeletions {
     void end_one() {
         if (--open > 0) return;
         Writer out = call->response();
-        out.i32(call->throttle_ms);
         out.structs(codes, [&out](const auto& one) {
             out.string(one.first);
             out.code(one.second);
@@ -60,6 +62,28 @@ void spare_hidden_offsets(GroupDeletions& all, Tables& tables, Freshness freshne
     }
 }
 
+void answer_offset_delete(Call& call, const CheckedPartitions& topics, Code code) {
+    Writer out = call.response(no_throttle);
+    out.code(code);
+    out.i32(call.throttle_ms);
+    out.topics(code == Code::none ? topics : CheckedPartitions(), [&out](const CheckedPartition& one) {
+        out.i32(one.partition);
+        out.code(one.code);
+    });
+    call.answer(std::move(out));
+}
+
+// nullopt: a member may be reading any topic.
+std::optional<std::set<std::string_view>> topics_in_use(const log::GroupGeneration& group) {
+    std::set<std::string_view> all;
+    for (const log::GroupMember& member : group.members) {
+        const auto names = subscribed_topics(member.metadata);
+        if (!names || group.protocol_type != consumer_protocol_type) return std::nullopt;
+        all.insert(names->begin(), names->end());
+    }
+    return all;
+}
+
 }  // namespace
 
 Action read_delete_groups(Reader& in) {
@@ -68,10 +92,37 @@ Action read_delete_groups(Reader& in) {
         for (const std::string_view name : names)
             all->codes[name] = call->check_group(name, Need::write);
         if (!call->client->caller.streams.is_limited()) return drop_groups(all);
-        call->broker.catch_up([all](Freshness freshness) {
-            all->call->broker.read([all, freshness](Tables& tables) {
-                spare_hidden_offsets(*all, tables, freshness);
-                all->call->broker.post([all] { drop_groups(all); });
+        call->broker.catch_up_and_read([all](Tables& tables, Freshness freshness) {
+            spare_hidden_offsets(*all, tables, freshness);
+            all->call->broker.post([all] { drop_groups(all); });
+        });
+    };
+}
+
+Action read_offset_delete(Reader& in) {
+    const std::string group(in.string());
+    const auto topics = std::make_shared<CheckedPartitions>(in.topics([&in] { return CheckedPartition{in.i32()}; }));
+    return [group, topics](const CallPtr& call) {
+        if (const Code refused = call->check_group(group, Need::write); refused != Code::none)
+            return answer_offset_delete(*call, *topics, refused);
+        call->broker.groups.coordinate([=](Code code, Coordinator* coordinator) {
+            if (coordinator == nullptr) return answer_offset_delete(*call, *topics, code);
+            const GroupDescription now = coordinator->describe(group, true).value_or(GroupDescription{});
+            const auto in_use = topics_in_use(now.group);
+            if (!in_use) return answer_offset_delete(*call, *topics, Code::non_empty_group);
+            log::GroupDrop section{group};
+            for (Topic<CheckedPartition>& topic : *topics) {
+                FoundTopic found = call->find_topic(topic.name, Need::read);
+                if (found.stream && in_use->contains(topic.name)) found = {Code::group_subscribed_to_topic};
+                for (CheckedPartition& one : topic.partitions) {
+                    one.code = found.code_at(one.partition);
+                    if (one.code == Code::none) section.partitions.push_back({found.stream->id, one.partition});
+                }
+            }
+            if (section.partitions.empty()) return answer_offset_delete(*call, *topics, Code::none);
+            call->broker.groups.drop(std::move(section), [call, group, topics](Code stored) {
+                if (stored == Code::none) call->audit("reset_group", group);
+                answer_offset_delete(*call, *topics, stored);
             });
         });
     };

@@ -36,7 +36,6 @@ void end_trim(const TrimmingPtr& trimming) {
             trimming->call->audit("delete_records", topic.name);
     trimming->call->broker.read([trimming](Tables& tables) {
         Writer out = trimming->call->response();
-        out.i32(trimming->call->throttle_ms);
         out.topics(trimming->topics, [&](const TrimmedPartition& partition) {
             Code code = partition.code;
             std::int64_t start = -1;

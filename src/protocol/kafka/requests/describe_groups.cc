@@ -17,10 +17,8 @@ using WithGroups = std::function<void(Code code, Coordinator* coordinator, const
 
 Result<StoredGroups> read_stored_groups(Tables& tables) {
     StoredGroups all;
-    store::Reader* reader = TRY(tables.snapshot());
-    TRY(reader->query_internal(
-        "SELECT name, protocol_type FROM main._groups",
-        [&all](const std::vector<store::Value>& row) { all.emplace(row[0].text, row[1].text); }));
+    TRY(tables.select("SELECT name, protocol_type FROM main._groups",
+                      [&all](const std::vector<store::Value>& row) { all.emplace(row[0].text, row[1].text); }));
     return all;
 }
 
@@ -94,8 +92,7 @@ ListedGroups list_groups(const Call& call, const Coordinator& coordinator, const
 }
 
 void answer_list(Call& call, Code code, const ListedGroups& listed) {
-    Writer out = call.response();
-    if (out.since(1)) out.i32(call.throttle_ms);
+    Writer out = call.response(ThrottleSince{1});
     out.code(code);
     out.structs(listed, [&out](const auto& one) {
         out.string(one.first);
@@ -110,8 +107,7 @@ void answer_list(Call& call, Code code, const ListedGroups& listed) {
 Action read_describe_groups(Reader& in) {
     return [names = in.strings()](const CallPtr& call) {
         with_groups(call->broker, [call, names](Code refused, Coordinator* coordinator, const StoredGroups& stored) {
-            Writer out = call->response();
-            if (out.since(1)) out.i32(call->throttle_ms);
+            Writer out = call->response(ThrottleSince{1});
             out.structs(names, [&](std::string_view name) {
                 const Code checked = call->check_group(name), code = checked == Code::none ? refused : checked;
                 auto now = code == Code::none ? describe_group(*coordinator, stored, name, true) : std::nullopt;

@@ -44,19 +44,16 @@ void write_log_dir(Writer& out, const Call& call, Tables& tables, std::vector<To
 Action read_describe_log_dirs(Reader& in) {
     const bool wants_all = in.is_null();
     return [wants_all, topics = in.topic_numbers()](const CallPtr& call) {
-        call->broker.catch_up([=](Freshness) {
-            call->broker.read([=](Tables& tables) {
-                const Code code = call->check(Need::read);
-                Writer out = call->response();
-                out.i32(call->throttle_ms);
-                if (out.since(3)) out.code(code);
-                out.count(code == Code::none ? 1 : 0);
-                if (code == Code::none) {
-                    write_log_dir(out, *call, tables, topics, wants_all);
-                    out.tags();
-                }
-                call->answer(std::move(out));
-            });
+        call->broker.catch_up_and_read([=](Tables& tables, Freshness) {
+            const Code code = call->check(Need::read);
+            Writer out = call->response();
+            if (out.since(3)) out.code(code);
+            out.count(code == Code::none ? 1 : 0);
+            if (code == Code::none) {
+                write_log_dir(out, *call, tables, topics, wants_all);
+                out.tags();
+            }
+            call->answer(std::move(out));
         });
     };
 }

@@ -105,7 +105,6 @@ Action read_list_transactions(Reader& in) {
             if (reader != nullptr && !list_transactions(*call, *reader, *filter, all))
                 code = Code::coordinator_not_available;
             Writer out = call->response();
-            out.i32(call->throttle_ms);
             // Clients ask every node. During an election, an empty list from each would hide open transactions.
             const Leadership now = call->broker.options.leadership();
             const bool is_unsure =
@@ -137,7 +136,6 @@ Action read_describe_transactions(Reader& in) {
             for (const auto& stream : present->streams)
                 if (call->client->caller.streams.has(stream.name)) names[stream.value->id] = stream.value->name;
             Writer out = call->response();
-            out.i32(call->throttle_ms);
             out.structs(asked, [&](std::string_view name) {
                 Code own = call->check_transaction(name, Need::any);
                 if (own == Code::none) own = code;
@@ -159,29 +157,25 @@ Action read_describe_transactions(Reader& in) {
 // It lists the producers that have staged records, which is what tools look for.
 Action read_describe_producers(Reader& in) {
     return [topics = in.topic_numbers()](const CallPtr& call) {
-        call->broker.catch_up([call, topics](Freshness freshness) {
-            call->broker.read([call, topics, freshness](Tables& tables) {
-                const Result<store::Reader*> reader = tables.snapshot();
-                const auto staged = reader ? query::read_staged(*reader.value(), "records > ?1", 0) : reader.error();
-                Code code = Broker::check_leader(call->broker.leadership(), -1);
-                if (freshness != Freshness::current) code = Code::not_leader_or_follower;
-                if (!staged) code = tables.report(staged.error());
-                Writer out = call->response();
-                out.i32(call->throttle_ms);
-                out.structs(topics, [&](const Topic<std::int32_t>& topic) {
-                    const FoundTopic found = call->find_topic(topic.name, Need::any);
-                    out.string(topic.name);
-                    out.structs(topic.partitions, [&](std::int32_t partition) {
-                        const Code own = found.code_at(partition) == Code::none ? code : found.code_at(partition);
-                        out.i32(partition);
-                        out.code(own);
-                        out.string_or_null("");
-                        own == Code::none ? write_producers(out, staged.value(), {found.stream->id, partition})
-                                          : out.count(0);
-                    });
+        call->broker.catch_up_and_read([call, topics](Tables& tables, Freshness freshness) {
+            const auto staged = tables.staged("records > ?1", 0);
+            Code code = Broker::check_leader(call->broker.leadership(), -1);
+            if (freshness != Freshness::current) code = Code::not_leader_or_follower;
+            if (!staged) code = tables.report(staged.error());
+            Writer out = call->response();
+            out.structs(topics, [&](const Topic<std::int32_t>& topic) {
+                const FoundTopic found = call->find_topic(topic.name, Need::any);
+                out.string(topic.name);
+                out.structs(topic.partitions, [&](std::int32_t partition) {
+                    const Code own = found.code_at(partition) == Code::none ? code : found.code_at(partition);
+                    out.i32(partition);
+                    out.code(own);
+                    out.string_or_null("");
+                    own == Code::none ? write_producers(out, staged.value(), {found.stream->id, partition})
+                                      : out.count(0);
                 });
-                call->answer(std::move(out));
             });
+            call->answer(std::move(out));
         });
     };
 }

@@ -123,12 +123,11 @@ void Fetch::drop_records() {
 void Fetch::answer() {
     Writer out = call->response();
     std::vector<std::string> pieces;
-    out.i32(call->throttle_ms);
     if (out.since(7)) {
         out.code(Code::none);
         out.i32(0);  // session
     }
-    const auto write_partition = [&](Partition& partition) {
+    out.topics(topics, [&](Partition& partition) {
         out.i32(partition.number);
         out.code(partition.code);
         out.i64(partition.end_offset);  // the high watermark
@@ -140,10 +139,6 @@ void Fetch::answer() {
         out.count(partition.records.size());
         pieces.push_back(out.take());
         pieces.push_back(std::move(partition.records));
-    };
-    out.structs(topics, [&](Topic<Partition>& topic) {
-        out.string(topic.name);
-        out.structs(topic.partitions, write_partition);
     });
     call->answer(std::move(out), Response::Then::go_on, std::move(pieces));
 }
@@ -167,7 +162,6 @@ Action read_fetch(Reader& in) {
     return [fetch, is_incremental](const CallPtr& call) {
         if (is_incremental) {
             Writer out = call->response();
-            out.i32(call->throttle_ms);
             out.code(Code::fetch_session_id_not_found);
             out.i32(0);
             out.count(0);

@@ -1,15 +1,55 @@
+// ListOffsets and OffsetForLeaderEpoch. Both check each partition, catch up, and read beside the loop.
 #include "kafka/detail/broker.h"
-#include "kafka/detail/look_up.h"
 #include "kafka/requests/readers.h"
-#include "query/transactions.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <memory>
 #include <set>
 #include <utility>
+#include <vector>
 
 namespace weir::kafka {
 namespace {
+
+struct OffsetLookUp {
+    PartitionNo partition = 0;
+    std::int32_t current_epoch = -1;
+    std::int64_t wanted = 0;  // a time, or an epoch
+    Code code = Code::none;   // an error that is there at the start stays
+    query::FoundRecord found = {};
+};
+using OffsetLookUps = std::vector<Topic<OffsetLookUp>>;
+
+using FindOffset = Result<query::FoundRecord>(const Call& call, os::Disk& disk, const query::StoredPartition& stored,
+                                              std::int64_t wanted, std::int32_t current_epoch);
+using WriteLookUps = void(Call& call, const OffsetLookUps& topics);
+
+// `find` and `answer` run on a thread that reads.
+void look_up_offsets(const CallPtr& call, OffsetLookUps topics, FindOffset* find, WriteLookUps* answer) {
+    const auto all = std::make_shared<OffsetLookUps>(std::move(topics));
+    call->broker.catch_up_and_read([=](Tables& tables, Freshness freshness) {
+        const Leadership now = call->broker.leadership();
+        for (Topic<OffsetLookUp>& topic : *all) {
+            const FoundTopic found = call->find_topic(topic.name, Need::read);
+            for (OffsetLookUp& one : topic.partitions) {
+                if (const Code code = found.code_at(one.partition); code != Code::none) one.code = code;
+                if (one.code == Code::none) one.code = Broker::check_leader(now, one.current_epoch);
+                const bool gives_up = freshness != Freshness::current || call->broker.is_stopping();
+                if (one.code == Code::none && gives_up) one.code = Code::not_leader_or_follower;
+                if (one.code != Code::none) continue;
+                const auto stored = tables.partition(found.stream->id, one.partition);
+                const Result<query::FoundRecord> record =
+                    stored ? find(*call, tables.disk, *stored.value(), one.wanted, now.epoch()) : stored.error();
+                if (record)
+                    one.found = record.value();
+                else
+                    one.code = tables.report(record.error());
+            }
+        }
+        answer(*call, *all);
+    });
+}
 
 constexpr std::int64_t wants_end = -1, wants_start = -2, wants_latest_timestamp = -3;
 
@@ -25,8 +65,7 @@ Result<query::FoundRecord> find_by_time(const Call& /*call*/, os::Disk& disk, co
 }
 
 void answer_list_offsets(Call& call, const OffsetLookUps& topics) {
-    Writer out = call.response();
-    if (out.since(2)) out.i32(call.throttle_ms);
+    Writer out = call.response(ThrottleSince{2});
     out.topics(topics, [&out](const OffsetLookUp& one) {
         out.i32(one.partition);
         out.code(one.code);
@@ -71,25 +110,45 @@ bool mark_waiting(EndWait& wait, const std::vector<log::StagedTransaction>& stag
 
 void wait_for_transactions(const std::shared_ptr<EndWait>& wait) {
     Broker& broker = wait->call->broker;
-    broker.catch_up([&broker, wait](Freshness freshness) {
-        broker.read([&broker, wait, freshness](Tables& tables) {
-            const Result<store::Reader*> reader = tables.snapshot();
-            const auto staged =
-                reader ? query::read_staged(*reader.value(), "(has_offsets OR is_committing) AND started_at <= ?1",
-                                            wait->started_ms_max)
-                       : reader.error();
-            const bool is_known = staged && freshness == Freshness::current;
-            const bool waits = is_known && mark_waiting(*wait, staged.value());
-            for (Topic<OffsetLookUp>& topic : wait->topics)
-                for (OffsetLookUp& one : topic.partitions)
-                    if (!is_known) one.code = staged ? Code::not_leader_or_follower : tables.report(staged.error());
-            broker.post([&broker, wait, waits] {
-                if (waits && !broker.is_stopping() && broker.parts.clock.monotonic_us() < wait->deadline_us)
-                    return broker.participant.after_end([wait] { wait_for_transactions(wait); });
-                look_up_offsets(wait->call, std::move(wait->topics), find_by_time, answer_list_offsets);
-            });
+    broker.catch_up_and_read([&broker, wait](Tables& tables, Freshness freshness) {
+        const auto staged = tables.staged("(has_offsets OR is_committing) AND started_at <= ?1", wait->started_ms_max);
+        const bool is_known = staged && freshness == Freshness::current;
+        const bool waits = is_known && mark_waiting(*wait, staged.value());
+        for (Topic<OffsetLookUp>& topic : wait->topics)
+            for (OffsetLookUp& one : topic.partitions)
+                if (!is_known) one.code = staged ? Code::not_leader_or_follower : tables.report(staged.error());
+        broker.post([&broker, wait, waits] {
+            if (waits && !broker.is_stopping() && broker.parts.clock.monotonic_us() < wait->deadline_us)
+                return broker.participant.after_end([wait] { wait_for_transactions(wait); });
+            look_up_offsets(wait->call, std::move(wait->topics), find_by_time, answer_list_offsets);
         });
     });
+}
+
+Result<query::FoundRecord> find_end_of_epoch(const Call& call, os::Disk& disk, const query::StoredPartition& stored,
+                                             std::int64_t epoch, std::int32_t current_epoch) {
+    if (epoch < 0 || epoch > current_epoch) return query::FoundRecord{};
+    std::int64_t low = stored.bound.start_offset, high = stored.bound.end_offset;
+    if (call.broker.home().logs().empty()) low = high;
+    while (low < high) {  // the first record of a later epoch
+        const std::int64_t middle = low + (high - low) / 2;
+        if (TRY(query::batch_at(disk, stored, middle)).leader_epoch > epoch)
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    return query::FoundRecord{low, -1, static_cast<std::int32_t>(epoch)};
+}
+
+void answer_epoch_ends(Call& call, const OffsetLookUps& topics) {
+    Writer out = call.response();
+    out.topics(topics, [&out](const OffsetLookUp& one) {
+        out.code(one.code);
+        out.i32(one.partition);
+        out.i32(one.found.leader_epoch);
+        out.i64(one.found.offset);
+    });
+    call.answer(std::move(out));
 }
 
 }  // namespace
@@ -101,6 +160,16 @@ Action read_list_offsets(Reader& in) {
     return [topics = std::move(asked)](const CallPtr& call) {
         const std::int64_t deadline_us = call->broker.parts.clock.monotonic_us() + transactions_wait_us;
         wait_for_transactions(std::make_shared<EndWait>(EndWait{call, topics, deadline_us}));
+    };
+}
+
+// A consumer asks where an epoch ended, to learn whether records that it has read were lost (KIP-320). It only sees
+// committed records, so that can only happen through a restore or `weir node force-reconfigure`.
+Action read_offset_for_leader_epoch(Reader& in) {
+    if (in.since(3)) in.i32();  // replica
+    OffsetLookUps asked = in.topics([&in] { return OffsetLookUp{in.i32(), in.i32(), in.i32()}; });
+    return [topics = std::move(asked)](const CallPtr& call) {
+        look_up_offsets(call, topics, find_end_of_epoch, answer_epoch_ends);
     };
 }
 

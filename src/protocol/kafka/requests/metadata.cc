@@ -1,4 +1,5 @@
-// Metadata and DescribeCluster. Any node answers them, once it shows what is committed.
+// What the cluster offers, and which node serves what: ApiVersions, Metadata, DescribeCluster, FindCoordinator and
+// ListPartitionReassignments.
 #include "cluster/shards.h"
 #include "kafka/detail/broker.h"
 #include "kafka/detail/topics.h"
@@ -73,8 +74,7 @@ void write_topic_metadata(Writer& out, const Broker& broker, const ShardBrokers&
 void answer_metadata(Call& call, const MetadataAsked& asked, Freshness freshness) {
     ShardBrokers brokers = call.brokers_by_shard();
     if (freshness == Freshness::unknown) brokers.at(call.broker.home().id()).leader.id = -1;
-    Writer out = call.response();
-    if (out.since(3)) out.i32(call.throttle_ms);
+    Writer out = call.response(ThrottleSince{3});
     write_broker_nodes(out, brokers, out.since(1));
     if (out.since(2)) out.string(call.broker.cluster_id());
     if (out.since(1)) out.i32(controller_of(brokers));
@@ -132,8 +132,46 @@ void create_unknown_topics(Call& call, MetadataAsked& asked) {
     }
 }
 
+struct Coordinated {
+    Code code = Code::none;
+    std::string message = {};
+    BrokerNode node = {-1, {}};
+};
+
+Coordinated coordinator_of(const Call& call, std::string_view key, bool is_group, const Brokers& brokers) {
+    // Some clients look up the empty name, and only fail when they use it.
+    if (is_group && call.check_group(key) == Code::group_authorization_failed)
+        return {Code::group_authorization_failed, "this API key may not use the group"};
+    if (!is_group && call.check_transaction(key, Need::any) == Code::transactional_id_authorization_failed)
+        return {Code::transactional_id_authorization_failed,
+                "this API key may only use transactional ids that match its groups"};
+    const Format in_force = call.broker.parts.catalog.snapshot()->format;
+    const Status format = is_group ? require_format(in_force, Format::v3, "a consumer group")
+                                   : require_format(in_force, Format::v4, "a transaction");
+    if (brokers.leader.id < 0 || !call.broker.home().ready())
+        return {Code::coordinator_not_available, "there is no leader with a Kafka port now"};
+    if (!format) return {Code::coordinator_not_available, format.error().detail};
+    return {Code::none, "", brokers.leader};
+}
+
 }  // namespace
 
+// The request has only the client's name and version, which decide nothing.
+Action read_api_versions(Reader& /*in*/) {
+    return [](const CallPtr& call) {
+        Writer out = call->response(no_throttle);
+        out.code(call->header.is_offered() ? Code::none : Code::unsupported_version);
+        out.structs(apis(), [&out](const Api& api) {
+            out.i16(static_cast<std::int16_t>(api.key));
+            out.i16(api.version_min);
+            out.i16(api.version_max);
+        });
+        if (out.since(1)) out.i32(call->throttle_ms);
+        call->answer(std::move(out));
+    };
+}
+
+// Metadata and DescribeCluster. Any node answers them, once it shows what is committed.
 Action read_metadata(Reader& in) {
     const auto asked = std::make_shared<MetadataAsked>();
     asked->wants_all = in.is_null();
@@ -168,7 +206,6 @@ Action read_describe_cluster(Reader& in) {
     return [endpoints = in.since(1) ? in.i8() : broker_endpoints](const CallPtr& call) {
         const ShardBrokers brokers = call->brokers_by_shard();
         Writer out = call->response();
-        out.i32(call->throttle_ms);
         out.code(endpoints == broker_endpoints ? Code::none : Code::unsupported_endpoint_type);
         out.string_or_null("");
         if (out.since(1)) out.i8(endpoints);
@@ -176,6 +213,42 @@ Action read_describe_cluster(Reader& in) {
         out.i32(controller_of(brokers));
         write_broker_nodes(out, brokers, true);
         out.i32(operations_unknown);
+        call->answer(std::move(out));
+    };
+}
+
+Action read_find_coordinator(Reader& in) {
+    std::vector<std::string_view> asked;
+    if (!in.since(4)) asked.push_back(in.string());
+    const bool is_group = !in.since(1) || in.i8() == 0;
+    if (in.since(4)) asked = in.strings();
+    return [is_group, keys = std::move(asked)](const CallPtr& call) {
+        const Brokers brokers = call->brokers_by_shard()[cluster::first_shard];
+        Writer out = call->response(ThrottleSince{1});
+        const auto write = [&](std::string_view key) {
+            const Coordinated found = coordinator_of(*call, key, is_group, brokers);
+            const auto write_code = [&] {
+                out.code(found.code);
+                if (out.since(1)) out.string_or_null(found.message);
+            };
+            out.since(4) ? out.string(key) : write_code();
+            out.i32(found.node.id);
+            out.string(found.node.address.host);
+            out.i32(found.node.id < 0 ? -1 : found.node.address.port);
+            if (out.since(4)) write_code();
+        };
+        out.since(4) ? out.structs(keys, write) : write(keys.front());
+        call->answer(std::move(out));
+    };
+}
+
+// Every node has every partition, so none is ever being moved. `kafka-topics --describe` asks.
+Action read_list_partition_reassignments(Reader& /*in*/) {
+    return [](const CallPtr& call) {
+        Writer out = call->response();
+        out.code(call->check(Need::read));
+        out.string_or_null("");
+        out.count(0);
         call->answer(std::move(out));
     };
 }

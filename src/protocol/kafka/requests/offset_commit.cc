@@ -22,8 +22,7 @@ using Committings = std::vector<Topic<Committing>>;
 
 // `code`: for the partitions that have none of their own.
 void answer_commit(Call& call, const Committings& topics, Code code) {
-    Writer out = call.response();
-    if (out.since(3) || call.header.api->key == Key::txn_offset_commit) out.i32(call.throttle_ms);
+    Writer out = call.response(call.header.api->key == Key::txn_offset_commit ? ThrottleSince{0} : ThrottleSince{3});
     out.topics(topics, [&](const Committing& one) {
         out.i32(one.partition);
         out.code(one.code == Code::none ? code : one.code);

@@ -58,13 +58,12 @@ bool needs_silent_shard(const Call& call, const OffsetsAsked& asked, const Shown
 Result<std::set<log::GroupPartition>> read_unstable(Tables& tables, const OffsetsAsked& asked) {
     std::set<log::GroupPartition> all;
     if (!asked.wants_stable) return all;
-    store::Reader* reader = TRY(tables.snapshot());
-    TRY(reader->query_internal("SELECT stream, partition FROM main._transaction_offsets WHERE group_name = ?1",
-                               [&all](const std::vector<store::Value>& row) {
-                                   all.insert({ObjectId::from_packed(static_cast<std::uint64_t>(row[0].integer)),
-                                               static_cast<PartitionNo>(row[1].integer)});
-                               },
-                               {store::Value::of(asked.group)}));
+    TRY(tables.select("SELECT stream, partition FROM main._transaction_offsets WHERE group_name = ?1",
+                      [&all](const std::vector<store::Value>& row) {
+                          all.insert({ObjectId::from_packed(static_cast<std::uint64_t>(row[0].integer)),
+                                      static_cast<PartitionNo>(row[1].integer)});
+                      },
+                      {store::Value::of(asked.group)}));
     return all;
 }
 
@@ -122,12 +121,11 @@ Action read_offset_fetch(Reader& in) {
     return [groups](const CallPtr& call) {
         const auto answer = [call, groups](Code code) {
             call->broker.read([call, groups, code](Tables& tables) {
-                Writer out = call->response();
+                Writer out = call->response(ThrottleSince{3});
                 const OffsetReader offsets(*call, tables);
                 const auto write = [&](const OffsetsAsked& asked) {
                     write_group_offsets(out, *call, tables, offsets, asked, code);
                 };
-                if (out.since(3)) out.i32(call->throttle_ms);
                 out.since(8) ? out.structs(*groups, write) : write(groups->front());
                 call->answer(std::move(out));
             });

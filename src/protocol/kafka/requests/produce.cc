@@ -75,7 +75,9 @@ void charge_batch(const Call& call, std::string_view batch) {
     meter->charge(static_cast<std::uint64_t>(count), batch.size(), call.broker.parts.clock.monotonic_us());
 }
 
-void answer_produce(const Producing& producing) {
+// Answers when the last batch has its outcome.
+void end_batch(Producing& producing) {
+    if (--producing.open > 0) return;
     Call& call = *producing.call;
     if (auth::Meter* meter = call.client->caller.meter) {
         call.throttle_ms = static_cast<std::int32_t>(meter->wait_us(call.broker.parts.clock.monotonic_us()) / 1000);
@@ -85,11 +87,11 @@ void answer_produce(const Producing& producing) {
         for (const Topic<SentBatch>& topic : producing.topics)
             for (const SentBatch& batch : topic.partitions)
                 if (batch.code != Code::none)
-                    return call.hang_up("a Produce with acks=0 failed with error " +
-                                        std::to_string(static_cast<int>(batch.code)) + ". " + batch.message);
+                    return call.hang_up(concat("a Produce with acks=0 failed with error ", static_cast<int>(batch.code),
+                                               ". ", batch.message));
         return call.answer_nothing();
     }
-    Writer out = call.response();
+    Writer out = call.response(no_throttle);
     out.topics(producing.topics, [&out](const SentBatch& batch) {
         out.i32(batch.partition);
         out.code(batch.code);
@@ -125,13 +127,13 @@ void store_batches(const std::shared_ptr<Producing>& producing, Code refusal) {
                 [producing, &batch, sent](replica::IngestOutcome&& outcome) {
                     if (outcome.status) producing->call->broker.pipelines.on_stored(sent);
                     note_outcome(batch, std::move(outcome));
-                    if (--producing->open == 0) answer_produce(*producing);
+                    end_batch(*producing);
                 },
                 producing->transaction);
         }
     }
     call.drop_body();
-    if (--producing->open == 0) answer_produce(*producing);
+    end_batch(*producing);
 }
 
 std::shared_ptr<const log::TransactionPart> transaction_part(const Listener& listener, std::string_view name) {

@@ -1,4 +1,4 @@
-// The functions that the table of requests names. Each is in the file of its request.
+// The functions that the table of requests names. Each is in the file of its request, or of its family.
 #pragma once
 
 #include "kafka/requests.h"

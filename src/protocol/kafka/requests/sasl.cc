@@ -1,6 +1,4 @@
 // SaslHandshake and SaslAuthenticate.
-#include "kafka/detail/sasl.h"
-
 #include "kafka/detail/broker.h"
 #include "kafka/requests/readers.h"
 
@@ -38,7 +36,7 @@ Action read_sasl_handshake(Reader& in) {
     return [mechanism = in.string()](const CallPtr& call) {
         const bool is_plain = mechanism == "PLAIN";
         if (is_plain) call->login->next = call->header.version == 0 ? Login::Step::bare_token : Login::Step::request;
-        Writer out = call->response();
+        Writer out = call->response(no_throttle);
         out.code(is_plain ? Code::none : Code::unsupported_sasl_mechanism);
         out.count(1);
         out.string("PLAIN");
@@ -53,7 +51,7 @@ Action read_sasl_authenticate(Reader& in) {
                                    : Error{Errc::unauthorised, "SaslHandshake must come first"};
         // Clients give up after a failed login, and come back after a closed connection.
         if (!done && done.error().code == Errc::recovering) return call->hang_up(done.error().detail);
-        Writer out = call->response();
+        Writer out = call->response(no_throttle);
         out.code(done ? Code::none : is_due ? Code::sasl_authentication_failed : Code::illegal_sasl_state);
         out.string_or_null(done ? "" : done.error().detail);
         out.bytes({});

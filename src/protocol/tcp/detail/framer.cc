@@ -1,9 +1,9 @@
 #include "tcp/detail/framer.h"
 
 #include "base/check.h"
+#include "base/number_text.h"
 
 #include <algorithm>
-#include <charconv>
 
 namespace weir::tcp {
 namespace {
@@ -74,8 +74,7 @@ bool Framer::decide(char next) {
     if (fits && next != '>') return true;
     framing_ = Framing::delimited;
     if (!fits) return false;
-    std::size_t length = 0;
-    std::from_chars(unfinished_.data(), unfinished_.data() + space, length);
+    const auto length = leading_number<std::size_t>(unfinished_);
     const std::string_view priority = std::string_view(unfinished_).substr(space + 1);
     if (!begins_with_priority(priority) || length < priority.size()) return true;
     left_ = length - priority.size();

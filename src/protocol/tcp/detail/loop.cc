@@ -69,10 +69,9 @@ Status Loop::listen() {
 }
 
 Status Loop::open_port(Listener& listener) {
-    Result<net::Bound> bound = net::bind_port(listener.address, listener.takes_udp());
-    if (!bound) return Error{bound.error().code, "tcp.listeners: " + bound.error().detail, bound.error().os_errno};
-    listener.address = bound.value().address;
-    net_->serve(std::move(bound).value(), {listener.uses_tls, listener.proxy_protocol});
+    net::Bound bound = TRY(prefixed(net::bind_port(listener.address, listener.takes_udp()), "tcp.listeners: "));
+    listener.address = bound.address;
+    net_->serve(std::move(bound), {listener.uses_tls, listener.proxy_protocol});
     Port& port = ports_.emplace_back();
     port.listener = &listener;
     port.datagrams.id = ports_.size();

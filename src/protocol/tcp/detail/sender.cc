@@ -17,7 +17,7 @@ std::string other_protocol(std::string_view opening, const Listener& listener) {
     if (net::begins_proxy_header(opening))
         return listener.proxy_protocol ? "a second PROXY protocol header came: only the last proxy may send one"
                                        : net::unexpected_proxy_header;
-    const std::string takes = std::string("this port takes ") + format_name(listener.format);
+    const std::string takes = concat("this port takes ", format_name(listener.format));
     if (opening.starts_with("\x16\x03")) return takes + " without TLS";
     // Any web page can make a browser send an HTTP request with lines of JSON to a port on its machine.
     for (const std::string_view start : {"GET /", "HEAD /", "POST /", "PUT /", "OPTIONS /"})
@@ -168,7 +168,7 @@ void Loop::drain(Sender& sender) {
 }
 
 void Loop::fail(Sender& sender, const Error& error) {
-    std::string members = std::string(",\"error\":\"") + errc_name(error.code) + "\",\"detail\":";
+    std::string members = concat(",\"error\":\"", errc_name(error.code), "\",\"detail\":");
     record::append_json_string(error.detail, members);
     begin_closing(sender, members);
 }
@@ -188,7 +188,7 @@ void Loop::acknowledge(Sender& sender, const std::string& error_members) {
         sender.backlog.received() > sender.acknowledged && sender.port->listener->format == Format::lines;
     if (!has_news && error_members.empty()) return;
     sender.acknowledged = sender.backlog.received();
-    sender.connection.write("{\"received\":" + std::to_string(sender.acknowledged) + error_members + "}\n");
+    sender.connection.write(concat("{\"received\":", sender.acknowledged, error_members, "}\n"));
 }
 
 }  // namespace weir::tcp

@@ -3,7 +3,6 @@
 #include "base/number_text.h"
 #include "record/json.h"
 #include "record/json_string.h"
-#include "tcp/detail/syslog_header.h"
 
 #include <algorithm>
 #include <array>

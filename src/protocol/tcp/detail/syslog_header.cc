@@ -1,7 +1,8 @@
-#include "tcp/detail/syslog_header.h"
-
+// The headers of syslog messages, in their dialects.
 #include "base/ascii.h"
+#include "base/concat.h"
 #include "record/time.h"
+#include "tcp/detail/syslog.h"
 
 #include <algorithm>
 #include <array>
@@ -43,7 +44,7 @@ std::string_view take_all_of(std::string_view& text, std::string_view characters
 }
 
 bool is_letter(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || static_cast<unsigned char>(c) >= 0x80;
+    return is_ascii_letter(c) || static_cast<unsigned char>(c) >= 0x80;
 }
 
 // In `shape`, 0 stands for any digit.
@@ -106,7 +107,7 @@ bool take_iso_time(std::string_view& text, Fields& fields) {
     const std::string_view offset = rest;
     if (zone.empty() && (skip_shape(rest, "+00") || skip_shape(rest, "-00"))) {
         const bool has_minutes = skip_shape(rest, ":00") || skip_shape(rest, "00");
-        zone = std::string(offset.substr(0, 3)) + ':';
+        zone = concat(offset.substr(0, 3), ':');
         zone += has_minutes ? offset.substr(offset.size() - rest.size() - 2, 2) : "00";
     }
     if (!record::parse_rfc3339(time + (zone.empty() ? "Z" : zone))) return false;

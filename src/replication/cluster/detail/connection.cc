@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "cluster/links.h"
-#include "os/clock.h"
+#include "os/digest.h"
 
 #include <algorithm>
 #include <array>
@@ -12,7 +12,6 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
-#include <unistd.h>
 #include <utility>
 
 namespace weir::cluster {
@@ -40,15 +39,6 @@ void tune(int socket, std::int64_t silence_ms) {
     (void)::setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes, sizeof unsent_bytes);
 }
 
-os::Digest random_nonce() {
-    os::Digest nonce{};
-    for (std::size_t i = 0; i < nonce.size(); i += sizeof(std::uint64_t)) {
-        const std::uint64_t part = os::random_u64();
-        std::memcpy(nonce.data() + i, &part, sizeof part);
-    }
-    return nonce;
-}
-
 }  // namespace
 
 Connection::Connection(int socket, bool is_dialed, std::string address, const Terms& terms)
@@ -57,7 +47,7 @@ Connection::Connection(int socket, bool is_dialed, std::string address, const Te
       address_(std::move(address)),
       own_(terms.own),
       handshake_(is_dialed ? Handshake::Role::dialer : Handshake::Role::acceptor, *own_, terms.wanted, terms.secret,
-                 random_nonce()),
+                 os::random_digest()),
       reader_(link_bytes_max) {
     tune(socket, terms.silence_ms);
     if (terms.tls == nullptr) {
@@ -70,28 +60,21 @@ Connection::Connection(int socket, bool is_dialed, std::string address, const Te
         tls_ = tls::Session::accept(terms.tls);
     }
 }
-Connection::~Connection() {
-    ::close(socket_);
-}
 
 Result<std::unique_ptr<Connection>> Connection::dial(const os::SocketAddress& to, const Terms& terms) {
     const std::string address = to.host_port().text();
     const int socket = ::socket(to.bytes.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (socket < 0) return failed(address, errno);
-    std::unique_ptr<Connection> connection(new Connection(socket, true, address, terms));
+    auto connection = std::make_unique<Connection>(socket, /*is_dialed=*/true, address, terms);
     if (::connect(socket, to.get(), to.size) != 0 && errno != EINPROGRESS) return failed(address, errno);
     return connection;
-}
-
-std::unique_ptr<Connection> Connection::take(int socket, const os::SocketAddress& from, const Terms& terms) {
-    return std::unique_ptr<Connection>(new Connection(socket, false, from.host_port().text(), terms));
 }
 
 Status Connection::finish_connect() {
     CHECK(is_connecting_);
     int failure = 0;
     socklen_t size = sizeof failure;
-    if (::getsockopt(socket_, SOL_SOCKET, SO_ERROR, &failure, &size) != 0) failure = errno;
+    if (::getsockopt(socket(), SOL_SOCKET, SO_ERROR, &failure, &size) != 0) failure = errno;
     if (failure != 0) return failed(address_, failure);
     is_connecting_ = false;
     return {};
@@ -104,8 +87,8 @@ Result<bool> Connection::receive() {
                                  : tls_       ? std::span<char>(ciphertext_)
                                               : reader_.room();
     CHECK(!room.empty());
-    const ssize_t got = ::recv(socket_, room.data(), room.size(), 0);
-    if (got == 0) return Error{Errc::io, address_ + ", the other node closed the connection"};
+    const ssize_t got = ::recv(socket(), room.data(), room.size(), 0);
+    if (got == 0) return make_error(Errc::io, address_, ", the other node closed the connection");
     if (got < 0 && (errno == EAGAIN || errno == EINTR)) return false;
     if (got < 0) return failed(address_, errno);
     const std::string_view bytes(room.data(), static_cast<std::size_t>(got));
@@ -159,7 +142,7 @@ Result<std::optional<Frame>> Connection::next() {
         Result<std::optional<Frame>> frame = reader_.next();
         if (!tls_ || !frame || frame.value()) return frame;
         const Result<std::size_t> size = tls_->read(reader_.room());
-        if (!size) return Error{Errc::io, address_ + ", " + size.error().detail};
+        if (!size) return make_error(Errc::io, address_, ", ", size.error().detail);
         if (size.value() == 0) return frame;
         reader_.received(size.value());
     }
@@ -167,7 +150,7 @@ Result<std::optional<Frame>> Connection::next() {
 
 Result<bool> Connection::send_out() {
     while (!out_.empty()) {
-        const ssize_t sent = ::send(socket_, out_.data(), out_.size(), MSG_NOSIGNAL);
+        const ssize_t sent = ::send(socket(), out_.data(), out_.size(), MSG_NOSIGNAL);
         if (sent < 0 && errno == EINTR) continue;
         if (sent < 0 && errno == EAGAIN) return false;
         if (sent < 0) return failed(address_, errno);
@@ -177,13 +160,13 @@ Result<bool> Connection::send_out() {
 }
 
 // The pieces are joined first, or each head of 9 bytes would become a TLS record.
-Result<FrameWriter::Weight> Connection::encrypt_frames() {
+Result<std::size_t> Connection::encrypt_frames() {
     std::string plain;
     for (const iovec& piece : writer_.next())
         plain.append(static_cast<const char*>(piece.iov_base), std::min(piece.iov_len, tls_piece_bytes - plain.size()));
     TRY(tls_->write(plain));
     out_ = tls_->take_output();
-    return writer_.sent(plain.size());
+    return plain.size();
 }
 
 Result<FrameWriter::Weight> Connection::flush() {
@@ -191,9 +174,7 @@ Result<FrameWriter::Weight> Connection::flush() {
     if (!TRY(send_out())) return left;
     for (int turn = 0; turn < turns_max && !writer_.is_empty(); ++turn) {
         if (tls_) {
-            const FrameWriter::Weight now = TRY(encrypt_frames());
-            left.messages += now.messages;
-            left.answers += now.answers;
+            left += writer_.sent(TRY(encrypt_frames()));
             if (!TRY(send_out())) return left;
             continue;
         }
@@ -201,13 +182,11 @@ Result<FrameWriter::Weight> Connection::flush() {
         msghdr message{};
         message.msg_iov = const_cast<iovec*>(pieces.data());
         message.msg_iovlen = pieces.size();
-        const ssize_t sent = ::sendmsg(socket_, &message, MSG_NOSIGNAL);
+        const ssize_t sent = ::sendmsg(socket(), &message, MSG_NOSIGNAL);
         if (sent < 0 && errno == EINTR) continue;
         if (sent < 0 && errno == EAGAIN) return left;
         if (sent < 0) return failed(address_, errno);
-        const FrameWriter::Weight now = writer_.sent(static_cast<std::size_t>(sent));
-        left.messages += now.messages;
-        left.answers += now.answers;
+        left += writer_.sent(static_cast<std::size_t>(sent));
     }
     return left;
 }

@@ -7,6 +7,7 @@
 #include "cluster/detail/handshake.h"
 #include "cluster/hello.h"
 #include "os/address.h"
+#include "os/descriptor.h"
 #include "tls/session.h"
 
 #include <cstdint>
@@ -31,13 +32,10 @@ class Connection {
 
     // Starts to connect. Errors: io.
     static Result<std::unique_ptr<Connection>> dial(const os::SocketAddress& to, const Terms& terms);
-    // Takes over `socket`, which was accepted.
-    static std::unique_ptr<Connection> take(int socket, const os::SocketAddress& from, const Terms& terms);
-    ~Connection();
-    Connection(const Connection&) = delete;
-    Connection& operator=(const Connection&) = delete;
+    // Takes over `socket`. `address`: of the other end.
+    Connection(int socket, bool is_dialed, std::string address, const Terms& terms);
 
-    int socket() const { return socket_; }
+    int socket() const { return socket_.descriptor(); }
     bool is_connecting() const { return is_connecting_; }
     const std::string& address() const { return address_; }  // of the other end
     const std::shared_ptr<const Hello>& own() const { return own_; }
@@ -60,13 +58,11 @@ class Connection {
     bool wants_to_write() const { return is_connecting_ || !out_.empty() || !writer_.is_empty(); }
 
   private:
-    Connection(int socket, bool is_dialed, std::string address, const Terms& terms);
+    Result<bool> greet_in_tls();           // true: plaintext flows
+    Result<bool> send_out();               // true: all of out_ is sent
+    Result<std::size_t> encrypt_frames();  // returns how many bytes of writer_ it took
 
-    Result<bool> greet_in_tls();  // true: plaintext flows
-    Result<bool> send_out();      // true: all of out_ is sent
-    Result<FrameWriter::Weight> encrypt_frames();
-
-    const int socket_;
+    const os::Descriptor socket_;
     bool is_connecting_;
     bool is_greeting_ = true;
     std::uint32_t watched_ = 0;

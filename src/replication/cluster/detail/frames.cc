@@ -20,31 +20,21 @@ std::uint32_t crc_of(const SegmentHead& head, std::string_view first, std::strin
 }
 
 Error damaged(const char* what) {
-    return Error{Errc::corrupt, std::string("damaged bytes from the peer: ") + what};
+    return make_error(Errc::corrupt, "damaged bytes from the peer: ", what);
 }
 
 }  // namespace
 
 std::size_t lane_of(const Frame& frame) {
-    switch (frame.type) {
-        case FrameType::keepalive:
-        case FrameType::hello:
-        case FrameType::message:
-            return 0;
-        case FrameType::call:
-        case FrameType::answer:
-        case FrameType::failure:
-            break;
-    }
+    if (frame.type == FrameType::keepalive || frame.type == FrameType::hello || frame.type == FrameType::message)
+        return 0;
     return frame.bytes.size() <= short_frame_bytes_max ? 1 : 2;
 }
 
 void FrameWriter::add(Frame frame, std::size_t weight) {
-    const std::size_t lane = lane_of(frame);
-    const bool is_call = frame.type == FrameType::call;
-    const std::uint64_t call = frame.call;
-    lanes_[lane].push_back({std::move(frame), weight});
-    if (is_call) unsent_[call] = std::prev(lanes_[lane].end());
+    std::list<Waiting>& lane = lanes_[lane_of(frame)];
+    lane.push_back({std::move(frame), weight});
+    if (lane.back().frame.type == FrameType::call) unsent_[lane.back().frame.call] = std::prev(lane.end());
     ++waiting_;
 }
 
@@ -65,11 +55,8 @@ void FrameWriter::fill() {
         std::string_view head;
         if (!first.has_begun) {
             const Frame& frame = first.frame;
-            heads.frame.type = static_cast<std::uint8_t>(frame.type);
-            heads.frame.kind = frame.kind;
-            heads.frame.shard = frame.shard.value;
-            heads.frame.bytes = static_cast<std::uint32_t>(frame.bytes.size());
-            heads.frame.call = frame.call;
+            heads.frame = {static_cast<std::uint8_t>(frame.type), frame.kind, frame.shard.value,
+                           static_cast<std::uint32_t>(frame.bytes.size()), frame.call};
             head = bytes_of(heads.frame);
             first.has_begun = true;
             if (frame.type == FrameType::call) unsent_.erase(frame.call);
@@ -154,13 +141,10 @@ Result<bool> FrameReader::take(Partial& partial, std::string_view segment) {
         if (segment.size() < sizeof head) return damaged("a frame's head");
         std::memcpy(&head, segment.data(), sizeof head);
         segment.remove_prefix(sizeof head);
-        if (head.type < static_cast<std::uint8_t>(FrameType::keepalive) ||
-            head.type > static_cast<std::uint8_t>(FrameType::failure))
-            return damaged("a frame's type");
+        const auto type = static_cast<FrameType>(head.type);
+        if (type < FrameType::keepalive || type > FrameType::failure) return damaged("a frame's type");
         if (head.bytes > frame_bytes_max_) return damaged("a frame's length");
-        partial.frame = {static_cast<FrameType>(head.type), head.kind, ShardId(head.shard), head.call, {}};
-        partial.bytes = head.bytes;
-        partial.is_open = true;
+        partial = {{type, head.kind, ShardId(head.shard), head.call, {}}, head.bytes, /*is_open=*/true};
         partial.frame.bytes.reserve(partial.bytes);  // the kernel provides large blocks only as they fill
     }
     if (segment.size() > partial.bytes - partial.frame.bytes.size()) return damaged("a frame's end");

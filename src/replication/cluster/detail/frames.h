@@ -17,7 +17,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <list>
 #include <optional>
 #include <span>
@@ -25,7 +24,6 @@
 #include <string_view>
 #include <sys/uio.h>
 #include <unordered_map>
-#include <vector>
 
 namespace weir::cluster {
 
@@ -72,6 +70,7 @@ class FrameWriter {
     // Bytes that frames occupy in the queues of Links, by kind of queue. sent() returns how much to release.
     struct Weight {
         std::size_t messages = 0, answers = 0;
+        void operator+=(const Weight& other) { *this = {messages + other.messages, answers + other.answers}; }
     };
     void add(Frame frame, std::size_t weight = 0);
     bool is_empty() const { return waiting_ == 0 && at_ == pieces_used_; }

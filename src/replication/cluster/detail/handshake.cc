@@ -21,10 +21,6 @@ struct GreetingHead {
 };
 static_assert(sizeof(GreetingHead) == 5);
 
-std::string_view text_of(const os::Digest& digest) {
-    return {reinterpret_cast<const char*>(digest.data()), digest.size()};
-}
-
 }  // namespace
 
 Error different_secrets() {
@@ -33,16 +29,13 @@ Error different_secrets() {
 }
 
 Error not_a_node(const std::string& what) {
-    return Error{Errc::corrupt, "the program at the other end is not a Weirhouse node (" + what + ')'};
+    return make_error(Errc::corrupt, "the program at the other end is not a Weirhouse node (", what, ')');
 }
 
 Handshake::Handshake(Role role, const Hello& own, std::string_view wanted, std::string_view secret,
                      const os::Digest& nonce)
-    : role_(role), own_(own), wanted_(wanted), secret_(secret), nonce_(text_of(nonce)) {
-    WireWriter opening(output_);
-    opening.raw(link_magic);
-    opening.u32(link_protocol_version);
-    opening.raw(nonce_);
+    : role_(role), own_(own), wanted_(wanted), secret_(secret), nonce_(bytes_of(nonce)) {
+    append_all(output_, link_magic, bytes_of(le32(link_protocol_version)), nonce_);
 }
 
 Result<bool> Handshake::feed(std::string& input) {
@@ -59,10 +52,9 @@ Status Handshake::take_opening(std::string& input) {
     WireReader opening(std::string_view(input).substr(link_magic.size()));
     const std::uint32_t version = opening.u32();
     if (version != link_protocol_version)
-        return Error{Errc::unsupported, "the other node uses version " + std::to_string(version) +
-                                            " of the protocol between nodes, and this node uses version " +
-                                            std::to_string(link_protocol_version) +
-                                            ": run the same release of Weirhouse on all nodes"};
+        return make_error(Errc::unsupported, "the other node uses version ", version,
+                          " of the protocol between nodes, and this node uses version ", link_protocol_version,
+                          ": run the same release of Weirhouse on all nodes");
     their_nonce_ = opening.take(nonce_bytes);
     input.erase(0, opening_bytes);
     step_ = Step::greeting;
@@ -94,11 +86,11 @@ Status Handshake::take_greeting(std::string& input) {
     if (role_ == Role::acceptor) {
         greet();
         if (wanted != own_.node)
-            return Error{Errc::conflict, peer_.node + " expects " + std::string(wanted) + " at the address of " +
-                                             own_.node + ": start all nodes with the same list"};
+            return make_error(Errc::conflict, peer_.node, " expects ", wanted, " at the address of ", own_.node,
+                              ": start all nodes with the same list");
     } else if (peer_.node != wanted_) {
-        return Error{Errc::conflict, peer_.node + " answers at the address of " + std::string(wanted_) +
-                                         ": check the addresses, and that each node has its own --node-id"};
+        return make_error(Errc::conflict, peer_.node, " answers at the address of ", wanted_,
+                          ": check the addresses, and that each node has its own --node-id");
     }
     input.erase(0, sizeof head + head.length + sizeof(os::Digest));
     step_ = Step::over;
@@ -110,20 +102,13 @@ void Handshake::greet() {
     WireWriter wire(greeting);
     wire.bytes(wanted_);
     wire.bytes(own_.encode());
-    GreetingHead head;
-    head.length = static_cast<std::uint32_t>(greeting.size());
-    output_ += bytes_of(head);
-    output_ += greeting;
-    output_ += text_of(proof(role_, greeting));
+    const GreetingHead head{.length = static_cast<std::uint32_t>(greeting.size())};
+    append_all(output_, bytes_of(head), greeting, bytes_of(proof(role_, greeting)));
 }
 
 os::Digest Handshake::proof(Role of, std::string_view greeting) const {
-    const bool dialer_is_here = role_ == Role::dialer;
-    std::string bytes = of == Role::dialer ? "dialer" : "acceptor";
-    bytes += dialer_is_here ? nonce_ : their_nonce_;
-    bytes += dialer_is_here ? their_nonce_ : nonce_;
-    bytes += greeting;
-    return os::hmac_sha256(secret_, bytes);
+    const std::string nonces = role_ == Role::dialer ? nonce_ + their_nonce_ : their_nonce_ + nonce_;
+    return os::hmac_sha256(secret_, concat(of == Role::dialer ? "dialer" : "acceptor", nonces, greeting));
 }
 
 }  // namespace weir::cluster

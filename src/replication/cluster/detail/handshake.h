@@ -17,7 +17,6 @@
 #include "cluster/hello.h"
 #include "os/digest.h"
 
-#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <optional>
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -45,18 +46,13 @@ LinkLoop::LinkLoop(LinksOptions options, int listener, LinkEvents events, Clock&
       bell_(std::make_shared<os::PollBell>()),
       hello_(std::make_shared<const Hello>(options_.hello)),
       prng_(os::random_u64()),
-      resolver_(bell_),
       said_(hello_.get()) {
     CHECK(epoll_ >= 0);
     peers_.reserve(peers_max);
     for (const Member& member : options_.hello.members.all())
         if (Peer* peer = learn_of(member, true)) peer->is_wanted = true;
-    for (const int descriptor : {listener_, bell_->descriptor()}) {
-        epoll_event event{};
-        event.events = EPOLLIN;
-        event.data.fd = descriptor;
-        CHECK(::epoll_ctl(epoll_, EPOLL_CTL_ADD, descriptor, &event) == 0);
-    }
+    watch_socket(EPOLL_CTL_ADD, listener_, EPOLLIN);
+    watch_socket(EPOLL_CTL_ADD, bell_->descriptor(), EPOLLIN);
 }
 
 void LinkLoop::start() {
@@ -70,6 +66,7 @@ LinkLoop::~LinkLoop() {
     if (thread_.joinable()) thread_.join();
     ::close(listener_);
     ::close(epoll_);
+    if (look_ups_) look_ups_->questions.close();
 }
 
 Outlet* LinkLoop::outlet(std::string_view peer) const {
@@ -77,16 +74,6 @@ Outlet* LinkLoop::outlet(std::string_view peer) const {
         if (outlet->name == peer) return outlet.get();
     }
     return nullptr;
-}
-
-void LinkLoop::set_hello(Hello hello) {
-    hello_.set(std::make_shared<const Hello>(std::move(hello)));
-    wake();
-}
-
-void LinkLoop::set_peers(std::vector<Member> peers) {
-    new_peers_.set(std::make_shared<const std::vector<Member>>(std::move(peers)));
-    wake();
 }
 
 // Null: it is this node, there are too many, or the link would leave the machine without a secret.
@@ -122,25 +109,15 @@ void LinkLoop::take_peers(const std::vector<Member>& wanted) {
     }
 }
 
-Connection::Terms LinkLoop::terms(std::string_view wanted) const {
-    return {said_, wanted, options_.secret, options_.silence_ms, tls_};
-}
-
 LinkLoop::Peer* LinkLoop::peer_of(std::string_view name) {
     const auto found = std::ranges::find_if(peers_, [name](const Peer& p) { return p.outlet->name == name; });
     return found == peers_.end() ? nullptr : &*found;
 }
 
 void LinkLoop::publish(Peer& peer, const std::string& error, std::shared_ptr<const Hello> hello, bool is_refused) {
-    PeerStatus status;
-    status.name = peer.outlet->name;
-    status.address = peer.address.text();
-    status.is_connected = peer.link != nullptr;
-    status.last_error = error;
-    status.is_refused = is_refused;
     if (hello == nullptr) hello = peer.outlet->status.get()->hello;
-    status.hello = std::move(hello);
-    peer.outlet->status.set(std::make_shared<const PeerStatus>(std::move(status)));
+    peer.outlet->status.set(std::make_shared<const PeerStatus>(PeerStatus{
+        peer.outlet->name, peer.address.text(), peer.link != nullptr, is_refused, -1, 0, error, std::move(hello)}));
 }
 
 void LinkLoop::run() {
@@ -148,10 +125,8 @@ void LinkLoop::run() {
     while (!is_stopping_) {
         if (const std::shared_ptr<const Hello> hello = hello_.get(); hello != said_) {
             said_ = hello;
-            for (Peer& peer : peers_) {
-                if (peer.link == nullptr) continue;
-                peer.link->writer().add({FrameType::hello, 0, ShardId(), 0, said_->encode()});
-            }
+            for (Peer& peer : peers_)
+                if (peer.link != nullptr) peer.link->writer().add({FrameType::hello, 0, ShardId(), 0, said_->encode()});
         }
         if (const auto wanted = new_peers_.get(); wanted != taken_peers_) {
             taken_peers_ = wanted;
@@ -183,26 +158,26 @@ void LinkLoop::wait() {
     }
     if (accept_at_us_ >= 0) until_us = std::min(until_us, accept_at_us_);
     const std::int64_t wait_ms = std::max<std::int64_t>((until_us - now_us() + 999) / 1000, 0);
-    std::array<epoll_event, 32> events;
-    const int count = ::epoll_wait(epoll_, events.data(), static_cast<int>(events.size()), static_cast<int>(wait_ms));
+    std::array<epoll_event, 32> room;
+    const int count = ::epoll_wait(epoll_, room.data(), static_cast<int>(room.size()), static_cast<int>(wait_ms));
     CHECK(count >= 0 || errno == EINTR);
+    const std::span<const epoll_event> events(room.data(), static_cast<std::size_t>(std::max(count, 0)));
     now_us_ = now_us();
     // Only if it is readable: hearing a ring whose write has not happened yet would leave it readable for good.
-    for (int i = 0; i < count; ++i)
-        if (events[static_cast<std::size_t>(i)].data.fd == bell_->descriptor()) bell_->hear();
-    std::vector<Resolver::Found> found;
-    resolver_.take(found);
-    for (Resolver::Found& one : found) {
-        Peer& peer = peers_[one.peer];
+    for (const epoll_event& event : events)
+        if (event.data.fd == bell_->descriptor()) bell_->hear();
+    std::vector<std::pair<std::size_t, Result<std::vector<os::SocketAddress>>>> found;
+    if (look_ups_) look_ups_->answers.drain(found);
+    for (auto& [place, addresses] : found) {
+        Peer& peer = peers_[place];
         peer.is_looked_up = false;
         peer.next_address = 0;
-        if (one.addresses)
-            peer.addresses = std::move(one.addresses).value();
+        if (addresses)
+            peer.addresses = std::move(addresses).value();
         else
-            dial_later(peer, one.addresses.error().detail);
+            dial_later(peer, addresses.error().detail);
     }
-    for (int i = 0; i < count; ++i) {
-        const epoll_event& event = events[static_cast<std::size_t>(i)];
+    for (const epoll_event& event : events) {
         if (event.data.fd == listener_)
             accept_some();
         else if (event.data.fd != bell_->descriptor())
@@ -212,35 +187,32 @@ void LinkLoop::wait() {
     if (accept_at_us_ >= 0 && accept_at_us_ <= now_us_) accept_some();
 }
 
+void LinkLoop::watch_socket(int operation, int socket, std::uint32_t events) const {
+    epoll_event event{events, {.fd = socket}};
+    CHECK(::epoll_ctl(epoll_, operation, socket, &event) == 0);
+}
+
 void LinkLoop::watch(Connection& connection, bool is_new) {
-    epoll_event event{};
-    event.events = EPOLLIN | (connection.wants_to_write() ? std::uint32_t{EPOLLOUT} : 0u);
-    event.data.fd = connection.socket();
-    if (!connection.watch_changes(event.events)) return;
-    CHECK(::epoll_ctl(epoll_, is_new ? EPOLL_CTL_ADD : EPOLL_CTL_MOD, connection.socket(), &event) == 0);
+    const std::uint32_t events = EPOLLIN | (connection.wants_to_write() ? std::uint32_t{EPOLLOUT} : 0u);
+    if (connection.watch_changes(events))
+        watch_socket(is_new ? EPOLL_CTL_ADD : EPOLL_CTL_MOD, connection.socket(), events);
 }
 
 void LinkLoop::accept_some() {
-    epoll_event event{};
-    event.events = EPOLLIN;
-    event.data.fd = listener_;
-    if (accept_at_us_ >= 0) CHECK(::epoll_ctl(epoll_, EPOLL_CTL_MOD, listener_, &event) == 0);
-    accept_at_us_ = -1;
+    if (std::exchange(accept_at_us_, -1) >= 0) watch_socket(EPOLL_CTL_MOD, listener_, EPOLLIN);
     for (std::size_t i = 0; i < guests_max; ++i) {
-        os::SocketAddress from;
-        from.size = sizeof from.bytes;
+        os::SocketAddress from{.size = sizeof(sockaddr_storage)};
         const int socket =
             ::accept4(listener_, reinterpret_cast<sockaddr*>(&from.bytes), &from.size, SOCK_CLOEXEC | SOCK_NONBLOCK);
         if (socket < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)) {
             // The connection stays in the backlog, so epoll would report it again and again.
             accept_at_us_ = now_us_ + us(no_descriptor_ms);
-            event.events = 0;
-            CHECK(::epoll_ctl(epoll_, EPOLL_CTL_MOD, listener_, &event) == 0);
-            return;
+            return watch_socket(EPOLL_CTL_MOD, listener_, 0);
         }
         if (socket < 0) return;  // the backlog is empty, or the client has gone
         if (guests_.size() == guests_max) guests_.erase(guests_.begin());
-        guests_.push_back({Connection::take(socket, from, terms({})), now_us_ + us(options_.silence_ms)});
+        auto connection = std::make_unique<Connection>(socket, /*is_dialed=*/false, from.host_port().text(), terms({}));
+        guests_.push_back({std::move(connection), now_us_ + us(options_.silence_ms)});
         watch(*guests_.back().connection, true);
     }
 }
@@ -264,12 +236,7 @@ void LinkLoop::on_link_ready(Peer& peer, std::uint32_t ready) {
         if (!has_bytes) return end_link(peer, has_bytes.error().detail);
         if (!has_bytes.value()) return;
         peer.outlet->heard_us = now_us_;
-        while (peer.link != nullptr) {
-            Result<std::optional<Frame>> frame = peer.link->next();
-            if (!frame) return end_link(peer, frame.error().detail);
-            if (!frame.value()) break;
-            take_frame(peer, std::move(*frame.value()));
-        }
+        take_frames(peer);
     }
 }
 
@@ -277,8 +244,7 @@ void LinkLoop::on_attempt_ready(Peer& peer) {
     Connection& attempt = *peer.attempt;
     const auto fails = [&](const Error& error) {
         if (error.code == Errc::io) return dial_later(peer, error.detail);
-        const std::string who = peer.outlet->name + " (" + attempt.address() + "): ";
-        dial_later(peer, who + error.detail, nullptr, true);
+        dial_later(peer, concat(peer.outlet->name, " (", attempt.address(), "): ", error.detail), nullptr, true);
     };
     if (attempt.is_connecting()) {
         if (const Status connected = attempt.finish_connect(); !connected) return fails(connected.error());
@@ -354,9 +320,7 @@ void LinkLoop::log_refusal(const Connection& connection, const std::string& why)
 }
 
 void LinkLoop::add_keepalive(Peer& peer) {
-    std::string clock;
-    WireWriter(clock).i64(clock_.wall_ms());
-    peer.link->writer().add({FrameType::keepalive, 0, ShardId(), 0, clock});
+    peer.link->writer().add({FrameType::keepalive, 0, ShardId(), 0, std::string(bytes_of(lei64(clock_.wall_ms())))});
 }
 
 void LinkLoop::begin_link(Peer& peer, std::unique_ptr<Connection> connection) {
@@ -376,12 +340,7 @@ void LinkLoop::begin_link(Peer& peer, std::unique_ptr<Connection> connection) {
     obs::log(obs::Level::info, "peer_connected", {{"peer", hello->node}, {"address", peer.link->address()}});
     if (events_.connected) events_.connected({hello->node, session}, *hello);
     // The last read of the handshake may have included frames.
-    while (peer.link != nullptr) {
-        Result<std::optional<Frame>> frame = peer.link->next();
-        if (!frame) return end_link(peer, frame.error().detail);
-        if (!frame.value()) break;
-        take_frame(peer, std::move(*frame.value()));
-    }
+    take_frames(peer);
     if (peer.link != nullptr) watch(*peer.link, false);
 }
 
@@ -389,7 +348,7 @@ void LinkLoop::end_link(Peer& peer, const std::string& why) {
     if (peer.link == nullptr) return;
     const Link link{peer.outlet->name, peer.outlet->session};
     peer.outlet->session = 0;
-    std::map<std::uint64_t, Pending> calls = std::exchange(peer.calls, {});
+    std::map<std::uint64_t, Outlet::CallPost> calls = std::exchange(peer.calls, {});
     peer.deadlines.clear();
     std::vector<bool> was_sent;
     was_sent.reserve(calls.size());
@@ -408,8 +367,8 @@ void LinkLoop::end_link(Peer& peer, const std::string& why) {
     std::size_t i = 0;
     for (auto& [number, call] : calls) {
         peer.outlet->calls.release(call.weight);
-        call.done(was_sent[i++] ? Error{Errc::timed_out, link.peer + " may have got the request: " + why}
-                                : Error{Errc::overloaded, link.peer + " has not got the request: " + why});
+        call.done(was_sent[i++] ? make_error(Errc::timed_out, link.peer, " may have got the request: ", why)
+                                : make_error(Errc::overloaded, link.peer, " has not got the request: ", why));
     }
 }
 
@@ -421,11 +380,10 @@ void LinkLoop::take_posts(Peer& peer) {
     const std::uint64_t session = peer.outlet->session;
     for (std::size_t i = 0; i < posts.size(); ++i) {
         Outlet::MessagePost& post = posts[i];
-        if (peer.link != nullptr && post.session == session) {
+        if (peer.link != nullptr && post.session == session)
             peer.link->writer().add(std::move(post.frame), post.weight);
-            continue;
-        }
-        release(peer, i < messages ? FrameWriter::Weight{post.weight, 0} : FrameWriter::Weight{0, post.weight});
+        else
+            release(peer, i < messages ? FrameWriter::Weight{post.weight, 0} : FrameWriter::Weight{0, post.weight});
     }
     std::vector<Outlet::CallPost> calls;
     peer.outlet->calls.drain_held(calls);
@@ -433,13 +391,13 @@ void LinkLoop::take_posts(Peer& peer) {
         const std::uint64_t number = post.frame.call;
         if (peer.link == nullptr) {
             peer.outlet->calls.release(post.weight);
-            post.done(Error{Errc::overloaded,
-                            peer.outlet->name + " is not connected: " + peer.outlet->status.get()->last_error});
+            post.done(make_error(Errc::overloaded, peer.outlet->name,
+                                 " is not connected: ", peer.outlet->status.get()->last_error));
             continue;
         }
-        peer.calls[number] = {std::move(post.done), post.weight, post.deadline_us};
         peer.deadlines.emplace(post.deadline_us, number);
         peer.link->writer().add(std::move(post.frame));
+        peer.calls[number] = std::move(post);
     }
     flush(peer);
 }
@@ -457,6 +415,15 @@ void LinkLoop::release(Peer& peer, FrameWriter::Weight weight) {
     peer.held.answers -= weight.answers;
     if (weight.messages > 0) peer.outlet->messages.release(weight.messages);
     if (weight.answers > 0) peer.outlet->answers.release(weight.answers);
+}
+
+void LinkLoop::take_frames(Peer& peer) {
+    while (peer.link != nullptr) {
+        Result<std::optional<Frame>> frame = peer.link->next();
+        if (!frame) return end_link(peer, frame.error().detail);
+        if (!frame.value()) return;
+        take_frame(peer, std::move(*frame.value()));
+    }
 }
 
 void LinkLoop::take_frame(Peer& peer, Frame frame) {
@@ -498,10 +465,9 @@ void LinkLoop::take_hello(Peer& peer, std::string_view bytes) {
 }
 
 void LinkLoop::finish_call(Peer& peer, std::uint64_t call, Result<std::string> result) {
-    const auto found = peer.calls.find(call);
-    if (found == peer.calls.end()) return;  // it has timed out
-    Pending pending = std::move(found->second);
-    peer.calls.erase(found);
+    const auto found = peer.calls.extract(call);
+    if (found.empty()) return;  // it has timed out
+    const Outlet::CallPost& pending = found.mapped();
     peer.deadlines.erase({pending.deadline_us, call});
     peer.outlet->calls.release(pending.weight);
     pending.done(std::move(result));
@@ -511,14 +477,15 @@ void LinkLoop::tend(Peer& peer) {
     while (!peer.deadlines.empty() && peer.deadlines.begin()->first <= now_us_) {
         const std::uint64_t call = peer.deadlines.begin()->second;
         const std::string& name = peer.outlet->name;
-        finish_call(peer, call,
-                    peer.link->writer().cancel(call)
-                        ? Error{Errc::overloaded, name + " has not got the request: too much waits for the link to it"}
-                        : Error{Errc::timed_out, name + " has not answered in time"});
+        finish_call(
+            peer, call,
+            peer.link->writer().cancel(call)
+                ? make_error(Errc::overloaded, name, " has not got the request: too much waits for the link to it")
+                : make_error(Errc::timed_out, name, " has not answered in time"));
     }
     if (peer.link != nullptr) {
         if (now_us_ - peer.outlet->heard_us > us(options_.silence_ms))
-            return end_link(peer, peer.link->address() + ", silent for " + std::to_string(options_.silence_ms) + " ms");
+            return end_link(peer, concat(peer.link->address(), ", silent for ", options_.silence_ms, " ms"));
         if (now_us_ - peer.said_us < us(options_.keepalive_ms)) return;
         peer.said_us = now_us_;
         if (!peer.link->wants_to_write()) add_keepalive(peer);
@@ -529,16 +496,31 @@ void LinkLoop::tend(Peer& peer) {
     if (peer.attempt == nullptr && !peer.is_looked_up && peer.dial_at_us <= now_us_) dial(peer);
 }
 
+// On a thread of its own, because a name server that does not answer can block a look-up for half a minute.
+void LinkLoop::look_up(Peer& peer) {
+    if (!look_ups_) {
+        look_ups_ = std::make_shared<LookUps>();
+        // Detached, because getaddrinfo() cannot be interrupted. The thread owns everything it uses.
+        os::start_thread("weir-names", [shared = look_ups_, bell = bell_] {
+            while (!shared->questions.closed()) {
+                shared->questions.wait_for(std::chrono::hours(1));
+                for (const auto& [place, address] : shared->questions.drain()) {
+                    shared->answers.post({place, os::look_up(address)});
+                    bell->ring();
+                }
+            }
+        }).detach();
+    }
+    peer.addresses.clear();
+    peer.is_looked_up = true;
+    look_ups_->questions.post({static_cast<std::size_t>(&peer - peers_.data()), peer.address});
+}
+
 void LinkLoop::dial(Peer& peer) {
-    const Member member{peer.outlet->name, peer.address};
     if (peer.next_address == peer.addresses.size()) {  // all were tried; look the name up again
         peer.addresses.resize(1);
         peer.next_address = 0;
-        if (!os::parse_literal(member.address, peer.addresses.front())) {
-            peer.addresses.clear();
-            peer.is_looked_up = true;
-            return resolver_.ask(static_cast<std::size_t>(&peer - peers_.data()), member.address);
-        }
+        if (!os::parse_literal(peer.address, peer.addresses.front())) return look_up(peer);
     }
     Result<std::unique_ptr<Connection>> attempt =
         Connection::dial(peer.addresses[peer.next_address++], terms(peer.outlet->name));

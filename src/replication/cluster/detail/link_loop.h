@@ -8,7 +8,6 @@
 #include "base/clock.h"
 #include "base/prng.h"
 #include "cluster/detail/connection.h"
-#include "cluster/detail/resolver.h"
 #include "cluster/links.h"
 #include "os/address.h"
 #include "os/inbox.h"
@@ -72,18 +71,16 @@ class LinkLoop {
     std::span<const std::unique_ptr<Outlet>> outlets() const { return {outlets_.data(), outlet_count_.load()}; }
     Outlet* outlet(std::string_view peer) const;  // null: no such peer
     void wake() { bell_->ring(); }
-    void set_hello(Hello hello);
-    void set_peers(std::vector<Member> peers);
+    // These two take effect after wake().
+    void set_hello(Hello hello) { hello_.set(std::make_shared<const Hello>(std::move(hello))); }
+    void set_peers(std::vector<Member> peers) {
+        new_peers_.set(std::make_shared<std::vector<Member>>(std::move(peers)));
+    }
     std::uint64_t next_call() { return ++last_call_; }
     std::int64_t now_us() { return clock_.monotonic_us(); }
 
   private:
     static constexpr std::size_t peers_max = 256;  // names that one process ever meets
-    struct Pending {                               // a call that has no answer yet
-        AnswerCallback done;
-        std::size_t weight = 0;
-        std::int64_t deadline_us = 0;
-    };
     struct Peer {
         Outlet* outlet = nullptr;
         os::HostPort address;
@@ -98,8 +95,8 @@ class LinkLoop {
         std::vector<os::SocketAddress> addresses;
         std::size_t next_address = 0;
         std::int64_t linked_us = 0;
-        std::int64_t said_us = 0;  // time of the last keepalive
-        std::map<std::uint64_t, Pending> calls;
+        std::int64_t said_us = 0;                         // time of the last keepalive
+        std::map<std::uint64_t, Outlet::CallPost> calls;  // that have no answer yet; the link has their frames
         std::set<std::pair<std::int64_t, std::uint64_t>> deadlines;  // of calls
         FrameWriter::Weight held;                                    // taken out of the queues and not sent yet
         std::string trouble;                                         // last error in the log, so that it is logged once
@@ -109,8 +106,15 @@ class LinkLoop {
         std::int64_t until_us = 0;
     };
 
+    // Shared with the thread weir-names. Unbounded, but the loop asks at most one question for each peer at a time.
+    struct LookUps {
+        os::Inbox<std::pair<std::size_t, os::HostPort>> questions{0};  // with the place in peers_
+        os::Inbox<std::pair<std::size_t, Result<std::vector<os::SocketAddress>>>> answers{0};
+    };
+
     void run();
     void wait();
+    void watch_socket(int operation, int socket, std::uint32_t events) const;
     void accept_some();
     void on_ready(int socket, std::uint32_t ready);
     void on_link_ready(Peer& peer, std::uint32_t ready);
@@ -119,12 +123,14 @@ class LinkLoop {
 
     void take_posts(Peer& peer);
     void add_keepalive(Peer& peer);
+    void take_frames(Peer& peer);
     void take_frame(Peer& peer, Frame frame);
     void take_hello(Peer& peer, std::string_view bytes);
     void finish_call(Peer& peer, std::uint64_t call, Result<std::string> result);
 
     void tend(Peer& peer);
     void dial(Peer& peer);
+    void look_up(Peer& peer);
     void dial_later(Peer& peer, const std::string& why, std::shared_ptr<const Hello> hello = nullptr,
                     bool is_refused = false);
     void begin_link(Peer& peer, std::unique_ptr<Connection> connection);
@@ -134,7 +140,9 @@ class LinkLoop {
     void watch(Connection& connection, bool is_new);
     void log_refusal(const Connection& connection, const std::string& why);
     void publish(Peer& peer, const std::string& error, std::shared_ptr<const Hello> hello, bool is_refused = false);
-    Connection::Terms terms(std::string_view wanted) const;
+    Connection::Terms terms(std::string_view wanted) const {
+        return {said_, wanted, options_.secret, options_.silence_ms, tls_};
+    }
     Peer* peer_of(std::string_view name);
     Peer* learn_of(const Member& member, bool is_advertised);
     void take_peers(const std::vector<Member>& wanted);
@@ -155,7 +163,7 @@ class LinkLoop {
 
     // Used only by the loop.
     Prng prng_;
-    Resolver resolver_;
+    std::shared_ptr<LookUps> look_ups_;  // null before the first
     std::shared_ptr<const Hello> said_;  // the hello that connected peers have
     std::shared_ptr<const std::vector<Member>> taken_peers_;
     std::vector<Peer> peers_;  // never reallocated

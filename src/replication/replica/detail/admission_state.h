@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
-#include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::replica {
@@ -39,11 +39,6 @@ inline std::size_t dead_letter_bytes_of(const IngestRequest& request, const reco
         if (rejection.column >= 0) bytes += schema.columns[static_cast<std::size_t>(rejection.column)].name.size();
     }
     return bytes;
-}
-
-// What this node decides by itself: nobody waits for an answer.
-inline message::Control control_of(const log::Section& section) {
-    return {log::encode_section(section), [](LogIndex, const Status&) {}};
 }
 
 // A batch that takes no more records.
@@ -90,14 +85,19 @@ struct Admission::StreamState {
 
 struct Admission::Pending {
     std::int64_t append_ms = 0;
-    std::vector<Waiter> waiters;
+    Followed followed;
     std::vector<std::string> control_sections;
-    std::vector<log::ControlDone> controls;
     std::vector<log::Produced> produced;
     std::size_t bytes = 0;      // estimate
     std::size_t bytes_max = 0;  // of the entry, at most
     std::size_t carried_bytes = 0;
     bool closed = false;  // nothing more may join (a catalog entry)
+
+    void add_section(std::string section) {
+        bytes += section.size();
+        bytes_max += section.size();
+        control_sections.push_back(std::move(section));
+    }
 };
 
 }  // namespace weir::replica

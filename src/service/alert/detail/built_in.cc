@@ -38,9 +38,9 @@ Findings check_nodes(const Health& health, const State&) {
     const auto add = [&found](const cluster::ClusterState& shard) {
         for (const cluster::NodeState& node : shard.nodes) {
             if (node.role != "away") continue;
-            found.push_back({node.name, "Node " + node.name + " is down: " + foreign(node.problem) + ". " +
-                                            shard.outlook + " Start it again, or run `weir node replace " + node.name +
-                                            "` if its data is lost."});
+            found.push_back({node.name, concat("Node ", node.name, " is down: ", foreign(node.problem), ". ",
+                                               shard.outlook, " Start it again, or run `weir node replace ", node.name,
+                                               "` if its data is lost.")});
         }
     };
     add(health.cluster);
@@ -56,10 +56,10 @@ Findings check_sqlite(const Health& health, const State&) {
     Found found;
     for (const cluster::NodeState& node : nodes) {
         if (node.sqlite.empty() || node.sqlite == own->sqlite) continue;
-        found.push_back({node.name, "Node " + node.name + " has SQLite " + foreign(node.sqlite) + ", and " + own->name +
-                                        " has " + own->sqlite +
-                                        ", so their views can get different values. Use the same package, or the "
-                                        "same release of Debian, on all nodes."});
+        found.push_back({node.name, concat("Node ", node.name, " has SQLite ", foreign(node.sqlite), ", and ",
+                                           own->name, " has ", own->sqlite,
+                                           ", so their views can get different values. Use the same package, or the "
+                                           "same release of Debian, on all nodes.")});
     }
     return found;
 }
@@ -69,13 +69,13 @@ Findings check_damage(const Health& health, const State&) {
     Found found;
     for (const cluster::NodeState& node : health.cluster.nodes) {
         if (node.scrub.damaged_files > 0) {
-            found.push_back({node.name, "Node " + node.name + " has " +
-                                            people_count_of(node.scrub.damaged_files, "damaged file") + ": " +
-                                            printable(cut_utf8(node.scrub.damage, 1'000)) + "."});
+            found.push_back({node.name, concat("Node ", node.name, " has ",
+                                               people_count_of(node.scrub.damaged_files, "damaged file"), ": ",
+                                               printable(cut_utf8(node.scrub.damage, 1'000)), ".")});
         } else if (node.scrub.healed_files > 0) {
-            found.push_back({node.name, "Node " + node.name + " has healed " +
-                                            people_count_of(node.scrub.healed_files, "damaged file") +
-                                            ". Nothing is lost. Check its disk; a restart ends this alert."});
+            found.push_back({node.name, concat("Node ", node.name, " has healed ",
+                                               people_count_of(node.scrub.healed_files, "damaged file"),
+                                               ". Nothing is lost. Check its disk; a restart ends this alert.")});
         }
     }
     return found;
@@ -86,9 +86,9 @@ Findings check_majority(const Health& health, const State&) {
     std::string away;
     for (const cluster::NodeState& node : health.cluster.nodes)
         if (node.role == "away") away += (away.empty() ? " It cannot reach " : ", ") + node.name;
-    return Found{{health.node, "Node " + health.node + " has no majority, and refuses writes." +
-                                   (away.empty() ? "" : away + ".") +
-                                   " Start the missing nodes or repair the network; `weir status` has the details."}};
+    return Found{{health.node,
+                  concat("Node ", health.node, " has no majority, and refuses writes.", away.empty() ? "" : away + ".",
+                         " Start the missing nodes or repair the network; `weir status` has the details.")}};
 }
 
 // One large file is no trend, so both halves of the span must predict it. Once it is found, it stays until the
@@ -98,9 +98,9 @@ Findings check_disk(const Health& health, const State& state) {
     if (samples.empty()) return std::nullopt;
     const double left = samples.back().second;
     const auto finding = [&](const std::string& more) {
-        return Found{{health.node, "The disk of " + health.node + " has " + people_bytes(left) + " free" + more +
-                                       ". Ingest stops when it is full: add space, or lower RETAIN or MAX of the "
-                                       "largest streams in sys.streams."}};
+        return Found{{health.node, concat("The disk of ", health.node, " has ", people_bytes(left), " free", more,
+                                          ". Ingest stops when it is full: add space, or lower RETAIN or MAX of the "
+                                          "largest streams in sys.streams.")}};
     };
     if (left < free_bytes_min) return finding("");
     if (samples.size() <= trend_checks) return std::nullopt;
@@ -118,15 +118,16 @@ Findings check_disk(const Health& health, const State& state) {
 Findings check_certificate(const Health& health, const State&) {
     const auto& expires_ms = health.reloadable.certificate_expires_ms;
     if (!expires_ms || *expires_ms - health.now_ms > certificate_within_ms) return Found();
-    return Found{{health.node, "The TLS certificate of " + health.node + " is only valid until " +
-                                   record::format_rfc3339(*expires_ms) +
-                                   ". Renew the files of tls.cert_file and tls.key_file; no restart is needed."}};
+    return Found{{health.node, concat("The TLS certificate of ", health.node, " is only valid until ",
+                                      record::format_rfc3339(*expires_ms),
+                                      ". Renew the files of tls.cert_file and tls.key_file; no restart is needed.")}};
 }
 
 Findings check_query_lag(const Health& health, const State&) {
     if (health.query_lag_ms <= health.reloadable.settings.lag_ms) return Found();
-    return Found{{health.node, "Views and queries on " + health.node + " are " + duration_words(health.query_lag_ms) +
-                                   " behind the stored events. Check its CPU and disk, and drop costly views."}};
+    return Found{
+        {health.node, concat("Views and queries on ", health.node, " are ", duration_words(health.query_lag_ms),
+                             " behind the stored events. Check its CPU and disk, and drop costly views.")}};
 }
 
 // A single upload is not regular, and a stream with long pauses gets more time.
@@ -142,9 +143,9 @@ Findings check_silence(const Health& health, const State& state) {
         const bool goes_on = known != state.instances.end() && run.last_ms > 0 && run.last_ms < known->second.since_ms;
         if (!goes_on && (!was_regular || quiet_ms <= limit_ms)) continue;
         found.push_back({stream.name,
-                         "Stream " + stream.name + " has had no event for " + duration_words(quiet_ms) +
-                             ". Check its senders. If that is expected: SILENCE ALERT sys.stream_silent ON " +
-                             sql::quote_string(stream.name) + " FOR 7d",
+                         concat("Stream ", stream.name, " has had no event for ", duration_words(quiet_ms),
+                                ". Check its senders. If that is expected: SILENCE ALERT sys.stream_silent ON ",
+                                sql::quote_string(stream.name), " FOR 7d"),
                          stream.name});
     }
     return found;
@@ -167,15 +168,15 @@ Findings compare_counts(const Health& health, const std::map<std::int64_t, Objec
 // "12 of the last 300 events"; empty: too few to tell anybody.
 std::string bad_share(std::int64_t bad, std::int64_t all) {
     if (bad < bad_events_min || bad * 100 <= all) return {};
-    return people_count(bad) + " of the last " + people_count(all) + " events";
+    return concat(people_count(bad), " of the last ", people_count(all), " events");
 }
 
 Findings check_dead_letters(const Health& health, const State&) {
     return compare_counts(health, &Counts::streams, [](const Counts::Stream& before, const Counts::Stream& now) {
         const std::string share = bad_share(now.dead_lettered - before.dead_lettered, now.received - before.received);
         if (share.empty()) return std::string();
-        return "Stream " + now.name + " rejected " + share + ". See why: SELECT reason, message FROM " +
-               sql::quoted_if_needed(now.name + "_dead_letters") + " ORDER BY id DESC LIMIT 10";
+        return concat("Stream ", now.name, " rejected ", share, ". See why: SELECT reason, message FROM ",
+                      sql::quoted_if_needed(now.name + "_dead_letters"), " ORDER BY id DESC LIMIT 10");
     });
 }
 
@@ -183,8 +184,8 @@ Findings check_late_events(const Health& health, const State&) {
     return compare_counts(health, &Counts::views, [](const Counts::View& before, const Counts::View& now) {
         const std::string share = bad_share(now.late - before.late, now.seen - before.seen);
         if (share.empty()) return std::string();
-        return share + " came too late for " + now.name + ". They are in " + now.name +
-               "_late. Check the senders' clocks, or raise LATENESS or the stream's DELAY.";
+        return concat(share, " came too late for ", now.name, ". They are in ", now.name,
+                      "_late. Check the senders' clocks, or raise LATENESS or the stream's DELAY.");
     });
 }
 
@@ -198,19 +199,20 @@ Findings check_partitions(const Health& health, const State&) {
         const auto most = std::ranges::max_element(added);
         const std::int64_t all = std::accumulate(added.begin(), added.end(), std::int64_t{0});
         if (*most < events_min || *most * (std::ssize(added) - 1) <= hot_factor * (all - *most)) return std::string();
-        return "Partition " + std::to_string(most - added.begin()) + " of stream " + now.name + " got " +
-               people_count(*most) + " of the last " + people_count(all) +
-               " events. Find the most frequent value of its partition key, and use a key with more values.";
+        return concat("Partition ", most - added.begin(), " of stream ", now.name, " got ", people_count(*most),
+                      " of the last ", people_count(all),
+                      " events. Find the most frequent value of its partition key, and use a key with more values.");
     });
 }
 
 Findings check_types(const Health& health, const State&) {
     Found found;
     for (const TypeChange& change : health.type_changes) {
-        found.push_back({change.stream + '.' + foreign(change.field),
-                         "In stream " + change.stream + ", the field " + foreign(change.field) + " has changed from " +
-                             change.from + " to " + change.to + ". Check the senders; sys.fields shows since when.",
-                         change.stream});
+        found.push_back(
+            {change.stream + '.' + foreign(change.field),
+             concat("In stream ", change.stream, ", the field ", foreign(change.field), " has changed from ",
+                    change.from, " to ", change.to, ". Check the senders; sys.fields shows since when."),
+             change.stream});
     }
     return found;
 }
@@ -220,8 +222,8 @@ Findings check_stopped_views(const Health& health, const State&) {
     for (const auto& [id, view] : health.counts.back().views) {
         if (!view.state.starts_with("stopped")) continue;
         found.push_back({view.name,
-                         view.name + " has " + foreign(view.state) +
-                             ". It misses all new events: change its definition and create it again.",
+                         concat(view.name, " has ", foreign(view.state),
+                                ". It misses all new events: change its definition and create it again."),
                          view.name});
     }
     return found;
@@ -232,10 +234,10 @@ Findings check_view_lag(const Health& health, const State&) {
     for (const auto& [id, view] : health.counts.back().views) {
         if (view.withheld_ms <= health.reloadable.settings.lag_ms) continue;
         found.push_back({view.name,
-                         "View " + view.name + " withholds its rows, because one partition is " +
-                             duration_words(view.withheld_ms) +
-                             " behind the others; sys.watermarks names it. Check its senders, or set IDLE AFTER on "
-                             "the stream.",
+                         concat("View ", view.name, " withholds its rows, because one partition is ",
+                                duration_words(view.withheld_ms),
+                                " behind the others; sys.watermarks names it. Check its senders, or set IDLE AFTER on "
+                                "the stream."),
                          view.name});
     }
     return found;
@@ -244,14 +246,14 @@ Findings check_view_lag(const Health& health, const State&) {
 Finding consumer_finding(const Consumer& consumer, const std::string& problem) {
     if (consumer.kind == Consumer::Kind::group) {
         return {foreign(consumer.name) + '/' + consumer.relation,
-                "Consumer group " + foreign(consumer.name) + problem +
-                    " Start more consumers, or delete the group if it is no longer used.",
+                concat("Consumer group ", foreign(consumer.name), problem,
+                       " Start more consumers, or delete the group if it is no longer used."),
                 consumer.relation};
     }
     const bool is_sink = consumer.kind == Consumer::Kind::sink;
-    return {consumer.name, (is_sink ? "Sink " : "Source ") + consumer.name + problem +
-                               " Check the other system, and the state in " +
-                               (is_sink ? "SHOW SINKS." : "SHOW SOURCES.")};
+    return {consumer.name,
+            concat(is_sink ? "Sink " : "Source ", consumer.name, problem, " Check the other system, and the state in ",
+                   is_sink ? "SHOW SINKS." : "SHOW SOURCES.")};
 }
 
 template <Consumer::Kind kind>
@@ -260,7 +262,7 @@ Findings check_lag(const Health& health, const State&) {
     for (const Consumer& one : health.consumers) {
         if (one.kind == kind && one.lag_ms > health.reloadable.settings.lag_ms)
             found.push_back(
-                consumer_finding(one, " is " + duration_words(one.lag_ms) + " behind " + one.relation + "."));
+                consumer_finding(one, concat(" is ", duration_words(one.lag_ms), " behind ", one.relation, ".")));
     }
     return found;
 }
@@ -271,8 +273,9 @@ Findings check_retention(const Health& health, const State&) {
     for (const Consumer& one : health.consumers) {
         if (one.kind != kind || one.retain_used <= retain_used_max) continue;
         const std::string percent = std::to_string(static_cast<int>(std::min(one.retain_used, 1.0) * 100));
-        found.push_back(consumer_finding(one, " is about to miss events: its backlog is " + percent + " % of what " +
-                                                  one.relation + " keeps. Raise RETAIN or MAX to gain time."));
+        found.push_back(
+            consumer_finding(one, concat(" is about to miss events: its backlog is ", percent, " % of what ",
+                                         one.relation, " keeps. Raise RETAIN or MAX to gain time.")));
     }
     return found;
 }
@@ -289,9 +292,10 @@ Findings check_sink_dead_letters(const Health& health, const State&) {
     for (const Consumer& one : health.consumers) {
         if (one.dead_letters == 0) continue;
         found.push_back(
-            {one.name, "The target of sink " + one.name + " has refused " + people_count_of(one.dead_letters, "row") +
-                           ". See why in sys.sink_dead_letters, correct the target, and run `weir sink resend " +
-                           one.name + "`."});
+            {one.name,
+             concat("The target of sink ", one.name, " has refused ", people_count_of(one.dead_letters, "row"),
+                    ". See why in sys.sink_dead_letters, correct the target, and run `weir sink resend ", one.name,
+                    "`.")});
     }
     return found;
 }
@@ -300,11 +304,10 @@ Findings check_slots(const Health& health, const State&) {
     Found found;
     for (const Consumer& one : health.consumers) {
         if (one.slot_bytes <= one.slot_limit) continue;
-        found.push_back(
-            {one.name,
-             "PostgreSQL keeps " + people_bytes(static_cast<double>(one.slot_bytes)) + " of WAL for source " +
-                 one.name +
-                 ", which can fill its disk. Resume or drop the source, or end the oldest transaction in PostgreSQL."});
+        found.push_back({one.name, concat("PostgreSQL keeps ", people_bytes(static_cast<double>(one.slot_bytes)),
+                                          " of WAL for source ", one.name,
+                                          ", which can fill its disk. Resume or drop the source, or end the oldest "
+                                          "transaction in PostgreSQL.")});
     }
     return found;
 }
@@ -312,10 +315,10 @@ Findings check_slots(const Health& health, const State&) {
 Findings check_transactions(const Health& health, const State&) {
     Found found;
     for (const auto& [name, age_ms] : health.old_transactions) {
-        found.push_back({foreign(name), "The Kafka transaction " + foreign(name) + " has been open for " +
-                                            duration_words(age_ms) +
-                                            ", and nobody can read its records yet. Check its producer; "
-                                            "sys.transactions shows what it holds."});
+        found.push_back({foreign(name),
+                         concat("The Kafka transaction ", foreign(name), " has been open for ", duration_words(age_ms),
+                                ", and nobody can read its records yet. Check its producer; "
+                                "sys.transactions shows what it holds.")});
     }
     return found;
 }

@@ -3,7 +3,6 @@
 
 #include "alert/detail/health.h"
 #include "alert/detail/model.h"
-#include "alert/detail/query_check.h"
 
 #include <cstdint>
 #include <span>

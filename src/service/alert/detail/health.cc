@@ -28,12 +28,12 @@ Result<Counts> read_counts(store::Reader& reader, std::int64_t now_ms) {
         [&](const Row& row) {
             counts.streams[row[0].integer] = {std::string(row[1].text), row[2].integer, row[3].integer, row[4].integer};
         }));
+    const auto add_end = [&](const Row& row) {
+        const auto stream = counts.streams.find(row[0].integer);
+        if (stream != counts.streams.end()) stream->second.end_offsets.push_back(row[1].integer);
+    };
     TRY(reader.query_internal("SELECT stream, end_offset FROM _ends WHERE partition >= 0 ORDER BY stream, partition",
-                              [&](const Row& row) {
-                                  const auto stream = counts.streams.find(row[0].integer);
-                                  if (stream != counts.streams.end())
-                                      stream->second.end_offsets.push_back(row[1].integer);
-                              }));
+                              add_end));
     // A partition that never had an event has been waited for since the view was created.
     TRY(reader.query_internal(
         "SELECT o.id, o.name, o.state, v.seen, v.late, (SELECT max(watermark) - min(coalesce(watermark, o.created_at)) "
@@ -187,9 +187,7 @@ Status read_shard_health(const Parts& parts, bool leads, Health& health) {
     TRY(add_groups(parts, *reader, health.now_ms, health.consumers));
     TRY(reader->query_internal(
         "SELECT name, ?1 - started_at AS age FROM main._transactions WHERE is_unfinished = 1 AND age >= ?2",
-        [&health](const std::vector<store::Value>& row) {
-            health.old_transactions.emplace(row[0].text, row[1].integer);
-        },
+        [&health](const Row& row) { health.old_transactions.emplace(row[0].text, row[1].integer); },
         {store::Value::of(parts.own_shard.append_clock_ms()), store::Value::of(old_transaction_ms)}));
     reader->end_snapshot();
     for (const query::ServerTable& table : parts.connector_tables) {

@@ -1,6 +1,7 @@
-// Work that blocks, on a thread of its own.
+// Work that blocks: the query of a user's alert, and the delivery of a message. A Job gives it a thread of its own.
 #pragma once
 
+#include "alert/alerts.h"
 #include "alert/detail/model.h"
 #include "alert/detail/transitions.h"
 #include "base/result.h"
@@ -37,6 +38,11 @@ class Job {
     std::jthread thread_;
 };
 
+// Both run the query with the scope of the key that made the alert. One finding if it returns rows or fails.
+Findings check_query(const Parts& parts, const Definition& definition, const std::atomic<bool>& is_stopping);
+// Errors: those of the query, with positions in its CREATE statement.
+Status compile_query(const Parts& parts, const Definition& definition);
+
 // One attempt to send a message. The destructor cancels it.
 class Delivery {
   public:
@@ -62,11 +68,10 @@ class Delivery {
 // Errors: not_found, invalid_argument.
 inline Result<connection::Connection> find_webhook(const connection::Connections& connections,
                                                    const std::string& name) {
-    const connection::Connection* const found = connections.find(name);
-    if (found == nullptr) return connection::no_connection(name);
-    if (found->kind == connection::Kind::webhook) return *found;
-    return Error{Errc::invalid_argument,
-                 "alerts go to a webhook, but the connection " + name + " is " + connection::kind_name(found->kind)};
+    connection::Connection found = TRY(connections.named(name));
+    if (found.kind == connection::Kind::webhook) return found;
+    return make_error(Errc::invalid_argument, "alerts go to a webhook, but the connection ", name, " is ",
+                      connection::kind_name(found.kind));
 }
 
 }  // namespace weir::alert

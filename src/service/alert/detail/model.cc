@@ -1,15 +1,10 @@
 #include "alert/detail/model.h"
 
-#include "base/encodings.h"
 #include "base/json.h"
-#include "base/number_text.h"
-#include "base/wire.h"
-#include "os/clock.h"
 #include "record/time.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace weir::alert {
 namespace {
@@ -43,16 +38,6 @@ std::vector<std::string> texts_in(const OrderedJson& object, const char* name) {
 
 }  // namespace
 
-apply::ObjectBody Stored::followed_by(std::string next) const {
-    return {std::to_string(revision + 1), "", std::move(next)};
-}
-
-Stored find_stored(const apply::ObjectMap& objects, const char* kind, const std::string& name) {
-    const auto at = objects.find({kind, name});
-    if (at == objects.end()) return {};
-    return {leading_number<std::int64_t>(at->second->body[0]), at->second->body[2]};
-}
-
 std::vector<std::string> stored_names(const apply::ObjectMap& objects, const char* kind) {
     std::vector<std::string> names;
     for (const auto& [name, object] : apply::objects_of(objects, *apply::find_catalog_kind(kind)))
@@ -60,13 +45,9 @@ std::vector<std::string> stored_names(const apply::ObjectMap& objects, const cha
     return names;
 }
 
-std::string new_id() {
-    return to_hex(bytes_of(le64(os::random_u64())));
-}
-
 std::string Definition::statement() const {
-    std::string text = "CREATE ALERT " + sql::quoted_if_needed(said.name) + " AS " + said.query + " EVERY " +
-                       record::format_duration(said.every_ms);
+    std::string text = concat("CREATE ALERT ", sql::quoted_if_needed(said.name), " AS ", said.query, " EVERY ",
+                              record::format_duration(said.every_ms));
     if (said.for_ms > 0) text += " FOR " + record::format_duration(said.for_ms);
     return said.connection.empty() ? text : text + " TO " + sql::quoted_if_needed(said.connection);
 }
@@ -90,7 +71,7 @@ std::string encode_definition(const Definition& definition) {
                       {"reads", definition.reads}});
 }
 
-Definition decode_definition(const Stored& stored) {
+Definition decode_definition(const Revised& stored) {
     const OrderedJson json = json_or_null(stored.text);
     Definition definition;
     definition.said.name = text_in(json, "name");
@@ -114,7 +95,7 @@ Definition decode_definition(const Stored& stored) {
 std::vector<Definition> definitions_in(const apply::ObjectMap& objects) {
     std::vector<Definition> definitions;
     for (const std::string& name : stored_names(objects, definition_kind))
-        definitions.push_back(decode_definition(find_stored(objects, definition_kind, name)));
+        definitions.push_back(decode_definition(find_object(objects, definition_kind, name)));
     return definitions;
 }
 

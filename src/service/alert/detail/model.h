@@ -1,4 +1,4 @@
-// What the log keeps of alerts, as JSON in catalog objects (apply/kinds/alert.cc):
+// What the log keeps of alerts, as JSON in catalog objects (apply/kinds/revised.cc):
 //
 //   kind alert           NAME          a Definition; statements write it
 //   kind alert_silence   ID            its Silences; statements write them
@@ -15,6 +15,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,16 +26,8 @@ inline constexpr const char* definition_kind = "alert";
 inline constexpr const char* silence_kind = "alert_silence";
 inline constexpr const char* state_kind = "alert_state";
 
-// An object of one of these kinds. A write must have the next revision.
-struct Stored {
-    std::int64_t revision = 0;  // 0: it is not stored
-    std::string text = {};
-
-    apply::ObjectBody followed_by(std::string next) const;
-};
-Stored find_stored(const apply::ObjectMap& objects, const char* kind, const std::string& name);
+using catalog::find_object, catalog::Revised;
 std::vector<std::string> stored_names(const apply::ObjectMap& objects, const char* kind);
-std::string new_id();
 
 struct Definition {
     sql::ChangeAlert said;  // its CREATE
@@ -49,7 +42,7 @@ struct Definition {
     bool is_visible(const sql::StreamScope& asker, const catalog::CatalogSnapshot& visible) const;
 };
 std::string encode_definition(const Definition& definition);
-Definition decode_definition(const Stored& stored);
+Definition decode_definition(const Revised& stored);
 std::vector<Definition> definitions_in(const apply::ObjectMap& objects);  // by name
 
 using Silences = std::map<std::string, std::int64_t>;  // from an object ("": all) to the end of its silence
@@ -65,6 +58,9 @@ struct Finding {
     std::string rows = "[]";    // JSON
     bool is_failure = false;    // of the query
 };
+
+// Nothing: the check could not tell, and the state stays as it is.
+using Findings = std::optional<std::vector<Finding>>;
 
 struct Instance {
     Finding finding;

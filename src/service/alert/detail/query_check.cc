@@ -1,5 +1,5 @@
-#include "alert/detail/query_check.h"
-
+// The query of a user's alert.
+#include "alert/detail/job.h"
 #include "base/encodings.h"
 #include "base/json.h"
 #include "base/text.h"
@@ -20,7 +20,7 @@ constexpr std::int64_t message_rows_max = 10;
 constexpr std::size_t message_rows_bytes_max = 2048, value_bytes_max = 200, text_bytes_max = 1000;
 
 std::string shortened(std::string_view text, std::size_t bytes_max) {
-    return std::string(cut_utf8(text, bytes_max)) + (text.size() > bytes_max ? "..." : "");
+    return concat(cut_utf8(text, bytes_max), text.size() > bytes_max ? "..." : "");
 }
 
 OrderedJson json_value(const store::Value& value, const std::string& column_type) {

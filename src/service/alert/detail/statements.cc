@@ -1,15 +1,16 @@
-#include "alert/detail/statements.h"
-
+// CREATE, DROP, SILENCE and TEST. The first three only change the catalog, and the watchers act on that.
+#include "alert/alerts.h"
 #include "alert/detail/built_in.h"
 #include "alert/detail/job.h"
 #include "alert/detail/model.h"
-#include "alert/detail/query_check.h"
 #include "alert/detail/transitions.h"
+#include "alert/detail/watcher.h"
 #include "apply/tables.h"
 #include "base/ascii.h"
 #include "sql/rewrite.h"
 
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <optional>
@@ -54,41 +55,37 @@ std::vector<std::string> relations_read(const catalog::CatalogSnapshot& present,
     return {names.begin(), names.end()};
 }
 
-Changed put_next(const Parts& parts, const char* kind, const std::string& name, const Stored& present,
-                 std::string text) {
-    return parts.statements.catalog.put_object(*apply::find_catalog_kind(kind), name,
-                                               present.followed_by(std::move(text)));
-}
-
 // `visible`: the alert of that name, if the caller sees it.
 Changed create_alert(const Parts& parts, const sql::ChangeAlert& said, const auth::Caller& caller,
-                     const Stored& present, const std::optional<Definition>& visible) {
+                     const Revised& present, const std::optional<Definition>& visible) {
     // Otherwise "already exists" would tell a limited key which alerts others have.
     if (!visible && !caller.streams.has(said.name))
         TRY(parts.statements.auth.check_unlimited(caller, "the name " + said.name));
     if (visible && said.is_optional) return catalog::Changed{};
     if (present.revision > 0 && !(visible && said.or_replace))
-        return Error{Errc::already_exists, "alert " + said.name + " already exists"};
+        return make_error(Errc::already_exists, "alert ", said.name, " already exists");
     if (!said.connection.empty()) TRY(find_webhook(*parts.reloadable().connections, said.connection));
-    Definition definition{said, new_id(), caller.name, caller.streams, {}};
+    Definition definition{said, catalog::random_id(), caller.name, caller.streams, {}};
     TRY(compile_query(parts, definition));
     definition.reads = relations_read(*parts.statements.catalog.snapshot(), said.query);
     // The state has values of events, so it only passes to a replacement that the same keys see.
     if (visible && visible->scope == definition.scope && visible->reads == definition.reads)
         definition.id = visible->id;
-    return put_next(parts, definition_kind, said.name, present, encode_definition(definition));
+    return catalog::put_revised(parts.statements.catalog, definition_kind, said.name,
+                                {present.revision + 1, "", encode_definition(definition)});
 }
 
 Changed silence_alert(const Parts& parts, const sql::ChangeAlert& said, const std::string& id) {
-    const Stored present = find_stored(*parts.statements.catalog.snapshot()->objects, silence_kind, id);
+    const Revised present = find_object(*parts.statements.catalog.snapshot()->objects, silence_kind, id);
     const std::int64_t now_ms = parts.statements.clock.wall_ms();
     Silences silences = decode_silences(present.text);
     silences[said.object] = now_ms + said.for_ms;
     std::erase_if(silences, [now_ms](const auto& silence) { return silence.second <= now_ms; });
     if (silences.size() > silences_max)
-        return Error{Errc::too_large, "an alert can have " + std::to_string(silences_max) +
-                                          " silences: end one with FOR 0, or silence the whole alert"};
-    return put_next(parts, silence_kind, id, present, encode_silences(silences));
+        return make_error(Errc::too_large, "an alert can have ", silences_max,
+                          " silences: end one with FOR 0, or silence the whole alert");
+    return catalog::put_revised(parts.statements.catalog, silence_kind, id,
+                                {present.revision + 1, "", encode_silences(silences)});
 }
 
 Changed send_test(const Parts& parts, const std::string& connection, const std::atomic<bool>& is_stopping) {
@@ -103,10 +100,8 @@ Changed send_test(const Parts& parts, const std::string& connection, const std::
     }
     const Status& sent = *delivery.result();
     if (sent) return catalog::Changed{};
-    return Error{Errc::conflict, "connection " + connection + " does not work: " + sent.error().detail};
+    return make_error(Errc::conflict, "connection ", connection, " does not work: ", sent.error().detail);
 }
-
-}  // namespace
 
 Changed change_alert(const Parts& parts, const sql::ChangeAlert& statement, const auth::Caller& caller,
                      const std::atomic<bool>& is_stopping) {
@@ -117,23 +112,31 @@ Changed change_alert(const Parts& parts, const sql::ChangeAlert& statement, cons
     const auto all = names.snapshot(), seen = catalog::within(all, caller.streams);
     if (const BuiltIn* const built_in = find_built_in(statement.name)) {
         if (statement.verb != Verb::silence)
-            return Error{Errc::invalid_argument,
-                         statement.name + " is built in: use SILENCE ALERT to stop its messages"};
+            return make_error(Errc::invalid_argument, statement.name,
+                              " is built in: use SILENCE ALERT to stop its messages");
         if (built_in->subject != Subject::relation || !(seen->stream(statement.object) || seen->flow(statement.object)))
             TRY(parts.statements.auth.check_unlimited(caller, "a silence of more than a stream or view"));
         return silence_alert(parts, statement, statement.name);
     }
-    const Stored present = find_stored(*all->objects, definition_kind, statement.name);
+    const Revised present = find_object(*all->objects, definition_kind, statement.name);
     std::optional<Definition> visible = decode_definition(present);
     if (present.revision == 0 || !visible->is_visible(caller.streams, *seen)) visible.reset();
     if (statement.verb == Verb::create) return create_alert(parts, statement, caller, present, visible);
     if (!visible && statement.is_optional) return catalog::Changed{};
-    if (!visible) return Error{Errc::not_found, "there is no alert named " + statement.name};
+    if (!visible) return make_error(Errc::not_found, "there is no alert named ", statement.name);
     if (statement.verb == Verb::drop)
         return names.drop_object(*apply::find_catalog_kind(definition_kind), statement.name);
     if (!statement.object.empty())
         return Error{Errc::invalid_argument, "only built-in alerts have objects: leave ON out"};
     return silence_alert(parts, statement, visible->id);
+}
+
+}  // namespace
+
+Result<catalog::Changed> Alerts::change(const sql::ChangeAlert& statement, const auth::Caller& caller) {
+    Changed changed = change_alert(parts_, statement, caller, watcher_->is_stopping());
+    watcher_->wake();
+    return changed;
 }
 
 }  // namespace weir::alert

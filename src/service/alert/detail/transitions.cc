@@ -27,9 +27,9 @@ std::string for_chat(std::string_view text) {
 Message make_message(const std::string& alert, const char* state, const char* heading, const Instance& instance,
                      const Moment& moment) {
     const Finding& finding = instance.finding;
-    const std::string id = "alert_" + new_id();
-    const std::string text = std::string(heading) + ' ' + (moment.label.empty() ? "" : moment.label + ": ") + alert +
-                             (finding.object.empty() ? "" : " (" + finding.object + ")") + ": " + finding.text;
+    const std::string id = "alert_" + catalog::random_id();
+    const std::string text = concat(heading, ' ', moment.label.empty() ? "" : moment.label + ": ", alert,
+                                    finding.object.empty() ? "" : " (" + finding.object + ")", ": ", finding.text);
     return {id,
             json_text({{"text", for_chat(text)},
                        {"id", id},

@@ -39,10 +39,6 @@ Watcher::Watcher(const Parts& parts)
       dropped_(messages_counter(parts.metrics, "dropped")),
       built_in_checked_us_(parts.statements.clock.monotonic_us()) {}
 
-Watcher::~Watcher() {
-    stop();
-}
-
 void Watcher::start() {
     thread_ = os::start_thread("weir-alerts", [this] { run(); });
 }
@@ -106,7 +102,7 @@ void Watcher::reconcile() {
     std::set<std::string> ids;
     const auto track = [&](const std::string& name, const std::string& id) -> Tracked& {
         ids.insert(id);
-        tracked_[name].silences = decode_silences(find_stored(objects, silence_kind, id).text);
+        tracked_[name].silences = decode_silences(find_object(objects, silence_kind, id).text);
         return tracked_[name];
     };
     if (!leads_) {
@@ -275,10 +271,6 @@ void Watcher::note_delivery(Tracked& alert, const std::string& message_id, const
     alert.is_dirty = true;
 }
 
-bool Watcher::waits_for_log(const Tracked& alert) const {
-    return !alert.is_of_node() && catalog_->format >= Format::v3;
-}
-
 // Each connection gets one message at a time, and each alert's messages keep their order.
 void Watcher::begin_deliveries() {
     std::multimap<std::int64_t, std::string> due;
@@ -286,7 +278,7 @@ void Watcher::begin_deliveries() {
         const auto is_own = [own = &name](const auto& item) { return item.second.state_name == *own; };
         if (alert.state.outbox.empty() || !has_come(alert.send_at_us) || std::ranges::any_of(sending_, is_own))
             continue;
-        const std::string logged = find_stored(*catalog_->objects, state_kind, name).text;
+        const std::string logged = find_object(*catalog_->objects, state_kind, name).text;
         if (!waits_for_log(alert) || logged.find(alert.state.outbox.front().id) != std::string::npos)
             due.emplace(alert.send_at_us, name);
     }
@@ -313,7 +305,7 @@ void Watcher::follow_log(const std::string& name, Tracked& alert) {
     if (write != Write::none) alert.is_dirty = true;
     *alert.write = Write::none;
     // Not catalog_, which may be older than the write that has just ended.
-    const Stored logged = find_stored(*parts_.statements.catalog.snapshot()->objects, state_kind, name);
+    const Revised logged = find_object(*parts_.statements.catalog.snapshot()->objects, state_kind, name);
     if (logged.revision == alert.revision) return;
     if (alert.is_of_node() && !parts_.statements.catalog.home().ready()) return;  // it is still reading its log
     alert.revision = logged.revision;
@@ -344,11 +336,11 @@ void Watcher::store(const std::string& name, Tracked& alert) {
     if (catalog_->format < Format::v3 || !parts_.statements.catalog.home().ready()) return;
     if (*alert.write != Write::none || !has_come(alert.write_at_us)) return;
     alert.is_dirty = false;
-    const Stored logged = find_stored(*parts_.statements.catalog.snapshot()->objects, state_kind, name);
+    const Revised logged = find_object(*parts_.statements.catalog.snapshot()->objects, state_kind, name);
     if (alert.is_gone() && alert.state.outbox.empty()) {
         if (logged.revision > 0) propose(alert, log::ObjectDrop{state_kind, name});
     } else if (text != logged.text) {
-        propose(alert, log::ObjectPut{state_kind, name, Stored{alert.revision}.followed_by(std::move(text))});
+        propose(alert, log::ObjectPut{state_kind, name, Revised{alert.revision + 1, "", std::move(text)}.body()});
     }
 }
 

@@ -10,7 +10,6 @@
 #include "alert/detail/health.h"
 #include "alert/detail/job.h"
 #include "alert/detail/model.h"
-#include "alert/detail/query_check.h"
 #include "alert/detail/transitions.h"
 #include "log/entry.h"
 #include "os/bell.h"
@@ -34,7 +33,7 @@ class Watcher {
 
     // Any thread.
     explicit Watcher(const Parts& parts);
-    ~Watcher();
+    ~Watcher() { stop(); }
     void start();
     void stop();
     void wake() { bell_->ring(); }
@@ -88,7 +87,7 @@ class Watcher {
     void follow_log(const std::string& name, Tracked& alert);
     void store(const std::string& name, Tracked& alert);
     void propose(Tracked& alert, const log::Section& section);
-    bool waits_for_log(const Tracked& alert) const;
+    bool waits_for_log(const Tracked& alert) const { return !alert.is_of_node() && catalog_->format >= Format::v3; }
     bool has_come(std::int64_t at_us);
 
     const Parts& parts_;

@@ -1,7 +1,6 @@
 #include "connect/detail/channel.h"
 
 #include "base/limits.h"
-#include "base/number_text.h"
 #include "base/wire.h"
 
 #include <cerrno>
@@ -18,10 +17,6 @@ Error channel_closed() {
 }
 
 }  // namespace
-
-std::int64_t Message::number(std::size_t at) const {
-    return leading_number<std::int64_t>(text(at));
-}
 
 Status Channel::wait_for(short event) const {
     pollfd watched{socket_, event, 0};

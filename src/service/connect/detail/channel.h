@@ -21,6 +21,7 @@
 //   end     process   Errc as a number ("": success), text            -
 #pragma once
 
+#include "base/number_text.h"
 #include "base/result.h"
 
 #include <cstddef>
@@ -55,7 +56,7 @@ struct Message {
     std::vector<std::string> texts = {};
 
     std::string text(std::size_t at) const { return at < texts.size() ? texts[at] : ""; }
-    std::int64_t number(std::size_t at) const;  // 0 if it is none
+    std::int64_t number(std::size_t at) const { return leading_number<std::int64_t>(text(at)); }  // 0 if it is none
 };
 
 // Calls block, and ask `gives_up` a few times a second, unless it is null. Errors: cancelled (it said so), io (the

@@ -35,14 +35,13 @@ Status erase_copies(catalog::Catalog& catalog, const Definition& connector, cons
         if (part == std::string_view(progress_part)) {
             Progress progress = decode_progress(present.text);
             if (std::exchange(progress.error, "").empty()) continue;
-            TRY(catalog.put_object(*apply::find_catalog_kind(state_kind), name,
-                                   Revised{present.revision + 1, connector.id, encode_progress(progress)}.body()));
+            TRY(put_revised(catalog, state_kind, name,
+                            {present.revision + 1, connector.id, encode_progress(progress)}));
         } else if (part == std::string_view(verification_part)) {
             Verification verification = decode_verification(present.text);
             if (std::exchange(verification.differences, {}).empty()) continue;
-            TRY(catalog.put_object(
-                *apply::find_catalog_kind(state_kind), name,
-                Revised{present.revision + 1, connector.id, encode_verification(verification)}.body()));
+            TRY(put_revised(catalog, state_kind, name,
+                            {present.revision + 1, connector.id, encode_verification(verification)}));
         } else {
             TRY(drop_if_there(catalog, state_kind, name));
         }
@@ -54,8 +53,7 @@ Status erase_copies(catalog::Catalog& catalog, const Definition& connector, cons
     if (present.id != connector.id) return {};
     Definition next = decode_definition(present.text);
     next.revision = present.revision + 1;
-    TRY(catalog.put_object(*apply::find_catalog_kind(definition_kind), connector.said.name,
-                           Revised{next.revision, next.id, encode_definition(next)}.body()));
+    TRY(put_revised(catalog, definition_kind, connector.said.name, {next.revision, next.id, encode_definition(next)}));
     return {};
 }
 

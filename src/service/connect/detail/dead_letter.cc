@@ -1,60 +1,46 @@
 #include "connect/detail/dead_letter.h"
 
 #include "base/encodings.h"
+#include "base/message.h"
 #include "base/number_text.h"
-#include "base/wire.h"
 
 #include <algorithm>
 #include <bit>
 
 namespace weir::connect {
+namespace {
+
+// What comes before the key.
+void letter_fields(auto& wire, auto& letter) {
+    wire(letter.time_ms, letter.error, letter.origin, letter.epoch, letter.passed, letter.partition, letter.offset,
+         letter.event_time_ms, letter.is_deleted);
+}
+
+}  // namespace
 
 std::string encode_dead_letter(const DeadLetter& letter) {
     std::string bytes;
-    WireWriter out(bytes);
-    out.i64(letter.time_ms);
-    out.bytes(letter.error);
-    out.bytes(letter.origin);
-    out.bytes(letter.epoch);
-    out.i64(letter.passed);
-    out.i32(letter.partition);
-    out.i64(letter.offset);
-    out.i64(letter.event_time_ms);
-    out.u8(letter.is_deleted ? 1 : 0);
+    MessageWriter out(bytes);
+    letter_fields(out, letter);
     for (const std::optional<std::string>* text : {&letter.key, &letter.value}) {
-        out.u8(text->has_value() ? 1 : 0);
-        if (text->has_value()) out.bytes(**text);
+        out(text->has_value());
+        if (text->has_value()) out(**text);
     }
-    out.bytes(letter.json);
-    out.bytes(letter.headers);
-    for (const auto& [name, value] : letter.values) {
-        out.bytes(name);
-        out.u8(static_cast<std::uint8_t>(value.type));
-        out.i64(value.integer);
-        out.u64(std::bit_cast<std::uint64_t>(value.real));
-        out.bytes(value.text);
-    }
+    out(letter.json, letter.headers);
+    for (const auto& [name, value] : letter.values)
+        out(name, value.type, value.integer, std::bit_cast<std::uint64_t>(value.real), value.text);
     return to_base64(bytes);
 }
 
 Result<DeadLetter> decode_dead_letter(std::string_view text) {
     const std::string bytes = bytes_of_base64(text).value_or("");
-    WireReader in(bytes);
+    MessageReader in(bytes);
     DeadLetter letter;
-    letter.time_ms = in.i64();
-    letter.error = in.bytes();
-    letter.origin = in.bytes();
-    letter.epoch = in.bytes();
-    letter.passed = in.i64();
-    letter.partition = in.i32();
-    letter.offset = in.i64();
-    letter.event_time_ms = in.i64();
-    letter.is_deleted = in.u8() != 0;
+    letter_fields(in, letter);
     for (std::optional<std::string>* one : {&letter.key, &letter.value})
         if (in.u8() != 0) one->emplace(in.bytes());
-    letter.json = in.bytes();
-    letter.headers = in.bytes();
-    while (in.ok() && !in.at_end()) {
+    in(letter.json, letter.headers);
+    while (in.goes_on()) {
         query::OwnedValue& value = letter.values[std::string(in.bytes())];
         value = {static_cast<store::ValueType>(in.u8()), in.i64(), std::bit_cast<double>(in.u64()),
                  std::string(in.bytes())};
@@ -90,8 +76,8 @@ Status check_room_for_letter(const apply::ObjectMap& objects, const Definition& 
     }
     const bool is_own = own_count >= dead_letters_max || own_bytes >= dead_letter_bytes_max;
     if (!is_own && count < 2 * dead_letters_max && bytes < 2 * dead_letter_bytes_max) return {};
-    return Error{Errc::too_large, std::string(is_own ? "its dead letters" : "the dead letters of this shard's sinks") +
-                                      " are at their limit. Make room with `weir sink resend` or `weir sink discard`"};
+    return make_error(Errc::too_large, is_own ? "its dead letters" : "the dead letters of this shard's sinks",
+                      " are at their limit. Make room with `weir sink resend` or `weir sink discard`");
 }
 
 }  // namespace weir::connect

@@ -3,7 +3,6 @@
 #include "base/encodings.h"
 #include "base/ids.h"
 #include "base/json.h"
-#include "base/number_text.h"
 #include "record/time.h"
 #include "sql/tokens.h"
 
@@ -11,8 +10,7 @@ namespace weir::connect {
 namespace {
 
 // Each struct lists its members once, for both directions.
-template <class D, class Visit>
-void members_of_definition(D& d, const Visit& visit) {
+void members_of_definition(auto& d, const auto& visit) {
     visit("name", d.said.name), visit("is_source", d.said.is_source), visit("relation", d.said.relation);
     visit("connection", d.said.connection), visit("target", d.said.target), visit("format", d.said.format);
     visit("every_ms", d.said.every_ms), visit("from", d.said.from), visit("from_ms", d.said.from_ms);
@@ -26,8 +24,7 @@ void members_of_definition(D& d, const Visit& visit) {
     visit("key", d.said.key), visit("max_length", d.said.max_length), visit("ttl_ms", d.said.ttl_ms);
 }
 
-template <class P, class Visit>
-void members_of_progress(P& p, const Visit& visit) {
+void members_of_progress(auto& p, const auto& visit) {
     visit("state", p.state), visit("error", p.error), visit("node", p.node), visit("revision", p.revision);
     visit("epoch", p.epoch), visit("until", p.until), visit("lag", p.lag), visit("offsets", p.offsets);
     visit("are_numbers", p.are_numbers), visit("followed", p.followed);
@@ -35,21 +32,18 @@ void members_of_progress(P& p, const Visit& visit) {
     visit("has_begun", p.has_begun), visit("types", p.types), visit("types_revision", p.types_revision);
 }
 
-template <class S, class Visit>
-void members_of_slot(S& s, const Visit& visit) {
+void members_of_slot(auto& s, const auto& visit) {
     visit("system", s.system), visit("lsn", s.lsn), visit("commit", s.commit), visit("changes", s.changes);
     visit("copied", s.copied), visit("slot_bytes", s.bytes), visit("slot_limit", s.bytes_limit);
     visit("lag_ms", s.lag_ms);
 }
 
-template <class R, class Visit>
-void members_of_refusal(R& r, const Visit& visit) {
+void members_of_refusal(auto& r, const auto& visit) {
     visit("time_ms", r.time_ms), visit("partition", r.partition), visit("offset", r.offset), visit("key", r.key);
     visit("error", r.error);
 }
 
-template <class V, class Visit>
-void members_of_verification(V& v, const Visit& visit) {
+void members_of_verification(auto& v, const auto& visit) {
     visit("number", v.number), visit("state", v.state), visit("error", v.error), visit("time_ms", v.time_ms);
     visit("rows", v.rows), visit("target_rows", v.target_rows), visit("missing", v.missing), visit("extra", v.extra);
     visit("changed", v.changed), visit("unchecked", v.unchecked), visit("differences", v.differences);
@@ -57,10 +51,7 @@ void members_of_verification(V& v, const Visit& visit) {
 
 struct PutMember {
     Json& object;
-    template <class T>
-    void operator()(const char* name, const T& value) const {
-        object[name] = value;
-    }
+    void operator()(const char* name, const auto& value) const { object[name] = value; }
 };
 
 // A member that is missing keeps its default.
@@ -78,15 +69,12 @@ struct GetMember {
 
 }  // namespace
 
-Revised find_object(const apply::ObjectMap& objects, const char* kind, const std::string& name) {
-    const auto at = objects.find({kind, name});
-    if (at == objects.end()) return {};
-    const apply::ObjectBody& body = at->second->body;
-    return Revised{leading_number<decltype(Revised::revision)>(body[0]), body[1], body[2]};
+std::string state_name(const std::string& id, std::string_view part) {
+    return concat('c', id, '.', part);
 }
 
-std::string state_name(const std::string& id, std::string_view part) {
-    return 'c' + id + '.' + std::string(part);
+Revised find_state(const apply::ObjectMap& objects, const std::string& id, std::string_view part) {
+    return find_object(objects, state_kind, state_name(id, part));
 }
 
 std::string Definition::statement() const {
@@ -94,8 +82,8 @@ std::string Definition::statement() const {
     const std::string here = sql::quoted_if_needed(said.relation);
     const std::string there = sql::quoted_if_needed(said.connection) +
                               (said.target.empty() ? "" : '(' + sql::quote_string(said.target) + ')');
-    std::string text = (said.is_source ? "CREATE SOURCE " : "CREATE SINK ") + sql::quoted_if_needed(said.name) +
-                       " FROM " + (said.is_source ? there + " INTO " + here : here + " INTO " + there);
+    std::string text = concat(said.is_source ? "CREATE SOURCE " : "CREATE SINK ", sql::quoted_if_needed(said.name),
+                              " FROM ", said.is_source ? there + " INTO " + here : here + " INTO " + there);
     if (!said.format.empty()) text += " FORMAT " + said.format;
     if (said.follows) text += " FOLLOW";
     if (said.every_ms > 0) text += " EVERY " + record::format_duration(said.every_ms);
@@ -104,7 +92,7 @@ std::string Definition::statement() const {
     for (const std::string& column : said.key)
         text += (&column == said.key.data() ? " KEY (" : ", ") + sql::quoted_if_needed(column);
     if (!said.key.empty()) text += ')';
-    if (said.max_length > 0) text += " MAXLEN " + std::to_string(said.max_length);
+    if (said.max_length > 0) text += concat(" MAXLEN ", said.max_length);
     if (said.ttl_ms > 0) text += " TTL " + record::format_duration(said.ttl_ms);
     if (said.overwrites) text += " OVERWRITE";
     if (said.stops_on_error) text += " ON ERROR STOP";
@@ -112,7 +100,7 @@ std::string Definition::statement() const {
 }
 
 std::string Definition::origin() const {
-    return ObjectId::from_packed(relation_id).file_text() + '-' + std::to_string(log);
+    return concat(ObjectId::from_packed(relation_id).file_text(), '-', log);
 }
 
 target::FileFormat Definition::file_format() const {

@@ -1,4 +1,4 @@
-// What the log keeps of a sink or source, as JSON in catalog objects (apply/kinds/connector.cc):
+// What the log keeps of a sink or source, as JSON in catalog objects (apply/kinds/revised.cc):
 //
 //   kind connector         NAME            its Definition; statements write it
 //   kind connector_state   cID.progress    its Progress; only its runs write these
@@ -11,6 +11,7 @@
 
 #include "apply/catalog_kind.h"
 #include "base/format.h"
+#include "catalog/catalog.h"
 #include "sql/statement.h"
 #include "target/target.h"
 
@@ -32,16 +33,9 @@ inline constexpr const char* request_part = "verify";
 inline constexpr const char* verification_part = "verified";
 inline constexpr std::size_t refusals_kept = 100;
 
-// The members of both kinds.
-struct Revised {
-    std::int64_t revision = 0;  // 0: there is no such object
-    std::string id = {};        // of the connector; random
-    std::string text = {};
-
-    apply::ObjectBody body() const { return {std::to_string(revision), id, text}; }
-};
-Revised find_object(const apply::ObjectMap& objects, const char* kind, const std::string& name);
+using catalog::find_object, catalog::put_revised, catalog::Revised;
 std::string state_name(const std::string& id, std::string_view part);
+Revised find_state(const apply::ObjectMap& objects, const std::string& id, std::string_view part);
 
 struct Definition {
     sql::ChangeConnector said;  // its CREATE, with the FROM of the last RESUME that had one

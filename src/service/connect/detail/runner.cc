@@ -134,10 +134,10 @@ Error Runner::run_once() {
     const auto news = std::make_shared<News>();
     if (definition_.said.is_source) return serve(*news, {});
     if (definition_.log != current_log(shard_.logs()))
-        return {Errc::unsupported,
-                "the data was restored, so the target may have rows that no longer exist. Say where to go on: RESUME "
-                "SINK " +
-                    definition_.said.name + " FROM NOW, FROM BEGINNING or FROM 'time'"};
+        return make_error(
+            Errc::unsupported,
+            "the data was restored, so the target may have rows that no longer exist. Say where to go on: RESUME SINK ",
+            definition_.said.name, " FROM NOW, FROM BEGINNING or FROM 'time'");
     // A view is followed by its name, through CREATE OR REPLACE.
     const apply::ViewPtr view = parts_.catalog.snapshot()->view(definition_.said.relation);
     if (definition_.is_keyed && !view)
@@ -163,10 +163,9 @@ Error Runner::run_once() {
 
 // `watched`: the relation that `news` are of.
 Error Runner::serve(News& news, ObjectId watched) {
-    auto child = start_worker();
-    if (!child) return child.error();
+    const os::Child child = TRY(start_worker());
     const Format format = parts_.catalog.snapshot()->format;
-    const Channel channel(child.value().socket(), [&] {
+    const Channel channel(child.socket(), [&] {
         if (definition_.said.format == "iceberg" && parts_.catalog.snapshot()->format != format) return true;
         const apply::ViewPtr view = parts_.catalog.snapshot()->view(definition_.said.relation);
         return is_stopping_ || (definition_.is_keyed && (!view || view->id != watched));
@@ -227,8 +226,7 @@ Result<Message> Runner::answer(Message& question, News& news) {
 
 Revised& Runner::part(const std::string& name) {
     const auto [at, is_new] = state_.try_emplace(name);
-    if (is_new)
-        at->second = find_object(*parts_.catalog.snapshot()->objects, state_kind, state_name(definition_.id, name));
+    if (is_new) at->second = find_state(*parts_.catalog.snapshot()->objects, definition_.id, name);
     return at->second;
 }
 
@@ -276,17 +274,16 @@ Result<LogIndex> Runner::commit(std::string section) {
     const auto applied = [promise](LogIndex index, const Status& status) {
         promise->set_value(status ? Result<LogIndex>(index) : status.error());
     };
-    const bool is_taken = shard_.propose({std::move(section), applied});
-    Result<LogIndex> saved = is_taken ? TRY(await_unless(promise->get_future(), is_stopping_)) : runner_stopped();
-    if (!saved) return runner_stopped();  // the log's trouble cannot be recorded in the log
-    return saved;
+    if (!shard_.propose({std::move(section), applied})) return runner_stopped();
+    const Result<LogIndex> saved = TRY(await_unless(promise->get_future(), is_stopping_));
+    return saved ? saved : runner_stopped();  // the log's trouble cannot be recorded in the log
 }
 
 // `partition` "": the events are NDJSON.
 Result<Message> Runner::store(std::string progress, std::string events, const std::string& partition) {
     const record::StreamPtr stream = parts_.catalog.snapshot()->stream(definition_.said.relation);
     if (stream == nullptr || stream->id.packed() != definition_.relation_id)
-        return Error{Errc::unsupported, "stream " + definition_.said.relation + " was dropped; drop this source"};
+        return make_error(Errc::unsupported, "stream ", definition_.said.relation, " was dropped; drop this source");
     const intake::Parts intake{parts_.catalog, parts_.metrics, parts_.clock};
     auto decoded = partition.empty() ? intake::decode_lines(intake, stream, std::move(events))
                                      : intake::decode_copied_batch(
@@ -302,10 +299,10 @@ Result<Message> Runner::store(std::string progress, std::string events, const st
     if (!definition_.slot.empty() && stream->is_table() && !request->events->rejected.empty()) {
         const record::Rejection& first = request->events->rejected.front();
         const std::string_view row = std::string_view(request->body).substr(first.raw.offset, first.raw.size);
-        return Error{Errc::unsupported,
-                     printable("table " + stream->name + " rejects a row: " + first.message + ". The row begins with " +
-                               std::string(cut_utf8(row, 100)) + ". Correct the row or the table, then RESUME SOURCE " +
-                               definition_.said.name + " FROM BEGINNING")};
+        return Error{Errc::unsupported, printable(concat("table ", stream->name, " rejects a row: ", first.message,
+                                                         ". The row begins with ", cut_utf8(row, 100),
+                                                         ". Correct the row or the table, then RESUME SOURCE ",
+                                                         definition_.said.name, " FROM BEGINNING"))};
     }
     const Revised before = part(progress_part);
     request->source = std::make_unique<replica::SourcePosition>(

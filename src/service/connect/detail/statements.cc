@@ -1,19 +1,19 @@
 #include "connect/detail/statements.h"
 
 #include "base/ascii.h"
-#include "base/encodings.h"
 #include "base/format.h"
-#include "base/wire.h"
 #include "connect/detail/dead_letter.h"
 #include "connect/detail/model.h"
-#include "os/clock.h"
 #include "record/json.h"
+#include "sql/settle_stream.h"
+#include "sql/tokens.h"
 #include "target/file_store.h"
 
 #include <algorithm>
 #include <chrono>
 #include <initializer_list>
 #include <utility>
+#include <variant>
 
 namespace weir::connect {
 namespace {
@@ -23,13 +23,10 @@ using Change = sql::ChangeConnector;
 
 constexpr std::chrono::seconds leader_patience{5};
 constexpr std::int64_t every_ms_default = 60'000;
+constexpr std::size_t slot_name_bytes_max = 40;  // of the source's name: PostgreSQL allows 63 in all
 
 Error invalid_connector(std::string why) {
     return {Errc::invalid_argument, std::move(why)};
-}
-
-std::string random_id() {
-    return to_hex(bytes_of(le64(os::random_u64())));
 }
 
 bool has_files(Kind kind) {
@@ -37,7 +34,7 @@ bool has_files(Kind kind) {
 }
 
 Status check_endpoint(const Change& said, Kind kind) {
-    const std::string of_kind = "the connection " + said.connection + " (" + connection::kind_name(kind) + ")";
+    const std::string of_kind = concat("the connection ", said.connection, " (", connection::kind_name(kind), ")");
     const auto is_format = [&said](std::initializer_list<std::string_view> formats) {
         return said.format.empty() || std::ranges::count(formats, said.format) > 0;
     };
@@ -50,7 +47,7 @@ Status check_endpoint(const Change& said, Kind kind) {
                                  said.connection);
     if (kind != Kind::webhook &&
         (said.target.empty() || said.target.find('\0') != std::string::npos || !record::is_utf8(said.target)))
-        return invalid_connector(of_kind + " needs a target, such as " + said.connection + "('orders')");
+        return invalid_connector(concat(of_kind, " needs a target, such as ", said.connection, "('orders')"));
     if (!has_files(kind))
         return said.format.empty() && said.every_ms == 0 ? Status()
                                                          : invalid_connector("FORMAT and EVERY are only for files");
@@ -75,11 +72,62 @@ Status bind_sink_clauses(Kind kind, const std::vector<std::string>& columns, Def
                                  " is written as one row for each of its own keys");
     for (std::string& name : said.key) {
         const auto column = std::ranges::find(columns, lower_ascii(name), lower_ascii);
-        if (column == columns.end()) return invalid_connector("KEY: " + said.relation + " has no column " + name);
+        if (column == columns.end()) return invalid_connector(concat("KEY: ", said.relation, " has no column ", name));
         name = *column;
         if (std::ranges::count(said.key, name) > 1) return invalid_connector("KEY names " + name + " twice");
     }
     return {};
+}
+
+Status create_mirror(const Parts& parts, const sql::ChangeConnector& said, const std::string& columns) {
+    const std::string text = concat("CREATE TABLE IF NOT EXISTS ", sql::quoted_name(said.relation), ' ', columns);
+    Result<sql::Statement> parsed = sql::parse(text);
+    auto* const create = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
+    if (create == nullptr)
+        return make_error(Errc::invalid_argument, "table ", said.relation, " cannot get the columns of ", said.target,
+                          parsed ? "" : ": " + parsed.error().detail, ". Create it first, with those that you need");
+    create->sent.text = text;
+    TRY(sql::settle_stream(*create, nullptr, parts.catalog.snapshot()->format));
+    TRY(parts.catalog.create(*create));
+    return {};
+}
+
+// For CREATE and RESUME ... FROM: checks PostgreSQL's table, names the slot, and creates the mirror if it is missing.
+// Errors: invalid_argument, conflict, and those of Catalog::create().
+Status prepare_postgres_source(const Parts& parts, const AskPostgres& ask, Definition& definition) {
+    const sql::ChangeConnector& said = definition.said;
+    const auto present = parts.catalog.snapshot();
+    TRY(require_format(present->format, Format::v4, "a PostgreSQL source"));
+    const auto* const stream = present->streams.find(said.relation);
+    const bool mirrors = stream == nullptr || stream->value->is_table();
+    if (said.from == Change::From::time || (said.from == Change::From::now && mirrors))
+        return Error{Errc::invalid_argument,
+                     "a PostgreSQL source starts FROM BEGINNING, which copies all rows; into a stream also FROM NOW"};
+    for (const Definition& other : definitions_in(*present->objects))
+        if (mirrors && stream != nullptr && !other.slot.empty() && other.id != definition.id &&
+            other.relation_id == stream->value->id.packed())
+            return make_error(Errc::conflict, "table ", stream->name, " is already the mirror of source ",
+                              other.said.name);
+    const Result<std::string> columns =
+        ask(said.connection, {Message::Kind::describe, {said.target, mirrors ? "table" : ""}});
+    if (!columns)
+        return make_error(columns.error().code == Errc::unsupported ? Errc::invalid_argument : Errc::conflict,
+                          "source ", said.name, " cannot read ", said.target, ": ", columns.error().detail);
+    std::string name = lower_ascii(said.name.substr(0, slot_name_bytes_max));
+    std::ranges::replace_if(name, std::not_fn(is_letter_or_digit), '_');
+    definition.slot = concat("weir_", name, '_', definition.id);
+    return stream == nullptr ? create_mirror(parts, said, columns.value()) : Status();
+}
+
+// After DROP. Errors: conflict, which says how to drop the slot by hand.
+Status drop_slot_of(const AskPostgres& ask, const Definition& definition) {
+    const std::string& slot = definition.slot;
+    const Result<std::string> dropped = ask(definition.said.connection, {Message::Kind::drop_slot, {slot}});
+    if (dropped) return {};
+    return make_error(Errc::conflict, "source ", definition.said.name,
+                      " was dropped, but its replication slot was not: ", dropped.error().detail,
+                      ". PostgreSQL keeps its WAL until you run there: SELECT pg_drop_replication_slot('", slot,
+                      "'); DROP PUBLICATION ", slot);
 }
 
 // Begins an epoch, with the relation as it is now.
@@ -89,7 +137,7 @@ Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Defi
     shard::Handle& home = parts.catalog.home();
     definition.index = TRY(home.read_index(leader_patience)).value;
     definition.log = current_log(home.logs());
-    definition.epoch = random_id();
+    definition.epoch = catalog::random_id();
     std::vector<std::string> columns;
     const auto present = parts.catalog.snapshot();
     if (const auto* stream = present->streams.find(said.relation)) {
@@ -118,11 +166,9 @@ Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Defi
 }
 
 Result<Kind> kind_of_endpoint(const Parts& parts, const Change& said) {
-    const auto connections = parts.connections();
-    const connection::Connection* const found = connections->find(said.connection);
-    if (found == nullptr) return connection::no_connection(said.connection);
-    TRY(check_endpoint(said, found->kind));
-    return found->kind;
+    const Kind kind = TRY(parts.connections()->named(said.connection)).kind;
+    TRY(check_endpoint(said, kind));
+    return kind;
 }
 
 Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, const Change& said) {
@@ -130,19 +176,19 @@ Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, co
     if (said.follows) TRY(require_format(parts.catalog.snapshot()->format, Format::v4, "FOLLOW"));
     Definition definition;
     definition.said = said;
-    definition.id = random_id();
+    definition.id = catalog::random_id();
     definition.created_in = parts.catalog.snapshot()->format;
     if (has_files(kind) && !said.is_source && said.every_ms == 0) definition.said.every_ms = every_ms_default;
     TRY(bind_relation(parts, ask, kind, definition));
     if (said.is_source || kind == Kind::webhook) return definition;
-    TRY(target::check_names(kind, said.target, definition.columns));
+    if (kind == Kind::postgresql) TRY(target::check_postgres_names(said.target, definition.columns));
     definition.checks_target = !said.overwrites;
     for (const Definition& other : definitions_in(*parts.catalog.snapshot()->objects)) {
         if (!other.said.is_source && other.said.connection == said.connection && other.said.target == said.target &&
             (other.is_keyed || definition.is_keyed || !other.said.key.empty() || !said.key.empty()))
-            return Error{Errc::conflict, "sink " + other.said.name +
-                                             " writes to that target already, and a sink of a view or table, or one "
-                                             "with KEY, needs one of its own"};
+            return make_error(
+                Errc::conflict, "sink ", other.said.name,
+                " writes to that target already, and a sink of a view or table, or one with KEY, needs one of its own");
     }
     return definition;
 }
@@ -162,11 +208,10 @@ Result<catalog::Changed> request_verification(const Parts& parts, const Definiti
     if (!target::traits_of(kind, definition.file_format()).stores_position)
         return invalid_connector("only sinks to PostgreSQL, MongoDB, Redis and Iceberg can be verified");
     if (definition.is_paused)
-        return Error{Errc::conflict, "sink " + definition.said.name + " is paused; resume it first"};
+        return make_error(Errc::conflict, "sink ", definition.said.name, " is paused; resume it first");
     const std::string name = state_name(definition.id, request_part);
     const std::int64_t number = find_object(*parts.catalog.snapshot()->objects, state_kind, name).revision + 1;
-    return parts.catalog.put_object(*apply::find_catalog_kind(state_kind), name,
-                                    Revised{number, definition.id, std::to_string(number)}.body());
+    return put_revised(parts.catalog, state_kind, name, {number, definition.id, std::to_string(number)});
 }
 
 }  // namespace
@@ -179,7 +224,6 @@ Status check_final(const sql::CreateView& view) {
 }
 
 Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres& ask, const Change& statement) {
-    const apply::CatalogKind& kind = *apply::find_catalog_kind(definition_kind);
     TRY(parts.catalog.home().catch_up(leader_patience));
     const auto catalog = parts.catalog.snapshot();
     TRY(check_format(statement, catalog->format));
@@ -189,14 +233,15 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
     if (statement.verb == Change::Verb::create) {
         if (exists && statement.is_optional) return catalog::Changed{};
         if (present.revision > 0)
-            return Error{Errc::already_exists, definition.noun() + ' ' + statement.name + " already exists"};
+            return make_error(Errc::already_exists, definition.noun(), ' ', statement.name, " already exists");
         definition = TRY(new_definition(parts, ask, statement));
     } else if (!exists) {
         if (statement.is_optional) return catalog::Changed{};
-        return Error{Errc::not_found, std::string("there is no ") + (statement.is_source ? "source" : "sink") +
-                                          " named " + statement.name};
+        return make_error(Errc::not_found, "there is no ", statement.is_source ? "source" : "sink", " named ",
+                          statement.name);
     } else if (statement.verb == Change::Verb::drop) {
-        const catalog::Changed dropped = TRY(parts.catalog.drop_object(kind, statement.name));
+        const catalog::Changed dropped =
+            TRY(parts.catalog.drop_object(*apply::find_catalog_kind(definition_kind), statement.name));
         if (!definition.slot.empty()) TRY(drop_slot_of(ask, definition));
         return dropped;
     } else if (statement.verb == Change::Verb::verify) {
@@ -219,8 +264,8 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         definition.said.overwrites = true;
         definition.checks_target = false;
     }
-    return parts.catalog.put_object(kind, statement.name,
-                                    Revised{definition.revision, definition.id, encode_definition(definition)}.body());
+    return put_revised(parts.catalog, definition_kind, statement.name,
+                       {definition.revision, definition.id, encode_definition(definition)});
 }
 
 }  // namespace weir::connect

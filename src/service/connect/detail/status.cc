@@ -1,7 +1,7 @@
-#include "connect/detail/status.h"
-
+// What operators see of connectors: `sys` tables and metrics. Every node computes them from its copy of the catalog.
 #include "base/text.h"
 #include "base/utf8.h"
+#include "connect/connectors.h"
 #include "connect/detail/dead_letter.h"
 #include "connect/detail/model.h"
 #include "query/events.h"
@@ -75,8 +75,7 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
     std::unique_ptr<store::Reader> reader;
     for (Definition& definition : definitions_in(*present->objects)) {
         if (definition.said.is_source != of_sources) continue;
-        Progress progress =
-            decode_progress(find_object(*present->objects, state_kind, state_name(definition.id, progress_part)).text);
+        Progress progress = decode_progress(find_state(*present->objects, definition.id, progress_part).text);
         if (progress.epoch != definition.epoch) progress = {};
         if (definition.is_paused || (progress.state == "stopped" && progress.revision != definition.revision)) {
             progress.state = definition.is_paused ? "paused" : "running";
@@ -110,15 +109,11 @@ bool sees_relation(const catalog::CatalogSnapshot& visible, const Definition& si
 }
 
 query::ServerTable status_table(const Parts& parts, bool of_sources) {
-    query::TableColumns columns{
-        {"name", "TEXT"}, {"relation", "TEXT"},   {"connection", "TEXT"}, {"target", "TEXT"}, {"state", "TEXT"},
-        {"node", "TEXT"}, {"written", "INTEGER"}, {"refused", "INTEGER"}, {"lag", "INTEGER"}, {"lag_ms", "INTEGER"}};
-    if (!of_sources) columns.emplace_back("retain_used", "REAL");
-    columns.insert(columns.end(), {{"error", "TEXT"}, {"statement", "TEXT"}});
-    if (!of_sources) columns.insert(columns.end(), {{"dead_letters", "INTEGER"}, {"warning", "TEXT"}});
-    if (of_sources)
-        columns.insert(columns.end(),
-                       {{"warning", "TEXT"}, {"slot", "TEXT"}, {"slot_bytes", "INTEGER"}, {"slot_limit", "INTEGER"}});
+    const std::string columns = concat(
+        "name TEXT, relation TEXT, connection TEXT, target TEXT, state TEXT, node TEXT, written INTEGER, refused "
+        "INTEGER, lag INTEGER, lag_ms INTEGER, ",
+        of_sources ? "error TEXT, statement TEXT, warning TEXT, slot TEXT, slot_bytes INTEGER, slot_limit INTEGER"
+                   : "retain_used REAL, error TEXT, statement TEXT, dead_letters INTEGER, warning TEXT");
     const auto rows_within = [parts, of_sources](const sql::StreamScope& scope) {
         const auto visible = catalog::within(parts.catalog.snapshot(), scope);
         query::OwnedRows rows;
@@ -132,11 +127,8 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
                 row.push_back(text_or_null(text));
             row.insert(row.end(), {number_or_null(progress.position.written), number_or_null(progress.position.refused),
                                    number_or_null(one.lag), number_or_null(one.lag_ms)});
-            if (!of_sources)
-                row.push_back({one.retain_used ? store::ValueType::real : store::ValueType::null,
-                               0,
-                               one.retain_used.value_or(0),
-                               {}});
+            const store::ValueType used_type = one.retain_used ? store::ValueType::real : store::ValueType::null;
+            if (!of_sources) row.push_back({used_type, 0, one.retain_used.value_or(0), {}});
             row.insert(row.end(), {text_or_null(progress.error), text_or_null(one.definition.statement())});
             if (!of_sources) row.insert(row.end(), {number_or_null(one.dead_letters), text_or_null(progress.warning)});
             if (of_sources)
@@ -146,7 +138,7 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
         }
         return rows;
     };
-    return {of_sources ? "sys.sources" : "sys.sinks", query::RowsFrom::every_shard, std::move(columns),
+    return {of_sources ? "sys.sources" : "sys.sinks", query::RowsFrom::every_shard, query::typed_columns(columns),
             [rows_within] { return rows_within({}); }, rows_within};
 }
 
@@ -156,8 +148,7 @@ query::ServerTable refusals_table(const Parts& parts, bool of_sources) {
         query::OwnedRows rows;
         for (const Definition& definition : definitions_in(*objects)) {
             if (definition.said.is_source != of_sources) continue;
-            for (const Refusal& one :
-                 decode_refusals(find_object(*objects, state_kind, state_name(definition.id, errors_part)).text)) {
+            for (const Refusal& one : decode_refusals(find_state(*objects, definition.id, errors_part).text)) {
                 const auto of_event = [&one](std::int64_t number) {
                     return one.partition < 0 ? query::OwnedValue() : number_or_null(number);
                 };
@@ -168,10 +159,11 @@ query::ServerTable refusals_table(const Parts& parts, bool of_sources) {
         }
         return rows;
     };
-    return {of_sources ? "sys.source_errors" : "sys.sink_errors", query::RowsFrom::every_shard,
-            query::typed_columns(std::string(of_sources ? "source" : "sink") +
-                                 " TEXT, time TIMESTAMP, partition INTEGER, offset INTEGER, key TEXT, error TEXT"),
-            rows_now};
+    return {
+        of_sources ? "sys.source_errors" : "sys.sink_errors", query::RowsFrom::every_shard,
+        query::typed_columns(concat(of_sources ? "source" : "sink",
+                                    " TEXT, time TIMESTAMP, partition INTEGER, offset INTEGER, key TEXT, error TEXT")),
+        rows_now};
 }
 
 // A query gets at most 16 MiB of system tables, so the longest texts are cut until these have half of that.
@@ -229,10 +221,9 @@ query::OwnedRows verification_rows(const Parts& parts) {
     const auto objects = parts.catalog.snapshot()->objects;
     query::OwnedRows rows;
     for (const Definition& sink : definitions_in(*objects)) {
-        const std::int64_t asked = find_object(*objects, state_kind, state_name(sink.id, request_part)).revision;
+        const std::int64_t asked = find_state(*objects, sink.id, request_part).revision;
         if (asked == 0) continue;
-        Verification last =
-            decode_verification(find_object(*objects, state_kind, state_name(sink.id, verification_part)).text);
+        Verification last = decode_verification(find_state(*objects, sink.id, verification_part).text);
         if (last.number != asked) (last = {}).state = "waiting";
         auto& row = rows.emplace_back();
         row = {text_or_null(sink.said.name), text_or_null(sink.said.relation), number_or_null(asked),
@@ -240,10 +231,7 @@ query::OwnedRows verification_rows(const Parts& parts) {
         for (const std::int64_t count :
              {last.rows, last.target_rows, last.missing, last.extra, last.changed, last.unchecked})
             row.push_back(number_or_null(count));
-        std::string lines;
-        for (const std::string& line : last.differences)
-            lines += (lines.empty() ? "" : "\n") + line;
-        row.insert(row.end(), {text_or_null(lines), text_or_null(last.error)});
+        row.insert(row.end(), {text_or_null(join_with(last.differences, "\n")), text_or_null(last.error)});
     }
     return rows;
 }
@@ -283,7 +271,7 @@ void register_connector_metrics(const Parts& parts) {
     const auto add = [&parts](bool of_sources, const std::string& name, const char* help, Read read) {
         const std::string noun = of_sources ? "source" : "sink";
         const bool is_counter = name.ends_with("_total");
-        parts.metrics.on_scrape("weir_" + noun + '_' + name, help, is_counter,
+        parts.metrics.on_scrape(concat("weir_", noun, '_', name), help, is_counter,
                                 [=, with_lag = !is_counter && name != "up" && name != "dead_letters"] {
                                     std::vector<obs::Metrics::Sample> samples;
                                     for (const ConnectorStatus& one : statuses(parts, of_sources, with_lag))

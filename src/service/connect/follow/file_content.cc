@@ -7,19 +7,11 @@
 #include <iterator>
 #include <limits>
 #include <unistd.h>
-#include <utility>
 
 namespace weir::connect {
 
-FileContent::FileContent(int descriptor, std::string name, Unpack unpack)
-    : descriptor_(descriptor), name_(std::move(name)), unpack_(unpack) {}
-
 FileContent::~FileContent() {
     ::close(descriptor_);
-}
-
-Result<target::StoredFile> FileContent::facts() const {
-    return target::describe_open_file(descriptor_, name_);
 }
 
 Result<std::string> FileContent::stored_bytes(std::int64_t offset, std::int64_t count) const {
@@ -30,7 +22,7 @@ Result<std::string> FileContent::stored_bytes(std::int64_t offset, std::int64_t 
             ::pread(descriptor_, bytes.data() + filled, bytes.size() - filled, offset + static_cast<off_t>(filled));
         if (got == 0) break;
         if (got > 0) filled += static_cast<std::size_t>(got);
-        if (got < 0 && errno != EINTR) return Error{Errc::io, "cannot read " + name_ + ": " + std::strerror(errno)};
+        if (got < 0 && errno != EINTR) return make_error(Errc::io, "cannot read ", name_, ": ", std::strerror(errno));
     }
     bytes.resize(filled);
     return bytes;
@@ -45,7 +37,7 @@ Result<std::string> FileContent::bytes(std::int64_t offset, std::int64_t count) 
     if (!is_packed()) return stored_bytes(offset, count);
     if (!unpacked_ || offset < window_at_) {
         const int copy = ::fcntl(descriptor_, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
-        if (copy < 0) return Error{Errc::io, "cannot read " + name_ + ": " + std::strerror(errno)};
+        if (copy < 0) return make_error(Errc::io, "cannot read ", name_, ": ", std::strerror(errno));
         ::lseek(copy, 0, SEEK_SET);
         unpacked_ = unpack_(copy, name_);
         window_.clear();

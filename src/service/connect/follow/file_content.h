@@ -8,18 +8,20 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace weir::connect {
 
 class FileContent {
   public:
     // Takes the descriptor over.
-    FileContent(int descriptor, std::string name, Unpack unpack);
+    FileContent(int descriptor, std::string name, Unpack unpack)
+        : descriptor_(descriptor), name_(std::move(name)), unpack_(unpack) {}
     FileContent(const FileContent&) = delete;
     FileContent& operator=(const FileContent&) = delete;
     ~FileContent();
 
-    Result<target::StoredFile> facts() const;  // as it is now
+    Result<target::StoredFile> facts() const { return target::describe_open_file(descriptor_, name_); }  // as it is now
     // Fewer bytes only at the end of the file. Errors: io.
     Result<std::string> stored_bytes(std::int64_t offset, std::int64_t count) const;
     bool is_packed() const;

@@ -41,17 +41,15 @@ void judge_key(const std::string& key, const KeyTally& tally, const Comparison::
         return;
     }
     (lacking > 0 ? out.missing : lacking < 0 ? out.extra : out.changed) += count;
+    const char* const kind = lacking > 0 ? "missing " : lacking < 0 ? "extra " : "changed ";
     if (out.differences.size() < differences_listed_max)
-        out.differences.push_back((lacking > 0   ? "missing "
-                                   : lacking < 0 ? "extra "
-                                                 : "changed ") +
-                                  printable(cut_utf8(key, 200)));
+        out.differences.push_back(kind + printable(cut_utf8(key, 200)));
 }
 
 }  // namespace
 
 Error Comparison::failure() const {
-    return {Errc::io, "cannot use a temporary file in " + scratch_dir_ + ": " + std::strerror(errno)};
+    return {Errc::io, concat("cannot use a temporary file in ", scratch_dir_, ": ", std::strerror(errno))};
 }
 
 Status Comparison::add(Side side, std::string_view key, std::string_view content, std::int64_t time) {

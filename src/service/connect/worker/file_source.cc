@@ -66,7 +66,7 @@ class FileSource {
     }
 
   private:
-    static std::string part_of(int list) { return "files." + std::to_string(list); }
+    static std::string part_of(int list) { return concat("files.", list); }
     static int list_of(const std::string& name) { return std::stoi(name.substr(0, 2), nullptr, 16) % file_lists; }
     std::int64_t now_ms() { return job_.clock.monotonic_us() / 1000; }
     std::string hash(const std::string& text, std::size_t digits) {
@@ -164,8 +164,8 @@ class FileSource {
         if (progress_.file.empty()) return {};
         if (begun && begun->version == progress_.version) return read(*begun);
         if (const std::string name = hash(progress_.file, name_digits); !lists_[list_of(name)].contains(name)) {
-            TRY(report(progress_.file, "the file was changed or removed after " +
-                                           std::to_string(progress_.position.passed) + " of its events were read"));
+            TRY(report(progress_.file, concat("the file was changed or removed after ", progress_.position.passed,
+                                              " of its events were read")));
             TRY(remember(begun.value_or(StoredFile{progress_.file, progress_.version})));
         }
         progress_.file.clear();
@@ -207,7 +207,7 @@ class FileSource {
         std::string problems;
         FileInput input{opened.value(), file.path, job_.definition.said.format, {}, {}, {}, {}};
         if (!stream->schema.lenient) input.columns = record::csv_columns(stream->schema);
-        input.on_events = [&](std::string_view lines, const std::vector<bool>& are_salvaged) {
+        input.on_events = [&](std::string_view lines, const std::vector<bool>& are_salvaged) -> Status {
             std::string events;
             std::int64_t count = 0;
             for (const bool is_salvaged : are_salvaged) {
@@ -218,11 +218,12 @@ class FileSource {
                 events += line;
                 count++;
             }
-            return count == 0 ? Status() : job_.store(std::move(events), count);
+            if (count > 0) TRY(job_.store(std::move(events), count));
+            return {};
         };
         input.on_left_out = [&](std::int64_t count, const std::string& why) {
             left_out += count;
-            problems += std::to_string(count) + " left out: " + why + "; ";
+            problems += concat(count, " left out: ", why, "; ");
         };
         std::vector<std::string> notes;
         input.on_note = [&notes](const std::string& note) { notes.push_back(note); };

@@ -42,10 +42,6 @@ Result<Message> Job::ask(const Message& question) const {
     return channel_.receive();
 }
 
-Result<std::string> Job::load(const std::string& part) const {
-    return TRY(ask({Message::Kind::load, {part}})).text(0);
-}
-
 Status Job::save(const std::string& part, std::string text) const {
     TRY(ask({Message::Kind::save, {part, std::move(text)}}));
     return {};
@@ -64,26 +60,17 @@ Status Job::report() {
     return clock.monotonic_us() >= next_report_us_ || progress.state != saved_.state ? save_progress() : Status();
 }
 
-Result<std::string> Job::ask_to_store(std::string events, std::int64_t count, std::string partition) {
+Result<std::string> Job::store(std::string events, std::int64_t count, std::optional<std::int32_t> partition) {
     mark_healthy();
     Progress after = progress;
     after.position.written += count;
-    const Message answer =
-        TRY(ask({Message::Kind::store, {encode_progress(after), std::move(events), std::move(partition)}}));
+    const Message answer = TRY(
+        ask({Message::Kind::store, {encode_progress(after), std::move(events), partition ? concat(*partition) : ""}}));
     if (!answer.text(1).empty()) return answer.text(1);
     saved_ = std::move(after);
     progress.position.written += count - answer.number(0);
     progress.position.refused += answer.number(0);
     return std::string();
-}
-
-Status Job::store(std::string events, std::int64_t count) {
-    TRY(ask_to_store(std::move(events), count, ""));
-    return {};
-}
-
-Result<std::string> Job::store_batch(std::string batch, std::int64_t count, std::int32_t partition) {
-    return ask_to_store(std::move(batch), count, std::to_string(partition));
 }
 
 Result<std::size_t> Job::hold(std::size_t bytes) {
@@ -93,10 +80,6 @@ Result<std::size_t> Job::hold(std::size_t bytes) {
     held_bytes_ = bytes;
     allowed_bytes_ = static_cast<std::size_t>(TRY(ask({Message::Kind::hold, {std::to_string(bytes)}})).number(0));
     return allowed_bytes_;
-}
-
-Result<Message> Job::wait(std::int64_t timeout_ms) const {
-    return ask({Message::Kind::wait, {std::to_string(timeout_ms)}});
 }
 
 void Job::mark_healthy() {
@@ -145,7 +128,7 @@ Status Job::refuse(Refusal refusal) {
 }
 
 Status Job::warn(const std::string& key, const std::string& why) {
-    return refuse({0, -1, 0, key, std::string(warning_prefix) + why});
+    return refuse({0, -1, 0, key, concat(warning_prefix, why)});
 }
 
 Result<record::StreamPtr> Job::find_stream() {
@@ -158,10 +141,10 @@ Result<record::StreamPtr> Job::find_stream() {
 Result<record::StreamPtr> Job::stream() {
     record::StreamPtr found = TRY(find_stream());
     if (found != nullptr && found->id.packed() == definition.relation_id) return found;
-    return Error{Errc::unsupported, "stream " + definition.said.relation + " was dropped. " +
-                                        (definition.said.is_source ? "Drop this source"
-                                                                   : "To read a new one of that name: RESUME SINK " +
-                                                                         definition.said.name + " FROM BEGINNING")};
+    return make_error(Errc::unsupported, "stream ", definition.said.relation, " was dropped. ",
+                      definition.said.is_source
+                          ? "Drop this source"
+                          : "To read a new one of that name: RESUME SINK " + definition.said.name + " FROM BEGINNING");
 }
 
 }  // namespace weir::connect

@@ -16,6 +16,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,18 +28,17 @@ class Job {
     Status begin();
 
     Result<Message> ask(const Message& question) const;
-    Result<std::string> load(const std::string& part) const;
+    Result<std::string> load(const std::string& part) const { return TRY(ask({Message::Kind::load, {part}})).text(0); }
     Status save(const std::string& part, std::string text) const;
     Status save_progress();  // and the refusals, where they have changed
     Status report();         // the same, at most once a second
-    // Stores `count` events, and `progress` in the same entry.
-    Status store(std::string events, std::int64_t count);
-    // The same for a Kafka record batch. Returns why the stream has refused all of it; "": it was stored.
-    Result<std::string> store_batch(std::string batch, std::int64_t count, std::int32_t partition);
+    // Stores `count` events, and `progress` in the same entry: NDJSON, or a Kafka record batch for `partition`.
+    // Returns why the stream has refused all of a Kafka batch; "": it was stored.
+    Result<std::string> store(std::string events, std::int64_t count, std::optional<std::int32_t> partition = {});
     // Says how much memory this run holds for rows, and returns how much it may hold (memory_budget.h).
     Result<std::size_t> hold(std::size_t bytes);
     // Until the sink's relation changes, at most so long. Returns the keys of changed rows, or a gap.
-    Result<Message> wait(std::int64_t timeout_ms) const;
+    Result<Message> wait(std::int64_t timeout_ms) const { return ask({Message::Kind::wait, {concat(timeout_ms)}}); }
 
     void mark_healthy();  // the other system has answered well
     // Does not end the run. Unless `why` is empty, the state becomes `retrying`.
@@ -70,8 +70,6 @@ class Job {
     Progress progress;
 
   private:
-    Result<std::string> ask_to_store(std::string events, std::int64_t count, std::string partition);
-
     const Channel& channel_;
     std::unique_ptr<query::CatalogReader> catalog_;
     Progress saved_;

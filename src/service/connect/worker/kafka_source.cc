@@ -49,14 +49,14 @@ class KafkaSource {
                                    : from == From::time ? TRY(reader_->offset_at(started_, said.from_ms))
                                                         : there.first);
             if (offsets_[at] < there.first || offsets_[at] > there.end) {
-                const std::string what = offsets_[at] > there.end
-                                             ? "the topic is shorter than it was"
-                                             : "Kafka removed " +
-                                                   people_count_of(there.first - offsets_[at], "record") +
-                                                   " before the source could read them";
-                return Error{Errc::unsupported, "partition " + std::to_string(started_) + ": " + what +
-                                                    ". Say where to go on: RESUME SOURCE " + said.name +
-                                                    " FROM BEGINNING, FROM NOW or FROM 'time'"};
+                const std::string what =
+                    offsets_[at] > there.end
+                        ? "the topic is shorter than it was"
+                        : concat("Kafka removed ", people_count_of(there.first - offsets_[at], "record"),
+                                 " before the source could read them");
+                return make_error(Errc::unsupported, "partition ", started_, ": ", what,
+                                  ". Say where to go on: RESUME SOURCE ", said.name,
+                                  " FROM BEGINNING, FROM NOW or FROM 'time'");
             }
             TRY(reader_->start(started_, offsets_[at]));
         }
@@ -95,7 +95,7 @@ class KafkaSource {
                 offsets_[static_cast<std::size_t>(one.partition)] = one.offset + 1;
             }
             batch.finish(0, 0);
-            const std::string why = TRY(job_.store_batch(batch.take(), std::ssize(records), partition));
+            const std::string why = TRY(job_.store(batch.take(), std::ssize(records), partition));
             if (why.empty()) continue;
             if (const std::size_t half = records.size() / 2; half > 0) {
                 offsets_ = before;

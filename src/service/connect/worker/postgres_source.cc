@@ -73,8 +73,8 @@ class PostgresSource {
     };
 
     Error gap(const std::string& why) const {
-        return {Errc::unsupported, why + ", so changes may be missing. To copy all rows again: RESUME SOURCE " +
-                                       sql::quoted_if_needed(said_.name) + " FROM BEGINNING"};
+        return {Errc::unsupported, concat(why, ", so changes may be missing. To copy all rows again: RESUME SOURCE ",
+                                          sql::quoted_if_needed(said_.name), " FROM BEGINNING")};
     }
 
     Result<target::PostgresSlot> measure_slot() {
@@ -121,8 +121,7 @@ class PostgresSource {
     std::string layout_of(const std::vector<PostgresColumn>& columns) const {
         std::string text;
         for (const PostgresColumn& one : columns)
-            if (is_read(one))
-                text += one.name + '\0' + std::to_string(one.type_id) + ' ' + std::to_string(one.modifier) + ' ';
+            if (is_read(one)) text += concat(one.name, '\0', one.type_id, ' ', one.modifier, ' ');
         return text;
     }
 
@@ -140,8 +139,7 @@ class PostgresSource {
     std::uint32_t table_version() const {
         std::string text = layout_of(table_.columns) + (mirror_ ? table_.partitions : "");
         for (const PostgresColumn& column : table_.columns)
-            if (is_read(column))
-                text += std::to_string(mirror_ ? column.altered_by : 0) + ' ' + std::to_string(column.number) + ' ';
+            if (is_read(column)) text += concat(mirror_ ? column.altered_by : 0, ' ', column.number, ' ');
         return crc32c(0, text) | 1;
     }
 
@@ -170,14 +168,14 @@ class PostgresSource {
         if (mirror_) TRY(mirror_->begin_copy());
         for (PostgresRow row; TRY(reader_->next_row(row));) {
             TRY(read_members(row, after_));
-            const std::size_t first = lines_.size();
             if (mirror_) {
+                const std::size_t first = lines_.size();
                 append_object(lines_, after_);
                 mirror_->note_copied(std::string_view(lines_).substr(first));
+                TRY(end_line(first));
             } else {
-                append_event('r', nullptr, &after_);
+                TRY(write_event('r', nullptr, &after_));
             }
-            TRY(end_line(first));
             if (lines_.size() >= changes_bytes) TRY(flush());
         }
         TRY(reader_->end_snapshot());
@@ -320,9 +318,9 @@ class PostgresSource {
         return end_line(first);
     }
 
-    void append_event(char op, const Members* before, const Members* after) {
-        (lines_ += "{\"op\":\"") += op;
-        lines_ += "\",\"before\":";
+    Status write_event(char op, const Members* before, const Members* after) {
+        const std::size_t first = lines_.size();
+        append_all(lines_, R"({"op":")", op, R"(","before":)");
         before != nullptr ? append_object(lines_, *before) : void(lines_ += "null");
         lines_ += ",\"after\":";
         after != nullptr ? append_object(lines_, *after) : void(lines_ += "null");
@@ -331,12 +329,7 @@ class PostgresSource {
             if ((*after)[c].empty())
                 record::append_json_string(columns_[c].name, unchanged += unchanged.empty() ? '[' : ',');
         if (!unchanged.empty()) lines_ += ",\"unchanged\":" + unchanged + ']';
-        lines_ += ",\"ts_ms\":" + std::to_string(time_ms_) + '}';
-    }
-
-    Status write_event(char op, const Members* before, const Members* after) {
-        const std::size_t first = lines_.size();
-        append_event(op, before, after);
+        lines_ += concat(",\"ts_ms\":", time_ms_, '}');
         return end_line(first);
     }
 
@@ -352,9 +345,8 @@ class PostgresSource {
     // `first`: where the line begins.
     Status end_line(std::size_t first) {
         if (lines_.size() - first > change_line_bytes_max)
-            return Error{Errc::unsupported, "a row of " + table_.name +
-                                                " has more than 32 MiB as JSON. Read it into a "
-                                                "table without its large columns"};
+            return make_error(Errc::unsupported, "a row of ", table_.name,
+                              " has more than 32 MiB as JSON. Read it into a table without its large columns");
         lines_ += '\n';
         line_count_++;
         return {};
@@ -363,7 +355,8 @@ class PostgresSource {
     // Nothing else may save the progress while there are lines, because its position is past them.
     Status flush() {
         if (lines_.empty()) return job_.save_progress();
-        return job_.store(std::exchange(lines_, {}), std::exchange(line_count_, 0));
+        TRY(job_.store(std::exchange(lines_, {}), std::exchange(line_count_, 0)));
+        return {};
     }
 
     Status flush_and_confirm(bool wants_reply) {
@@ -401,12 +394,12 @@ Result<std::string> describe_postgres_source(const connection::Connection& conne
     const target::PostgresTable table = TRY(reader->describe(target));
     std::string columns, key;
     for (const PostgresColumn& column : table.columns) {
-        columns += sql::quoted_name(column.name) + ' ' + target::mirrored_type(column) + ", ";
+        columns += concat(sql::quoted_name(column.name), ' ', target::mirrored_type(column), ", ");
         if (column.is_key) key += (key.empty() ? "" : ", ") + sql::quoted_name(column.name);
     }
     if (key.empty() && needs_key)
-        return Error{Errc::unsupported, table.name + " has no primary key. Add one, or read it into a stream"};
-    return '(' + columns + "PRIMARY KEY (" + key + "))";
+        return make_error(Errc::unsupported, table.name, " has no primary key. Add one, or read it into a stream");
+    return concat('(', columns, "PRIMARY KEY (", key, "))");
 }
 
 Result<std::string> drop_postgres_slot(const connection::Connection& connection, const std::string& slot) {

@@ -113,7 +113,7 @@ class SinkRun {
     void show_warning() {
         progress_.warning = job_.shown(target_->warning());
         if (!may_lack_tombstones_) return;
-        progress_.warning.insert(0, std::string(tombstones_warning) + (progress_.warning.empty() ? "" : "; "));
+        progress_.warning.insert(0, concat(tombstones_warning, progress_.warning.empty() ? "" : "; "));
     }
 
     bool is_single() const { return !job_.connection.batches; }  // each row is a request
@@ -214,7 +214,7 @@ class SinkRun {
     bool is_full() const { return rows_.rows.size() >= traits_.rows_max || rows_.bytes >= traits_.bytes_max; }
 
     std::string resend_id(std::int64_t after) const {
-        return sink_.origin + '-' + sink_.epoch + "-resent-" + std::to_string(after);
+        return concat(sink_.origin, '-', sink_.epoch, "-resent-", after);
     }
 
     bool is_commit_due() const {
@@ -232,7 +232,7 @@ class SinkRun {
     }
 
     std::string range_id(std::int64_t from, std::int64_t until) const {
-        return sink_.origin + '-' + sink_.epoch + '-' + std::to_string(from) + '-' + std::to_string(until);
+        return concat(sink_.origin, '-', sink_.epoch, '-', from, '-', until);
     }
 
     // The target has everything up to position_.
@@ -250,7 +250,7 @@ class SinkRun {
     // pass.
     Error follow(ViewReader& view) {
         for (std::uint64_t pass = 1;; pass++) {
-            pass_ = std::to_string(job_.run) + '-' + std::to_string(pass);
+            pass_ = concat(job_.run, '-', pass);
             is_snapshot_ = true;
             progress_.refused_in_a_row = 0;
             const std::int64_t first_letter = letters_.next_number();
@@ -385,7 +385,7 @@ class SinkRun {
         if (!is_bad_data(code)) return "the target may be at fault";
         if (job_.definition.said.stops_on_error) return "it has ON ERROR STOP";
         if (progress_.refused_in_a_row < refused_in_a_row_max) return {};
-        return "the " + std::to_string(refused_in_a_row_max) + " rows before were refused too";
+        return concat("the ", refused_in_a_row_max, " rows before were refused too");
     }
 
     // Makes the batch's one row a dead letter, and moves past it.
@@ -394,8 +394,8 @@ class SinkRun {
         const std::string reason = reason_to_wait(row, refusal.code);
         if (!reason.empty() && !is_told_to_skip())
             return wait_before(row, refusal,
-                               reason + ". Correct the target, or make the row a dead letter: RESUME SINK " +
-                                   sql::quoted_if_needed(sink_.name) + " SKIP");
+                               concat(reason, ". Correct the target, or make the row a dead letter: RESUME SINK ",
+                                      sql::quoted_if_needed(sink_.name), " SKIP"));
         const bool is_repeat = !resent_.empty() || (!pass_.empty() && letters_.has(row));
         if (const Status kept = letters_.keep(row, refusal.detail, batch.after.passed); !kept)
             return kept.error().code == Errc::too_large ? wait_before(row, refusal, kept.error().detail) : kept.error();
@@ -423,12 +423,10 @@ class SinkRun {
         const bool is_repeating = progress_.until > progress_.position.passed;
         if (traits_.collects_files && position_.passed > progress_.position.passed && !is_repeating) TRY(commit());
         TRY(save_position());
-        const std::string place =
-            job_.definition.is_keyed
-                ? "the key " + std::string(cut_utf8(row.key.value_or(""), 200))
-                : "partition " + std::to_string(row.partition) + ", offset " + std::to_string(row.offset);
-        return {Errc::io,
-                std::string(cut_utf8(refusal.detail, 500)) + ". The sink waits at " + place + ", because " + reason};
+        const std::string place = job_.definition.is_keyed
+                                      ? concat("the key ", cut_utf8(row.key.value_or(""), 200))
+                                      : concat("partition ", row.partition, ", offset ", row.offset);
+        return {Errc::io, concat(cut_utf8(refusal.detail, 500), ". The sink waits at ", place, ", because ", reason)};
     }
 
     target::Batch batch_of(std::size_t first, std::size_t end) {
@@ -437,11 +435,11 @@ class SinkRun {
         batch.after.written += std::ssize(batch.rows);
         if (!resent_.empty()) {
             batch.after.resent = resent_[end - 1];
-            batch.id = resend_id(position_.resent) + '-' + std::to_string(batch.after.resent);
+            batch.id = concat(resend_id(position_.resent), '-', batch.after.resent);
             return batch;
         }
         if (!pass_.empty()) {
-            batch.id = sink_.origin + '-' + sink_.epoch + '-' + pass_ + '-' + std::to_string(++messages_);
+            batch.id = concat(sink_.origin, '-', sink_.epoch, '-', pass_, '-', ++messages_);
             return batch;
         }
         batch.after.passed = rows_.passed.empty() ? position_.passed + std::ssize(batch.rows) : rows_.passed[end - 1];

@@ -3,29 +3,94 @@
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/text.h"
-#include "connect/worker/exact_values.h"
 #include "connect/worker/readers.h"
 #include "log/partition.h"
 #include "query/events.h"
 #include "query/log_snapshot.h"
 #include "query/partition_reads.h"
 #include "record/batch.h"
+#include "record/columns.h"
 #include "record/json.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
 #include "record/registered_schemas.h"
+#include "record/schema.h"
+#include "record/subtypes.h"
+#include "record/time.h"
+#include "record/time_math.h"
 #include "target/values.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <map>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 namespace weir::connect {
 namespace {
 
 using query::Cursor;
 using query::EventQuery;
+
+// The digits of a stream's DECIMAL and TIMESTAMP(6) columns. Their values are a double and milliseconds, so the events
+// are read a second time, with these columns as JSON.
+class ExactValues {
+  public:
+    // `schema` outlives it.
+    explicit ExactValues(const record::Schema& schema) : schema_(schema) {
+        as_json_.on_error = schema.on_error;
+        as_json_.registered = schema.registered;
+        for (std::size_t c = 0; c < schema.columns.size(); c++) {
+            const record::Column& column = schema.columns[c];
+            if (column.subtype != record::Subtype::decimal && column.subtype != record::Subtype::microseconds) continue;
+            columns_.push_back(c);
+            record::Column& token = as_json_.columns.emplace_back();
+            const bool is_member = column.source == record::ColumnSource::value;
+            token.type = is_member ? record::ColumnType::json : record::ColumnType::text;
+            if (column.source == record::ColumnSource::timestamp) token.type = column.type;
+            token.path = column.path;
+            token.source = column.source;
+            token.header = column.header;
+        }
+    }
+
+    void clear() { tokens_.reset(as_json_); }
+    void add(const record::StoredEvent& event) {
+        if (!columns_.empty()) decoder_.decode_stored(as_json_, event, tokens_);
+    }
+
+    // Replaces the cells of the rows that were added by text, as target::Column says.
+    void finish(Rows& rows) const {
+        for (std::size_t r = 0; r < rows.rows.size(); r++) {
+            for (std::size_t t = 0; t < columns_.size(); t++) {
+                store::Value& cell = rows.cells[r * schema_.columns.size() + columns_[t]];
+                const bool has_token =
+                    record::is_sliced(as_json_.columns[t].type) && tokens_.columns[t].present[r] != 0;
+                const std::string_view token = has_token ? tokens_.text(t, r) : "";
+                if (cell.type == store::ValueType::real) {
+                    const record::NumberFormat format = schema_.columns[columns_[t]].number_format;
+                    cell = store::Value::of(rows.keep(record::digits_of(token, format, cell.real)));
+                } else if (cell.type == store::ValueType::integer && record::is_calendar_time(cell.integer)) {
+                    const std::int64_t below_ms = record::microseconds_of(token, cell.integer) - cell.integer * 1000;
+                    if (below_ms == 0) continue;
+                    std::string time = record::format_rfc3339(cell.integer);
+                    time.insert(time.size() - 1, std::to_string(1000 + below_ms).substr(1));  // before the Z
+                    cell = store::Value::of(rows.keep(time));
+                }
+            }
+        }
+    }
+
+  private:
+    const record::Schema& schema_;
+    std::vector<std::size_t> columns_;  // of schema_, for each of as_json_
+    record::Schema as_json_;
+    record::JsonDecoder decoder_;
+    record::ColumnBatch tokens_;
+};
 
 class StreamReader final : public RowReader {
   public:
@@ -47,7 +112,8 @@ class StreamReader final : public RowReader {
         for (const std::string& name : job_.definition.said.key) {
             const auto column = std::ranges::find(schema.columns, name, &record::Column::name);
             if (column == schema.columns.end())
-                return Error{Errc::unsupported, "the stream no longer has the column " + name + " of the sink's KEY"};
+                return make_error(Errc::unsupported, "the stream no longer has the column ", name,
+                                  " of the sink's KEY");
             relation_.key.push_back(static_cast<std::size_t>(column - schema.columns.begin()));
         }
         if (reads_columns_) TRY(check_types());
@@ -117,7 +183,6 @@ class StreamReader final : public RowReader {
         }
         out.end = {next_.cursor.text(), passed_};
         if (reads_columns_) add_cells(out);
-        if (reads_columns_) exact_->finish(out);
         for (std::size_t at = 0; reads_columns_ && !relation_.key.empty() && at < out.rows.size(); at++) {
             text_.clear();
             target::append_json_object(text_, relation_, relation_.key, out.rows[at].values);
@@ -138,10 +203,9 @@ class StreamReader final : public RowReader {
         for (const record::Column& column : stream_->schema.columns) {
             const std::string& written = types.try_emplace(column.name, column.declared_type()).first->second;
             if (written != column.declared_type())
-                return Error{Errc::unsupported, "column " + column.name + " has changed from " + written + " to " +
-                                                    column.declared_type() +
-                                                    ". Change the target to match, then use RESUME SINK " +
-                                                    job_.definition.said.name};
+                return make_error(Errc::unsupported, "column ", column.name, " has changed from ", written, " to ",
+                                  column.declared_type(), ". Change the target to match, then use RESUME SINK ",
+                                  job_.definition.said.name);
         }
         progress.types = std::move(types);
         progress.types_revision = job_.definition.revision;
@@ -196,11 +260,10 @@ class StreamReader final : public RowReader {
     Status check_missed() {
         const std::int64_t missed = TRY(count_before(next_.cursor)) - passed_;
         if (missed <= 0) return {};
-        return Error{
-            Errc::unsupported,
-            people_count_of(missed, "event") +
-                " expired before the sink could write them. To go on with what the stream still has: RESUME SINK " +
-                job_.definition.said.name + " FROM BEGINNING"};
+        return make_error(
+            Errc::unsupported, people_count_of(missed, "event"),
+            " expired before the sink could write them. To go on with what the stream still has: RESUME SINK ",
+            job_.definition.said.name, " FROM BEGINNING");
     }
 
     Status read_planned(const query::EventPlan& plan, const query::LogSnapshot& log, std::size_t rows_max,
@@ -327,6 +390,7 @@ class StreamReader final : public RowReader {
         for (const auto& [cell, json] : unread_payloads_)
             out.cells[cell] = store::Value::of(json);
         out.point_rows_at_cells();
+        exact_->finish(out);
     }
 
     Job& job_;

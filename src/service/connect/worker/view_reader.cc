@@ -45,6 +45,8 @@ class ShardViewReader final : public ViewReader {
         for (const query::QueryColumn& column : shape_.columns)
             relation_.columns.push_back(column_of(job_, column.name, column.type));
         TRY(find_key());
+        all_columns_.resize(relation_.columns.size());
+        std::iota(all_columns_.begin(), all_columns_.end(), 0);
         return sample_types();
     }
 
@@ -78,10 +80,10 @@ class ShardViewReader final : public ViewReader {
         TRY(read_page(rows_max, bytes_max, out));
         // Asked afterwards, so that no removal can come between the answer and the page.
         if (TRY(last_removed_key()) <= from) return {};
-        return Error{Errc::unsupported,
-                     "KEEP has removed windows before the sink could write them. To go on with what the view still "
-                     "has: RESUME SINK " +
-                         job_.definition.said.name + " FROM BEGINNING"};
+        return make_error(Errc::unsupported,
+                          "KEEP has removed windows before the sink could write them. To go on with what the view "
+                          "still has: RESUME SINK ",
+                          job_.definition.said.name, " FROM BEGINNING");
     }
 
     std::string cursor_after(std::size_t row) const override { return to_hex(keys_.at(row)); }
@@ -265,10 +267,6 @@ class ShardViewReader final : public ViewReader {
             cells[relation_.key[part]] = group_[part];
         for (std::size_t c = 0; c < relation_.columns.size(); c++)
             cells[c].text = out.keep(cells[c].text);
-        if (all_columns_.empty()) {
-            all_columns_.resize(relation_.columns.size());
-            std::iota(all_columns_.begin(), all_columns_.end(), 0);
-        }
         row.is_deleted = values == nullptr;
         row.key = out.keep(object_of(relation_.key, cells));
         if (!row.is_deleted) row.json = out.keep(object_of(all_columns_, cells));

@@ -162,8 +162,8 @@ void LineWriter::refuse(std::string_view original, std::string_view message) {
 
 Result<record::Translated> LineWriter::finish() && {
     if (is_full_ && unreadable_.size() >= record::JsonDecoder::rejected_max)
-        return Error{Errc::too_large, "more than " + std::to_string(unreadable_.size()) +
-                                          " records cannot be read, the first of them: " + unreadable_[0].message};
+        return make_error(Errc::too_large, "more than ", unreadable_.size(),
+                          " records cannot be read, the first of them: ", unreadable_[0].message);
     if (is_full_ || bytes() > bytes_max_) return too_large_as_json(bytes_max_);
     record::Translated out;
     const std::size_t needed = bytes() + record::JsonDecoder::padding_bytes;
@@ -183,14 +183,8 @@ Result<record::Translated> LineWriter::finish() && {
 }
 
 Error too_large_as_json(std::size_t bytes_max) {
-    return {Errc::too_large, "as JSON, the records are larger than " + std::to_string(bytes_max / limits::mib) +
-                                 " MiB; nothing was stored, send smaller batches"};
-}
-
-Result<record::Translated> unreadable_body(std::string_view body, std::string_view message, std::size_t bytes_max) {
-    LineWriter out(bytes_max, 0);
-    out.refuse(body, message);
-    return std::move(out).finish();
+    return {Errc::too_large, concat("as JSON, the records are larger than ", bytes_max / limits::mib,
+                                    " MiB; nothing was stored, send smaller batches")};
 }
 
 }  // namespace weir::dialect

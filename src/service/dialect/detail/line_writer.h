@@ -80,7 +80,5 @@ class LineWriter {
 };
 
 Error too_large_as_json(std::size_t bytes_max);
-// A body that is one dead letter. Errors: too_large.
-Result<record::Translated> unreadable_body(std::string_view body, std::string_view message, std::size_t bytes_max);
 
 }  // namespace weir::dialect

@@ -1,5 +1,4 @@
-#include "dialect/detail/otlp_json.h"
-
+// OTLP/JSON to OTLP/protobuf, so that one reader makes the events of both.
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/json_cursor.h"
@@ -7,6 +6,7 @@
 #include "base/number_text.h"
 #include "base/varint.h"
 #include "dialect/detail/line_writer.h"
+#include "dialect/detail/otlp_schema.h"
 
 #include <algorithm>
 #include <bit>
@@ -73,8 +73,8 @@ class Transcoder {
         if (!in_.at_end()) return fault();
         // Ignoring all of its members would drop a body that is meant for another route.
         if (!is_empty && last_ == nullptr)
-            return Error{Errc::invalid_argument,
-                         "invalid OTLP/JSON: the body has no member " + std::string(request.members[0].json_name)};
+            return make_error(Errc::invalid_argument, "invalid OTLP/JSON: the body has no member ",
+                              request.members[0].json_name);
         return std::move(bytes_);
     }
 
@@ -88,8 +88,8 @@ class Transcoder {
     };
 
     Error fault() const {
-        const std::string where = last_ != nullptr ? ", at or after " + std::string(last_->json_name) : "";
-        return {Errc::invalid_argument, "invalid OTLP/JSON near byte " + std::to_string(in_.position()) + where};
+        const std::string where = last_ != nullptr ? concat(", at or after ", last_->json_name) : "";
+        return {Errc::invalid_argument, concat("invalid OTLP/JSON near byte ", in_.position(), where)};
     }
 
     // Reads one member, one element or one closing bracket.

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <span>
+#include <string>
 #include <string_view>
 
 namespace weir::dialect::otlp {
@@ -67,5 +68,9 @@ struct Message {
 };
 
 const Message& request_of(Signal signal);
+
+// Unknown members are ignored, as the specification demands. A record that cannot be read is passed on in
+// unreadable_json_field. Errors: invalid_argument (something outside of the records cannot be read), too_large.
+Result<std::string> protobuf_of_json(std::string_view json, const Message& request);
 
 }  // namespace weir::dialect::otlp

@@ -23,18 +23,12 @@ constexpr std::size_t inflated_bytes_max = 16 * limits::mib;
 constexpr std::size_t usual_compression = 8;
 constexpr std::chrono::seconds schemas_wait{2};
 
-Step refuse_batch(Work& work, Error error, BatchFault fault = BatchFault::none) {
-    work.outcome.status = std::move(error);
-    work.outcome.fault = fault;
-    return Step::ended;
-}
-
 Step refuse_records(Work& work, std::string why, BatchFault fault = BatchFault::invalid_record) {
-    return refuse_batch(work, {Errc::invalid_argument, std::move(why)}, fault);
+    return end_with(work, {Errc::invalid_argument, std::move(why)}, fault);
 }
 
 Step refuse_size(Work& work, const char* what, std::size_t limit, const char* unit) {
-    return refuse_batch(work, {Errc::too_large, what + (" more than " + std::to_string(limit)) + unit});
+    return end_with(work, make_error(Errc::too_large, what, " more than ", limit, unit));
 }
 
 // What the header says that Kafka would not accept from a producer; null: nothing.
@@ -65,19 +59,19 @@ Step Decoder::wait_for_schemas(Work& work, shard::Handle& shard) {
     if (bytes_max_ < inflated_bytes_max) return Step::wants_thread;
     work.has_waited_for_schemas = true;
     if (shard.wait_visible(shard.committed(), schemas_wait)) return find_topic(work);
-    return refuse_batch(work, {Errc::overloaded, "this node has not applied the latest schemas yet; send it again"});
+    return end_with(work, {Errc::overloaded, "this node has not applied the latest schemas yet; send it again"});
 }
 
 Step Decoder::find_topic(Work& work) {
     shard::Handle& home = parts_.catalog.home();
-    if (!home.ready()) return refuse_batch(work, home.not_ready());
+    if (!home.ready()) return end_with(work, home.not_ready());
     const auto snapshot = parts_.catalog.snapshot();
     if (const Status allowed = require_format(snapshot->format, Format::v3, "producing"); !allowed)
-        return refuse_batch(work, allowed.error());
+        return end_with(work, allowed.error());
     record::StreamPtr stream = snapshot->stream(work.plan.stream);
     const std::int32_t partition = work.plan.partition.value_or(0);
     if (stream == nullptr || partition < 0 || partition >= stream->schema.partitions)
-        return refuse_batch(work, {Errc::not_found, "there is no such topic or partition"});
+        return end_with(work, {Errc::not_found, "there is no such topic or partition"});
     return with_stream(work, std::move(stream));
 }
 
@@ -139,7 +133,7 @@ Step Decoder::decode_batch(Work& work) {
         return refuse_records(work, "the stream has a MASK, which cannot be applied to Avro or Protobuf");
     auto masked =
         Masker(schema, parts_.catalog.home().fingerprint_key().seed, is_released).batch(view.header, batch->reader);
-    if (!masked && masked.error().code == Errc::too_large) return refuse_batch(work, masked.error());
+    if (!masked && masked.error().code == Errc::too_large) return end_with(work, masked.error());
     if (!masked) return refuse_records(work, masked.error().detail);
     work.body = std::move(masked).value();
     work.is_masked = true;
@@ -166,7 +160,7 @@ Step Decoder::check_records(Work& work, std::unique_ptr<replica::ClientBatch> ba
         events->reader = record::reader_of(schema);
     } else {
         const auto check = checks_of(work.stream);
-        if (!check) return refuse_batch(work, {Errc::corrupt, "a CHECK does not compile: " + check.error().detail});
+        if (!check) return end_with(work, {Errc::corrupt, "a CHECK does not compile: " + check.error().detail});
         batch->records.resize(static_cast<std::size_t>(batch->count));
         batch->reader.rewind();
         for (record::Record& sent : batch->records) {
@@ -178,7 +172,7 @@ Step Decoder::check_records(Work& work, std::unique_ptr<replica::ClientBatch> ba
         decoder_.decode_records(schema, batch->records, batch->reader.bytes(), now, shard.fingerprint_key(),
                                 check.value(), *events);
         if (events->unchecked) return Step::wants_thread;
-        if (events->too_many) return refuse_batch(work, {Errc::too_large, events->rejected[0].message});
+        if (events->too_many) return end_with(work, {Errc::too_large, events->rejected[0].message});
         if (!events->rejected.empty() && !work.has_waited_for_schemas && has_unknown_id(schema, batch->records))
             return wait_for_schemas(work, shard);
         add_advice(work, *events);

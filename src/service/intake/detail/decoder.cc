@@ -29,14 +29,13 @@ class Lines : public record::CsvSink {
     explicit Lines(std::size_t bytes_max) : bytes_max_(bytes_max) {}
     Status take(const record::CsvRow& row) override {
         if (!row.fault.empty() && row.json.empty())
-            return Error{Errc::too_large, "line " + std::to_string(row.line) + ": " + std::string(row.fault)};
+            return make_error(Errc::too_large, "line ", row.line, ": ", row.fault);
         if (text_.size() + row.json.size() >= bytes_max_)
-            return Error{Errc::too_large, "as JSON, the table is larger than " +
-                                              std::to_string(bytes_max_ / limits::mib) + " MiB; split it"};
+            return make_error(Errc::too_large, "as JSON, the table is larger than ", bytes_max_ / limits::mib,
+                              " MiB; split it");
         if (!row.fault.empty() && faults.size() < table_faults_max)
-            faults[row.number] = "line " + std::to_string(row.line) + ": " + std::string(row.fault);
-        text_ += row.json;
-        text_ += '\n';
+            faults[row.number] = concat("line ", row.line, ": ", row.fault);
+        text_.append(row.json).push_back('\n');
         return {};
     }
     std::string text() && {
@@ -50,11 +49,6 @@ class Lines : public record::CsvSink {
     std::size_t bytes_max_;
     std::string text_;
 };
-
-Step end_with(Work& work, Error error) {
-    work.outcome.status = std::move(error);
-    return Step::ended;
-}
 
 Error table_error(const Error& error) {
     return {error.code == Errc::corrupt ? Errc::invalid_argument : error.code, error.detail + "; nothing was stored"};
@@ -261,10 +255,10 @@ void Decoder::add_advice(const Work& work, record::DecodedEvents& events) const 
         if (!can_alter || rejection.fitting_type.empty() || rejection.column == schema.partition_by ||
             rejection.column == schema.event_time || std::ranges::count(schema.dedup_key, rejection.column) > 0)
             continue;
-        const std::string advice =
-            "; if such values are right, run ALTER STREAM " + sql::quoted_if_needed(work.stream->name) +
-            " ALTER COLUMN " + sql::quoted_if_needed(schema.columns[static_cast<std::size_t>(rejection.column)].name) +
-            " TYPE " + rejection.fitting_type;
+        const std::string advice = concat(
+            "; if such values are right, run ALTER STREAM ", sql::quoted_if_needed(work.stream->name), " ALTER COLUMN ",
+            sql::quoted_if_needed(schema.columns[static_cast<std::size_t>(rejection.column)].name), " TYPE ",
+            rejection.fitting_type);
         if (rejection.message.size() + advice.size() <= limits::dead_letter_message_bytes_max)
             rejection.message += advice;
     }
@@ -303,8 +297,8 @@ Step Decoder::decode(Work& work) {
     const auto check = checks_of(work.stream);
     // CREATE STREAM accepted it, so this is not the sender's fault.
     if (!check)
-        return end_with(
-            work, {Errc::corrupt, "a CHECK of stream " + stream.name + " does not compile: " + check.error().detail});
+        return end_with(work, {Errc::corrupt,
+                               concat("a CHECK of stream ", stream.name, " does not compile: ", check.error().detail)});
     record::EventsPtr events = events_.take();
     if (work.refused != record::Reject::none) {
         record::JsonDecoder::refuse(stream.schema, work.body, work.refused, work.refused_message, *events);
@@ -332,9 +326,11 @@ Step Decoder::decode(Work& work) {
     add_unreadable(work, *events);
     if (events->lines == 0) return end_without_events(work, shard);
     if (stream.schema.needs_keys() && std::ranges::any_of(events->key, [](record::Slice key) { return key.size == 0; }))
-        return end_with(work, {Errc::invalid_argument, "stream " + stream.name +
-                                                           " is compacted, so each event needs a key from PARTITIONS "
-                                                           "... BY or DEDUP KEY; nothing was stored"});
+        return end_with(
+            work,
+            make_error(
+                Errc::invalid_argument, "stream ", stream.name,
+                " is compacted, so each event needs a key from PARTITIONS ... BY or DEDUP KEY; nothing was stored"));
     return make_request(work, std::move(events), shard);
 }
 

@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 namespace weir::intake {
@@ -59,6 +60,12 @@ enum class Step : std::uint8_t {
     wants_stream,  // have the catalog create it, then with_stream()
     wants_shard,   // this shard does not have the stream: pass the body on, or set is_placed and advance()
 };
+
+inline Step end_with(Work& work, Error error, replica::BatchFault fault = replica::BatchFault::none) {
+    work.outcome.status = std::move(error);
+    work.outcome.fault = fault;
+    return Step::ended;
+}
 
 class Decoder {
   public:

@@ -1,6 +1,7 @@
 #include "intake/detail/first_event.h"
 
 #include "base/json.h"
+#include "base/json_cursor.h"
 #include "base/limits.h"
 #include "record/time.h"
 
@@ -18,20 +19,8 @@ using catalog::Undeclared;
 // The first object of the text, up to its last brace; as far as it goes where there is none.
 std::string_view first_object(std::string_view text) {
     text.remove_prefix(std::min(text.find('{'), text.size()));
-    std::size_t depth = 0;
-    bool is_text = false;
-    for (std::size_t at = 0; at < text.size(); ++at) {
-        const char c = text[at];
-        if (is_text && c == '\\')
-            ++at;
-        else if (c == '"')
-            is_text = !is_text;
-        else if (!is_text && (c == '{' || c == '['))
-            ++depth;
-        else if (!is_text && (c == '}' || c == ']') && --depth == 0)
-            return text.substr(0, at + 1);
-    }
-    return text;
+    const std::string_view object = JsonCursor(text).skip();
+    return object.empty() ? text : object;
 }
 
 // As a TEXT column reads it: a number is one, too.
@@ -167,17 +156,17 @@ Result<record::StreamPtr> stream_to_be(const catalog::CatalogSnapshot& present, 
 
 std::vector<Warning> first_warnings(std::string_view stream, const FirstEvent& first) {
     std::vector<Warning> warnings;
-    const std::string start = "the first event of stream " + std::string(stream);
+    const std::string start = concat("the first event of stream ", stream);
     if (first.kind == Undeclared::without_id) {
         const std::string advice =
             first.maybe_id.empty()
                 ? "To recognise them, declare the stream with a DEDUP KEY (...) of the columns that identify an event"
-                : "If no two events share their " + first.maybe_id + ", declare the stream with DEDUP KEY (" +
-                      first.maybe_id + ")";
-        warnings.push_back({"no_event_id", start +
-                                               " has no event_id, uuid or message_id: events that are sent again "
-                                               "will be stored twice. " +
-                                               advice});
+                : concat("If no two events share their ", first.maybe_id, ", declare the stream with DEDUP KEY (",
+                         first.maybe_id, ")");
+        warnings.push_back(
+            {"no_event_id",
+             concat(start, " has no event_id, uuid or message_id: events that are sent again will be stored twice. ",
+                    advice)});
     }
     if (first.lacks_time)
         warnings.push_back({"no_event_time", start +

@@ -38,7 +38,7 @@ void warn_of_members(const Run& run, const std::vector<std::string>& expressions
         return &shape;
     });
     if (!query || query.value().members.empty()) return;
-    IgnoredRows none;
+    EachRow none;
     if (const auto ran = read_rows(run, run.context.own_queries, std::move(text), none))
         for (const std::string& warning : ran.value().warnings)
             outcome.summary.value().warnings.push_back(warning);
@@ -72,14 +72,14 @@ std::optional<Outcome> check_visible(const Run& run, const char* kind, std::stri
     if (!run.caller.streams.is_limited()) return std::nullopt;
     if (visible->stream(name) != nullptr || visible->view(name) != nullptr) return std::nullopt;
     if (if_exists) return changed(run, catalog::Changed{});
-    return Outcome{Error{Errc::not_found, std::string("there is no ") + kind + " named " + name}};
+    return make_error(Errc::not_found, "there is no ", kind, " named ", name);
 }
 
 std::optional<Outcome> check_sources(const Run& run, std::string& stream, std::vector<sql::Join>& joins) {
     if (!run.caller.streams.is_limited() && apply::find_plain_view(*run.context.catalog.snapshot()->objects, stream))
-        return Outcome{
-            Error{Errc::invalid_argument, stream + " is a plain view, which only queries can read; "
-                                                   "CREATE STREAM ... AS SELECT makes a stream that flows can read"}};
+        return Outcome{make_error(Errc::invalid_argument, stream,
+                                  " is a plain view, which only queries can read; "
+                                  "CREATE STREAM ... AS SELECT makes a stream that flows can read")};
     for (sql::Join& join : joins) {
         if (join.kind == sql::Join::Kind::each) continue;
         if (auto absent = check_visible(run, "table", join.name, false)) return absent;
@@ -96,7 +96,7 @@ std::optional<Outcome> check_new_name(const Run& run, const std::string& name, b
     if (!run.caller.streams.has(name))
         return Outcome{run.context.auth.check_unlimited(run.caller, "the name " + name).error(), Cause::access};
     if (all->views.find(name) != nullptr && visible->views.find(name) == nullptr)
-        return Outcome{Error{Errc::already_exists, "the name " + name + " is taken; choose another"}};
+        return Outcome{make_error(Errc::already_exists, "the name ", name, " is taken; choose another")};
     return std::nullopt;
 }
 
@@ -106,7 +106,7 @@ Status check_shard_of(const Run& run, const sql::CreateStream& create) {
     const Snapshot all = run.context.catalog.snapshot();
     if (has_name(*all, create.name) && !create.or_replace) return {};  // nothing is created
     if (has_name(*catalog::within(all, run.caller.streams), create.shard_of)) return {};
-    return Error{Errc::not_found, "there is no stream or table named " + create.shard_of};
+    return make_error(Errc::not_found, "there is no stream or table named ", create.shard_of);
 }
 
 // CASCADE would drop flows that the key does not see, with their events and rows, and the refusal would name them.
@@ -140,7 +140,8 @@ Status check_subject(const Run& run, const std::string& name) {
     if (!has_versions()) (void)catch_up_with_leader(run.context);  // another node may just have registered it
     if (!has_versions()) TRY(copy_schemas(run.context));
     if (has_versions() && run.caller.streams.has(apply::stream_of_subject(name))) return {};
-    return Error{Errc::not_found, "there is no subject '" + name + "'; register a schema first: weir schema register"};
+    return make_error(Errc::not_found, "there is no subject '", name,
+                      "'; register a schema first: weir schema register");
 }
 
 Status check_maskable(const Run& run, const std::string& stream, const std::string& subject) {
@@ -153,37 +154,28 @@ Status check_maskable(const Run& run, const std::string& stream, const std::stri
     if (versions.latest() == nullptr ||
         TRY(apply::StoredSchema::load(find, versions.latest()->id)).type == schemas::Type::json)
         return {};
-    return Error{Errc::invalid_argument, "MASK only applies to JSON, and subject '" + name + "' is Avro or Protobuf"};
+    return make_error(Errc::invalid_argument, "MASK only applies to JSON, and subject '", name,
+                      "' is Avro or Protobuf");
 }
-
-class FirstColumn final : public query::ResultSink {
-  public:
-    bool columns(const std::vector<query::QueryColumn>&) override { return true; }
-    bool row(const std::vector<store::Value>& values) override {
-        list.append(list.empty() ? "" : ", ").append(values.at(0).text);
-        return true;
-    }
-    std::string list;
-};
 
 // Sinks, sources and groups know a stream by its name and by its id, which would part. Apply asks about flows.
 Status check_unused(const Run& run, const std::string& name) {
     auth::Caller all = run.caller;
     all.streams = all.groups = {};
     const std::string is = " = " + sql::quote_string(name);
-    FirstColumn users;
-    const std::string text = "SELECT 'sink ' || name FROM sys.sinks WHERE relation" + is +
-                             " UNION SELECT 'source ' || name FROM sys.sources WHERE relation" + is +
-                             " UNION SELECT 'consumer group ' || group_name FROM sys.group_offsets WHERE stream" + is +
-                             " LIMIT 10";
+    std::string users;
+    EachRow rows([&users](const auto& row) { append_all(users, users.empty() ? "" : ", ", row.at(0).text); });
+    const std::string text =
+        concat("SELECT 'sink ' || name FROM sys.sinks WHERE relation", is,
+               " UNION SELECT 'source ' || name FROM sys.sources WHERE relation", is,
+               " UNION SELECT 'consumer group ' || group_name FROM sys.group_offsets WHERE stream", is, " LIMIT 10");
     const Request request{
         .text = text, .arrived_us = run.context.clock.monotonic_us(), .committed = run.request.committed};
-    TRY(read_rows({run.context, all, request, users}, run.context.own_queries, text, users));
-    if (users.list.empty()) return {};
+    TRY(read_rows({run.context, all, request, rows}, run.context.own_queries, text, rows));
+    if (users.empty()) return {};
     const bool sees_all = !run.caller.streams.is_limited() && !run.caller.groups.is_limited();
-    return Error{Errc::conflict, name + " is used by " +
-                                     (sees_all ? users.list : "a sink, a source or a consumer group") +
-                                     ": drop what uses it, and create that again afterwards"};
+    return make_error(Errc::conflict, name, " is used by ", sees_all ? users : "a sink, a source or a consumer group",
+                      ": drop what uses it, and create that again afterwards");
 }
 
 // Scopes go by names, so a key can move a stream only between two names that it has.
@@ -198,7 +190,7 @@ std::optional<Outcome> check_rename(const Run& run, const sql::AlterStream& alte
     }
     for (const std::string& name : names) {
         if (auto refused = check_dependents(run, name, "renaming ")) return refused;
-        if (const Status unused = check_unused(run, name); !unused) return Outcome{unused.error()};
+        TRY(check_unused(run, name));
     }
     return std::nullopt;
 }
@@ -213,8 +205,8 @@ Result<catalog::Changed> drop_object(const Run& run, const sql::DropObject& drop
     if (wait_visible(run.context, catalog.home(), run.request.committed, own_writes_wait_ms)) return catalog.drop(drop);
     const std::string why = "what was committed before is not applied yet, so nobody can say whether there is " +
                             drop.name + "; nothing was dropped: ";
-    if (catalog.home().disk_full()) return Error{Errc::disk_full, why + "free space, then send it again"};
-    return Error{Errc::overloaded, why + "send it again later"};
+    if (catalog.home().disk_full()) return make_error(Errc::disk_full, why, "free space, then send it again");
+    return make_error(Errc::overloaded, why, "send it again later");
 }
 
 }  // namespace
@@ -227,9 +219,8 @@ Outcome changed(const Run& run, const Result<catalog::Changed>& change) {
             error.detail += "; the disk is full, and it may be waiting for room: free some space";
         return {std::move(error)};
     }
-    query::QuerySummary summary;
     // IF [NOT] EXISTS that did nothing rests on what is visible now.
-    summary.applied_index = change.value().index.value > 0 ? change.value().index : shard.visible();
+    const query::QuerySummary summary{change.value().index.value > 0 ? change.value().index : shard.visible()};
     return {summary, Cause::statement, change.value().did};
 }
 
@@ -238,25 +229,23 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     for (sql::FlowQuery* select : create.query ? create.query->selects() : std::vector<sql::FlowQuery*>())
         if (auto absent = check_sources(run, select->stream, select->joins)) return std::move(*absent);
     if (auto refused = check_new_name(run, create.name, false)) return std::move(*refused);
-    if (const Status known = check_shard_of(run, create); !known) return {known.error()};
+    TRY(check_shard_of(run, create));
     catalog::Catalog& catalog = run.context.catalog;
     const bool writes = !create.if_not_exists || catalog.snapshot()->streams.find(create.name) == nullptr;
-    if (const Status space = check_disk_space(run.context); writes && !space) return {space.error()};
+    if (writes) TRY(check_disk_space(run.context));
     const Snapshot present = catalog.snapshot();
     const record::StreamPtr stream = present->stream(create.name);
-    const Status allowed = sql::settle_stream(create, stream ? &stream->schema : nullptr, present->format);
-    if (!allowed) return {allowed.error()};
+    TRY(sql::settle_stream(create, stream ? &stream->schema : nullptr, present->format));
     if (const Status known = check_subject(run, create.schema.subject); writes && !known) return {known.error()};
-    if (!create.schema.masks.empty())
-        if (const Status can = check_maskable(run, create.name, create.schema.subject); !can) return {can.error()};
+    if (!create.schema.masks.empty()) TRY(check_maskable(run, create.name, create.schema.subject));
     Outcome outcome = changed(run, catalog.create(create));
     if (!as_written.query) return outcome;
     if (outcome.summary && create.is_table && !as_written.query->where.sql.empty()) {
         outcome.summary.value().warnings.push_back(
-            "WHERE leaves changes out, so a row stays in " + create.name +
-            " after it has stopped matching. If it should go, create the table without WHERE, and then CREATE "
-            "MATERIALIZED VIEW ... AS SELECT * FROM " +
-            sql::quoted_if_needed(create.name) + " WHERE ...; or use DELETE WHEN");
+            concat("WHERE leaves changes out, so a row stays in ", create.name,
+                   " after it has stopped matching. If it should go, create the table without WHERE, and then CREATE "
+                   "MATERIALIZED VIEW ... AS SELECT * FROM ",
+                   sql::quoted_if_needed(create.name), " WHERE ...; or use DELETE WHEN"));
     }
     for (const sql::FlowQuery* select : as_written.query->selects())
         warn_of_members(run, *select, outcome);
@@ -271,7 +260,7 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
         if (auto refused = check_dependents(run, create.name)) return std::move(*refused);
     catalog::Catalog& catalog = run.context.catalog;
     const bool writes = !create.if_not_exists || catalog.snapshot()->views.find(create.name) == nullptr;
-    if (const Status space = check_disk_space(run.context); writes && !space) return {space.error()};
+    if (writes) TRY(check_disk_space(run.context));
     Outcome outcome = changed(run, catalog.create(create));
     const record::StreamPtr source = catalog.snapshot()->source(create.stream);
     if (create.is_row_view || (source != nullptr && source->is_table())) return outcome;
@@ -284,8 +273,8 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     if (outcome.summary && (std::ranges::any_of(create.items, is_percentile) ||
                             std::ranges::any_of(create.inner_aggregates, is_percentile)))
         outcome.summary.value().warnings.push_back(
-            "in a view, medians and percentiles are exact while a group has at most " +
-            std::to_string(limits::percentile_values_max) + " distinct numbers, and within 1 % beyond that");
+            concat("in a view, medians and percentiles are exact while a group has at most ",
+                   limits::percentile_values_max, " distinct numbers, and within 1 % beyond that"));
     return outcome;
 }
 
@@ -293,14 +282,11 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
 Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     sql::AlterStream alter = as_written;
     if (auto absent = check_visible(run, "stream", alter.name, alter.if_exists)) return std::move(*absent);
-    const Status allowed = sql::settle_stream(alter, run.context.catalog.snapshot()->format);
-    if (!allowed) return {allowed.error()};
-    if (const Status known = check_subject(run, alter.subject.value_or("")); !known) return {known.error()};
+    TRY(sql::settle_stream(alter, run.context.catalog.snapshot()->format));
+    TRY(check_subject(run, alter.subject.value_or("")));
     if (const record::StreamPtr stream = run.context.catalog.snapshot()->stream(alter.name);
-        stream != nullptr && (alter.masks || alter.subject) && !alter.masks.value_or(stream->schema.masks).empty()) {
-        const Status can = check_maskable(run, alter.name, alter.subject.value_or(stream->schema.subject));
-        if (!can) return {can.error()};
-    }
+        stream != nullptr && (alter.masks || alter.subject) && !alter.masks.value_or(stream->schema.masks).empty())
+        TRY(check_maskable(run, alter.name, alter.subject.value_or(stream->schema.subject)));
     if (auto refused = alter.new_name.empty() ? std::nullopt : check_rename(run, alter)) return std::move(*refused);
     if (auto refused =
             alter.changes.empty() ? std::nullopt : check_dependents(run, alter.name, "changing the columns of "))
@@ -311,11 +297,8 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
 Outcome perform(const Run& run, const sql::DropObject& as_written) {
     if (auto dropped = drop_plain_view(run, as_written)) return std::move(*dropped);
     sql::DropObject drop = as_written;
-    if (auto absent = check_visible(run,
-                                    drop.is_view    ? "view"
-                                    : drop.is_table ? "table"
-                                                    : "stream",
-                                    drop.name, drop.if_exists))
+    const char* const kind = drop.is_table ? "table" : "stream";
+    if (auto absent = check_visible(run, drop.is_view ? "view" : kind, drop.name, drop.if_exists))
         return std::move(*absent);
     if (auto refused = check_dependents(run, drop.name)) return std::move(*refused);
     return changed(run, drop_object(run, drop));
@@ -324,8 +307,31 @@ Outcome perform(const Run& run, const sql::DropObject& as_written) {
 Outcome perform(const Run& run, const sql::FlushView& as_written) {
     sql::FlushView flush = as_written;
     if (auto absent = check_visible(run, "view", flush.name, false)) return std::move(*absent);
-    if (const Status space = check_disk_space(run.context); !space) return {space.error()};
+    TRY(check_disk_space(run.context));
     return changed(run, run.context.catalog.flush(flush));
+}
+
+// Connections belong to the whole server, so a limited key cannot use sinks and sources.
+Outcome perform(const Run& run, const sql::ChangeConnector& change) {
+    const Status allowed = run.context.auth.check_unlimited(run.caller, "a sink or source");
+    if (!allowed) return {allowed.error(), Cause::access};
+    if (!run.context.change_connector) return Error{Errc::unsupported, "this server runs no sinks or sources"};
+    TRY(check_ready(run.context));
+    return changed(run, run.context.change_connector(change));
+}
+
+// alert/ applies the key's scope.
+Outcome perform(const Run& run, const sql::ChangeAlert& change) {
+    if (!run.context.change_alert) return Error{Errc::unsupported, "this server runs no alerts"};
+    TRY(check_ready(run.context));
+    const Result<catalog::Changed> result = run.context.change_alert(change, run.caller);
+    if (!result && result.error().code == Errc::forbidden) return {result.error(), Cause::access};
+    Outcome outcome = changed(run, result);
+    if (!outcome.summary || change.verb != sql::ChangeAlert::Verb::create) return outcome;
+    // Nobody reads the warnings of its checks, so its author gets those that the text alone gives.
+    if (const auto query = sql::rewrite_query(change.query, [](std::string_view) { return nullptr; }))
+        outcome.summary.value().warnings = query.value().warnings;
+    return outcome;
 }
 
 }  // namespace weir::statement

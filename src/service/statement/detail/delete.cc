@@ -57,8 +57,7 @@ class Deletion {
             index = TRY(carry_out());
             wait_for_nodes(index);
         }
-        parts_.push_back({{"backups", "backup"}});
-        parts_.back().doomed.note = "not reached: earlier backups keep the data. Delete again after a restore";
+        add_note("backups", "backup", "not reached: earlier backups keep the data. Delete again after a restore");
         return answer(index);
     }
 
@@ -70,6 +69,11 @@ class Deletion {
         bool is_row_view = false;            // its rows follow from state, so they are counted again afterwards
         std::function<Status()> erase = {};  // of a sink or source
     };
+
+    // A row of the answer about something that the statement does not change.
+    void add_note(std::string name, std::string kind, std::string note) {
+        parts_.push_back({{.name = std::move(name), .kind = std::move(kind), .note = std::move(note)}});
+    }
 
     // ---- Searching
 
@@ -94,19 +98,20 @@ class Deletion {
         const std::string name = visible_->declared_name(statement_.name);
         if (const record::StreamPtr relation = visible_->source(name)) {
             if (follows_only(name))
-                return Error{Errc::conflict, "the rows of " + name +
-                                                 " follow from the tables and views that it reads: delete them there"};
+                return make_error(Errc::conflict, "the rows of ", name,
+                                  " follow from the tables and views that it reads: delete them there");
             reached_.push_back(relation->id);
             return search(*relation);
         }
         const std::string_view suffix = sql::companion_suffix(name);
         const record::StreamPtr owner = visible_->source(std::string_view(name).substr(0, name.size() - suffix.size()));
         if (owner == nullptr && !run_.caller.streams.is_limited() && apply::find_plain_view(*all_->objects, name))
-            return Error{Errc::conflict, name + " is a plain view, which stores nothing: delete from what it reads"};
+            return make_error(Errc::conflict, name,
+                              " is a plain view, which stores nothing: delete from what it reads");
         const bool is_late = suffix == sql::late_suffix;
         if (owner == nullptr || (is_late && all_->flow(owner->name) == nullptr))
-            return Error{Errc::not_found, "there is no stream, table or view named " + name};
-        Doomed doomed{owner->name + std::string(suffix), is_late ? "late rows" : "dead letters", owner->id};
+            return make_error(Errc::not_found, "there is no stream, table or view named ", name);
+        Doomed doomed{concat(owner->name, suffix), is_late ? "late rows" : "dead letters", owner->id};
         TRY(is_late ? search_.find_rows(doomed, nullptr) : search_.find_dead_letters(doomed));
         streams_.push_back(owner->name);
         parts_.push_back({std::move(doomed)});
@@ -156,7 +161,7 @@ class Deletion {
         const std::size_t at = parts_.size();
         parts_.push_back({std::move(doomed), is_row_view(relation.name)});
         if (!relation.view) {
-            Doomed letters{relation.name + std::string(sql::dead_letters_suffix), "dead letters", relation.id};
+            Doomed letters{concat(relation.name, sql::dead_letters_suffix), "dead letters", relation.id};
             TRY(search_.find_dead_letters(relation, letters));
             if (letters.count || !letters.note.empty()) parts_.push_back({std::move(letters)});
             streams_.push_back(relation.name);
@@ -236,9 +241,7 @@ class Deletion {
             doomed.note = follows_only(flow->name) ? "it follows what it reads" : "not reached: " + why;
             parts_.push_back({std::move(doomed)});
         }
-        if (hidden > 0)
-            parts_.push_back(
-                {{"", "flow", {}, {}, "not reached: " + std::to_string(hidden) + " that this key does not see"}});
+        if (hidden > 0) add_note("", "flow", concat("not reached: ", hidden, " that this key does not see"));
         return {};
     }
 
@@ -271,15 +274,12 @@ class Deletion {
         unlimited.streams = {};
         Request request{.text = "SELECT 1 FROM sys.transactions WHERE records > 0", .stays_here = true};
         request.arrived_us = run_.context.clock.monotonic_us();
-        IgnoredRows rows;
+        EachRow rows;
         const query::QuerySummary open =
             TRY(read_rows({run_.context, unlimited, request, rows}, run_.context.own_queries, request.text, rows));
         if (open.rows > 0)
-            parts_.push_back({{"sys.transactions",
-                               "transactions",
-                               {},
-                               {},
-                               "not reached: events of open Kafka transactions. Delete again when those have ended"}});
+            add_note("sys.transactions", "transactions",
+                     "not reached: events of open Kafka transactions. Delete again when those have ended");
         return {};
     }
 
@@ -363,8 +363,8 @@ class Deletion {
             const auto left = part.is_row_view ? search_.count(part.doomed.name) : Result<std::int64_t>(0);
             if (left && left.value() > 0) {
                 part.doomed.count = std::max<std::int64_t>(part.doomed.count.value_or(0) - left.value(), 0);
-                part.doomed.note = "not reached: " + std::to_string(left.value()) +
-                                   " rows that follow from other rows, or that came meanwhile";
+                part.doomed.note =
+                    concat("not reached: ", left.value(), " rows that follow from other rows, or that came meanwhile");
             }
             deleted += part.doomed.count.value_or(0);
         }
@@ -392,11 +392,7 @@ class Deletion {
             if (std::ranges::all_of(nodes, is_away) || clock.monotonic_us() >= until_us || run_.context.stopping) break;
         }
         for (const cluster::NodeState& node : nodes)
-            parts_.push_back({{node.name,
-                               "node",
-                               {},
-                               {},
-                               "not done yet: it has to " + node.erasure_left() + ". See sys.deletions"}});
+            add_note(node.name, "node", "not done yet: it has to " + node.erasure_left() + ". See sys.deletions");
     }
 
     query::QuerySummary answer(LogIndex index) const {
@@ -407,8 +403,8 @@ class Deletion {
             for (const Part& part : parts_) {
                 const Doomed& of = part.doomed;
                 const std::string count = of.count ? std::to_string(*of.count) : "";
-                summary.warnings.push_back(of.name + " (" + of.kind + "): " + count +
-                                           (of.count && !of.note.empty() ? "; " : "") + of.note);
+                summary.warnings.push_back(
+                    concat(of.name, " (", of.kind, "): ", count, of.count && !of.note.empty() ? "; " : "", of.note));
             }
             return summary;
         }

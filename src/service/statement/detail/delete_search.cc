@@ -15,19 +15,6 @@ using Values = std::vector<store::Value>;
 constexpr std::size_t quoted_value_bytes_min = 3;  // shorter texts are part of almost any message
 constexpr std::size_t quoted_values_max = 1'000;
 
-class EachRow final : public query::ResultSink {
-  public:
-    explicit EachRow(const std::function<void(const Values&)>& on_row) : on_row_(on_row) {}
-    bool columns(const std::vector<query::QueryColumn>&) override { return true; }
-    bool row(const Values& values) override {
-        on_row_(values);
-        return true;
-    }
-
-  private:
-    const std::function<void(const Values&)>& on_row_;
-};
-
 std::string member_of_raw(const std::string& path) {
     return "iif(json_valid(raw), raw, NULL) ->> " + sql::quote_string(path);
 }
@@ -74,11 +61,11 @@ std::string DeleteSearch::mask_hint(const record::Schema& schema) const {
 
 // Every relation has the name that the condition may use for its columns.
 std::string DeleteSearch::from(const std::string& table) const {
-    return " FROM " + table + " AS " + sql::quoted_name(deletion_.name) + " WHERE ";
+    return concat(" FROM ", table, " AS ", sql::quoted_name(deletion_.name), " WHERE ");
 }
 
 // The condition stands between the two texts, and only once, because it may have parameters.
-Status DeleteSearch::select(const std::string& before, const std::string& after, const OnRow& on_row,
+Status DeleteSearch::select(const std::string& before, const std::string& after, const EachRow::OnRow& on_row,
                             const query::TableRows* table) {
     // A search that is behind would miss events, so it waits for all of them or fails.
     shard::Handle& home = run_.context.catalog.home();
@@ -87,8 +74,8 @@ Status DeleteSearch::select(const std::string& before, const std::string& after,
     const Run search{run_.context, run_.caller, request_, rows, false, table};
     auto summary = read_rows(search, run_.context.queries, before + '(' + deletion_.condition + ')' + after, rows);
     if (summary && summary.value().truncated)
-        return Error{Errc::too_large, "one DELETE removes at most " + std::to_string(deleted_rows_max) +
-                                          " rows of a relation; nothing was deleted: split it, for example by time"};
+        return make_error(Errc::too_large, "one DELETE removes at most ", deleted_rows_max,
+                          " rows of a relation; nothing was deleted: split it, for example by time");
     if (summary) return {};
     Error error = std::move(summary).error();
     const std::int64_t within = error.position - std::ssize(before) - 1;
@@ -109,22 +96,22 @@ Status DeleteSearch::select_offsets(const std::string& before, const std::string
     return {};
 }
 
-Status DeleteSearch::find_events(Doomed& doomed) {
-    TRY(select_offsets("SELECT _partition, _offset" + from(sql::quoted_name(doomed.name)), "", doomed));
+Status DeleteSearch::find_offsets(const std::string& columns, Doomed& doomed) {
+    TRY(select_offsets("SELECT " + columns + from(sql::quoted_name(doomed.name)), "", doomed));
     doomed.count = std::ssize(doomed.offsets);
     return {};
 }
 
 // Those that match, and all others of the rows that match.
 Status DeleteSearch::find_changes(const record::Stream& table, Doomed& doomed) {
-    const std::string changes = sql::quoted_name(table.name + std::string(apply::changes_suffix));
+    const std::string changes = sql::quoted_name(concat(table.name, apply::changes_suffix));
     std::string key;
     for (const int column : table.primary_key)
         key +=
             (key.empty() ? "" : ", ") + sql::quoted_name(table.schema.columns[static_cast<std::size_t>(column)].name);
     TRY(select_offsets("SELECT _partition, _offset" + from(changes), "", doomed));
-    return select_offsets("SELECT _partition, _offset FROM " + changes + " WHERE (" + key + ") IN (SELECT " + key +
-                              from(sql::quoted_name(table.name)),
+    return select_offsets(concat("SELECT _partition, _offset FROM ", changes, " WHERE (", key, ") IN (SELECT ", key,
+                                 from(sql::quoted_name(table.name))),
                           ")", doomed);
 }
 
@@ -136,7 +123,7 @@ Status DeleteSearch::find_rows(Doomed& doomed, const record::Stream* shape) {
             is_known += " AND " + sql::quoted_name(column) + " IS NOT NULL";
     const record::FingerprintKey secret = run_.context.catalog.home().fingerprint_key();
     std::int64_t rows = 0;
-    TRY(select("SELECT _row_key, _is_state" + from(sql::quoted_name(doomed.name + std::string(apply::keys_suffix))),
+    TRY(select("SELECT _row_key, _is_state" + from(sql::quoted_name(concat(doomed.name, apply::keys_suffix))),
                " AND (_is_state = 0 OR " + is_known + ")", [&](const Values& row) {
                    doomed.keys.push_back(record::fingerprint(secret, row[0].text));
                    rows += 1 - row[1].integer;
@@ -165,22 +152,14 @@ Status DeleteSearch::check_meaning(const record::Stream& flow, const ColumnOrigi
         is_whole = false;
         if (names(column.name)) others += (others.empty() ? "" : ", ") + column.name;
     }
-    const auto bind = [&](const std::string& table) {
-        return select("SELECT 1" + from(table), " LIMIT 0", [](const Values&) {});
-    };
+    const auto bind = [&](const std::string& table) { return select("SELECT 1" + from(table), " LIMIT 0", {}); };
     const std::string name = sql::quoted_name(flow.name);
-    Status bound = is_whole ? Status() : bind("(SELECT " + faithful + " FROM " + name + ")");
+    Status bound = is_whole ? Status() : bind(concat("(SELECT ", faithful, " FROM ", name, ")"));
     if (bound || !is_unfit(bound.error())) return bound;
     TRY(bind(name));
-    return Error{Errc::invalid_argument, (others.empty() ? "what the condition reads" : others) +
-                                             " may mean something else here than in " + deletion_.name +
-                                             ". If it does not, DELETE FROM " + sql::quoted_if_needed(flow.name)};
-}
-
-Status DeleteSearch::find_dead_letters(Doomed& doomed) {
-    TRY(select_offsets("SELECT -1, id, message" + from(sql::quoted_name(doomed.name)), "", doomed));
-    doomed.count = std::ssize(doomed.offsets);
-    return {};
+    return make_error(Errc::invalid_argument, others.empty() ? "what the condition reads" : others,
+                      " may mean something else here than in ", deletion_.name, ". If it does not, DELETE FROM ",
+                      sql::quoted_if_needed(flow.name));
 }
 
 // The columns that the condition names, read from the JSON in `raw`. Each is NULL where its value does not fit.
@@ -195,26 +174,25 @@ std::string DeleteSearch::columns_from_json(const record::Stream& relation) cons
         std::string value = member_of_raw("$." + sql::quoted_name(column.name));
         if (column.source == record::ColumnSource::key) value = "_key";
         if (column.source == record::ColumnSource::value && column.path_text.starts_with('$'))
-            value = "coalesce(" + member_of_raw(column.path_text) + ", " + value + ")";
+            value = concat("coalesce(", member_of_raw(column.path_text), ", ", value, ")");
         const std::string type = sql::shown_type(shape.columns[c].second);
-        if (!type.empty() && type != "BLOB") value = "TRY_CAST(" + value + " AS " + type + ")";
-        list += ", " + value + " AS " + sql::quoted_name(column.name);
+        if (!type.empty() && type != "BLOB") value = concat("TRY_CAST(", value, " AS ", type, ")");
+        list += concat(", ", value, " AS ", sql::quoted_name(column.name));
     }
     const auto query = sql::rewrite_query("SELECT 1" + from(sql::quoted_name(shape.name)) + deletion_.condition,
                                           [&shape](std::string_view) { return &shape; });
     for (const sql::Member& member : query ? query.value().members : std::vector<sql::Member>())
-        list += ", " + member_of_raw(payload + '.' + member.name) + " AS " + sql::quoted_name(member.name);
+        list += concat(", ", member_of_raw(payload + '.' + member.name), " AS ", sql::quoted_name(member.name));
     return list + ", raw AS _value, _key";
 }
 
 Status DeleteSearch::find_dead_letters(const record::Stream& stream, Doomed& doomed) {
     const std::string letters = " FROM " + sql::quoted_name(doomed.name);
     std::int64_t all = 0, parsed = 0;
-    const OnRow take_counts = [&](const Values& row) {
+    EachRow counts([&](const Values& row) {
         all = row[0].integer;
         parsed = row[1].integer;
-    };
-    EachRow counts(take_counts);
+    });
     Request request = request_;
     request.parameters.clear();
     TRY(read_rows({run_.context, run_.caller, request, counts}, run_.context.queries,
@@ -222,17 +200,16 @@ Status DeleteSearch::find_dead_letters(const record::Stream& stream, Doomed& doo
     if (all == 0) return {};
     Status found = Error{Errc::invalid_argument, "the condition is about offsets"};
     if (!names_places()) {
-        found = select_offsets(
-            "SELECT -1, _id, _message" + from("(SELECT id AS _id, message AS _message, received_at AS _append_time" +
-                                              columns_from_json(stream) + letters + " WHERE json_valid(raw))"),
-            "", doomed);
+        found = select_offsets("SELECT -1, _id, _message" +
+                                   from(concat("(SELECT id AS _id, message AS _message, received_at AS _append_time",
+                                               columns_from_json(stream), letters, " WHERE json_valid(raw))")),
+                               "", doomed);
     }
     if (!found && !is_unfit(found.error())) return found;
     if (found) doomed.count = std::ssize(doomed.offsets);
     if (found && parsed == all) return {};
-    doomed.note =
-        "not reached: " + (found ? std::to_string(all - parsed) + " that are not JSON" : found.error().detail) +
-        ". Use DELETE FROM " + sql::quoted_if_needed(doomed.name) + " WHERE raw LIKE '%...%'";
+    doomed.note = concat("not reached: ", found ? concat(all - parsed, " that are not JSON") : found.error().detail,
+                         ". Use DELETE FROM ", sql::quoted_if_needed(doomed.name), " WHERE raw LIKE '%...%'");
     return {};
 }
 

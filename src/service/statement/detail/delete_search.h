@@ -3,14 +3,14 @@
 
 #include "apply/definitions.h"
 #include "record/fingerprint.h"
-#include "statement/detail/lineage.h"
 #include "statement/detail/run.h"
 
 #include <cstdint>
-#include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -29,6 +29,28 @@ struct Doomed {
     std::vector<record::Fingerprint> keys = {};
 };
 
+// Where the columns of a relation come from. All names are in lower case.
+struct ColumnOrigins {
+    std::map<std::string, std::string> columns = {};  // the root's column that each repeats; "" or missing: none
+    bool has_root_events = false;                     // its events have the keys, headers and times of the root's
+
+    std::string of(std::string_view column) const;
+};
+
+// Which columns of flows repeat those of one relation (lineage.cc).
+class Lineage {
+  public:
+    // `all` outlives it.
+    Lineage(const apply::Definitions& all, const record::Stream& root);
+
+    // Call it for each flow below the root, after those that the flow reads.
+    const ColumnOrigins& add(const apply::ViewDefinition& flow);
+
+  private:
+    const apply::Definitions& all_;
+    std::map<ObjectId, ColumnOrigins> known_;
+};
+
 // The condition cannot be evaluated over the relation, usually because that lacks a column.
 bool is_unfit(const Error& error);
 
@@ -39,10 +61,10 @@ class DeleteSearch {
     DeleteSearch(const Run& run, const sql::DeleteRows& deletion);
 
     // Each adds to `doomed`, whose name it searches.
-    Status find_events(Doomed& doomed);
+    Status find_events(Doomed& doomed) { return find_offsets("_partition, _offset", doomed); }
     Status find_changes(const record::Stream& table, Doomed& doomed);
     Status find_rows(Doomed& doomed, const record::Stream* shape);  // null: late rows. The keys must be listed
-    Status find_dead_letters(Doomed& doomed);                       // by the columns of dead letters
+    Status find_dead_letters(Doomed& doomed) { return find_offsets("-1, id, message", doomed); }  // by their columns
     Status find_dead_letters(const record::Stream& stream, Doomed& doomed);
     Result<std::int64_t> count(const std::string& name);
     // Unfit, unless each column of the flow that the condition reads repeats the target's column of that name.
@@ -58,14 +80,13 @@ class DeleteSearch {
     std::vector<std::string> quoted_values() const { return {values_.begin(), values_.end()}; }
 
   private:
-    using OnRow = std::function<void(const std::vector<store::Value>&)>;
-
     bool names(std::string_view column) const;
     std::string from(const std::string& table) const;
     std::string columns_from_json(const record::Stream& relation) const;
-    Status select(const std::string& before, const std::string& after, const OnRow& on_row,
+    Status select(const std::string& before, const std::string& after, const EachRow::OnRow& on_row,
                   const query::TableRows* table = nullptr);
     Status select_offsets(const std::string& before, const std::string& after, Doomed& doomed);
+    Status find_offsets(const std::string& columns, Doomed& doomed);
 
     const Run& run_;
     const sql::DeleteRows& deletion_;

@@ -3,6 +3,7 @@
 //
 //   call:    is system u8 | count u32, {shard u16 | index u64} of min_index | the query (query/sent_rows.h)
 //   answer:  is behind u8 | stale ms i64, -1: not stale | the result
+#include "base/message.h"
 #include "query/groups.h"
 #include "query/sent_rows.h"
 #include "query/stored_tables.h"
@@ -24,6 +25,11 @@ namespace weir::statement {
 namespace {
 
 constexpr std::int64_t answer_grace_ms = 2'000;  // for the other node to report its own deadline
+
+void rows_call_fields(auto& wire, auto& is_system, auto& min_index) {
+    wire(is_system);
+    wire.list(min_index, [&](auto& wanted) { wire(wanted.shard, wanted.index); });
+}
 
 query::RowsFrom rows_from(const Context& context, const std::string& name) {
     if (const query::StoredTable* stored = query::find_stored_table(name)) return stored->rows_from;
@@ -66,13 +72,8 @@ class Gatherer {
         asked.timeout_ms =
             std::max<std::int64_t>((run_.request.deadline_us() - context.clock.monotonic_us()) / 1000, 1);
         std::string call;
-        WireWriter out(call);
-        out.u8(is_system ? 1 : 0);
-        out.u32(static_cast<std::uint32_t>(run_.request.min_index.size()));
-        for (const ShardIndex& wanted : run_.request.min_index) {
-            out.u16(wanted.shard.value);
-            out.u64(wanted.index.value);
-        }
+        MessageWriter out(call);
+        rows_call_fields(out, is_system, run_.request.min_index);
         out.raw(query::encode_query(asked));
         std::vector<std::pair<ShardId, std::string>> calls;
         for (const ShardId shard : where)
@@ -86,8 +87,8 @@ class Gatherer {
             auto result =
                 shard == shards_.own() ? query::run_to_bytes(pool, asked) : result_of(shard, std::move(*answer++));
             if (!result && !may_lack.empty() && result.error().code == Errc::not_leader)
-                freshness_.missing.push_back(may_lack + " lacks the rows of shard " + std::to_string(shard.value) +
-                                             ": " + result.error().detail);
+                freshness_.missing.push_back(
+                    concat(may_lack, " lacks the rows of shard ", shard.value, ": ", result.error().detail));
             else
                 results.push_back(TRY(std::move(result)));
         }
@@ -165,19 +166,17 @@ Result<query::TableRows> ask_first_shard(const Run& run, std::string text) {
 }
 
 Result<std::string> answer_rows(const Context& context, std::string_view bytes) {
-    WireReader in(bytes);
-    const bool is_system = in.u8() != 0;
+    MessageReader in(bytes);
+    bool is_system = false;
     Request request{.text = {}, .committed = context.catalog.home().committed()};
-    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left)
-        request.min_index.push_back({ShardId(in.u16()), LogIndex(in.u64())});
+    rows_call_fields(in, is_system, request.min_index);
     query::QueryRequest query = TRY(query::decode_query(in.take(in.left())));
     const Freshness freshness = TRY(wait_for_writes(context, request, query.timeout_ms));
     query.append_ms = context.catalog.home().append_clock_ms();
     query.leader = context.leader();
     std::string answer;
-    WireWriter out(answer);
-    out.u8(freshness.is_behind ? 1 : 0);
-    out.i64(freshness.stale_ms.value_or(-1));
+    MessageWriter out(answer);
+    out(freshness.is_behind, freshness.stale_ms.value_or(-1));
     out.raw(TRY(query::run_to_bytes(is_system ? context.own_queries : context.queries, query)));
     return answer;
 }

@@ -9,6 +9,7 @@
 #include "base/json_text.h"
 #include "base/text.h"
 #include "cluster/directory.h"
+#include "query/row_source.h"
 #include "record/batch.h"
 #include "record/json_look_up.h"
 #include "record/json_syntax.h"
@@ -50,14 +51,12 @@ class RowTaker final : public query::ResultSink {
         return status.has_value();
     }
     bool part(const query::RowPart& part) override {
-        if (part.begins) parts_.emplace_back(part.value, "");
-        parts_.back().second += part.value.text;
+        if (part.begins) parts_.push_back(query::own(part.value));
+        if (!part.begins) parts_.back().text += part.value.text;
         if (!part.ends || part.column + 1 < described.size()) return true;
-        const auto whole = std::exchange(parts_, {});
-        std::vector<Value> values;
-        values.reserve(whole.size());
-        for (const auto& [value, text] : whole)
-            values.push_back({value.type, value.integer, value.real, text});
+        const std::vector<query::OwnedValue> whole = std::exchange(parts_, {});
+        std::vector<Value> values(whole.size());
+        std::ranges::transform(whole, values.begin(), query::borrow);
         return row(values);
     }
     bool wanted() override { return is_wanted_(); }
@@ -68,7 +67,7 @@ class RowTaker final : public query::ResultSink {
   private:
     Take take_;
     std::function<bool()> is_wanted_;
-    std::vector<std::pair<Value, std::string>> parts_;
+    std::vector<query::OwnedValue> parts_;
 };
 
 // Where the columns that get values are in an event.
@@ -81,8 +80,8 @@ struct EventMember {
 
 Status add_member(EventMember& event, const record::Column& column, std::size_t value) {
     const auto refuse = [&column](const std::string& why) {
-        return Error{Errc::invalid_argument, "INSERT cannot write the column " + column.name + ", because " + why +
-                                                 ": list the columns after the name, and leave it out"};
+        return make_error(Errc::invalid_argument, "INSERT cannot write the column ", column.name, ", because ", why,
+                          ": list the columns after the name, and leave it out");
     };
     if (column.source != record::ColumnSource::value) return refuse("it is FROM " + column.path_text);
     EventMember* at = &event;
@@ -164,10 +163,8 @@ class Inserter {
         : run_(run),
           insert_(insert),
           stream_(std::move(stream)),
-          listed_(run.context.queries.log(), run.context.clock,
-                  {run.caller.name, run.caller.peer,
-                   run.caller.role == auth::Role::admin && !run.caller.streams.is_limited()},
-                  without_values(insert), run.request.arrived_us) {}
+          listed_(run.context.queries.log(), run.context.clock, asker_of(run.caller), without_values(insert),
+                  run.request.arrived_us) {}
 
     Outcome run() {
         const bool is_copy = copies();
@@ -183,8 +180,8 @@ class Inserter {
             if (done() > 0) {
                 // A client would repeat a request that is merely refused, and store these events twice.
                 if (error.code != Errc::timed_out && error.code != Errc::cancelled) error.code = Errc::conflict;
-                error.detail = "INSERT stopped after " + people_count_of(done(), "row") + ", of which " +
-                               std::to_string(summary_.rows) + " were stored and stay: " + error.detail;
+                error.detail = concat("INSERT stopped after ", people_count_of(done(), "row"), ", of which ",
+                                      summary_.rows, " were stored and stay: ", error.detail);
             }
             return {std::move(error), listed_.is_cancelled() ? Cause::cancel_query : Cause::statement, has_changed};
         }
@@ -192,9 +189,10 @@ class Inserter {
             summary_.warnings.push_back("dropped as duplicates: " + people_count_of(duplicates_, "row"));
         if (rejected_ == 0) return {std::move(summary_), Cause::statement, has_changed};
         const bool are_kept = stream_->schema.on_error != record::OnError::reject;
-        const std::string text = people_count_of(rejected_, "row") + " of " + std::to_string(done()) +
-                                 (are_kept ? " went to " + stream_->name + "_dead_letters" : " could not be stored") +
-                                 ". The first: " + first_rejection_;
+        const std::string text =
+            concat(people_count_of(rejected_, "row"), " of ", done(),
+                   are_kept ? " went to " + stream_->name + "_dead_letters" : " could not be stored",
+                   ". The first: ", first_rejection_);
         if (!are_kept || rejected_ == done())
             return {Error{Errc::invalid_argument, text}, Cause::statement, has_changed};
         summary_.warnings.push_back(text);
@@ -266,16 +264,16 @@ class Inserter {
         for (std::size_t i = 0; i < count; ++i) {
             const int column = insert_.columns.empty() ? static_cast<int>(i) : schema.column(insert_.columns[i]);
             if (column < 0)
-                return Error{Errc::invalid_argument, stream_->name + " has no column " + insert_.columns[i]};
+                return make_error(Errc::invalid_argument, stream_->name, " has no column ", insert_.columns[i]);
             TRY(add_member(event, schema.columns[static_cast<std::size_t>(column)], i));
         }
         std::string lines;
         std::size_t waiting = 0;
         RowTaker rows = taker([&](const std::vector<Value>& row) -> Status {
             if (row.size() != count)
-                return Error{Errc::invalid_argument,
-                             "INSERT has " + people_count_of(static_cast<std::int64_t>(count), "column") +
-                                 ", and each row has " + people_count_of(std::ssize(row), "value")};
+                return make_error(Errc::invalid_argument, "INSERT has ",
+                                  people_count_of(static_cast<std::int64_t>(count), "column"), ", and each row has ",
+                                  people_count_of(std::ssize(row), "value"));
             append_event(lines, event, rows.described, row);
             lines += '\n';
             if (++waiting % insert_batch_rows != 0 && lines.size() < insert_batch_bytes) return {};
@@ -305,9 +303,8 @@ class Inserter {
             Range range = ranges.front();
             const std::int64_t before = done();
             const Status copied =
-                copy_page(select + " WHERE _partition = " + std::to_string(range.partition) + " AND _offset BETWEEN " +
-                              std::to_string(range.from) + " AND " +
-                              std::to_string(std::min(range.last, range.from + offsets - 1)) + condition,
+                copy_page(concat(select, " WHERE _partition = ", range.partition, " AND _offset BETWEEN ", range.from,
+                                 " AND ", std::min(range.last, range.from + offsets - 1), condition),
                           range.partition);
             if (!copied && copied.error().code == Errc::too_large && done() == before && offsets > 1) {
                 offsets = (offsets + 3) / 4;  // for a call to another shard
@@ -326,17 +323,17 @@ class Inserter {
         const record::StreamPtr source = visible->stream(visible->declared_name(insert_.source));
         if (source == nullptr) return;
         if (stream_->retain_ms < source->retain_ms)
-            summary_.warnings.push_back(stream_->name + " keeps events for a shorter time than " + source->name +
-                                        ": if the copy replaces the original, raise its RETAIN");
+            summary_.warnings.push_back(concat(stream_->name, " keeps events for a shorter time than ", source->name,
+                                               ": if the copy replaces the original, raise its RETAIN"));
         // After RENAME COLUMN, for example, the same name does not mean the same member.
         for (const record::Column& old : source->schema.columns) {
             const int own = stream_->schema.column(old.name);
             if (own < 0) continue;
             const record::Column& column = stream_->schema.columns[static_cast<std::size_t>(own)];
             if (column.path != old.path)
-                summary_.warnings.push_back("a copy keeps each event's bytes, and the column " + column.name +
-                                            " is FROM " + old.path_text + " in " + source->name + ", but FROM " +
-                                            column.path_text + " in " + stream_->name);
+                summary_.warnings.push_back(concat("a copy keeps each event's bytes, and the column ", column.name,
+                                                   " is FROM ", old.path_text, " in ", source->name, ", but FROM ",
+                                                   column.path_text, " in ", stream_->name));
         }
     }
 
@@ -381,12 +378,12 @@ class Inserter {
         if (!is_wanted()) return Error{Errc::cancelled, "the statement was cancelled"};
         const record::StreamPtr now = run_.context.catalog.snapshot()->stream(stream_->name);
         if (now == nullptr || now->id != stream_->id)
-            return Error{Errc::conflict, stream_->name + " was dropped or renamed in the meantime"};
+            return make_error(Errc::conflict, stream_->name, " was dropped or renamed in the meantime");
         const std::int64_t now_us = run_.context.clock.monotonic_us();
         auth::Meter* const meter = run_.caller.meter;
         if (meter != nullptr && meter->wait_us(now_us) > 0) {
             meter->count_throttled();
-            return Error{Errc::overloaded, "API key " + run_.caller.name + " is above its rate limit"};
+            return make_error(Errc::overloaded, "API key ", run_.caller.name, " is above its rate limit");
         }
         const std::size_t bytes = body.size();
         const replica::IngestOutcome outcome = run_.context.insert(now, std::move(body), partition);
@@ -415,23 +412,21 @@ class Inserter {
 
 std::string without_values(const sql::Insert& insert) {
     const std::string head = "INSERT INTO " + sql::quoted_if_needed(insert.name) + " ";
-    if (insert.source.empty()) return head + std::string(sql::next_token(insert.query, 0).text) + " ...";
-    return head + "SELECT * FROM " + sql::quoted_if_needed(insert.source) +
-           (insert.condition.empty() ? "" : " WHERE ...");
+    if (insert.source.empty()) return concat(head, sql::next_token(insert.query, 0).text, " ...");
+    return concat(head, "SELECT * FROM ", sql::quoted_if_needed(insert.source),
+                  insert.condition.empty() ? "" : " WHERE ...");
 }
 
 Outcome perform(const Run& run, const sql::Insert& insert) {
-    if (!run.context.insert) return {Error{Errc::unsupported, "this server has no INSERT"}};
+    if (!run.context.insert) return Error{Errc::unsupported, "this server has no INSERT"};
     // Another node may just have created or altered the stream.
-    if (const auto current = wait_for_writes(run.context, run.request, run.request.timeout_ms); !current)
-        return {current.error()};
+    TRY(wait_for_writes(run.context, run.request, run.request.timeout_ms));
     const auto visible = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
     const std::string name = visible->declared_name(insert.name);
     record::StreamPtr stream = visible->stream(name);
     if (stream == nullptr)
-        return {
-            Error{Errc::not_found, "there is no stream or table named " + name +
-                                       (visible->view(name) != nullptr ? "; it is a view, which is computed" : "")}};
+        return {make_error(Errc::not_found, "there is no stream or table named ", name,
+                           visible->view(name) != nullptr ? "; it is a view, which is computed" : "")};
     if (stream->is_derived) return {apply::takes_no_events(*stream)};
     Outcome outcome = Inserter(run, insert, std::move(stream)).run();
     if (outcome.summary && run.sink.columns({{"inserted", "INTEGER"}}))

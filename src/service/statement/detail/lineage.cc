@@ -1,11 +1,11 @@
-#include "statement/detail/lineage.h"
-
+// Which columns of flows repeat those of one relation. A name alone does not say so: sum(total) AS total is no event's
+// total, and the id of a join may be that of the other side.
 #include "base/ascii.h"
 #include "sql/row_plan.h"
 #include "sql/tokens.h"
+#include "statement/detail/delete_search.h"
 
 #include <algorithm>
-#include <utility>
 #include <vector>
 
 namespace weir::statement {

@@ -18,7 +18,7 @@ namespace weir::statement {
 namespace {
 
 std::string in_shard(const PlacedTable& table) {
-    return table.name + " is in shard " + std::to_string(table.shard.value);
+    return concat(table.name, " is in shard ", table.shard.value);
 }
 
 // One look at this shard's names and at the directory.
@@ -77,11 +77,10 @@ class Names {
         placed.shard = stream->shard;
         for (const PlacedTable& other : tables) {
             if (!other.is_stream || other.shard == stream->shard) continue;
-            return Error{Errc::invalid_argument,
-                         "a query reads the streams of one shard, but " + in_shard(*stream) + " and " +
-                             in_shard(other) +
-                             "; query a view over one of them instead, or create streams that belong together with "
-                             "SHARD OF"};
+            return make_error(Errc::invalid_argument, "a query reads the streams of one shard, but ", in_shard(*stream),
+                              " and ", in_shard(other),
+                              "; query a view over one of them instead, or create streams that belong together with "
+                              "SHARD OF");
         }
         return placed;
     }
@@ -117,7 +116,7 @@ class ChangePlacer {
         const bool is_taken = run_.caller.streams.is_limited() && names_.find(create.name);
         if (!create.shard_of.empty() && !is_taken && !names_.find(create.shard_of)) {
             TRY(Status(refreshed_));
-            return Error{Errc::not_found, "there is no stream or table named " + create.shard_of};
+            return make_error(Errc::not_found, "there is no stream or table named ", create.shard_of);
         }
         return for_new(create.name, {create.shard, create.shard_of});
     }
@@ -183,14 +182,14 @@ class ChangePlacer {
         for (const sql::Join& join : joins) {
             const auto joined = join.kind == sql::Join::Kind::each ? std::nullopt : names_.find(join.name);
             if (joined && joined->shard != source->shard)
-                return Error{Errc::conflict, "the inputs of " + name + " must share a shard, but " + in_shard(*source) +
-                                                 " and " + in_shard(*joined) + "; create " + join.name +
-                                                 " with SHARD OF " + stream};
+                return make_error(Errc::conflict, "the inputs of ", name, " must share a shard, but ",
+                                  in_shard(*source), " and ", in_shard(*joined), "; create ", join.name,
+                                  " with SHARD OF ", stream);
         }
         const auto present = names_.find(name);
         if (present && present->shard != source->shard)
-            return Error{Errc::already_exists, "the name is taken: " + in_shard(*present) + ", and " +
-                                                   in_shard(*source) + "; drop " + name + " first, or choose another"};
+            return make_error(Errc::already_exists, "the name is taken: ", in_shard(*present), ", and ",
+                              in_shard(*source), "; drop ", name, " first, or choose another");
         return for_new(name, {wished, stream});
     }
 

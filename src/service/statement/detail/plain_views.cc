@@ -49,22 +49,10 @@ std::vector<std::string> names_of_with(const std::vector<sql::Token>& tokens, st
 // A limited key sees a view only if it sees all that the view reads.
 Result<bool> sees_view(const Run& run, const std::string& name) {
     if (!run.caller.streams.is_limited()) return true;
-    IgnoredRows none;
+    EachRow none;
     const std::string text = "SELECT 1 FROM sys.plain_views WHERE name = " + sql::quote_string(name);
     return TRY(read_rows(run, run.context.own_queries, text, none)).rows > 0;
 }
-
-// The rows of DESCRIBE, for sys.columns: "who" TEXT, "n" INTEGER
-struct DescribedColumns final : query::ResultSink {
-    bool columns(const std::vector<query::QueryColumn>&) override { return true; }
-    bool row(const std::vector<store::Value>& values) override {
-        const std::string_view type = values[1].text.substr(0, values[1].text.find_first_of("( "));
-        list += (list.empty() ? "" : ", ") + sql::quoted_name(values[0].text) + " " +
-                std::string(type.empty() ? "ANY" : type);
-        return true;
-    }
-    std::string list;
-};
 
 const apply::CatalogKind& kind_of_plain_views() {
     return *apply::find_catalog_kind(apply::plain_view_kind_name);
@@ -94,15 +82,15 @@ Result<std::optional<ExpandedQuery>> ExpandedQuery::make(const Run& run, const s
 Status ExpandedQuery::add_views(const std::vector<std::string>& names, std::vector<std::string>& path) {
     for (const std::string& name : names) {
         if (has_same_name(path, name))
-            return Error{Errc::invalid_argument, "view " + name + " would read itself, through " + path.back()};
+            return make_error(Errc::invalid_argument, "view ", name, " would read itself, through ", path.back());
         const auto is_it = [&name](const Part& part) { return same_text(part.view.name, name); };
         if (lower_ascii(name).starts_with("sys.") || std::ranges::any_of(parts_, is_it)) continue;
         const bool is_candidate = candidate_ != nullptr && same_text(candidate_->name, name);
         std::optional<apply::PlainView> view = is_candidate ? *candidate_ : TRY(look_up_view(*run_, name));
         if (!view) continue;
         if (path.size() == view_chain_max)
-            return Error{Errc::too_large, "view " + path.front() + " begins a chain of more than " +
-                                              std::to_string(view_chain_max) + " views, where each reads the next"};
+            return make_error(Errc::too_large, "view ", path.front(), " begins a chain of more than ", view_chain_max,
+                              " views, where each reads the next");
         std::vector<std::string> reads = table_names(view->sql);
         path.push_back(view->name);
         TRY(add_views(reads, path));
@@ -125,9 +113,9 @@ Status ExpandedQuery::write(const std::string& text) {
             if (!has_same_name(part.reads, own)) continue;
             // A key that does not see the view must learn neither that it exists nor what it reads.
             if (!TRY(sees_view(*run_, part.reached_by)))
-                return Error{Errc::not_found, "no such table: " + part.reached_by};
-            return Error{Errc::invalid_argument, "WITH " + own + " hides a table that view " + part.reached_by +
-                                                     " reads; give it another name"};
+                return make_error(Errc::not_found, "no such table: ", part.reached_by);
+            return make_error(Errc::invalid_argument, "WITH ", own, " hides a table that view ", part.reached_by,
+                              " reads; give it another name");
         }
     }
     added_at_ = tokens[at].position;
@@ -140,8 +128,8 @@ Status ExpandedQuery::write(const std::string& text) {
     added_bytes_ = text_.size() - added_at_;
     text_.append(text, added_at_);
     if (text_.size() <= limits::sql_bytes_max) return {};
-    return Error{Errc::too_large, "with the views that it reads, the query has more than " +
-                                      std::to_string(limits::sql_bytes_max) + " bytes"};
+    return make_error(Errc::too_large, "with the views that it reads, the query has more than ", limits::sql_bytes_max,
+                      " bytes");
 }
 
 Error ExpandedQuery::in_own_text(Error error) const {
@@ -160,9 +148,9 @@ Error ExpandedQuery::in_own_text(Error error) const {
         if (candidate_ != nullptr && part.view.name == candidate_->name) {
             if (is_within) error.position = static_cast<std::int64_t>(position - part.begin);
         } else if (lacks_table && run_->caller.streams.is_limited()) {  // it must not learn the table's name
-            error.detail = std::string(no_table) + part.reached_by;
+            error.detail = concat(no_table, part.reached_by);
         } else {
-            error.detail = "in view " + part.view.name + ": " + error.detail;
+            error.detail = concat("in view ", part.view.name, ": ", error.detail);
         }
         break;
     }
@@ -172,28 +160,31 @@ Error ExpandedQuery::in_own_text(Error error) const {
 Outcome perform(const Run& run, const sql::CreatePlainView& create) {
     if (!run.caller.streams.has(create.name))
         return {run.context.auth.check_unlimited(run.caller, "the name " + create.name).error(), Cause::access};
-    if (const Status ready = check_ready(run.context); !ready) return {ready.error()};
+    TRY(check_ready(run.context));
     const auto present = run.context.catalog.snapshot();
-    if (const Status known = require_format(present->format, Format::v4, "CREATE VIEW"); !known) return {known.error()};
+    TRY(require_format(present->format, Format::v4, "CREATE VIEW"));
     apply::PlainView view{create.name, create.query, create.columns};
     if (const auto before = apply::find_plain_view(*present->objects, create.name)) {
-        const Result<bool> is_seen = sees_view(run, before->name);
-        if (!is_seen) return {is_seen.error()};
-        if (!is_seen.value())
-            return {Error{Errc::already_exists, "the name " + create.name + " is taken; choose another"}};
+        if (!TRY(sees_view(run, before->name)))
+            return {make_error(Errc::already_exists, "the name ", create.name, " is taken; choose another")};
         const bool is_same = before->sql == view.sql && before->columns == view.columns;
         if (create.if_not_exists || (create.or_replace && is_same)) return changed(run, catalog::Changed{});
         if (!create.or_replace)
-            return {Error{Errc::already_exists, "view " + before->name + " already exists; OR REPLACE changes it"}};
+            return {make_error(Errc::already_exists, "view ", before->name, " already exists; OR REPLACE changes it")};
         view.name = before->name;
         view.revision = before->revision;
     }
-    if (const Status space = check_disk_space(run.context); !space) return {space.error()};
+    TRY(check_disk_space(run.context));
     ++view.revision;
     for (const std::string& table : table_names(view.sql))
         view.reads += (view.reads.empty() ? "" : " ") + table;
 
-    DescribedColumns rows;
+    std::string columns;  // for sys.columns: "who" TEXT, "n" INTEGER
+    EachRow rows([&columns](const auto& row) {
+        const std::string_view type = row[1].text.substr(0, row[1].text.find_first_of("( "));
+        append_all(columns, columns.empty() ? "" : ", ", sql::quoted_name(row[0].text), " ",
+                   type.empty() ? "ANY" : type);
+    });
     auto described = read_rows(run, run.context.own_queries, "DESCRIBE " + sql::quoted_name(view.name), rows, &view);
     if (!described) {
         Error error = std::move(described).error();
@@ -201,7 +192,7 @@ Outcome perform(const Run& run, const sql::CreatePlainView& create) {
         return {std::move(error)};
     }
     apply::ObjectBody body = view.body();
-    body.back() = std::move(rows.list);
+    body.back() = std::move(columns);
     Outcome outcome = changed(run, run.context.catalog.put_object(kind_of_plain_views(), view.name, std::move(body)));
     if (outcome.summary) outcome.summary.value().warnings = std::move(described.value().warnings);
     return outcome;
@@ -210,9 +201,7 @@ Outcome perform(const Run& run, const sql::CreatePlainView& create) {
 std::optional<Outcome> drop_plain_view(const Run& run, const sql::DropObject& drop) {
     const auto view = apply::find_plain_view(*run.context.catalog.snapshot()->objects, drop.name);
     if (!drop.is_view || !view || !run.caller.streams.has(drop.name)) return std::nullopt;
-    const Result<bool> is_seen = sees_view(run, view->name);
-    if (!is_seen) return Outcome{is_seen.error()};
-    if (!is_seen.value()) return std::nullopt;
+    if (!TRY(sees_view(run, view->name))) return std::nullopt;
     const auto dropped = run.context.catalog.drop_object(kind_of_plain_views(), view->name);
     const bool was_gone = !dropped && dropped.error().code == Errc::not_found && drop.if_exists;
     return changed(run, was_gone ? catalog::Changed{} : dropped);

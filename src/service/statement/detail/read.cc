@@ -1,7 +1,7 @@
 // SELECT and SHOW, and the query log that CANCEL QUERY acts on. The workers and the log apply the key's scope.
 #include "cluster/shard_calls.h"
 #include "query/sent_rows.h"
-#include "query/server_tables.h"
+#include "query/tables.h"
 #include "statement/detail/plain_views.h"
 #include "statement/detail/run.h"
 
@@ -97,13 +97,12 @@ Result<Freshness> wait_for_writes(const Context& context, const Request& request
     for (const ShardIndex& wanted : request.min_index) {
         if (wanted.shard != shard.id() && cluster::is_sharded(context.shards)) continue;
         if (wanted.shard != shard.id())
-            return Error{Errc::invalid_argument,
-                         "min_index names shard " + std::to_string(wanted.shard.value) + ", which is not here"};
+            return make_error(Errc::invalid_argument, "min_index names shard ", wanted.shard.value,
+                              ", which is not here");
         const std::int64_t spent_ms = (context.clock.monotonic_us() - began_us) / 1000;
         if (!wait_visible(context, shard, wanted.index, left_ms - spent_ms))
-            return Error{Errc::deadline, "index " + index_text(wanted.shard, wanted.index) +
-                                             " was not applied in time; " + index_text(shard.id(), shard.visible()) +
-                                             " is"};
+            return make_error(Errc::deadline, "index ", index_text(wanted.shard, wanted.index),
+                              " was not applied in time; ", index_text(shard.id(), shard.visible()), " is");
     }
     if (std::ranges::count(request.min_index, shard.id(), &ShardIndex::shard) > 0) return Freshness{};
     const std::int64_t patience_ms =
@@ -144,8 +143,7 @@ Outcome perform(const Run& run, const sql::Show& show) {
 }
 
 Outcome perform(const Run& run, const sql::CancelQuery& cancel) {
-    const Status found = run.context.queries.log().cancel(cancel.id, asker_of(run.caller));
-    if (!found) return {found.error()};
+    TRY(run.context.queries.log().cancel(cancel.id, asker_of(run.caller)));
     return changed(run, catalog::Changed{});
 }
 

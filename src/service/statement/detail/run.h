@@ -8,9 +8,11 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::statement {
@@ -24,10 +26,19 @@ struct Run {
     const query::TableRows* table = nullptr;  // that a query may read besides the others
 };
 
-class IgnoredRows final : public query::ResultSink {
+// Gives each row to a function, if it has one.
+class EachRow final : public query::ResultSink {
   public:
+    using OnRow = std::function<void(const std::vector<store::Value>&)>;
+    explicit EachRow(OnRow on_row = {}) : on_row_(std::move(on_row)) {}
     bool columns(const std::vector<query::QueryColumn>&) override { return true; }
-    bool row(const std::vector<store::Value>&) override { return true; }
+    bool row(const std::vector<store::Value>& values) override {
+        if (on_row_) on_row_(values);
+        return true;
+    }
+
+  private:
+    OnRow on_row_;
 };
 
 // gather.cc, with several shards. Adds the tables of other shards to `query`. If it has to run in another shard, runs
@@ -56,6 +67,8 @@ Outcome perform(const Run& run, const sql::CreateView& create);
 Outcome perform(const Run& run, const sql::AlterStream& alter);
 Outcome perform(const Run& run, const sql::DropObject& drop);
 Outcome perform(const Run& run, const sql::FlushView& flush);
+Outcome perform(const Run& run, const sql::ChangeConnector& change);
+Outcome perform(const Run& run, const sql::ChangeAlert& change);
 
 // insert.cc. The caller is a writer. The result is one row: how many events were stored.
 Outcome perform(const Run& run, const sql::Insert& insert);
@@ -66,12 +79,6 @@ Outcome perform(const Run& run, const sql::DeleteRows& deletion);
 
 // plain_views.cc
 Outcome perform(const Run& run, const sql::CreatePlainView& create);
-
-// connector.cc
-Outcome perform(const Run& run, const sql::ChangeConnector& change);
-
-// alert.cc
-Outcome perform(const Run& run, const sql::ChangeAlert& change);
 
 // account.cc. After a change, it waits briefly until its audit row is stored.
 void account(const Run& run, const sql::Statement& statement, const Outcome& outcome, std::int64_t began_us);

@@ -5,7 +5,6 @@
 
 #include <array>
 #include <map>
-#include <utility>
 
 namespace weir::target {
 namespace {
@@ -73,7 +72,7 @@ Status KafkaClient::open(const connection::Connection& to, rd_kafka_type_t type,
     if (is_valid) handle_ = CLIENT(rd_kafka_new)(type, conf, why.data(), why.size());
     if (handle_ == nullptr) {
         CLIENT(rd_kafka_conf_destroy)(conf);
-        return Error{Errc::io, std::string("Kafka: ") + why.data()};
+        return make_error(Errc::io, "Kafka: ", why.data());
     }
     if (topic.empty()) return {};
     topic_ = CLIENT(rd_kafka_topic_new)(handle_, topic.c_str(), nullptr);
@@ -97,12 +96,7 @@ Result<std::int32_t> KafkaClient::count_partitions() {
 
 Error KafkaClient::failure(rd_kafka_resp_err_t code) {
     CLIENT(rd_kafka_poll)(handle_, 0);
-    return {Errc::io,
-            std::string("Kafka: ") + CLIENT(rd_kafka_err2str)(code) + (trouble_.empty() ? "" : "; " + trouble_)};
-}
-
-rd_kafka_resp_err_t KafkaClient::take_undelivered() {
-    return std::exchange(undelivered_, RD_KAFKA_RESP_ERR_NO_ERROR);
+    return {Errc::io, concat("Kafka: ", CLIENT(rd_kafka_err2str)(code), trouble_.empty() ? "" : "; " + trouble_)};
 }
 
 }  // namespace weir::target

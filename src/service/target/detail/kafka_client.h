@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <librdkafka/rdkafka.h>
 #include <string>
+#include <utility>
 
 namespace weir::target {
 
@@ -29,7 +30,7 @@ class KafkaClient {
     // With the last thing that went wrong in the background, which says more than a timeout does.
     Error failure(rd_kafka_resp_err_t code);
     // The first failed delivery since the last call.
-    rd_kafka_resp_err_t take_undelivered();
+    rd_kafka_resp_err_t take_undelivered() { return std::exchange(undelivered_, RD_KAFKA_RESP_ERR_NO_ERROR); }
 
   private:
     rd_kafka_t* handle_ = nullptr;

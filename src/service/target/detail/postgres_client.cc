@@ -54,9 +54,8 @@ Status PostgresClient::connect(const connection::Connection& to, bool replicates
     }
     link_ = CLIENT(PQconnectdbParams)(names.data(), values.data(), 1);
     if (CLIENT(PQstatus)(link_) != CONNECTION_OK) return failure(nullptr);
-    CLIENT(PQsetNoticeProcessor)
-    (
-        link_, [](void*, const char*) {}, nullptr);
+    const auto ignore_notice = [](void*, const char*) {};
+    CLIENT(PQsetNoticeProcessor)(link_, ignore_notice, nullptr);
     return {};
 }
 
@@ -65,6 +64,11 @@ Result<PostgresClient::Texts> PostgresClient::run(const std::string& text, const
     std::ranges::transform(parameters, values.begin(), [](const std::string& value) { return value.c_str(); });
     return finish(CLIENT(PQexecParams)(link_, text.c_str(), static_cast<int>(values.size()), nullptr, values.data(),
                                        nullptr, nullptr, 0));
+}
+
+Status PostgresClient::execute(const std::string& text, const Texts& parameters) {
+    TRY(run(text, parameters));
+    return {};
 }
 
 Result<PostgresClient::Texts> PostgresClient::run_script(const std::string& statements) {

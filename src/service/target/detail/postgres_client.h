@@ -28,6 +28,7 @@ class PostgresClient {
     // These return all cells of the result, row by row.
     Result<Texts> run(const std::string& text, const Texts& parameters = {});
     Result<Texts> run_script(const std::string& statements);
+    Status execute(const std::string& text, const Texts& parameters = {});  // run(), without its result
 
     // COPY ... FROM STDIN: run() it, send() its text, then end_copy(), which also reports a failure to send.
     void send(std::string_view text);

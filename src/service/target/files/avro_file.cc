@@ -78,7 +78,7 @@ Result<AvroFile> AvroFile::open(std::string_view bytes) {
 
 // The records of a block are encoded as the items of an array are.
 Status AvroFile::read(const std::function<void(const nlohmann::json&)>& on_record) const {
-    const auto text = std::make_shared<const std::string>(R"({"type":"array","items":)" + std::string(schema) + '}');
+    const auto text = std::make_shared<const std::string>(concat(R"({"type":"array","items":)", schema, '}'));
     const auto array = schemas::Schema::compile({schemas::Type::avro, text});
     if (!array) return damaged_avro(array.error().detail);
     std::string json;

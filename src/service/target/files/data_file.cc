@@ -134,8 +134,8 @@ Status DataFiles::add(std::span<const Row> rows) {
     for (const Row& row : rows) {
         for (std::size_t c = 0; is_parquet && c < relation.columns.size(); c++) {
             if (!fits_field(fields_[c], relation.columns[c].type, row.values[c]))
-                return Error{Errc::invalid_argument,
-                             "the value of " + relation.columns[c].name + " does not fit the column's type"};
+                return make_error(Errc::invalid_argument, "the value of ", relation.columns[c].name,
+                                  " does not fit the column's type");
         }
     }
     if (mixes_ && !rows.empty()) open_main_day(rows);

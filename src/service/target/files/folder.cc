@@ -25,7 +25,7 @@ constexpr const char* link_is_not_followed =
     "this is a symbolic link, which a source does not follow. Use a hard link or a copy, or a connection to its target";
 
 Error folder_error(const char* act, const std::string& path) {
-    return {Errc::io, std::string("cannot ") + act + ' ' + path + ": " + std::strerror(errno), errno};
+    return {Errc::io, concat("cannot ", act, ' ', path, ": ", std::strerror(errno)), errno};
 }
 
 Status sync_folder_of(const std::string& path) {
@@ -41,7 +41,7 @@ std::optional<StoredFile> stored_file(int at, const std::string& name, int flags
     const std::int64_t changed_ms = facts.stx_mtime.tv_sec * 1000 + facts.stx_mtime.tv_nsec / 1'000'000;
     const bool has_birth = (facts.stx_mask & STATX_BTIME) != 0;
     return StoredFile{.path = std::move(path),
-                      .version = std::to_string(facts.stx_size) + '-' + std::to_string(changed_ms),
+                      .version = concat(facts.stx_size, '-', changed_ms),
                       .bytes = static_cast<std::int64_t>(facts.stx_size),
                       .is_settled = std::abs(os::RealClock().wall_ms() - changed_ms) >= settled_after_ms,
                       .inode = facts.stx_ino,
@@ -58,7 +58,7 @@ class FolderStore final : public FileStore {
     Status put(const std::string& path, std::string bytes, Put mode) override {
         TRY(enter_folders(path, true));
         const std::string whole = root_ + path;
-        const std::string hidden = whole.substr(0, whole.rfind('/')) + "/.weir-" + std::to_string(os::random_u64());
+        const std::string hidden = concat(whole.substr(0, whole.rfind('/')), "/.weir-", os::random_u64());
         const Descriptor file(::open(hidden.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666));
         const auto publish = mode == Put::if_absent ? ::link : ::rename;
         const bool is_done = file.get() >= 0 && file.write(bytes) && ::fsync(file.get()) == 0 &&
@@ -108,7 +108,7 @@ class FolderStore final : public FileStore {
                 }
             }
             if (!failure || failure == std::errc::no_such_file_or_directory) continue;
-            const std::string why = "cannot list " + root_ + folder + ": " + failure.message();
+            const std::string why = concat("cannot list ", root_, folder, ": ", failure.message());
             if (failure != std::errc::permission_denied || folder == top) return Error{Errc::io, why};
             if (on_obstacle) TRY(on_obstacle({folder.substr(0, folder.size() - 1), true, why}));
         }
@@ -121,7 +121,7 @@ class FolderStore final : public FileStore {
         Descriptor opened(TRY(std::move(number)));
         const StoredFile found = TRY(describe_open_file(opened.get(), root_ + file.path));
         if (!file.version.empty() && found.version != file.version)
-            return Error{Errc::not_found, file.path + " has changed"};
+            return make_error(Errc::not_found, file.path, " has changed");
         return opened.release();
     }
 
@@ -135,7 +135,7 @@ class FolderStore final : public FileStore {
         for (std::size_t end = path.find('/'); end != std::string::npos; end = path.find('/', end + 1)) {
             const std::string folder = root_ + path.substr(0, end);
             if (::lstat(folder.c_str(), &facts) == 0) {
-                if (!S_ISDIR(facts.st_mode)) return Error{Errc::io, folder + " is a link or a file, not a folder"};
+                if (!S_ISDIR(facts.st_mode)) return make_error(Errc::io, folder, " is a link or a file, not a folder");
             } else if (creates) {
                 if (::mkdir(folder.c_str(), 0777) != 0 && errno != EEXIST) return folder_error("create", folder);
                 TRY(sync_folder_of(folder));
@@ -174,7 +174,7 @@ Result<StoredFile> describe_open_file(int descriptor, const std::string& path) {
 }
 
 Status check_path(std::string_view path) {
-    const std::string framed = '/' + std::string(path) + '/';
+    const std::string framed = concat('/', path, '/');
     const bool has_control = std::ranges::any_of(path, [](unsigned char c) { return c < ' '; });
     if (!has_control && framed.find("//") == std::string::npos && framed.find("/./") == std::string::npos &&
         framed.find("/../") == std::string::npos)

@@ -17,10 +17,10 @@ namespace {
 enum EntryStatus : std::uint8_t { entry_existing = 0, entry_added = 1, entry_deleted = 2 };
 
 std::string avro_field(const char* name, const std::string& type, int id) {
-    return R"({"name":")" + std::string(name) + R"(","type":)" + type + R"(,"field-id":)" + std::to_string(id) + '}';
+    return concat(R"({"name":")", name, R"(","type":)", type, R"(,"field-id":)", id, '}');
 }
 std::string avro_record(const std::string& name, const std::vector<std::string>& fields) {
-    return R"({"type":"record","name":")" + name + R"(","fields":[)" + join_with(fields, ",") + "]}";
+    return concat(R"({"type":"record","name":")", name, R"(","fields":[)", join_with(fields, ","), "]}");
 }
 std::string avro_optional(const std::string& type) {
     return "[\"null\"," + type + ']';
@@ -31,7 +31,7 @@ constexpr const char *avro_int = "\"int\"", *avro_long = "\"long\"", *avro_strin
 // By field id. The id of the values follows that of the keys.
 std::string avro_map(const char* name, int id, int key_id, const char* value_type) {
     const std::string item =
-        avro_record("k" + std::to_string(key_id) + "_v" + std::to_string(key_id + 1),
+        avro_record(concat("k", key_id, "_v", key_id + 1),
                     {avro_field("key", avro_int, key_id), avro_field("value", value_type, key_id + 1)});
     return avro_field(name, avro_optional(R"({"type":"array","logicalType":"map","items":)" + item + '}'), id);
 }

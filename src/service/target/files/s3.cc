@@ -1,6 +1,7 @@
 // An S3 bucket as a file store, with requests signed by AWS Signature Version 4.
 #include "base/encodings.h"
 #include "base/limits.h"
+#include "base/number_text.h"
 #include "connection/http_client.h"
 #include "os/clock.h"
 #include "os/digest.h"
@@ -70,7 +71,7 @@ std::string s3_origin(const connection::Url& url, const std::string& region) {
     std::string endpoint = url.option("endpoint");
     if (endpoint.ends_with('/')) endpoint.pop_back();
     if (!endpoint.empty()) return endpoint;
-    return "https://" + (has_bucket_in_host(url) ? url.hosts + '.' : "") + "s3." + region + ".amazonaws.com";
+    return concat("https://", has_bucket_in_host(url) ? url.hosts + '.' : "", "s3.", region, ".amazonaws.com");
 }
 
 class S3Store final : public FileStore {
@@ -108,16 +109,16 @@ class S3Store final : public FileStore {
             const std::string query = (token.empty() ? "" : "continuation-token=" + percent_encoded(token) + '&') +
                                       "encoding-type=url&list-type=2&prefix=" + percent_encoded(prefix_ + prefix);
             const std::string page = TRY(fetch(bucket_path_ + "/?" + query, prefix));
-            if (xml_text(page, "IsTruncated").empty()) return Error{Errc::io, origin_ + " does not answer as S3 does"};
+            if (xml_text(page, "IsTruncated").empty())
+                return make_error(Errc::io, origin_, " does not answer as S3 does");
             const bool is_encoded = xml_text(page, "EncodingType") == "url";
             for (std::size_t at = page.find("<Contents>"); at != std::string::npos;
                  at = page.find("<Contents>", at + 1)) {
                 const std::string_view item = xml_text(std::string_view(page).substr(at), "Contents");
-                const std::string key = listed_key(item, is_encoded), size = xml_value(item, "Size");
+                const std::string key = listed_key(item, is_encoded);
                 if (!key.starts_with(prefix_) || key.ends_with('/')) continue;
-                StoredFile file{key.substr(prefix_.size()), xml_value(item, "ETag")};
-                std::from_chars(size.data(), size.data() + size.size(), file.bytes);
-                TRY(on_file(file));
+                const auto bytes = leading_number<std::int64_t>(xml_value(item, "Size"));
+                TRY(on_file({key.substr(prefix_.size()), xml_value(item, "ETag"), bytes}));
             }
             token = xml_text(page, "IsTruncated") == "true" ? xml_value(page, "NextContinuationToken") : "";
         } while (!token.empty());
@@ -128,11 +129,11 @@ class S3Store final : public FileStore {
         struct statvfs disk {};
         if (::statvfs(scratch_dir.c_str(), &disk) == 0 &&
             disk.f_bavail * disk.f_frsize < static_cast<std::uint64_t>(file.bytes) + scratch_reserve_bytes)
-            return Error{Errc::io, "the data directory's disk has no room to download " + file.path};
+            return make_error(Errc::io, "the data directory's disk has no room to download ", file.path);
         std::string name = scratch_dir + "/download-XXXXXX";
         Descriptor copy(::mkostemp(name.data(), O_CLOEXEC));
         const auto failure = [&] {
-            return Error{Errc::io, "cannot write to " + scratch_dir + ": " + std::strerror(errno)};
+            return make_error(Errc::io, "cannot write to ", scratch_dir, ": ", std::strerror(errno));
         };
         if (copy.get() < 0) return failure();
         ::unlink(name.c_str());
@@ -144,7 +145,7 @@ class S3Store final : public FileStore {
         return copy.release();
     }
 
-    std::string uri(const std::string& path) const override { return "s3://" + bucket_ + '/' + prefix_ + path; }
+    std::string uri(const std::string& path) const override { return concat("s3://", bucket_, '/', prefix_, path); }
 
   private:
     std::string target_of(const std::string& path) const {
@@ -156,7 +157,7 @@ class S3Store final : public FileStore {
         connection::HttpRequest request{"GET", target};
         request.on_body = [&](std::string_view bytes) {
             body += bytes;
-            return body.size() <= s3_read_bytes_max ? Status() : Error{Errc::io, uri(path) + " is too large"};
+            return body.size() <= s3_read_bytes_max ? Status() : make_error(Errc::io, uri(path), " is too large");
         };
         TRY(send(std::move(request), path));
         return body;
@@ -170,8 +171,8 @@ class S3Store final : public FileStore {
         const connection::HttpResponse response = TRY(client_.send(std::move(request)));
         if (response.is_success()) return {};
         const std::string code = xml_value(response.body, "Code");
-        Error failure{Errc::io, "S3: " + method + ' ' + uri(path) + ": " + std::to_string(response.status) + ' ' +
-                                    code + ": " + keys.without_secrets(xml_value(response.body, "Message"))};
+        Error failure{Errc::io, concat("S3: ", method, ' ', uri(path), ": ", response.status, ' ', code, ": ",
+                                       keys.without_secrets(xml_value(response.body, "Message")))};
         if (response.status == 400 || response.status == 403) failure.code = refused;
         if (code == "InvalidObjectState") failure.detail += ". It is archived: restore it";
         if (response.status == 404 && code != "NoSuchBucket") failure.code = Errc::not_found;
@@ -182,7 +183,7 @@ class S3Store final : public FileStore {
     void sign(connection::HttpRequest& request, const S3Keys& keys) {
         std::string time = record::format_rfc3339(os::RealClock().wall_ms()).substr(0, 19) + 'Z';
         std::erase_if(time, [](char c) { return c == '-' || c == ':'; });
-        const std::string day = time.substr(0, 8), scope = day + '/' + region_ + "/s3/aws4_request";
+        const std::string day = time.substr(0, 8), scope = concat(day, '/', region_, "/s3/aws4_request");
         const std::string body_hash = os::hex_of(sha256_.of(request.body));
         request.headers.insert({{"host", origin_.substr(origin_.find("://") + 3)},
                                 {"x-amz-content-sha256", body_hash},
@@ -198,14 +199,14 @@ class S3Store final : public FileStore {
         target[target.find('?')] = '\n';
         const std::string canonical = request.method + '\n' + target + '\n' + lines + '\n' + names + '\n' + body_hash;
         const std::string signed_text =
-            "AWS4-HMAC-SHA256\n" + time + '\n' + scope + '\n' + os::hex_of(sha256_.of(canonical));
+            concat("AWS4-HMAC-SHA256\n", time, '\n', scope, '\n', os::hex_of(sha256_.of(canonical)));
         std::string key = "AWS4" + keys.secret;
         for (const std::string& part : {day, region_, std::string("s3"), std::string("aws4_request"), signed_text}) {
             const os::Digest digest = os::hmac_sha256(key, part);
             key.assign(digest.begin(), digest.end());
         }
-        request.headers["authorization"] = "AWS4-HMAC-SHA256 Credential=" + keys.id + '/' + scope +
-                                           ", SignedHeaders=" + names + ", Signature=" + to_hex(key);
+        request.headers["authorization"] = concat("AWS4-HMAC-SHA256 Credential=", keys.id, '/', scope,
+                                                  ", SignedHeaders=", names, ", Signature=", to_hex(key));
     }
 
     const std::string bucket_;

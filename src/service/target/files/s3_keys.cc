@@ -31,14 +31,14 @@ Result<std::string> read_key_text(int descriptor, const std::string& what) {
     std::array<char, 4096> piece{};
     for (std::string text; text.size() <= key_text_bytes_max;) {
         pollfd watched{descriptor, POLLIN, 0};
-        if (clock.monotonic_us() > until_us) return Error{Errc::io, what + " did not end within 30 s"};
+        if (clock.monotonic_us() > until_us) return make_error(Errc::io, what, " did not end within 30 s");
         if (::poll(&watched, 1, 1000) <= 0) continue;
         const ssize_t got = ::read(descriptor, piece.data(), piece.size());
         if (got == 0) return text;
-        if (got < 0) return Error{Errc::io, what + " cannot be read"};
+        if (got < 0) return make_error(Errc::io, what, " cannot be read");
         text.append(piece.data(), static_cast<std::size_t>(got));
     }
-    return Error{Errc::io, what + " has more than 64 KiB"};
+    return make_error(Errc::io, what, " has more than 64 KiB");
 }
 
 // `value` gives a member by the name that both STS and a program use.
@@ -46,11 +46,11 @@ Result<S3Keys> keys_from(const std::string& who, const std::function<std::string
     S3Keys keys{value("AccessKeyId"), value("SecretAccessKey"), value("SessionToken")};
     if (keys.id.empty() || keys.secret.empty() ||
         !std::ranges::all_of(keys.id + keys.token, [](char c) { return c > ' ' && c <= '~'; }))
-        return Error{Errc::io, who + " gave no valid AccessKeyId and SecretAccessKey"};
+        return make_error(Errc::io, who, " gave no valid AccessKeyId and SecretAccessKey");
     const std::string expiration = value("Expiration");
     if (expiration.empty()) return keys;
     const auto expires_ms = record::parse_rfc3339(expiration);
-    if (!expires_ms) return Error{Errc::io, who + " gave an Expiration that is not a time in RFC 3339"};
+    if (!expires_ms) return make_error(Errc::io, who, " gave an Expiration that is not a time in RFC 3339");
     keys.expires_ms = *expires_ms;
     return keys;
 }
@@ -59,13 +59,13 @@ Result<S3Keys> keys_from(const std::string& who, const std::function<std::string
 Result<S3Keys> keys_of_program(const std::vector<std::string>& command) {
     const std::string who = "credential_process " + command[0];
     Result<os::Child> child = os::Child::spawn({.program = command[0], .arguments = command, .socket_number = 1});
-    if (!child) return Error{Errc::io, "credential_process: cannot " + child.error().detail};
+    if (!child) return make_error(Errc::io, "credential_process: cannot ", child.error().detail);
     const Json output = json_or_null<Json>(TRY(read_key_text(child.value().socket(), "the output of " + who)));
     const auto exit = TRY(child.value().wait(key_wait_ms_max));
     if (!exit || exit->signalled || exit->code != 0)
-        return Error{Errc::io, who + " failed; run it as the server's user to see why"};
+        return make_error(Errc::io, who, " failed; run it as the server's user to see why");
     if (!output.contains("Version") || output.at("Version") != 1)
-        return Error{Errc::io, who + " must print a JSON object with \"Version\": 1"};
+        return make_error(Errc::io, who, " must print a JSON object with \"Version\": 1");
     return keys_from(who, [&output](const char* name) {
         return output.contains(name) && output.at(name).is_string() ? output.at(name).get<std::string>() : "";
     });
@@ -76,7 +76,7 @@ Result<S3Keys> keys_of_role(const std::string& token_file, const std::string& re
     const std::string role = first_of("", "AWS_ROLE_ARN");
     if (role.empty()) return Error{Errc::io, "AWS_WEB_IDENTITY_TOKEN_FILE needs AWS_ROLE_ARN"};
     const Descriptor file(::open(token_file.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
-    if (file.get() < 0) return Error{Errc::io, "AWS_WEB_IDENTITY_TOKEN_FILE " + token_file + " cannot be opened"};
+    if (file.get() < 0) return make_error(Errc::io, "AWS_WEB_IDENTITY_TOKEN_FILE ", token_file, " cannot be opened");
     std::string token = TRY(read_key_text(file.get(), token_file));
     token.erase(token.find_last_not_of(" \r\n") + 1);
     std::string origin = first_of("", "AWS_ENDPOINT_URL_STS");
@@ -86,9 +86,9 @@ Result<S3Keys> keys_of_role(const std::string& token_file, const std::string& re
     if (!origin.starts_with("https://") && !origin.starts_with("http://"))
         return Error{Errc::io, "AWS_ENDPOINT_URL_STS must begin with https:// or http://"};
     connection::HttpRequest request{"POST", "/", {{"Content-Type", "application/x-www-form-urlencoded"}}};
-    request.body = "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=" + percent_encoded(role) +
-                   "&RoleSessionName=" + percent_encoded(first_of("", "AWS_ROLE_SESSION_NAME", "weirhouse")) +
-                   "&WebIdentityToken=" + percent_encoded(token);
+    request.body = concat("Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=", percent_encoded(role),
+                          "&RoleSessionName=", percent_encoded(first_of("", "AWS_ROLE_SESSION_NAME", "weirhouse")),
+                          "&WebIdentityToken=", percent_encoded(token));
     std::string xml;
     request.on_body = [&](std::string_view bytes) {
         return (xml += bytes).size() <= key_text_bytes_max ? Status() : Error{Errc::io, "STS sent more than 64 KiB"};
@@ -96,8 +96,8 @@ Result<S3Keys> keys_of_role(const std::string& token_file, const std::string& re
     const auto response = TRY(connection::HttpClient(origin, is_amazon ? "" : ca_file).send(std::move(request)));
     if (response.is_success()) return keys_from("STS", [&xml](const char* name) { return xml_value(xml, name); });
     const std::string why = xml_value(response.body, "Code") + ": " + xml_value(response.body, "Message");
-    return Error{Errc::io, "STS refused the role " + role + ": " + std::to_string(response.status) + ' ' +
-                               S3Keys{"", percent_encoded(token), token}.without_secrets(why)};
+    return make_error(Errc::io, "STS refused the role ", role, ": ", response.status, ' ',
+                      S3Keys{"", percent_encoded(token), token}.without_secrets(why));
 }
 
 }  // namespace

@@ -20,7 +20,7 @@ Status read_fields(parquet::Source source, const std::vector<parquet::Field>& fi
     for (const parquet::Field& field : fields) {
         const auto at = std::ranges::find(footer.columns, field.id, &parquet::Footer::Column::id);
         if (at != footer.columns.end() && at->type != parquet::physical_of(field.type))
-            return Error{Errc::corrupt, "the column " + field.name + " has another type"};
+            return make_error(Errc::corrupt, "the column ", field.name, " has another type");
         columns.push_back(static_cast<std::size_t>(at - footer.columns.begin()));
     }
     std::vector<parquet::PlainValue> row(fields.size());
@@ -29,17 +29,6 @@ Status read_fields(parquet::Source source, const std::vector<parquet::Field>& fi
             row[c] = columns[c] < values.size() ? values[columns[c]] : std::nullopt;
         return on_row(row);
     });
-}
-
-// Keeps the first files that fit into one commit, and at least one. Returns their size.
-std::int64_t cut_to_one_commit(std::vector<OwnFile>& files) {
-    std::int64_t bytes = 0;
-    std::size_t count = 0;
-    while (count < std::min(files.size(), merged_files_max) &&
-           (count == 0 || bytes + files[count].size <= merged_bytes_max))
-        bytes += files[count++].size;
-    files.resize(count);
-    return bytes;
 }
 
 }  // namespace
@@ -61,12 +50,17 @@ Status read_data_file(FileStore& store, const StoredFile& file, const std::strin
     };
     const auto size = static_cast<std::uint64_t>(TRY(describe_open_file(opened.get(), file.path)).bytes);
     const Status read = read_fields({size, read_at}, fields, on_row);
-    return read ? read : Error{Errc::io, store.uri(file.path) + ": " + read.error().detail};
+    return read ? read : make_error(Errc::io, store.uri(file.path), ": ", read.error().detail);
 }
 
-std::vector<OwnFile> choose_mixed_files(std::vector<OwnFile> files) {
-    cut_to_one_commit(files);
-    return files;
+std::int64_t cut_to_one_commit(std::vector<OwnFile>& files) {
+    std::int64_t bytes = 0;
+    std::size_t count = 0;
+    while (count < std::min(files.size(), merged_files_max) &&
+           (count == 0 || bytes + files[count].size <= merged_bytes_max))
+        bytes += files[count++].size;
+    files.resize(count);
+    return bytes;
 }
 
 std::vector<OwnFile> choose_small_files(std::vector<OwnFile> files, std::int32_t today) {

@@ -21,8 +21,9 @@ Status read_data_file(std::string_view bytes, const std::vector<parquet::Field>&
 Status read_data_file(FileStore& store, const StoredFile& file, const std::string& scratch_dir,
                       const std::vector<parquet::Field>& fields, const OnPlainRow& on_row);
 
-// As many as one commit rewrites, of the files with mixed days, or of those that have one day.
-std::vector<OwnFile> choose_mixed_files(std::vector<OwnFile> files);
+// Keeps the first files that fit into one commit, and at least one. Returns their size.
+std::int64_t cut_to_one_commit(std::vector<OwnFile>& files);
+// As many as one commit rewrites, of files that have one day each.
 std::vector<OwnFile> choose_small_files(std::vector<OwnFile> files, std::int32_t today);
 
 }  // namespace weir::target

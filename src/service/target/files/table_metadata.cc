@@ -20,7 +20,7 @@ constexpr int day_field_id = 1000;
 std::string iceberg_type(const parquet::Field& field) {
     using enum parquet::Type;
     const parquet::Type type = field.type;
-    if (type == decimal) return "decimal(" + std::to_string(field.precision) + ", " + std::to_string(field.scale) + ")";
+    if (type == decimal) return concat("decimal(", field.precision, ", ", field.scale, ")");
     if (type == date) return "date";
     return type == boolean        ? "boolean"
            : type == int32        ? "int"
@@ -39,10 +39,7 @@ std::string without_spaces(const nlohmann::json& type) {
 }
 
 std::string random_uuid() {
-    std::string bytes;
-    WireWriter(bytes).u64(os::random_u64());
-    WireWriter(bytes).u64(os::random_u64());
-    std::string uuid = to_hex(bytes);
+    std::string uuid = to_hex(bytes_of(le64(os::random_u64()))) + to_hex(bytes_of(le64(os::random_u64())));
     uuid[12] = '4';
     uuid[16] = '8';
     for (const std::size_t at : {20U, 16U, 12U, 8U})
@@ -70,8 +67,8 @@ std::string TableMetadata::text(std::int64_t now_ms) {
 Status TableMetadata::check(const std::string& location) const {
     if (json_.at("location") != location) return Error{Errc::unsupported, "was moved here from another place"};
     if (json_.at("format-version") == 2) return {};
-    return Error{Errc::unsupported, "has format version " + json_.at("format-version").dump() +
-                                        ", and sinks write only version 2. Create a sink with another target"};
+    return make_error(Errc::unsupported, "has format version ", json_.at("format-version").dump(),
+                      ", and sinks write only version 2. Create a sink with another target");
 }
 
 std::string TableMetadata::property(const std::string& name) const {
@@ -104,9 +101,9 @@ Result<bool> TableMetadata::match_schema(std::vector<parquet::Field>& fields, st
     for (parquet::Field& field : fields) {
         const auto at =
             std::find_if(columns.begin(), columns.end(), [&](const Json& one) { return one.at("name") == field.name; });
-        if (at != columns.end() && without_spaces(at->at("type")) != without_spaces(iceberg_type(field)))
-            return Error{Errc::unsupported, "has another type in the column " + field.name};
         if (at != columns.end()) {
+            if (without_spaces(at->at("type")) != without_spaces(iceberg_type(field)))
+                return make_error(Errc::unsupported, "has another type in the column ", field.name);
             field.id = at->at("id");
             continue;
         }
@@ -122,7 +119,7 @@ Result<bool> TableMetadata::match_schema(std::vector<parquet::Field>& fields, st
     const Json* const spec = find("partition-specs", "spec-id", 0);
     if (spec != nullptr && !spec->at("fields").empty()) day["name"] = spec->at("fields").at(0).at("name");
     if (spec == nullptr || spec->at("fields") != Json::array({day}))
-        return Error{Errc::unsupported, "is not partitioned by the day of " + time.name};
+        return make_error(Errc::unsupported, "is not partitioned by the day of ", time.name);
     if (columns.size() == known) return false;
     int id = 0;
     for (const Json& one : json_.at("schemas"))

@@ -15,7 +15,6 @@ class FilesTarget final : public Target {
     explicit FilesTarget(const Sink& sink)
         : sink_(sink), store_(file_store(sink.connection)), files_(sink, fields_of(sink)) {}
 
-    Result<std::optional<Position>> begin() override { return std::optional<Position>(); }
     Status write(const Batch& batch) override { return files_.add(batch.rows); }
     std::size_t held_bytes() const override { return files_.held_bytes(); }
     bool is_full() const override { return files_.is_full(); }
@@ -41,14 +40,14 @@ std::unique_ptr<Target> files_target(const Sink& sink) {
 
 Result<std::string> test_files(const connection::Connection& connection) {
     const auto store = file_store(connection);
-    const std::string name = ".weir-test-" + std::to_string(os::random_u64());
+    const std::string name = concat(".weir-test-", os::random_u64());
     TRY(store->list(name, [](const StoredFile&) { return Status(); }));
     if (const Status written = store->put(name, "test"); !written)
         return "files can be listed, but not written, so only sources work (" + written.error().detail + ')';
     const bool overwrites = store->put(name, "test", FileStore::Put::if_absent).has_value();
     TRY(store->remove(name));
-    return std::string("files can be listed, written and removed") +
-           (overwrites ? "; Iceberg is not safe here, because the server ignores If-None-Match" : "");
+    return concat("files can be listed, written and removed",
+                  overwrites ? "; Iceberg is not safe here, because the server ignores If-None-Match" : "");
 }
 
 }  // namespace weir::target

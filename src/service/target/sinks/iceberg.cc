@@ -63,7 +63,7 @@ class VersionFiles {
 
     std::string hint_path() const { return folder_ + "version-hint.text"; }
     std::string path(std::int64_t version, bool is_gzip = false) const {
-        return folder_ + 'v' + std::to_string(version) + (is_gzip ? ".gz" : "") + ".metadata.json";
+        return concat(folder_, 'v', version, is_gzip ? ".gz" : "", ".metadata.json");
     }
 
     // Errors: not_found, corrupt, io.
@@ -72,7 +72,7 @@ class VersionFiles {
         if (text) return File{path(version), std::move(text).value()};
         if (text.error().code != Errc::not_found) return text.error();
         text = record::gunzip(TRY(store_.get(path(version, true))), metadata_bytes_max);
-        if (!text) return Error{Errc::corrupt, "damaged file " + path(version, true)};
+        if (!text) return make_error(Errc::corrupt, "damaged file ", path(version, true));
         return File{path(version, true), std::move(text).value()};
     }
 
@@ -94,7 +94,8 @@ class VersionFiles {
         if (hinted || hinted.error().code != Errc::not_found) return hinted;
         const std::int64_t newest = TRY(list()).newest;
         if (newest > 0) return read(newest);
-        return Error{Errc::not_found, store_.uri(folder_) + " has no table yet; sys.sinks shows whether the sink runs"};
+        return make_error(Errc::not_found, store_.uri(folder_),
+                          " has no table yet; sys.sinks shows whether the sink runs");
     }
 
   private:
@@ -142,7 +143,7 @@ class IcebergTarget final : public Target {
 
     Status commit(const std::string& id, const Position& after) override {
         Change change;
-        TRY(put_files(*files_, id + '-' + std::to_string(sink_.run), change));
+        TRY(put_files(*files_, concat(id, '-', sink_.run), change));
         return guarded([&]() -> Status {
             for (int attempt = 0; attempt < commit_attempts_max; attempt++) {
                 if (!TRY(is_current())) TRY(follow_others());
@@ -185,8 +186,7 @@ class IcebergTarget final : public Target {
 
     Status scan(std::int64_t from_ms, const OnContent& on_row) override {
         TRY(guarded([this]() -> Status { return TRY(is_current()) ? Status() : follow_others(); }));
-        if (has_delete_files())
-            return Error{Errc::io, unusable("has delete files, which are not read. Compact it first").detail};
+        if (has_delete_files()) return unusable("has delete files, which are not read. Compact it first", Errc::io);
         for (const Manifest& manifest : manifests_) {
             for (const OwnFile& file : TRY(decode_live_files(TRY(store_->get(path_of(manifest.uri))))))
                 TRY(read_file(file, shower(from_ms, on_row)));
@@ -201,19 +201,19 @@ class IcebergTarget final : public Target {
         try {
             return work();
         } catch (const Json::exception& failure) {
-            return unusable(std::string("has metadata that cannot be read: ") + failure.what());
+            return unusable(concat("has metadata that cannot be read: ", failure.what()));
         }
     }
 
-    Error unusable(const std::string& why) const {
-        return {Errc::unsupported, "the Iceberg table " + store_->uri(sink_.target) + ' ' + why};
+    Error unusable(const std::string& why, Errc code = Errc::unsupported) const {
+        return make_error(code, "the Iceberg table ", store_->uri(sink_.target), ' ', why);
     }
     Error table_is_busy() const {
-        return {Errc::conflict, unusable("is changed by others so often that the sink cannot commit").detail};
+        return unusable("is changed by others so often that the sink cannot commit", Errc::conflict);
     }
     std::string path_of(const std::string& uri) const { return folder_ + uri.substr(uri.rfind('/') + 1); }
-    std::string position_property() const { return std::string(position_member) + '.' + sink_.epoch; }
-    std::string run_property() const { return "weir.run." + sink_.id + '.' + std::to_string(sink_.log); }
+    std::string position_property() const { return concat(position_member, '.', sink_.epoch); }
+    std::string run_property() const { return concat("weir.run.", sink_.id, '.', sink_.log); }
 
     Result<std::optional<std::string>> read_version(std::int64_t version) {
         Result<VersionFiles::File> file = versions_.read(version);
@@ -224,7 +224,7 @@ class IcebergTarget final : public Target {
 
     Result<std::vector<Manifest>> read_list(const std::string& uri) {
         auto read = decode_manifest_list(TRY(store_->get(path_of(uri))));
-        if (!read) return unusable("has a manifest list that cannot be read, " + uri + ": " + read.error().detail);
+        if (!read) return unusable(concat("has a manifest list that cannot be read, ", uri, ": ", read.error().detail));
         return read;
     }
 
@@ -287,7 +287,7 @@ class IcebergTarget final : public Target {
 
     Status put_files(DataFiles& files, const std::string& name, Change& change) {
         for (DataFile& file : files.take()) {
-            const std::string path = sink_.target + "/data/" + file.folder + '/' + name + ".parquet";
+            const std::string path = concat(sink_.target, "/data/", file.folder, '/', name, ".parquet");
             TRY(store_->put(path, std::move(file.bytes)));
             change.added.emplace_back(store_->uri(path), std::move(file));
         }
@@ -298,7 +298,7 @@ class IcebergTarget final : public Target {
     Result<std::string> data_path_of(const std::string& uri) const {
         const std::string path = uri.substr(std::min(uri.size(), store_->uri("").size()));
         if (uri.starts_with(store_->uri(sink_.target) + '/') && check_path(path)) return path;
-        return Error{Errc::io, unusable("has a file outside its folder, " + uri).detail};
+        return unusable("has a file outside its folder, " + uri, Errc::io);
     }
 
     Status read_file(const OwnFile& file, const OnPlainRow& on_row) {
@@ -352,8 +352,9 @@ class IcebergTarget final : public Target {
                     files.push_back(std::move(file));
             }
         }
-        if (are_mixed) return choose_mixed_files(std::move(files));
-        return choose_small_files(std::move(files), today);
+        if (!are_mixed) return choose_small_files(std::move(files), today);
+        cut_to_one_commit(files);
+        return files;
     }
 
     Status merge_files(bool& has_merged) {
@@ -384,14 +385,15 @@ class IcebergTarget final : public Target {
 
     Status rewrite(Change& change) {
         DataFiles files(sink_, fields_);
-        const auto put = [&] { return put_files(files, "merged-" + std::to_string(os::random_u64()), change); };
+        const auto put = [&] { return put_files(files, concat("merged-", os::random_u64()), change); };
         for (const OwnFile& file : change.removed) {
             std::int64_t rows = 0;
             TRY(read_file(file, [&](std::span<const parquet::PlainValue> values) {
                 files.add_plain(values);
                 return ++rows % 256 == 0 && files.held_bytes() > merge_memory_bytes_max ? put() : Status();
             }));
-            if (rows != file.rows) return Error{Errc::io, file.uri + " does not have the rows that its manifest names"};
+            if (rows != file.rows)
+                return make_error(Errc::io, file.uri, " does not have the rows that its manifest names");
         }
         return put();
     }
@@ -401,8 +403,7 @@ class IcebergTarget final : public Target {
         text_.clear();
         const auto snapshot = static_cast<std::int64_t>(os::random_u64() >> 1);
         const std::int64_t sequence = table_.next_sequence();
-        const std::string name =
-            std::to_string(sequence) + '-' + std::to_string(snapshot) + ".avro";  // no other run has it
+        const std::string name = concat(sequence, '-', snapshot, ".avro");  // no other run has it
         for (const bool is_mixed : {false, true}) {
             const auto is_added = [is_mixed](const auto& file) { return file.second.is_mixed == is_mixed; };
             const bool removes = !change.removed.empty() && change.removes_mixed == is_mixed;
@@ -599,9 +600,9 @@ Result<std::string> load_iceberg_table(const connection::Connection& connection,
     const VersionFiles::File file = TRY(VersionFiles(*store, target + "/metadata/").read_current());
     Json table{{"metadata-location", store->uri(file.path)}, {"config", Json::object()}};
     table["metadata"] = Json::parse(file.text, nullptr, false);
-    if (!table["metadata"].is_object()) return Error{Errc::corrupt, "damaged file " + file.path};
+    if (!table["metadata"].is_object()) return make_error(Errc::corrupt, "damaged file ", file.path);
     if (connection.kind == connection::Kind::s3) table["config"] = s3_reader_settings(connection);
-    return table.dump(-1, ' ', false, Json::error_handler_t::replace);
+    return json_text(table);
 }
 
 }  // namespace weir::target

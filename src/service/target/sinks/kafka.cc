@@ -2,6 +2,7 @@
 //
 // A record of a view has the header weir-pass: the sink, the pass and the row's window. A sweep reads the topic back,
 // and writes a tombstone for each key whose last record is of an earlier pass.
+#include "base/number_text.h"
 #include "base/text.h"
 #include "record/batch.h"
 #include "target/detail/client_library.h"
@@ -11,7 +12,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <functional>
 #include <iterator>
 #include <set>
@@ -54,18 +54,18 @@ class KafkaTarget final : public Target {
         }
         std::set<std::string, std::less<>> stale;
         while (!unread.empty()) {
-            const std::optional<TopicRecord> found = TRY(reader->next(3 * kafka_timeout_ms));
-            if (!found) return Error{Errc::io, "Kafka: the topic cannot be read back"};
-            if (found->is_end) unread.erase(found->partition);
-            if (!found->key) continue;
+            const std::vector<TopicRecord> records = TRY(reader->read(3 * kafka_timeout_ms, 1, SIZE_MAX));
+            if (records.empty()) return Error{Errc::io, "Kafka: the topic cannot be read back"};
+            const TopicRecord& found = records.front();
+            if (found.is_end) unread.erase(found.partition);
+            if (!found.key) continue;
             const std::string_view note = reader->header(kafka_pass_header);
-            std::int64_t window_ms = 0;
-            std::from_chars(note.data() + (note.rfind(' ') + 1), note.data() + note.size(), window_ms);
-            if (found->value && note.starts_with(sink_.id) && !note.starts_with(sink_.id + ' ' + pass + ' ') &&
+            const auto window_ms = leading_number<std::int64_t>(note.substr(note.rfind(' ') + 1));
+            if (found.value && note.starts_with(sink_.id) && !note.starts_with(sink_.id + ' ' + pass + ' ') &&
                 window_ms >= kept_before_ms)
-                stale.emplace(*found->key);
+                stale.emplace(*found.key);
             else
-                stale.erase(std::string(*found->key));
+                stale.erase(std::string(*found.key));
         }
         std::size_t count = 0;
         for (const std::string& key : stale) {
@@ -98,7 +98,7 @@ class KafkaTarget final : public Target {
     Status produce_row(const Row& row, const std::string& pass, rd_kafka_resp_err_t* outcome) {
         if (sink_.relation.kind != Relation::Kind::keyed)
             return produce(row.key, row.value, row.time_ms, TRY(record::read_headers(row.headers)), outcome);
-        const std::string note = sink_.id + ' ' + pass + ' ' + std::to_string(row.time_ms);
+        const std::string note = concat(sink_.id, ' ', pass, ' ', row.time_ms);
         return produce(row.key, row.is_deleted ? Bytes() : Bytes(row.json), 0, {{kafka_pass_header, note}}, outcome);
     }
 

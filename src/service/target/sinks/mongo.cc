@@ -381,7 +381,7 @@ class MongoTarget final : public Target {
                 continue;  // an earlier run has written it
             }
             const bool is_of_rows = std::ranges::any_of(of_rows, [&code](int known) { return code == known; });
-            return Error{is_of_rows ? Errc::invalid_argument : Errc::io, "MongoDB: " + message};
+            return make_error(is_of_rows ? Errc::invalid_argument : Errc::io, "MongoDB: ", message);
         }
         return {};
     }
@@ -397,7 +397,7 @@ class MongoTarget final : public Target {
 
     std::string id_of(const Row& row) const {
         const std::string origin = row.origin.empty() ? sink_.origin : std::string(row.origin);
-        return sink_.id + '-' + origin + '-' + std::to_string(row.partition) + '-' + std::to_string(row.offset);
+        return concat(sink_.id, '-', origin, '-', row.partition, '-', row.offset);
     }
 
     // The range of times lets MongoDB pass over most buckets.
@@ -474,7 +474,7 @@ class MongoTarget final : public Target {
         const Relation& relation = sink_.relation;
         for (const std::size_t c : relation.key) {
             if (relation.kind == Relation::Kind::events && row.values[c].type == store::ValueType::null)
-                return Error{Errc::invalid_argument, "the key column " + relation.columns[c].name + " is NULL"};
+                return make_error(Errc::invalid_argument, "the key column ", relation.columns[c].name, " is NULL");
         }
         if (relation.key.size() == 1)
             add_scalar(out, "_id", relation.columns[relation.key[0]].type, row.values[relation.key[0]]);

@@ -7,6 +7,7 @@
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "base/text.h"
 #include "target/detail/postgres_client.h"
 #include "target/files/descriptor.h"
 #include "target/postgres_values.h"
@@ -60,17 +61,6 @@ const char* postgres_type(const Column& column) {
     return names.at(static_cast<std::size_t>(column.type));
 }
 
-// `pattern` once for each name, which takes the place of every %.
-std::string for_each_name(const Texts& names, std::string_view pattern, std::string_view separator = ", ") {
-    std::string out;
-    for (const std::string& name : names) {
-        if (!out.empty()) out += separator;
-        for (const char c : pattern)
-            out += c == '%' ? name : std::string(1, c);
-    }
-    return out;
-}
-
 void append_copy_text(std::string& out, std::string_view text) {
     std::size_t from = 0;
     for (std::size_t at = 0; at < text.size(); at++) {
@@ -86,8 +76,8 @@ void append_copy_text(std::string& out, std::string_view text) {
 
 Status check_name_length(std::string_view name) {
     if (name.size() <= postgres_name_bytes_max) return {};
-    return Error{Errc::invalid_argument, "PostgreSQL would cut the name " + std::string(name) +
-                                             " to 63 bytes; use a shorter one, with AS for a column"};
+    return make_error(Errc::invalid_argument, "PostgreSQL would cut the name ", name,
+                      " to 63 bytes; use a shorter one, with AS for a column");
 }
 
 // The keys that a pass has written, as COPY's text. There may be more than fit in memory.
@@ -117,7 +107,7 @@ class SeenKeys {
 
   private:
     static Error failure() {
-        return {Errc::io, std::string("cannot use a temporary file in the data directory: ") + std::strerror(errno)};
+        return {Errc::io, concat("cannot use a temporary file in the data directory: ", std::strerror(errno))};
     }
 
     std::optional<Descriptor> file_;
@@ -135,7 +125,7 @@ class PostgresTarget final : public Target {
         if (is_keyed_) columns_.push_back({"_key", Type::text});
         if (!is_keyed_) columns_.insert(columns_.end(), {{"_partition", Type::integer}, {"_offset", Type::integer}});
         const std::string run = std::to_string(sink.run);
-        application_ = "weir " + sink.id + ' ' + std::string(20 - run.size(), '0') + run;
+        application_ = concat("weir ", sink.id, ' ', std::string(20 - run.size(), '0'), run);
     }
 
     Result<std::optional<Position>> begin() override {
@@ -163,33 +153,25 @@ class PostgresTarget final : public Target {
 
     Status sweep(const std::string& /*pass*/, std::int64_t kept_before_ms) override {
         Status swept = transaction(position_, [&]() -> Status {
-            TRY(database_.run("CREATE TEMP TABLE weir_seen ON COMMIT DROP AS SELECT " +
-                              for_each_name(names_of(key_), "%") + " FROM " + table_ + " LIMIT 0"));
+            TRY(database_.run(concat("CREATE TEMP TABLE weir_seen ON COMMIT DROP AS SELECT ", listed(key_), " FROM ",
+                                     table_, " LIMIT 0")));
             TRY(database_.run("COPY pg_temp.weir_seen FROM STDIN"));
             TRY(seen_.send_and_clear(database_));
-            std::string text = "DELETE FROM " + table_ + " t WHERE NOT EXISTS (SELECT FROM pg_temp.weir_seen r WHERE " +
-                               for_each_name(names_of(key_), "t.% = r.%", " AND ") + ")";
-            Texts parameters;
-            if (const Field* window = field_of(sink_.relation.time_column.value_or(0));
-                window != nullptr && kept_before_ms != INT64_MIN) {
-                if (kept_before_ms == INT64_MAX) return {};
-                text += " AND t." + window->name + " >= $1";
-                append_postgres_value(parameters.emplace_back(), Type::timestamp, store::Value::of(kept_before_ms),
-                                      window->type);
-            }
-            TRY(database_.run(text, parameters));
-            return {};
+            const std::string text =
+                concat("DELETE FROM ", table_, " t WHERE NOT EXISTS (SELECT FROM pg_temp.weir_seen r WHERE ",
+                       listed(key_, "t.% = r.%", " AND "), ")");
+            return run_from_window(text, " AND t.", kept_before_ms);
         });
         if (swept || swept.error().code == Errc::conflict) return swept;
-        return Error{Errc::io,
-                     swept.error().detail + ", while the sink deleted rows that the view or table does not have"};
+        return make_error(Errc::io, swept.error().detail,
+                          ", while the sink deleted rows that the view or table does not have");
     }
 
     // PostgreSQL converts the rows itself, in a temporary table with the same types.
     Status describe(std::span<const Row> rows, const OnContent& on_row) override {
         return read_only([&]() -> Status {
-            TRY(database_.run("CREATE TEMP TABLE weir_rows ON COMMIT DROP AS SELECT " +
-                              for_each_name(names_of(fields_), "%") + " FROM " + table_ + " LIMIT 0"));
+            TRY(database_.run(concat("CREATE TEMP TABLE weir_rows ON COMMIT DROP AS SELECT ", listed(fields_), " FROM ",
+                                     table_, " LIMIT 0")));
             TRY(copy("pg_temp.weir_rows", rows));
             return show(TRY(database_.run(select_contents() + "pg_temp.weir_rows")), on_row);
         });
@@ -198,15 +180,8 @@ class PostgresTarget final : public Target {
     Status scan(std::int64_t from_ms, const OnContent& on_row) override {
         if (from_ms == INT64_MAX) return {};
         return read_only([&]() -> Status {
-            std::string text = "DECLARE weir_scan NO SCROLL CURSOR FOR " + select_contents() + table_;
-            Texts parameters;
-            if (const Field* window = field_of(sink_.relation.time_column.value_or(0));
-                window != nullptr && from_ms != INT64_MIN) {
-                text += " WHERE " + window->name + " >= $1";
-                append_postgres_value(parameters.emplace_back(), Type::timestamp, store::Value::of(from_ms),
-                                      window->type);
-            }
-            TRY(database_.run(text, parameters));
+            const std::string text = "DECLARE weir_scan NO SCROLL CURSOR FOR " + select_contents() + table_;
+            TRY(run_from_window(text, " WHERE ", from_ms));
             while (true) {
                 const Texts cells = TRY(database_.run("FETCH 10000 FROM weir_scan"));
                 if (cells.empty()) return {};
@@ -221,9 +196,9 @@ class PostgresTarget final : public Target {
 
     std::string warning() const override {
         if (left_out_.empty()) return {};
-        return "the table " + table_ + " has no column for " + for_each_name(left_out_, "%") +
-               ", so these values are left out. Add the columns and use RESUME SINK, or rename them in a derived "
-               "stream";
+        return concat(
+            "the table ", table_, " has no column for ", join_with(left_out_, ", "),
+            ", so these values are left out. Add the columns and use RESUME SINK, or rename them in a derived stream");
     }
 
   private:
@@ -237,10 +212,25 @@ class PostgresTarget final : public Target {
     };
     using Fields = std::vector<Field>;
 
-    static Texts names_of(const Fields& fields) {
-        Texts names(fields.size());
-        std::ranges::transform(fields, names.begin(), &Field::name);
-        return names;
+    // `pattern` once for each field, whose name takes the place of every %.
+    static std::string listed(const Fields& fields, std::string_view pattern = "%", std::string_view separator = ", ") {
+        std::string out;
+        for (const Field& field : fields) {
+            if (!out.empty()) out += separator;
+            for (const char c : pattern)
+                out += c == '%' ? field.name : std::string(1, c);
+        }
+        return out;
+    }
+
+    // Runs `text` for the rows whose window starts at `from_ms` or later. `lead` comes before that condition.
+    Status run_from_window(const std::string& text, const char* lead, std::int64_t from_ms) {
+        const Field* const window = field_of(sink_.relation.time_column.value_or(0));
+        if (window == nullptr || from_ms == INT64_MIN) return database_.execute(text);
+        if (from_ms == INT64_MAX) return {};
+        std::string from;
+        append_postgres_value(from, Type::timestamp, store::Value::of(from_ms), window->type);
+        return database_.execute(concat(text, lead, window->name, " >= $1"), {from});
     }
 
     bool is_upsert() const { return !is_keyed_ && !sink_.relation.key.empty(); }
@@ -259,14 +249,11 @@ class PostgresTarget final : public Target {
         std::erase_if(compared, [this](const Field& field) {
             return field.fills_missing || (!is_keyed_ && columns_[field.column].is_new);
         });
-        const std::string row = "ROW(" + for_each_name(names_of(compared), "%") + ")::text",
-                          checksum = "hashtextextended(" + row + ", 0)";
-        const Texts key = has_places() ? Texts{"_partition", "_offset"} : names_of(key_);
-        return "SELECT " +
-               (key.empty()
-                    ? "left(" + row + ", 80) || ' #' || " + checksum
-                    : for_each_name(key, key.size() == 1 || has_places() ? "%::text" : "ROW(%)::text", " || ':' || ")) +
-               ", " + checksum + " FROM ";
+        const std::string row = "ROW(" + listed(compared) + ")::text", checksum = "hashtextextended(" + row + ", 0)";
+        std::string key = listed(key_, key_.size() == 1 ? "%::text" : "ROW(%)::text", " || ':' || ");
+        if (has_places()) key = "_partition::text || ':' || _offset::text";
+        if (key.empty()) key = concat("left(", row, ", 80) || ' #' || ", checksum);
+        return concat("SELECT ", key, ", ", checksum, " FROM ");
     }
 
     static Status show(const Texts& cells, const OnContent& on_row) {
@@ -308,13 +295,13 @@ class PostgresTarget final : public Target {
         if (is_keyed_ || is_upsert()) TRY(find_key());
         if (is_keyed_) TRY(take_table(is_first_run && !sink_.overwrites));
         // COPY knows no policies, and cannot write through a view.
-        may_copy_ = !is_keyed_ &&
-                    !TRY(database_.run("SELECT 1 FROM pg_class WHERE oid = to_regclass($1) AND relkind <> 'v' AND "
-                                       "NOT row_security_active(oid)",
-                                       {table_}))
-                         .empty();
-        TRY(database_.run("COMMIT"));
-        return {};
+        if (!is_keyed_) {
+            const char* const query =
+                "SELECT 1 FROM pg_class WHERE oid = to_regclass($1) AND relkind <> 'v' AND NOT "
+                "row_security_active(oid)";
+            may_copy_ = !TRY(database_.run(query, {table_})).empty();
+        }
+        return database_.execute("COMMIT");
     }
 
     // None: there is no such table. CREATE IF NOT EXISTS would need the right to create, even if there is.
@@ -341,15 +328,14 @@ class PostgresTarget final : public Target {
     // `_key` shows who wrote a row. A table without it is noted in weir_sinks.
     Status take_table(bool checks) {
         const bool has_key_column = key_.front().column == columns_.size() - 1;
-        const std::string id = "'table ' || to_regclass($1)::oid";
-        const bool is_taken = !has_key_column && TRY(database_.run("INSERT INTO " + positions_ + " (id) VALUES (" + id +
-                                                                       ") ON CONFLICT DO NOTHING RETURNING 1",
-                                                                   {table_}))
-                                                     .empty();
+        const std::string take =
+            concat("INSERT INTO ", positions_,
+                   " (id) VALUES ('table ' || to_regclass($1)::oid) ON CONFLICT DO NOTHING RETURNING 1");
+        const bool is_taken = !has_key_column && TRY(database_.run(take, {table_})).empty();
         if (!checks || is_taken) return {};
         const std::string foreign =
             has_key_column ? " WHERE (" + key_.front().name + "::text LIKE '{%}') IS NOT TRUE" : "";
-        if (TRY(database_.run("SELECT 1 FROM " + table_ + foreign + " LIMIT 1")).empty()) return {};
+        if (TRY(database_.run(concat("SELECT 1 FROM ", table_, foreign, " LIMIT 1"))).empty()) return {};
         return has_foreign_rows(sink_, "delete them");
     }
 
@@ -377,14 +363,14 @@ class PostgresTarget final : public Target {
             Texts key;
             for (const std::size_t c : sink_.relation.key)
                 key.push_back(sql_name(columns_[c].name));
-            if (is_upsert()) definitions.push_back("PRIMARY KEY (" + for_each_name(key, "%") + ')');
-            TRY(database_.run("CREATE TABLE " + table_ + " (" + for_each_name(definitions, "%") +
-                              (is_keyed_ ? " PRIMARY KEY)" : ")")));
+            if (is_upsert()) definitions.push_back("PRIMARY KEY (" + join_with(key, ", ") + ')');
+            TRY(database_.run(concat("CREATE TABLE ", table_, " (", join_with(definitions, ", "),
+                                     is_keyed_ ? " PRIMARY KEY)" : ")")));
             present = TRY(fields_in(table_));
         }
         for (std::size_t c = 0; c < columns_.size(); c++) {
             if (columns_[c].is_new && find_field(present, columns_[c]) == nullptr) {
-                TRY(database_.run("ALTER TABLE " + table_ + " ADD COLUMN " + TRY(definition_of(columns_[c]))));
+                TRY(database_.run(concat("ALTER TABLE ", table_, " ADD COLUMN ", TRY(definition_of(columns_[c])))));
                 present = TRY(fields_in(table_));
             }
             if (const Field* found = find_field(present, columns_[c]))
@@ -407,15 +393,15 @@ class PostgresTarget final : public Target {
 
     // Planning an upsert finds the index, and writes nothing.
     Status check_unique_index() {
-        const std::string key = for_each_name(names_of(key_), "%");
+        const std::string key = listed(key_);
         const Result<Texts> planned =
-            database_.run("EXPLAIN INSERT INTO " + table_ + " DEFAULT VALUES ON CONFLICT (" + key + ") DO NOTHING");
+            database_.run(concat("EXPLAIN INSERT INTO ", table_, " DEFAULT VALUES ON CONFLICT (", key, ") DO NOTHING"));
         if (planned) return {};
-        return Error{Errc::io, planned.error().detail + ". With KEY, " + table_ + " needs a unique index on " + key};
+        return make_error(Errc::io, planned.error().detail, ". With KEY, ", table_, " needs a unique index on ", key);
     }
 
     Error unusable(const std::string& why) const {
-        return {Errc::unsupported, "the table " + table_ + ' ' + why + "; change it, then use RESUME SINK"};
+        return {Errc::unsupported, concat("the table ", table_, ' ', why, "; change it, then use RESUME SINK")};
     }
 
     template <class Work>
@@ -432,8 +418,7 @@ class PostgresTarget final : public Target {
             if (!moved) return Error{Errc::io, moved.error().detail};  // no row is at fault
             if (moved.value().empty()) return superseded();
             TRY(work());
-            TRY(database_.run("COMMIT"));
-            return {};
+            return database_.execute("COMMIT");
         };
         Status done = attempt();
         if (done) position_ = std::move(after);
@@ -474,7 +459,7 @@ class PostgresTarget final : public Target {
     }
 
     Status copy(const std::string& table, std::span<const Row> rows) {
-        TRY(database_.run("COPY " + table + " (" + for_each_name(names_of(fields_), "%") + ") FROM STDIN"));
+        TRY(database_.run(concat("COPY ", table, " (", listed(fields_), ") FROM STDIN")));
         std::string text;
         for (const Row& row : rows) {
             append_copy_line(text, row, fields_);
@@ -492,13 +477,13 @@ class PostgresTarget final : public Target {
             std::string cell;
             if (append_cell(cell, row, field)) {
                 if (cell.find('\0') != std::string::npos)
-                    return Error{Errc::invalid_argument, "PostgreSQL cannot store the NUL character in " + field.name};
+                    return make_error(Errc::invalid_argument, "PostgreSQL cannot store the NUL character in ",
+                                      field.name);
                 parameters.push_back(std::move(cell));
                 append_integer(out += '$', std::ssize(parameters));
             } else if (!row.is_deleted && std::ranges::count(key_, field) > 0) {
-                return Error{Errc::invalid_argument,
-                             "the key column " + field.name + " is NULL" +
-                                 (is_keyed_ ? "; for such rows the table needs the column _key text PRIMARY KEY" : "")};
+                return make_error(Errc::invalid_argument, "the key column ", field.name, " is NULL",
+                                  is_keyed_ ? "; for such rows the table needs the column _key text PRIMARY KEY" : "");
             } else {
                 out += field.fills_missing && &fields == &fields_ ? "DEFAULT" : "NULL";
             }
@@ -529,27 +514,19 @@ class PostgresTarget final : public Target {
     Status insert(std::span<const Row> rows) {
         Fields changed = fields_;
         std::erase_if(changed, [this](const Field& field) { return std::ranges::count(key_, field) > 0; });
-        const std::string action =
-            changed.empty() ? "NOTHING" : "UPDATE SET " + for_each_name(names_of(changed), "% = excluded.%");
-        return run_for_rows(
-            rows, false,
-            "INSERT INTO " + table_ + " (" + for_each_name(names_of(fields_), "%") +
-                ") OVERRIDING SYSTEM VALUE VALUES ",
-            !key_.empty() ? " ON CONFLICT (" + for_each_name(names_of(key_), "%") + ") DO " + action : "");
+        const std::string action = changed.empty() ? "NOTHING" : "UPDATE SET " + listed(changed, "% = excluded.%");
+        return run_for_rows(rows, false,
+                            concat("INSERT INTO ", table_, " (", listed(fields_), ") OVERRIDING SYSTEM VALUE VALUES "),
+                            !key_.empty() ? concat(" ON CONFLICT (", listed(key_), ") DO ", action) : "");
     }
 
-    std::string where_key_in() const {
-        return " FROM " + table_ + " WHERE (" + for_each_name(names_of(key_), "%") + ") IN (";
-    }
+    std::string where_key_in() const { return concat(" FROM ", table_, " WHERE (", listed(key_), ") IN ("); }
 
     // A key that its column cannot hold is not in the table, so there is nothing to delete.
     Status remove(std::span<const Row> rows) {
         if (rows.size() == 1 && rows.front().is_deleted) {
             TRY(database_.run("SAVEPOINT weir_key"));
-            if (!TRY(has_key_of(rows.front()))) {
-                TRY(database_.run("ROLLBACK TO weir_key"));
-                return {};
-            }
+            if (!TRY(has_key_of(rows.front()))) return database_.execute("ROLLBACK TO weir_key");
         }
         return run_for_rows(rows, true, "DELETE" + where_key_in(), ")");
     }

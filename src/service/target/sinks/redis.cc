@@ -8,18 +8,175 @@
 //
 // Redis may evict any of these. Going on without the position would write events twice, and going on without one of the
 // others would lose rows, so the sink stops. Only a database that was emptied is filled again.
+#include "base/limits.h"
 #include "base/number_text.h"
+#include "base/result.h"
+#include "connection/connection.h"
+#include "os/address.h"
 #include "os/clock.h"
 #include "record/time.h"
-#include "target/detail/redis_client.h"
 #include "target/sinks/sinks.h"
 #include "target/values.h"
+#include "tls/session.h"
 
 #include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstddef>
+#include <cstring>
+#include <hiredis/hiredis.h>
 #include <map>
+#include <memory>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <string>
+#include <string_view>
+#include <sys/socket.h>
+#include <unistd.h>
+#include <vector>
 
 namespace weir::target {
 namespace {
+
+Error redis_error(const std::string& why) {
+    return {Errc::io, "Redis: " + why};
+}
+
+Error redis_socket_error(const std::string& act) {
+    return redis_error(act + ": " +
+                       (errno == EAGAIN || errno == EINPROGRESS ? "no answer in time" : std::strerror(errno)));
+}
+
+class RedisCommand {
+  public:
+    RedisCommand& add(std::string_view word) {
+        append_all(words_, '$', word.size(), "\r\n", word, "\r\n");
+        count_++;
+        return *this;
+    }
+
+    std::string bytes() const { return concat('*', count_, "\r\n", words_); }
+
+  private:
+    std::string words_;
+    std::size_t count_ = 0;
+};
+
+// hiredis reads the replies; the socket is ours, because Debian's hiredis has no TLS. All errors are io.
+class RedisClient {
+  public:
+    RedisClient() = default;
+    RedisClient(const RedisClient&) = delete;
+    RedisClient& operator=(const RedisClient&) = delete;
+    ~RedisClient() {
+        redisReaderFree(reader_);
+        if (socket_ >= 0) ::close(socket_);
+    }
+
+    // Also logs in, and selects the database.
+    Status connect(const connection::Connection& to) {
+        auto address = os::parse_host_port(to.parts.hosts);
+        if (!address) address = os::parse_host_port(to.parts.hosts + ":6379");
+        if (!address) return redis_error(to.parts.hosts + " is not a valid address");
+        TRY(open_socket(address.value()));
+        if (to.parts.scheme == "rediss") {
+            const auto context = tls::Context::client(to.ca_file);
+            if (!context) return redis_error(context.error().detail);
+            tls_ = tls::Session::connect(context.value(), address.value().host);
+            while (true) {
+                const Result<bool> is_done = tls_->handshake();
+                if (!is_done) return redis_error("TLS: " + is_done.error().detail);
+                TRY(send_raw(tls_->take_output()));
+                if (is_done.value()) break;
+                tls_->feed(TRY(receive_raw()));
+            }
+        }
+        if (!to.secret.empty()) {
+            RedisCommand login;
+            login.add("AUTH");
+            if (!to.parts.user.empty()) login.add(to.parts.user);
+            TRY(run(login.add(to.secret)));
+        }
+        if (to.parts.path.size() > 1) TRY(run(RedisCommand().add("SELECT").add(to.parts.path.substr(1))));
+        return {};
+    }
+
+    // The reply if it is text; "" for others.
+    Result<std::string> run(const RedisCommand& command) {
+        std::vector<std::string> texts = TRY(run_for_list(command));
+        return texts.size() == 1 ? std::move(texts[0]) : std::string();
+    }
+
+    // For a list of texts.
+    Result<std::vector<std::string>> run_for_list(const RedisCommand& command) {
+        if (tls_) TRY(tls_->write(command.bytes()));
+        TRY(send_raw(tls_ ? tls_->take_output() : command.bytes()));
+        void* read = nullptr;
+        while (read == nullptr) {
+            TRY(receive());
+            if (redisReaderGetReply(reader_, &read) != REDIS_OK) return redis_error("the server does not speak Redis");
+        }
+        const std::unique_ptr<redisReply, void (*)(void*)> reply(static_cast<redisReply*>(read), freeReplyObject);
+        const auto text = [](const redisReply& one) { return one.str == nullptr ? "" : std::string(one.str, one.len); };
+        if (reply->type == REDIS_REPLY_ERROR) return redis_error(text(*reply));
+        if (reply->type != REDIS_REPLY_ARRAY) return std::vector{text(*reply)};
+        std::vector<std::string> texts(reply->elements);
+        for (std::size_t at = 0; at < texts.size(); at++)
+            texts[at] = text(*reply->element[at]);
+        return texts;
+    }
+
+  private:
+    Status open_socket(const os::HostPort& address) {
+        const auto found = os::look_up(address);
+        if (!found) return redis_error("the host name " + address.host + " is unknown");
+        for (const os::SocketAddress& one : found.value()) {
+            if (socket_ >= 0) ::close(socket_);
+            socket_ = ::socket(one.bytes.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+            const timeval send_timeout{10, 0}, receive_timeout{30, 0};
+            const int on = 1;
+            ::setsockopt(socket_, SOL_SOCKET, SO_SNDTIMEO, &send_timeout, sizeof send_timeout);
+            ::setsockopt(socket_, SOL_SOCKET, SO_RCVTIMEO, &receive_timeout, sizeof receive_timeout);
+            ::setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+            if (::connect(socket_, one.get(), one.size) == 0) return {};
+        }
+        return redis_socket_error("cannot connect to " + address.text());
+    }
+
+    Status send_raw(std::string_view bytes) const {
+        while (!bytes.empty()) {
+            const ssize_t sent = ::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+            if (sent < 0 && errno != EINTR) return redis_socket_error("cannot send");
+            if (sent > 0) bytes.remove_prefix(static_cast<std::size_t>(sent));
+        }
+        return {};
+    }
+
+    Result<std::string_view> receive_raw() {
+        const ssize_t got = TEMP_FAILURE_RETRY(::recv(socket_, received_.data(), received_.size(), 0));
+        if (got == 0) return redis_error("the server closed the connection");
+        if (got < 0) return redis_socket_error("cannot receive");
+        return std::string_view(received_.data(), static_cast<std::size_t>(got));
+    }
+
+    Status receive() {
+        const std::string_view bytes = TRY(receive_raw());
+        if (!tls_) {
+            redisReaderFeed(reader_, bytes.data(), bytes.size());
+            return {};
+        }
+        tls_->feed(bytes);
+        std::array<char, 4096> plain{};
+        while (const std::size_t size = TRY(tls_->read(plain)))
+            redisReaderFeed(reader_, plain.data(), size);
+        return {};
+    }
+
+    int socket_ = -1;
+    std::unique_ptr<tls::Session> tls_;
+    redisReader* const reader_ = redisReaderCreate();
+    std::vector<char> received_ = std::vector<char>(16 * limits::kib);
+};
 
 // Every script begins with this.
 constexpr const char* redis_read = R"lua(
@@ -201,7 +358,9 @@ class RedisTarget final : public Target {
         std::string content;
         for (const auto& [field, value] : sorted)
             content.append(field).append(1, '\0').append(value).append(1, '\0');
-        return on_row(is_keyed_ ? name : key_of_content(fields.empty() ? "" : fields.back(), content), content);
+        if (is_keyed_) return on_row(name, content);
+        const std::string_view shown = fields.empty() ? std::string_view() : fields.back();
+        return on_row(concat(shown.substr(0, 80), " #", std::hash<std::string_view>()(content)), content);
     }
 
     std::string pattern() const {
@@ -229,18 +388,17 @@ class RedisTarget final : public Target {
     }
 
     RedisCommand guarded(const char* text, const std::string& after) const {
-        return script(std::string(redis_check) + text + redis_move).add(position_).add(after);
+        return script(concat(redis_check, text, redis_move)).add(position_).add(after);
     }
 
     Result<std::string> run(const RedisCommand& command) {
         std::string reply = TRY(client_.run(command));
         if (reply == "superseded") return superseded();
         if (!reply.starts_with("lost ")) return reply;
-        return Error{Errc::unsupported,
-                     "Redis has evicted or lost the key " + reply.substr(reply.find(' ') + 1) +
-                         ", so the sink cannot tell what was written. Set maxmemory-policy to noeviction or to a "
-                         "volatile policy. Then say where to go on: RESUME SINK " +
-                         sink_.name + " FROM NOW, FROM BEGINNING or FROM 'time'"};
+        return make_error(Errc::unsupported, "Redis has evicted or lost the key ", reply.substr(reply.find(' ') + 1),
+                          ", so the sink cannot tell what was written. Set maxmemory-policy to noeviction or to a "
+                          "volatile policy. Then say where to go on: RESUME SINK ",
+                          sink_.name, " FROM NOW, FROM BEGINNING or FROM 'time'");
     }
 
     // Different keys must get different names.
@@ -273,7 +431,7 @@ class RedisTarget final : public Target {
 
     void add_row(RedisCommand& command, const Row& row, const std::string& pass) const {
         const std::vector<std::string> texts = fields_in(row);
-        command.add(name_of(row)).add(row.is_deleted ? "" : pass + ' ' + std::to_string(row.time_ms));
+        command.add(name_of(row)).add(row.is_deleted ? "" : concat(pass, ' ', row.time_ms));
         command.add(std::to_string(texts.size() / 2));
         for (const std::string& text : texts)
             command.add(text);

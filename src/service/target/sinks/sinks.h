@@ -24,17 +24,11 @@ Result<std::string> test_kafka(const connection::Connection& connection);
 Result<std::string> test_webhook(const connection::Connection& connection);
 Result<std::string> test_files(const connection::Connection& connection);
 
-Status check_postgres_names(const std::string& target, const std::vector<std::string>& columns);
-
 // `loss`: what the sink would do to those rows.
 inline Error has_foreign_rows(const Sink& sink, const std::string& loss) {
-    return {Errc::unsupported, sink.target + " has rows that no sink of a view or table wrote, and this sink would " +
-                                   loss + ". Use another target, or allow it: RESUME SINK " + sink.name + " OVERWRITE"};
-}
-
-// The key of a row that has none: the beginning of `shown`, and a checksum.
-inline std::string key_of_content(std::string_view shown, std::string_view content) {
-    return std::string(shown.substr(0, 80)) + " #" + std::to_string(std::hash<std::string_view>()(content));
+    return {Errc::unsupported,
+            concat(sink.target, " has rows that no sink of a view or table wrote, and this sink would ", loss,
+                   ". Use another target, or allow it: RESUME SINK ", sink.name, " OVERWRITE")};
 }
 
 inline Error superseded() {

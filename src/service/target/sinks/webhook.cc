@@ -14,8 +14,6 @@ class WebhookTarget final : public Target {
   public:
     explicit WebhookTarget(const Sink& sink) : sink_(sink), sender_(sink.connection) {}
 
-    Result<std::optional<Position>> begin() override { return std::optional<Position>(); }
-
     Status write(const Batch& batch) override {
         if (batch.rows.empty()) return {};
         const bool is_keyed = sink_.relation.kind == Relation::Kind::keyed;
@@ -34,12 +32,12 @@ class WebhookTarget final : public Target {
         const Status probed = send({batch.id + "-probe", "[]"});
         if (probed) return sent;
         if (probed.error().code != Errc::invalid_argument) return Error{Errc::io, probed.error().detail};
-        return Error{Errc::forbidden, sent.error().detail + "; it also refuses an empty batch"};
+        return make_error(Errc::forbidden, sent.error().detail, "; it also refuses an empty batch");
     }
 
     // Only the receiver knows which rows it has.
     Status sweep(const std::string& pass, std::int64_t kept_before_ms) override {
-        connection::WebhookMessage message{sink_.epoch + '-' + pass + "-end", "[]"};
+        connection::WebhookMessage message{concat(sink_.epoch, '-', pass, "-end"), "[]"};
         message.headers = {{"weir-pass", pass}, {"weir-pass-complete", "true"}};
         if (kept_before_ms != INT64_MIN) message.headers["weir-kept-before"] = std::to_string(kept_before_ms);
         const Status sent = send(std::move(message));
@@ -67,7 +65,7 @@ std::unique_ptr<Target> webhook_target(const Sink& sink) {
 }
 
 Result<std::string> test_webhook(const connection::Connection& connection) {
-    const std::string id = "test-" + std::to_string(os::random_u64());
+    const std::string id = concat("test-", os::random_u64());
     const Status sent = connection::WebhookSender(connection).send({id, "[]"}, os::RealClock().wall_ms());
     if (!sent && sent.error().code == Errc::invalid_argument && !connection.batches)
         return "the receiver answers, but takes no empty batch (" + sent.error().detail + ')';

@@ -38,8 +38,6 @@ class HugeArray {
         std::swap(count_, other.count_);
         return *this;
     }
-    HugeArray(const HugeArray&) = delete;
-    HugeArray& operator=(const HugeArray&) = delete;
     ~HugeArray() {
         if (values_ == nullptr) return;
         if (bytes() >= mapped_bytes_min)

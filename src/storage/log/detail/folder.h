@@ -1,16 +1,17 @@
-// What a partition's folder and a journal's folder have in common: numbered files, cutting to a checkpoint's lengths,
-// what a wrong byte is called, and the account of what the next checkpoint must sync. Private to log/.
+// What the folders of partitions, journals and the write-ahead log have in common: numbered files, cutting to a
+// checkpoint's lengths, what a wrong byte is called, and what the next checkpoint must sync. Private to log/.
 #pragma once
 
+#include "base/number_text.h"
 #include "base/result.h"
 #include "log/unsynced.h"
 #include "os/disk.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -27,14 +28,10 @@ inline std::string numbered_name(std::uint64_t number, std::string_view suffix) 
     return std::string(number_digits - digits.size(), '0').append(digits).append(suffix);
 }
 
-// nullopt: not a name that numbered_name() makes with this suffix for a number below 2^63.
-inline std::optional<std::uint64_t> parse_numbered_name(std::string_view name, std::string_view suffix) {
-    if (name.size() != number_digits + suffix.size() || !name.ends_with(suffix)) return std::nullopt;
-    name.remove_suffix(suffix.size());
-    std::uint64_t number = 0;
-    auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), number);
-    if (error != std::errc() || end != name.data() + name.size() || number > INT64_MAX) return std::nullopt;
-    return number;
+// The number that numbered_name() has put in front of `name`. nullopt: there is none, or it is not below 2^63.
+inline std::optional<std::uint64_t> number_of_name(std::string_view name) {
+    const auto number = number_from<std::uint64_t>(name.substr(0, number_digits));
+    return name.size() >= number_digits && number <= std::uint64_t{INT64_MAX} ? number : std::nullopt;
 }
 
 // Whether what is appended at `now_ms` comes `age_ms` or more after the first append to an open file, whatever order
@@ -68,8 +65,25 @@ inline void note_written(Unsynced& unsynced, const std::shared_ptr<os::File>& fi
     if (std::ranges::find(unsynced.files, file) == unsynced.files.end()) unsynced.files.push_back(file);
 }
 
-inline Error corrupt_at(const std::string& path, std::uint64_t position, const std::string& what) {
-    return Error{Errc::corrupt, path + " at byte " + std::to_string(position) + ": " + what};
+// A flush() that failed may have made and filled it before.
+inline Result<std::shared_ptr<os::File>> open_empty(os::Disk& disk, const std::string& path, Unsynced& unsynced) {
+    std::shared_ptr<os::File> file = TRY(disk.open(path, os::OpenMode::create));
+    if (TRY(file->size()) > 0) TRY(file->truncate(0));
+    unsynced.folders.insert(os::parent_of(path));
+    return file;
+}
+
+inline Status write_bytes(os::File& file, std::uint64_t position, std::string_view bytes) {
+    return file.write_at(position, std::span(&bytes, 1));
+}
+
+// Fills a wire struct. False: the file ends within it.
+Result<bool> read_struct(os::File& file, std::uint64_t position, auto& out) {
+    return TRY(file.read_at(position, std::span(reinterpret_cast<char*>(&out), sizeof out))) == sizeof out;
+}
+
+Error corrupt_at(const std::string& path, std::uint64_t position, const auto&... what) {
+    return make_error(Errc::corrupt, path, " at byte ", position, ": ", what...);
 }
 
 // The names in `dir`; none where it was not made yet.
@@ -82,17 +96,12 @@ inline Result<std::vector<std::string>> names_in(os::Disk& disk, const std::stri
 // Cuts a file to the length that a checkpoint lists. Errors: corrupt (missing or shorter), io.
 inline Status cut_file(os::Disk& disk, const std::string& path, std::uint64_t bytes, Unsynced& unsynced) {
     auto opened = disk.open(path, os::OpenMode::write);
-    if (!opened) {
-        if (opened.error().code != Errc::not_found) return opened.error();
-        return Error{Errc::corrupt,
-                     path + " is missing, but the checkpoint lists " + std::to_string(bytes) + " bytes of it"};
-    }
-    std::shared_ptr<os::File> file = std::move(opened).value();
+    if (!opened && opened.error().code == Errc::not_found)
+        return make_error(Errc::corrupt, path, " is missing, but the checkpoint lists ", bytes, " bytes of it");
+    std::shared_ptr<os::File> file = TRY(std::move(opened));
     std::uint64_t has = TRY(file->size());
     if (has < bytes)
-        return Error{Errc::corrupt, path + " at byte " + std::to_string(has) +
-                                        ": the file ends here, but the checkpoint lists " + std::to_string(bytes) +
-                                        " bytes of it"};
+        return corrupt_at(path, has, "the file ends here, but the checkpoint lists ", bytes, " bytes of it");
     if (has == bytes) return {};
     TRY(file->truncate(bytes));
     note_written(unsynced, file);

@@ -1,4 +1,4 @@
-// The bytes of a write-ahead log file, shared by the writer (wal.cc) and recovery (detail/wal_recovery.cc).
+// The bytes of a write-ahead log's files, shared by the writer (wal.cc) and recovery (detail/wal_recovery.cc).
 //
 //   0      FileHeader, zeros to 4096
 //   4096   the same header again: one damaged sector must not make a whole file of synced entries look like a spare one
@@ -19,13 +19,18 @@
 #include "base/crc32c.h"
 #include "base/limits.h"
 #include "base/prng.h"
+#include "base/result.h"
 #include "base/wire.h"
+#include "log/detail/folder.h"
 #include "log/wal.h"
+#include "os/disk.h"
 
 #include <cstdint>
 #include <cstring>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace weir::log::detail {
 
@@ -57,7 +62,7 @@ enum class RecordType : std::uint8_t { entry = 1, start = 2, tombstone = 3, mark
 struct RecordHeader {
     le32 length;  // of the payload
     le32 crc;
-    std::uint8_t type = 0;
+    RecordType type = {};
     std::uint8_t entry_type = 0;  // start: 1 = the shard's entries before it do not count; mark: 1 = closed in peace
     le16 shard;
     le64 index;
@@ -80,6 +85,9 @@ constexpr std::uint64_t mark_bytes = sizeof(RecordHeader) + sizeof(MarkPayload);
 inline std::uint32_t header_crc(const FileHeader& header) {
     std::string_view all = bytes_of(header);
     return crc32c(crc32c(0, all.substr(0, 12)), all.substr(16));
+}
+inline bool is_intact(const FileHeader& header) {
+    return std::string_view(header.magic, sizeof header.magic) == file_magic && header.crc == header_crc(header);
 }
 // What the chain begins with. Covers the stored crc too, so it is not that crc.
 inline std::uint32_t chain_seed(const FileHeader& header) {
@@ -111,33 +119,51 @@ inline std::uint32_t record_crc(std::uint32_t previous, const RecordHeader& head
     return crc32c(crc32c(previous, all.substr(0, 4)), all.substr(8));
 }
 
-inline std::string encode_start(const ShardStart& start) {
-    std::string out;
-    WireWriter writer(out);
-    writer.u64(start.incarnation);
-    writer.u64(start.vote);
-    writer.u64(start.checkpoint_index.value);
-    writer.u64(start.checkpoint_term.value);
-    writer.bytes(start.membership);
-    return out;
-}
-// False where the bytes are not what encode_start() makes.
-inline bool decode_start(std::string_view payload, Term term, ShardStart& out) {
-    WireReader reader(payload);
-    out.term = term;
-    out.incarnation = reader.u64();
-    out.vote = reader.u64();
-    out.checkpoint_index = LogIndex(reader.u64());
-    out.checkpoint_term = Term(reader.u64());
-    out.membership = std::string(reader.bytes());
-    return reader.ok() && reader.at_end();
+// The payload of a start record. Its term stands in the record's header.
+void shard_start_fields(auto& wire, auto& start) {
+    wire(start.incarnation, start.vote, start.checkpoint_index, start.checkpoint_term, start.membership);
 }
 
 inline std::string slot_path(const std::string& dir, std::uint32_t slot) {
-    return dir + "/" + std::to_string(slot) + ".wal";
+    return concat(dir, "/", slot, ".wal");
 }
 constexpr std::uint64_t round_up(std::uint64_t bytes) {
     return (bytes + page_bytes - 1) / page_bytes * page_bytes;
+}
+
+// The file <dir>/synced: where the log ended at its last sync. It is written after that sync and flushed later, so
+// it may be behind the log, and is never ahead. A log that ends before it is damaged, not torn.
+//
+//   0     SyncedPlace of the last sync
+//   512   SyncedPlace that a damaged log had reached, until it has caught up; else zeros
+//
+// The rest is about the log's first shard. A record that fails its checksum counts as absent.
+struct SyncedPlace {
+    le64 sequence, offset;  // of the file, and in it
+    le64 incarnation, term, vote;
+    le64 last_term, last_index;
+    le32 crc;
+
+    LastEntry last() const { return {Term(last_term), LogIndex(last_index)}; }
+    std::pair<std::uint64_t, bool> ballot() const { return {term, vote != 0}; }  // it never goes back
+    std::uint32_t computed_crc() const { return crc32c(1, bytes_of(*this).substr(0, sizeof *this - sizeof crc)); }
+};
+static_assert(sizeof(SyncedPlace) == 60);
+constexpr std::uint64_t synced_at = 0, lost_at = 512;
+
+inline std::string synced_path(const std::string& dir) {
+    return dir + "/synced";
+}
+
+inline Result<std::optional<SyncedPlace>> read_place(os::File& file, std::uint64_t at) {
+    SyncedPlace place;
+    TRY(read_struct(file, at, place));
+    return place.sequence != 0 && place.crc == place.computed_crc() ? std::optional(place) : std::nullopt;
+}
+
+inline Status write_place(os::File& file, std::uint64_t at, SyncedPlace place) {
+    place.crc = place.computed_crc();
+    return write_bytes(file, at, bytes_of(place));
 }
 
 }  // namespace weir::log::detail

@@ -1,11 +1,13 @@
 #include "log/detail/wal_recovery.h"
 
 #include "base/check.h"
+#include "base/message.h"
+#include "base/number_text.h"
+#include "log/detail/folder.h"
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <functional>
 #include <optional>
 #include <utility>
@@ -15,18 +17,14 @@ namespace {
 
 constexpr const char* advice = "; keep the file, and restore this node from a backup or let it join its cluster again";
 
-Error corrupt_at(const std::string& path, std::uint64_t offset, const std::string& what) {
-    return Error{Errc::corrupt,
-                 "write-ahead log " + path + ", offset " + std::to_string(offset) + ": " + what + advice};
+Error corrupt_log(const std::string& path, std::uint64_t offset, const auto&... what) {
+    return make_error(Errc::corrupt, "write-ahead log ", path, ", offset ", offset, ": ", what..., advice);
 }
 
 // "17.wal" -> 17; other names are not ours.
 std::optional<std::uint32_t> slot_of(const std::string& name) {
-    std::uint32_t slot = 0;
-    const char* end = name.data() + name.size();
-    auto [at, error] = std::from_chars(name.data(), end, slot);
-    if (error != std::errc() || std::string_view(at, static_cast<std::size_t>(end - at)) != ".wal") return std::nullopt;
-    if (name != std::to_string(slot) + ".wal" || slot == UINT32_MAX) return std::nullopt;
+    const auto slot = leading_number<std::uint32_t>(name);
+    if (name != concat(slot, ".wal") || slot == UINT32_MAX) return std::nullopt;
     return slot;
 }
 
@@ -91,32 +89,18 @@ Result<std::optional<Record>> read_record(Window& window, std::uint64_t offset, 
     std::optional<Record> none;
     auto bytes = TRY(window.at(offset, sizeof(RecordHeader)));
     if (bytes.size() < sizeof(RecordHeader)) return none;
-    Record record;
+    Record record{{}, offset, previous, {}};
     std::memcpy(&record.header, bytes.data(), sizeof record.header);
-    record.offset = offset;
-    record.previous_crc = previous;
     const std::uint32_t length = record.header.length;
-    std::uint64_t length_max = 0;
-    switch (static_cast<RecordType>(record.header.type)) {
-        case RecordType::entry:
-            length_max = limits::entry_bytes_max;
-            break;
-        case RecordType::start:
-            length_max = membership_bytes_max + 64;
-            break;
-        case RecordType::tombstone:
-            length_max = 0;
-            break;
-        case RecordType::mark:
-            length_max = sizeof(MarkPayload);
-            break;
-        default:
-            return none;
-    }
-    if (length > length_max) return none;
+    const RecordType type = record.header.type;
+    const bool is_possible = (type == RecordType::entry && length <= limits::entry_bytes_max) ||
+                             (type == RecordType::start && length <= membership_bytes_max + 64) ||
+                             (type == RecordType::tombstone && length == 0) ||
+                             (type == RecordType::mark && length <= sizeof(MarkPayload));
+    if (!is_possible) return none;
     std::uint32_t crc = record_crc(previous, record.header);
     std::uint64_t at = offset + sizeof(RecordHeader);
-    if (static_cast<RecordType>(record.header.type) == RecordType::entry) {
+    if (record.header.type == RecordType::entry) {
         for (std::uint64_t left = length; left > 0;) {
             auto piece = TRY(window.at(at, static_cast<std::size_t>(std::min<std::uint64_t>(left, window_bytes))));
             if (piece.empty()) return none;
@@ -170,16 +154,13 @@ Result<bool> proves_rot(const OnDisk& from, std::uint64_t bad) {
 enum class HeaderState : std::uint8_t { valid, blank, damaged };
 
 HeaderState parse_header(std::string_view bytes, FileHeader& out) {
-    if (bytes.size() < sizeof out)
-        return bytes.find_first_not_of('\0') == std::string_view::npos ? HeaderState::blank : HeaderState::damaged;
+    if (bytes.substr(0, sizeof out).find_first_not_of('\0') == std::string_view::npos) return HeaderState::blank;
+    if (bytes.size() < sizeof out) return HeaderState::damaged;
     std::memcpy(&out, bytes.data(), sizeof out);
-    if (std::string_view(out.magic, sizeof out.magic) == file_magic && out.version == format_version &&
-        out.crc == header_crc(out) && out.sequence > 0 && out.previous_sequence < out.sequence &&
-        out.oldest_sequence <= out.sequence && out.oldest_sequence > 0) {
-        return HeaderState::valid;
-    }
-    return bytes.substr(0, sizeof out).find_first_not_of('\0') == std::string_view::npos ? HeaderState::blank
-                                                                                         : HeaderState::damaged;
+    const bool is_valid = is_intact(out) && out.version == format_version && out.sequence > 0 &&
+                          out.previous_sequence < out.sequence && out.oldest_sequence <= out.sequence &&
+                          out.oldest_sequence > 0;
+    return is_valid ? HeaderState::valid : HeaderState::damaged;
 }
 
 // Errors: unsupported, io.
@@ -189,16 +170,14 @@ Result<HeaderState> read_header(OnDisk& found) {
     FileHeader first;
     FileHeader second;
     std::string_view view = head;
-    auto first_state = parse_header(view.substr(0, sizeof(FileHeader)), first);
-    auto second_state = parse_header(
-        view.substr(std::min<std::size_t>(view.size(), second_header_at)).substr(0, sizeof(FileHeader)), second);
+    const HeaderState first_state = parse_header(view, first);
+    const HeaderState second_state =
+        parse_header(view.substr(std::min<std::size_t>(view.size(), second_header_at)), second);
     if (first_state != HeaderState::valid && second_state != HeaderState::valid) {
         if (first_state == HeaderState::blank && second_state == HeaderState::blank) return HeaderState::blank;
-        if (first_state == HeaderState::damaged && first.version != format_version &&
-            std::string_view(first.magic, sizeof first.magic) == file_magic && first.crc == header_crc(first)) {
-            return Error{Errc::unsupported, "write-ahead log " + found.path + " has format version " +
-                                                std::to_string(first.version) + ", but this program reads version " +
-                                                std::to_string(format_version)};
+        if (first_state == HeaderState::damaged && first.version != format_version && is_intact(first)) {
+            return make_error(Errc::unsupported, "write-ahead log ", found.path, " has format version ", first.version,
+                              ", but this program reads version ", format_version);
         }
         return HeaderState::damaged;
     }
@@ -225,7 +204,7 @@ Result<std::optional<MarkTime>> first_mark(const OnDisk& from) {
         const auto next = TRY(read_record(window, at, record.header.crc));
         if (!next) return none;
         record = *next;
-        if (static_cast<RecordType>(record.header.type) != RecordType::mark) continue;
+        if (record.header.type != RecordType::mark) continue;
         if (record.payload.size() != sizeof(MarkPayload)) return none;
         MarkPayload mark;
         std::memcpy(&mark, record.payload.data(), sizeof mark);
@@ -248,9 +227,8 @@ class Replay {
 
     Status take(const Record& record) {
         const ShardId shard(record.header.shard);
-        const bool is_mark = static_cast<RecordType>(record.header.type) == RecordType::mark;
-        out_.closed_in_peace = is_mark && record.header.entry_type == 1;
-        switch (static_cast<RecordType>(record.header.type)) {
+        out_.closed_in_peace = record.header.type == RecordType::mark && record.header.entry_type == 1;
+        switch (record.header.type) {
             case RecordType::entry:
                 return entry(shard, record);
             case RecordType::start:
@@ -280,10 +258,9 @@ class Replay {
             auto first = std::ranges::find_if(entries, [&](const RecoveredEntry& e) { return e.index > checkpoint; });
             entries.erase(entries.begin(), first);
             if (!entries.empty() && entries.front().index.value != checkpoint.value + 1) {
-                return Error{Errc::corrupt, "write-ahead log of " + path_ + ": shard " + std::to_string(shard.value) +
-                                                " has its checkpoint at " + std::to_string(checkpoint.value) +
-                                                " and its first entry at " +
-                                                std::to_string(entries.front().index.value) + advice};
+                return make_error(Errc::corrupt, "write-ahead log of ", path_, ": shard ", shard.value,
+                                  " has its checkpoint at ", checkpoint.value, " and its first entry at ",
+                                  entries.front().index.value, advice);
             }
         }
         return {};
@@ -291,7 +268,7 @@ class Replay {
 
   private:
     Error nonsense(const Record& record, const std::string& what) const {
-        return corrupt_at(path_, record.offset, what);
+        return corrupt_log(path_, record.offset, what);
     }
 
     void forget_entries(ShardId shard) {
@@ -301,8 +278,10 @@ class Replay {
 
     Status start(ShardId shard, const Record& record) {
         ShardStart read;
-        if (!decode_start(record.payload, Term(record.header.term), read))
-            return nonsense(record, "a shard's start record is malformed");
+        read.term = Term(record.header.term);
+        MessageReader in(record.payload);
+        shard_start_fields(in, read);
+        if (!in.is_whole()) return nonsense(record, "a shard's start record is malformed");
         auto [found, is_new] = out_.shards.try_emplace(shard);
         auto& state = found->second;
         if (!is_new && (record.header.entry_type == 1 || state.start.incarnation != read.incarnation)) {
@@ -322,18 +301,12 @@ class Replay {
         if (!entries.empty()) {
             const std::uint64_t first = entries.front().index.value;
             const std::uint64_t last = entries.back().index.value;
-            if (index > last + 1) {
-                return nonsense(record, "entry " + std::to_string(index) + " follows entry " + std::to_string(last));
-            }
+            if (index > last + 1) return nonsense(record, concat("entry ", index, " follows entry ", last));
             if (index <= last) {
                 // It supersedes. Below the first that we have: what it also supersedes stood in a file that is gone.
                 entries.resize(index < first ? 0 : static_cast<std::size_t>(index - first));
-                for (auto& file : out_.files) {
-                    auto highest = file.highest.find(shard);
-                    if (highest != file.highest.end() && highest->second.value >= index) {
-                        highest->second = LogIndex(index - 1);
-                    }
-                }
+                for (auto& file : out_.files)
+                    file.supersede(shard, LogIndex(index));
             }
         }
         entries.push_back(
@@ -350,10 +323,6 @@ class Replay {
     std::uint64_t sequence_ = 0;
 };
 
-Status ignore_record(const Record&) {
-    return {};
-}
-
 // Takes files off the newest end as long as their opening was not finished, which was then never synced.
 Status drop_torn_openings(std::map<std::uint64_t, OnDisk>& by_sequence, Recovery& out) {
     while (!by_sequence.empty()) {
@@ -362,20 +331,20 @@ Status drop_torn_openings(std::map<std::uint64_t, OnDisk>& by_sequence, Recovery
         // What a failed fsync left in the page cache is not on the disk: what we read here must be.
         candidate.file->drop_cache(0, 0);
         const std::uint32_t starts = candidate.header.start_count;
-        auto got = TRY(scan(candidate, candidate.bytes, starts, ignore_record));
+        auto got = TRY(scan(candidate, candidate.bytes, starts, [](const Record&) { return Status(); }));
         // An opening that was finished was synced, the file's length and the starts with it.
         const bool has_starts = got.records == starts;
         if (has_starts && candidate.bytes >= candidate.header.file_bytes) return {};
         if (TRY(proves_rot(candidate, has_starts ? got.offset - 1 : got.offset))) {
-            return corrupt_at(
+            return corrupt_log(
                 candidate.path, got.offset,
                 has_starts ? "the file was truncated" : "a shard's synced start record fails its checksum");
         }
         const std::uint64_t previous = candidate.header.previous_sequence;
         if (previous != 0 && !by_sequence.contains(previous)) {
-            return corrupt_at(candidate.path, got.offset,
-                              "a shard's start record fails its checksum, and the previous file (sequence " +
-                                  std::to_string(previous) + ") is missing");
+            return corrupt_log(candidate.path, got.offset,
+                               "a shard's start record fails its checksum, and the previous file (sequence ", previous,
+                               ") is missing");
         }
         // It keeps its header until it is used again. That does no harm: its successor will name the file before it.
         out.spares.push_back({candidate.slot, candidate.bytes});
@@ -393,15 +362,14 @@ Result<std::vector<OnDisk>> chain_of(std::map<std::uint64_t, OnDisk>& by_sequenc
     while (wanted >= oldest) {
         auto found = by_sequence.find(wanted);
         if (found == by_sequence.end()) {
-            return Error{Errc::corrupt, "write-ahead log: the file with sequence number " + std::to_string(wanted) +
-                                            ", which " + chain.back().path + " follows, is missing" + advice};
+            return make_error(Errc::corrupt, "write-ahead log: the file with sequence number ", wanted, ", which ",
+                              chain.back().path, " follows, is missing", advice);
         }
         chain.push_back(std::move(found->second));
         by_sequence.erase(found);
         wanted = chain.back().header.previous_sequence;
-        if (wanted == 0 && chain.back().header.sequence > oldest) {
-            return corrupt_at(chain.back().path, 0, "it has no predecessor, but older files are needed");
-        }
+        if (wanted == 0 && chain.back().header.sequence > oldest)
+            return corrupt_log(chain.back().path, 0, "it has no predecessor, but older files are needed");
         if (wanted == 0) break;
     }
     std::ranges::reverse(chain);
@@ -419,14 +387,14 @@ Status read_records(std::vector<OnDisk>& chain, Replay& replay, Recovery& out) {
         auto got = TRY(scan(from, end, UINT32_MAX, [&](const Record& record) { return replay.take(record); }));
         if (!is_newest) {
             if (got.offset != end || got.crc != chain[i + 1].header.previous_crc) {
-                return corrupt_at(from.path, got.offset,
-                                  "a synced record fails its checksum (the file's data should end at offset " +
-                                      std::to_string(end) + ")");
+                return corrupt_log(from.path, got.offset,
+                                   "a synced record fails its checksum (the file's data should end at offset ", end,
+                                   ")");
             }
             continue;
         }
         if (TRY(proves_rot(from, got.offset))) {
-            return corrupt_at(from.path, got.offset, "a synced record fails its checksum");
+            return corrupt_log(from.path, got.offset, "a synced record fails its checksum");
         }
         out.end = got.offset;
         out.crc = got.crc;
@@ -497,16 +465,14 @@ Result<bool> ends_broken(const Recovery& log) {
     if (got < sizeof next || on_page > 0) return false;
     std::memcpy(&next, bytes.data(), sizeof next);
     const auto shard = log.shards.find(ShardId(next.shard));
-    return static_cast<RecordType>(next.type) == RecordType::entry && shard != log.shards.end() &&
+    return next.type == RecordType::entry && shard != log.shards.end() &&
            next.index == shard->second.last_index().value + 1;
 }
 
 Status recover(os::Disk& disk, const std::string& dir, os::OpenMode mode, Recovery& out) {
     std::map<std::uint64_t, OnDisk> by_sequence;
     std::vector<OnDisk> headless;
-    const auto names = disk.list(dir);
-    if (!names && names.error().code != Errc::not_found) return names.error();
-    for (const auto& name : names ? names.value() : std::vector<std::string>()) {
+    for (const std::string& name : TRY(names_in(disk, dir))) {
         auto slot = slot_of(name);
         if (!slot) continue;
         OnDisk found;
@@ -526,7 +492,7 @@ Status recover(os::Disk& disk, const std::string& dir, os::OpenMode mode, Recove
         out.sequence_max = std::max(out.sequence_max, sequence);
         auto [there, fresh] = by_sequence.try_emplace(sequence, std::move(found));
         if (!fresh) {
-            return corrupt_at(slot_path(dir, *slot), 0, "it has the sequence number of " + there->second.path);
+            return corrupt_log(slot_path(dir, *slot), 0, "it has the sequence number of " + there->second.path);
         }
     }
     Status whole = read_files(by_sequence, out);
@@ -536,7 +502,7 @@ Status recover(os::Disk& disk, const std::string& dir, os::OpenMode mode, Recove
         const auto mark = TRY(first_mark(file));
         // A blank one without a mark was never opened as a part of a log, or not to the end.
         if (mark ? *mark >= out.last_mark : !file.is_blank)
-            return corrupt_at(file.path, 0, "both copies of the file's header are damaged");
+            return corrupt_log(file.path, 0, "both copies of the file's header are damaged");
         out.spares.push_back({file.slot, file.bytes, !file.is_blank});
     }
     return whole;

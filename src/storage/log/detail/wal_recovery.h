@@ -24,6 +24,12 @@ struct LiveFile {
     std::uint64_t sequence = 0;
     std::uint64_t bytes = 0;              // its length
     std::map<ShardId, LogIndex> highest;  // of the entries in it that count; absent: none
+
+    // Entries from `index` on do not count any more: they must not pin the file.
+    void supersede(ShardId shard, LogIndex index) {
+        const auto found = highest.find(shard);
+        if (found != highest.end() && found->second >= index) found->second = LogIndex(index.value - 1);
+    }
 };
 struct SpareFile {
     std::uint32_t slot = 0;

@@ -27,7 +27,7 @@ constexpr unsigned width_max = 56;       // a value and its shift fit a word
 constexpr std::size_t miniblock_values = 256, miniblocks = 4, block_values = miniblock_values * miniblocks;
 
 Error broken_page(std::string_view what) {
-    return {Errc::corrupt, "a Parquet page has " + std::string(what)};
+    return {Errc::corrupt, concat("a Parquet page has ", what)};
 }
 
 unsigned width_of(std::uint64_t greatest) {
@@ -167,12 +167,10 @@ Result<Page> get_page(WireReader& in) {
     ThriftReader header(in);
     const auto inner = [&](int id) {
         if (id == 1 || id == 2) (id == 1 ? page.count : page.encoding) = header.number();
-        return id == 1 || id == 2;
     };
     header.fields([&](int id) {
         if (id <= 3) (id == 1 ? page.kind : id == 2 ? size : compressed) = header.number();
         if (id == 5 || id == 7) header.fields(inner);
-        return id <= 3 || id == 5 || id == 7;
     });
     const std::string_view frame = in.take(static_cast<std::size_t>(compressed));
     if (!in.ok() || static_cast<std::uint64_t>(size) > page_bytes_max ||
@@ -263,10 +261,8 @@ Result<Levels> get_levels(WireReader& in, std::size_t rows) {
 }  // namespace
 
 std::string plain_number(Physical type, std::int64_t number) {
-    return std::string(bytes_of(lei64(number))
-                           .substr(0, type == Physical::boolean ? 1
-                                      : type == Physical::int32 ? 4
-                                                                : 8));
+    if (type == Physical::boolean) return {static_cast<char>(number)};
+    return std::string(bytes_of(lei64(number)).substr(0, type == Physical::int32 ? 4 : 8));
 }
 
 WrittenPages append_pages(const Chunk& chunk, const Field& field, Layout layout, std::string& out) {

@@ -83,13 +83,15 @@ class ThriftReader {
   public:
     explicit ThriftReader(WireReader& in) : in_(in) {}
 
-    // Calls `take(id)` for each field of a struct. It reads the value, or returns false to have it skipped.
+    // Calls `take(id)` for each field of a struct. A value that it does not read is skipped.
     template <class Take>
     void fields(const Take& take) {
         int id = 0;
         for (std::uint8_t head = in_.u8(); head != 0; head = in_.u8()) {
             id = (id + (head >> 4)) & 0xffff;
-            if (!take(id)) skip(static_cast<Wire>(head & 15), 0);
+            const std::size_t left = in_.left();
+            take(id);
+            if (in_.left() == left) skip(static_cast<Wire>(head & 15), 0);
         }
     }
     // Calls `take()` for each item of a list, which must read at least a byte.

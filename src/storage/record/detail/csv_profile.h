@@ -1,6 +1,8 @@
-// What the first rows of a table show about each of its columns: the type of its values, and their decimal mark.
+// What the first rows of a table show: what separates fields, where the header is, and of each column the type of its
+// values and their decimal mark. Pure functions.
 #pragma once
 
+#include "record/csv.h"
 #include "record/detail/csv_splitter.h"
 
 #include <cstdint>
@@ -52,5 +54,15 @@ std::optional<std::string> value_in_header(const std::vector<std::string>& heade
 
 // Whether the types show that the first row is a header. In a table of nothing but words, nothing does.
 bool has_name_above_values(const std::vector<std::string>& header, const std::vector<FieldProfile>& profiles);
+
+// "Order ID" and "order_id" are the same header to a reader: without letter case, spaces and underscores.
+std::string folded_name(std::string_view name);
+
+// `sample`: the text from its first byte, without a byte order mark; `is_whole`: there is no more of it. What `options`
+// say is not asked of the sample.
+CsvLayout layout_of(std::string_view sample, bool is_whole, const CsvOptions& options, const CsvColumns& columns);
+
+// The first line where it is "sep=;", which spreadsheets write and read, with its line end; else "".
+std::string_view separator_line(std::string_view text);
 
 }  // namespace weir::record

@@ -18,8 +18,8 @@ CsvSplitter::Field CsvSplitter::field(std::size_t i) const {
 }
 
 Error CsvSplitter::backslash() const {
-    return Error{Errc::corrupt, "line " + std::to_string(backslash_line_) +
-                                    ": a quote after a backslash; within quotes, CSV writes a quote twice (\"\")"};
+    return make_error(Errc::corrupt, "line ", backslash_line_,
+                      ": a quote after a backslash; within quotes, CSV writes a quote twice (\"\")");
 }
 
 void CsvSplitter::begin_row() {
@@ -68,8 +68,8 @@ Status CsvSplitter::take_quoted(std::string_view& text) {
     row_bytes_ += end;
     text.remove_prefix(end);
     if (row_bytes_ > row_bytes_max)
-        return Error{Errc::corrupt, "line " + std::to_string(row_line_) +
-                                        ": the row is longer than a request may be; is a quote not closed?"};
+        return make_error(Errc::corrupt, "line ", row_line_,
+                          ": the row is longer than a request may be; is a quote not closed?");
     if (text.empty()) return {};
     text.remove_prefix(1);
     at_ = At::quote_in_quoted;
@@ -102,7 +102,7 @@ Result<bool> CsvSplitter::cut() {
     const std::size_t rest = raw_.size() - end - 1;
     again_bytes_ += rest;
     if (again_bytes_ > readings_max * taken_bytes_)
-        return Error{Errc::corrupt, "line " + std::to_string(row_line_) + ": too many quotes that are never closed"};
+        return make_error(Errc::corrupt, "line ", row_line_, ": too many quotes that are never closed");
     if (again_at_ < again_.size()) {
         again_at_ -= rest;
     } else {
@@ -187,8 +187,7 @@ Result<bool> CsvSplitter::scan(std::string_view& text) {
             TRY(take_plain(text));
         }
         if (row_bytes_ > row_bytes_max)
-            return Error{Errc::corrupt,
-                         "line " + std::to_string(row_line_) + ": the row is longer than a request may be"};
+            return make_error(Errc::corrupt, "line ", row_line_, ": the row is longer than a request may be");
     }
     return false;
 }
@@ -200,7 +199,7 @@ Result<bool> CsvSplitter::finish() {
     if (at_ == At::quoted) {
         if (backslash_line_ > 0) return backslash();
         if (TRY(cut())) return true;
-        return Error{Errc::corrupt, "line " + std::to_string(row_line_) + ": a quote that is never closed"};
+        return make_error(Errc::corrupt, "line ", row_line_, ": a quote that is never closed");
     }
     end_field();
     is_new_ = true;

@@ -1,6 +1,5 @@
 #include "record/detail/csv_values.h"
 
-#include "record/detail/csv_number.h"
 #include "record/detail/number_format.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
@@ -39,23 +38,10 @@ void CsvValues::choose_kind() {
         kind_ = profile_.is_number() ? Kind::number : profile_.is_boolean() ? Kind::boolean : Kind::text;
         return;
     }
-    switch (*type_) {
-        case ColumnType::text:
-        case ColumnType::blob:
-            kind_ = Kind::text;
-            break;
-        case ColumnType::integer:
-        case ColumnType::real:
-            kind_ = Kind::number;
-            break;
-        case ColumnType::json:
-            kind_ = Kind::json;
-            break;
-        case ColumnType::boolean:
-        case ColumnType::timestamp:
-            kind_ = Kind::other;
-            break;
-    }
+    kind_ = Kind::other;
+    if (type_ == ColumnType::text || type_ == ColumnType::blob) kind_ = Kind::text;
+    if (type_ == ColumnType::integer || type_ == ColumnType::real) kind_ = Kind::number;
+    if (type_ == ColumnType::json) kind_ = Kind::json;
 }
 
 char CsvValues::shown_mark() const {
@@ -66,8 +52,8 @@ char CsvValues::shown_mark() const {
 void CsvValues::settle(CsvConventions& table) {
     if (is_number() && !type_ && may_be_no_numbers(profile_, table)) {
         kind_ = Kind::text;
-        table.note("column " + name_ + " is stored as text, because its values may be lists or phone numbers; " +
-                   "declare the stream to give the column a type");
+        table.note(concat("column ", name_, " is stored as text, because its values may be lists or phone numbers; ",
+                          "declare the stream to give the column a type"));
     }
     if (!is_number() || profile_.unclear.empty() || format_ == NumberFormat::money) return;
     choose_mark(profile_.unclear, profile_.unclear_line, table);
@@ -94,9 +80,9 @@ void CsvValues::choose_mark(std::string_view unclear, std::int64_t line, CsvConv
     std::optional<std::string> number = column_number_of(unclear, mark_.value_or('\0'));
     // Otherwise the note would say that 15.000 is read as 15.000.
     if (number && number->ends_with(".000")) number->resize(number->find('.'));
-    table.note("line " + std::to_string(line) + ", column " + name_ + ": " + std::string(unclear) +
-               " is ambiguous, and the column's other numbers do not show the decimal mark. It is read as " +
-               number.value_or("text") + "; weir produce --decimal, or decimal in Content-Type, sets the mark");
+    table.note(concat("line ", line, ", column ", name_, ": ", unclear,
+                      " is ambiguous, and the column's other numbers do not show the decimal mark. It is read as ",
+                      number.value_or("text"), "; weir produce --decimal, or decimal in Content-Type, sets the mark"));
 }
 
 // An amount stays text, with its currency, unless the table's decimal mark is needed to read it.
@@ -159,9 +145,9 @@ bool CsvValues::append(std::string_view text, std::int64_t line, CsvConventions&
         if (text.empty() || (kind_ != Kind::json && is_missing_word(text))) return false;
         if (append_typed(text, line, table, json)) return true;
         if (!type_ && !std::exchange(has_noted_misfit_, true))
-            table.note("line " + std::to_string(line) + ", column " + name_ + ": the first rows have " +
-                       (is_number() ? "numbers" : "booleans") +
-                       " here, and this value is stored as text; declare the stream to give the column a type");
+            table.note(concat("line ", line, ", column ", name_, ": the first rows have ",
+                              is_number() ? "numbers" : "booleans",
+                              " here, and this value is stored as text; declare the stream to give the column a type"));
     }
     append_json_string(text, json);
     return true;

@@ -4,10 +4,6 @@
 
 namespace weir::record::detail {
 
-std::size_t digits_at(std::string_view text) {
-    return static_cast<std::size_t>(std::ranges::find_if_not(text, is_digit) - text.begin());
-}
-
 int value_of_digits(std::string_view digits) {
     int value = 0;
     for (const char c : digits)
@@ -18,21 +14,18 @@ int value_of_digits(std::string_view digits) {
 std::optional<Decimal> Decimal::parse(std::string_view text) {
     constexpr std::size_t exponent_digits_max = 9;
     Decimal number;
-    number.is_negative_ = text.starts_with('-');
-    if (number.is_negative_) text.remove_prefix(1);
+    number.is_negative_ = take_char(text, '-');
     number.whole_ = text.substr(0, digits_at(text));
     if (number.whole_.empty()) return std::nullopt;
     text.remove_prefix(number.whole_.size());
     if (text.starts_with('.')) {
-        number.fraction_ = text.substr(1, digits_at(text.substr(1)));
+        number.fraction_ = text.substr(1, digits_at(text, 1));
         if (number.fraction_.empty()) return std::nullopt;
         text.remove_prefix(1 + number.fraction_.size());
     }
     number.point_ = static_cast<std::int64_t>(number.whole_.size());
-    if (text.starts_with('e') || text.starts_with('E')) {
-        text.remove_prefix(1);
-        const bool is_down = text.starts_with('-');
-        if (is_down || text.starts_with('+')) text.remove_prefix(1);
+    if (take_char(text, 'e') || take_char(text, 'E')) {
+        const bool is_down = !take_char(text, '+') && take_char(text, '-');
         const std::size_t count = digits_at(text);
         if (count == 0 || count > exponent_digits_max) return std::nullopt;
         const std::int64_t exponent = value_of_digits(text.substr(0, count));

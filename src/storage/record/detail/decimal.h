@@ -1,16 +1,40 @@
 // A JSON number by its digits, for what a double would round.
 #pragma once
 
+#include "base/ascii.h"
+
 #include <cstdint>
 #include <optional>
 #include <string_view>
 
 namespace weir::record::detail {
 
-// How many digits stand at the front.
-std::size_t digits_at(std::string_view text);
+// How many digits stand in a row, from `at` on.
+inline std::size_t digits_at(std::string_view text, std::size_t at = 0) {
+    std::size_t end = at;
+    while (end < text.size() && is_digit(text[end]))
+        ++end;
+    return end - at;
+}
+
+// Whether `c` stood at the front of `text`, which loses it.
+inline bool take_char(std::string_view& text, char c) {
+    if (!text.starts_with(c)) return false;
+    text.remove_prefix(1);
+    return true;
+}
+
 // Of at most nine digits.
 int value_of_digits(std::string_view digits);
+
+// Takes the digits of a fraction of a second off the front, and adds their whole milliseconds. False: there is none.
+inline bool take_fraction_ms(std::string_view& text, std::int64_t& ms) {
+    std::size_t count = 0;
+    for (std::int64_t unit_ms = 100; count < text.size() && is_digit(text[count]); ++count, unit_ms /= 10)
+        ms += (text[count] - '0') * unit_ms;
+    text.remove_prefix(count);
+    return count > 0;
+}
 
 // -12.50e1: the digits 12 and 50, whose point stands behind three of them.
 class Decimal {

@@ -3,24 +3,23 @@
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/utf8.h"
+#include "record/detail/decimal.h"
 #include "record/detail/number_format.h"
-#include "record/detail/time_advice.h"
+#include "record/detail/time_forms.h"
 #include "record/json_look_up.h"
 #include "record/time.h"
 #include "record/time_rule.h"
 
 #include <algorithm>
+#include <array>
+#include <cstddef>
 #include <iterator>
+#include <vector>
 
 namespace weir::record::detail {
 namespace {
 
 constexpr std::size_t shown_value_bytes_max = 80;
-
-std::string cut(std::string message) {
-    message.resize(cut_utf8(message, limits::dead_letter_message_bytes_max).size());
-    return message;
-}
 
 std::string where(const Column& column) {
     return column.path_text.empty() ? "$." + column.name : column.path_text;
@@ -28,73 +27,40 @@ std::string where(const Column& column) {
 
 std::string shown(std::string_view raw) {
     if (raw.size() <= shown_value_bytes_max) return std::string(raw);
-    return std::string(cut_utf8(raw, shown_value_bytes_max)) + "...";
+    return concat(cut_utf8(raw, shown_value_bytes_max), "...");
 }
 
 std::string what_is_there(const Token& token) {
-    switch (token.kind) {
-        case Kind::absent:
-            return "nothing";
-        case Kind::object:
-            return "an object";
-        case Kind::array:
-            return "an array";
-        case Kind::null:
-        case Kind::text:
-        case Kind::integer:
-        case Kind::real:
-        case Kind::yes:
-        case Kind::no:
-            break;
-    }
-    return shown(token.raw());
+    if (token.kind == Kind::absent) return "nothing";
+    if (token.kind == Kind::object) return "an object";
+    return token.kind == Kind::array ? "an array" : shown(token.raw());
 }
 
-std::string_view absent_or_null(const Token& token) {
-    return token.kind == Kind::null ? "null" : "absent";
-}
-
-std::string_view fault_text(Fault fault) {
-    switch (fault) {
-        case Fault::none:
-            break;
-        case Fault::value_expected:
-            return "expected a value";
-        case Fault::key_expected:
-            return "expected a member name in double quotes";
-        case Fault::colon_expected:
-            return "expected ':' after a member name";
-        case Fault::comma_or_brace_expected:
-            return "expected ',' or '}'";
-        case Fault::comma_or_bracket_expected:
-            return "expected ',' or ']'";
-        case Fault::bad_literal:
-            return "expected true, false or null";
-        case Fault::bad_number:
-            return "expected a digit";
-        case Fault::control_character:
-            return "a control character in a string must be escaped";
-        case Fault::bad_escape:
-            return "invalid escape sequence";
-        case Fault::lone_surrogate:
-            return "half of a surrogate pair";
-        case Fault::unclosed_string:
-            return "a string is not closed";
-        case Fault::text_behind:
-            return "unexpected text after the value";
-        case Fault::bad_utf8:
-            return "not UTF-8";
-        case Fault::too_deep:
-            return "nested too deeply";
-    }
-    return "not JSON";
-}
+// In the order of Fault.
+constexpr std::string_view fault_texts[] = {
+    "not JSON",
+    "expected a value",
+    "expected a member name in double quotes",
+    "expected ':' after a member name",
+    "expected ',' or '}'",
+    "expected ',' or ']'",
+    "expected true, false or null",
+    "expected a digit",
+    "a control character in a string must be escaped",
+    "invalid escape sequence",
+    "half of a surrogate pair",
+    "a string is not closed",
+    "unexpected text after the value",
+    "not UTF-8",
+    "nested too deeply",
+};
+static_assert(std::size(fault_texts) == static_cast<std::size_t>(Fault::too_deep) + 1);
 
 // What stands at a place, so that it can be shown whatever it is.
 std::string got(std::string_view text, const char* at) {
     if (at >= text.data() + text.size()) return "the end";
     const unsigned char c = static_cast<unsigned char>(*at);
-    if (c > ' ' && c < 0x7f) return std::string("'") + *at + "'";
+    if (c > ' ' && c < 0x7f) return concat("'", *at, "'");
     return "byte 0x" + to_hex({at, 1});
 }
 
@@ -106,104 +72,33 @@ std::string number_advice(const Column& column, std::string_view text) {
         if (format == column.number_format)
             return ": the mark may separate decimals or thousands; send a plain number, or set the decimal mark of a "
                    "CSV file";
-        return ": to read it, declare the column as REAL FORMAT '" + std::string(number_format_name(format)) + "'";
+        return concat(": to read it, declare the column as REAL FORMAT '", number_format_name(format), "'");
     }
     return {};
 }
 
-}  // namespace
+constexpr std::size_t advised_bytes_max = 48;
 
-std::string fault_message(Fault fault, std::string_view text, const char* at) {
-    std::string message = "byte " + std::to_string(at - text.data()) + ": ";
-    message += fault_text(fault);
-    if (fault == Fault::too_deep) return message + ", at most " + std::to_string(limits::json_depth_max) + " levels";
-    return message + ", got " + got(text, at);
-}
-
-std::string too_large_message(std::size_t bytes, std::string_view what) {
-    return std::string(what) + " has " + std::to_string(bytes) + " bytes, and the limit is " +
-           std::to_string(limits::event_bytes_max);
-}
-
-std::string not_an_object_message(const Token& token) {
-    return cut("expected a JSON object, got " + what_is_there(token));
-}
-
-std::string missing_attribute_message(std::string_view name, const Token& token) {
-    return cut("$." + std::string(name) + ": a CloudEvent needs a non-empty string here, got " + what_is_there(token));
-}
-
-std::string other_version_message(const Token& version) {
-    return cut("$.specversion: this server reads CloudEvents 1.0, got " + what_is_there(version));
-}
-
-std::string missing_key_message(const Column& column, const Token& token) {
-    return cut(where(column) + ": a column of the DEDUP KEY is " + std::string(absent_or_null(token)));
-}
-
-std::string empty_key_message(const Column& column) {
-    return cut(where(column) + ": the DEDUP KEY is empty text");
-}
-
-std::string event_time_message(const Column& column, const Token& token, Read read) {
-    if (read == Read::null) return cut(where(column) + ": the EVENT TIME is " + std::string(absent_or_null(token)));
-    return wrong_type_message(column, token);
-}
-
-std::string future_message(const Column& column, std::int64_t time_ms, std::int64_t now_ms,
-                           std::int64_t max_future_ms) {
-    return cut(where(column) + ": " + format_rfc3339(time_ms) + " is more than " + format_duration(max_future_ms) +
-               " ahead of the server's clock (" + format_rfc3339(now_ms) +
-               "); local times need an offset, or ZONE 'Region/City' at the column");
-}
-
-std::string wrong_type_message(const Column& column, const Token& token) {
-    std::string message = where(column) + ": expected " + (column.is_untyped ? "JSON" : column.declared_type());
-    if (column.subtype == Subtype::date) message += " such as 2026-03-01";
-    if (column.subtype == Subtype::time) message += " such as 23:30:00";
-    if (column.type == ColumnType::blob) message += " (base64)";
-    const bool has_format = column.time_rule != nullptr && !column.time_rule->format().empty();
-    if (has_format) message += " FORMAT '" + column.time_rule->format() + "'";
-    if (column.number_format != NumberFormat::plain)
-        message += " FORMAT '" + std::string(number_format_name(column.number_format)) + "'";
-    message += ", got " + what_is_there(token);
-    if (token.kind == Kind::text || token.kind == Kind::integer || token.kind == Kind::real) {
-        std::string scratch;
-        const std::string_view text = text_of(token, scratch);
-        if (column.type == ColumnType::timestamp && !has_format) message += ": " + time_fault(text);
-        if (column.type == ColumnType::real || column.type == ColumnType::integer)
-            message += number_advice(column, text);
+// `text` as a FORMAT. Its first numbers are the parts in `date`, such as "dmY", and the others the time of day.
+std::string format_like(std::string_view text, std::string_view date) {
+    const bool has_half_days = text.ends_with('M') || text.ends_with('m');
+    const std::string parts = concat(date, has_half_days ? "IMSf" : "HMSf");
+    std::string format;
+    for (std::size_t part = 0; !text.empty();) {
+        if (part > date.size() + 1 && (text[0] == '+' || text[0] == '-' || text == "Z")) return format + "%z";
+        if (has_half_days && text.size() == 2) return format + "%p";
+        const bool is_month_name = part < date.size() && parts[part] == 'm' && month_of(text.substr(0, 3)) != 0;
+        const std::size_t size = is_month_name ? 3 : digits_at(text);
+        if (size > 0 && part < parts.size()) {
+            format += {'%', is_month_name ? 'b' : parts[part]};
+            ++part;
+        } else {
+            format += text[0];
+        }
+        text.remove_prefix(std::max<std::size_t>(size, 1));
     }
-    return cut(std::move(message));
+    return format;
 }
-
-std::string fitting_type(const Column& column, const Token& token) {
-    if (token.kind == Kind::object || token.kind == Kind::array) return "JSON";
-    if (token.kind != Kind::text && token.kind != Kind::integer && token.kind != Kind::real) return "TEXT";
-    std::string scratch;
-    const std::string_view text = text_of(token, scratch);
-    if (column.type == ColumnType::timestamp) {
-        const std::vector<std::string> formats = formats_that_read(text);
-        if (formats.empty()) return "TEXT";
-        const bool has_zone = column.time_rule != nullptr && !column.time_rule->zone().empty();
-        return "TIMESTAMP FORMAT '" + (formats.size() == 1 ? formats[0] : "...") + "'" +
-               (has_zone ? " ZONE '" + column.time_rule->zone() + "'" : "");
-    }
-    if (column.type != ColumnType::integer && column.type != ColumnType::real) return "TEXT";
-    // A REAL would round an integer that is too long.
-    if (column.type == ColumnType::integer && text.find('.') != text.npos && number_of_text(text)) return "REAL";
-    for (const NumberFormat format : {NumberFormat::money, NumberFormat::percent})
-        if (format != column.number_format && !digits_of_formatted(text).empty() && !number_of_text(text) &&
-            formatted_number(format, text, '.'))
-            return "REAL FORMAT '" + std::string(number_format_name(format)) + "'";
-    return "TEXT";
-}
-
-std::string not_null_message(const Column& column, const Token& token) {
-    return cut(where(column) + ": NOT NULL, but it is " + std::string(absent_or_null(token)));
-}
-
-namespace {
 
 // A CHECK as its author wrote it: without the calls that compare a TIMESTAMP in time and text from JSON as a number
 // (sql/rewrite.h), and not the kilobytes of it that a CHECK may have.
@@ -234,13 +129,150 @@ std::string check_text(std::string_view sql) {
         out += sql[i];
     }
     if (out.size() <= shown_max) return out;
-    return std::string(cut_utf8(out, shown_max)) + " ...";
+    return concat(cut_utf8(out, shown_max), " ...");
+}
+
+std::vector<std::string> formats_that_read(std::string_view text) {
+    std::vector<std::string> formats;
+    if (text.size() > advised_bytes_max || text.find('\'') != text.npos) return formats;
+    if (digits_at(text) == text.size()) {
+        formats = {"%Y%m%d", "%Y%m%d%H%M", "%Y%m%d%H%M%S"};
+    } else {
+        for (const std::string_view date : {"dmY", "mdY", "dmy", "mdy", "ymd"})
+            formats.push_back(format_like(text, date));
+    }
+    std::erase_if(formats, [text](const std::string& format) {
+        const auto rule = TimeRule::make(format, "", "");
+        return !rule || !rule.value()->read(text);
+    });
+    return formats;
 }
 
 }  // namespace
 
+std::string within_limit(std::string message) {
+    message.resize(cut_utf8(message, limits::dead_letter_message_bytes_max).size());
+    return message;
+}
+
+std::string time_fault(std::string_view text) {
+    std::string declare;
+    for (const std::string& format : formats_that_read(text))
+        declare += (declare.empty() ? "declare the column with FORMAT '" : " or '") + format + "'";
+    const std::size_t digits = digits_at(text);
+    if ((digits == text.size() && digits > 0) || spells_time(text))
+        return "it could be a date or a number of seconds; " +
+               (declare.empty() ? "declare the column with FORMAT" : declare);
+    if (!declare.empty()) return "the order of day, month and year is not guessed; " + declare;
+    const char separator = digits < text.size() ? text[digits] : '\0';
+    if (digits == 5 && separator == '.') return "if it is a date serial of a spreadsheet, declare FORMAT 'excel'";
+    if (digits > 0 && digits <= 2 && separator == ':') return "there is no date in it; FORMAT can describe other times";
+    const std::size_t word = text.find_last_of(' ');
+    if (word != std::string_view::npos && read_time_form(text.substr(0, word)))
+        return "the last word is not an offset, and zone abbreviations are ambiguous; send an offset, or declare "
+               "FORMAT and ZONE";
+    return "FORMAT can describe other ways to write a time";
+}
+
+std::string fault_message(Fault fault, std::string_view text, const char* at) {
+    const std::string message = concat("byte ", at - text.data(), ": ", fault_texts[static_cast<std::size_t>(fault)]);
+    if (fault == Fault::too_deep) return concat(message, ", at most ", limits::json_depth_max, " levels");
+    return message + ", got " + got(text, at);
+}
+
+std::string too_large_message(std::size_t bytes, std::string_view what) {
+    return concat(what, " has ", bytes, " bytes, and the limit is ", limits::event_bytes_max);
+}
+
+std::string not_an_object_message(const Token& token) {
+    return within_limit("expected a JSON object, got " + what_is_there(token));
+}
+
+std::string cloud_event_fault(const char* begin, const char* end) {
+    enum Attribute : std::size_t { specversion, id, source, type, data, data_base64 };
+    static constexpr std::array names{"specversion", "id", "source", "type", "data", "data_base64"};
+    // Kept, so that its plan is not built for each event.
+    thread_local Scanner scanner([] {
+        Schema schema;
+        for (const char* name : names)
+            schema.columns.emplace_back().path = {{name, -1}};
+        return schema;
+    }());
+    if (scanner.walk<false>(begin, end) == nullptr) return "not a JSON object";
+    const auto token = [](Attribute a) -> const Token& { return scanner.token(scanner.plan().column(a).node); };
+    for (const Attribute a : {specversion, id, source, type}) {
+        if (token(a).kind == Kind::text && token(a).size > 0) continue;
+        return within_limit(
+            concat("$.", names[a], ": a CloudEvent needs a non-empty string here, got ", what_is_there(token(a))));
+    }
+    if (std::string scratch; text_of(token(specversion), scratch) != "1.0")
+        return within_limit("$.specversion: this server reads CloudEvents 1.0, got " +
+                            what_is_there(token(specversion)));
+    const Kind encoded = token(data_base64).kind;
+    if (token(data).kind == Kind::absent || encoded == Kind::absent || encoded == Kind::null) return {};
+    return "a CloudEvent has data or data_base64, not both";
+}
+
+std::string absent_message(const Column& column, std::string_view what, const Token& token) {
+    return within_limit(concat(where(column), ": ", what, token.kind == Kind::null ? " null" : " absent"));
+}
+
+std::string empty_key_message(const Column& column) {
+    return within_limit(where(column) + ": the DEDUP KEY is empty text");
+}
+
+std::string future_message(const Column& column, std::int64_t time_ms, std::int64_t now_ms,
+                           std::int64_t max_future_ms) {
+    return within_limit(concat(where(column), ": ", format_rfc3339(time_ms), " is more than ",
+                               format_duration(max_future_ms), " ahead of the server's clock (", format_rfc3339(now_ms),
+                               "); local times need an offset, or ZONE 'Region/City' at the column"));
+}
+
+std::string wrong_type_message(const Column& column, const Token& token) {
+    std::string message = where(column) + ": expected " + (column.is_untyped ? "JSON" : column.declared_type());
+    if (column.subtype == Subtype::date) message += " such as 2026-03-01";
+    if (column.subtype == Subtype::time) message += " such as 23:30:00";
+    if (column.type == ColumnType::blob) message += " (base64)";
+    const bool has_format = column.time_rule != nullptr && !column.time_rule->format().empty();
+    if (has_format) message += " FORMAT '" + column.time_rule->format() + "'";
+    if (column.number_format != NumberFormat::plain)
+        message += concat(" FORMAT '", number_format_name(column.number_format), "'");
+    message += ", got " + what_is_there(token);
+    if (token.kind == Kind::text || token.kind == Kind::integer || token.kind == Kind::real) {
+        std::string scratch;
+        const std::string_view text = text_of(token, scratch);
+        if (column.type == ColumnType::timestamp && !has_format) message += ": " + time_fault(text);
+        if (column.type == ColumnType::real || column.type == ColumnType::integer)
+            message += number_advice(column, text);
+    }
+    return within_limit(std::move(message));
+}
+
+std::string fitting_type(const Column& column, const Token& token) {
+    if (token.kind == Kind::object || token.kind == Kind::array) return "JSON";
+    if (token.kind != Kind::text && token.kind != Kind::integer && token.kind != Kind::real) return "TEXT";
+    std::string scratch;
+    const std::string_view text = text_of(token, scratch);
+    if (column.type == ColumnType::timestamp) {
+        const std::vector<std::string> formats = formats_that_read(text);
+        if (formats.empty()) return "TEXT";
+        const bool has_zone = column.time_rule != nullptr && !column.time_rule->zone().empty();
+        return concat("TIMESTAMP FORMAT '", formats.size() == 1 ? formats[0] : "...", "'",
+                      has_zone ? " ZONE '" + column.time_rule->zone() + "'" : "");
+    }
+    if (column.type != ColumnType::integer && column.type != ColumnType::real) return "TEXT";
+    // A REAL would round an integer that is too long.
+    if (column.type == ColumnType::integer && text.find('.') != text.npos && number_of_text(text)) return "REAL";
+    for (const NumberFormat format : {NumberFormat::money, NumberFormat::percent})
+        if (format != column.number_format && !digits_of_formatted(text).empty() && !number_of_text(text) &&
+            formatted_number(format, text, '.'))
+            return concat("REAL FORMAT '", number_format_name(format), "'");
+    return "TEXT";
+}
+
 std::string check_message(const Column& column, std::string_view value) {
-    return cut(where(column) + ": CHECK (" + check_text(column.stated_check()) + ") does not hold for " + shown(value));
+    return within_limit(
+        concat(where(column), ": CHECK (", check_text(column.stated_check()), ") does not hold for ", shown(value)));
 }
 
 }  // namespace weir::record::detail

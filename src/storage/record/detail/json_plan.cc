@@ -1,6 +1,7 @@
 #include "record/detail/json_plan.h"
 
 #include "base/ascii.h"
+#include "base/concat.h"
 #include "base/encodings.h"
 #include "base/name_map.h"
 #include "record/columns.h"
@@ -9,6 +10,7 @@
 #include "record/time.h"
 
 #include <bit>
+#include <utility>
 
 namespace weir::record::detail {
 namespace {
@@ -56,6 +58,7 @@ DefaultValue literal_default(ColumnType type, std::string_view sql) {
     const bool yes = compare_names(sql, "TRUE") == 0, no = compare_names(sql, "FALSE") == 0;
     switch (type) {
         case ColumnType::text:
+        case ColumnType::json:
             value.text = text ? quoted : std::string(sql);
             value.present = text || number;
             break;
@@ -81,10 +84,6 @@ DefaultValue literal_default(ColumnType type, std::string_view sql) {
                 value.present = number && integer && read_integer(sql, value.number);
             }
             break;
-        case ColumnType::json:
-            value.text = text ? quoted : std::string(sql);
-            value.present = text || number;
-            break;
         case ColumnType::blob:
             value.present = read_sql_blob(sql, value.text);
             break;
@@ -95,13 +94,10 @@ DefaultValue literal_default(ColumnType type, std::string_view sql) {
 std::uint32_t Plan::place(const std::vector<PathStep>& path) {
     std::uint32_t node = 1;
     for (const PathStep& step : path) {
-        std::uint32_t next = 0;
-        for (std::uint32_t i = 2; i < edges_.size() && next == 0; ++i)
-            if (edges_[i].parent == node && edges_[i].step == step) next = i;
-        if (next == 0) {
-            next = static_cast<std::uint32_t>(edges_.size());
-            edges_.push_back({node, step});
-        }
+        std::uint32_t next = 2;
+        while (next < edges_.size() && (edges_[next].parent != node || edges_[next].step != step))
+            ++next;
+        if (next == edges_.size()) edges_.push_back({node, step});
         node = next;
     }
     return node;
@@ -111,12 +107,10 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
     edges_.assign(2, Edge{});
     columns_.assign(schema.columns.size(), PlannedColumn{});
     sources_.clear();
-    event_time_ = schema.event_time;
-    event_time_node_ = 0;
     for (std::size_t c = 0; c < schema.columns.size(); ++c) {
         const Column& column = schema.columns[c];
         PlannedColumn& planned = columns_[c];
-        sources_.push_back({column.type, column.path, column.default_sql, column.time_rule});
+        sources_.push_back({column.path, column.default_sql});
         planned.type = column.type;
         planned.subtype = column.subtype;
         planned.time_rule = column.time_rule;
@@ -125,7 +119,6 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
         if (!want.empty() && !want[c]) continue;
         if (!column.default_sql.empty()) planned.fallback = literal_default(column.type, column.default_sql);
         if (column.source != ColumnSource::value) continue;
-        if (want.empty() && schema.event_time == static_cast<int>(c)) event_time_node_ = place(column.path);
         planned.node = place(column.path);
         for (std::size_t earlier = 0; earlier < c && is_sliced(column.type) && planned.same_as < 0; ++earlier) {
             const PlannedColumn& other = columns_[earlier];
@@ -139,14 +132,8 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
 void Plan::lay_out() {
     nodes_.assign(edges_.size(), Node{});
     places_ = 0;
-    const auto mark = [this](std::uint32_t node) {
-        if (node == 0 || nodes_[node].place) return;
-        nodes_[node].place = true;
-        ++places_;
-    };
     for (const PlannedColumn& column : columns_)
-        mark(column.node);
-    mark(event_time_node_);
+        if (column.node != 0 && !std::exchange(nodes_[column.node].place, true)) ++places_;
 
     elements_.clear();
     members_.assign(1, Member{});  // the empty table of every node without members
@@ -170,7 +157,7 @@ void Plan::lay_out() {
             if (edges_[i].parent != parent || edges_[i].step.index >= 0) continue;
             const std::string& key = edges_[i].step.name;
             const std::size_t size = key.size();
-            const std::string padded = key + std::string(8, '\0');
+            const std::string padded = concat(key, std::string(8, '\0'));
             const std::uint64_t head = key_head(padded.data(), size);
             std::uint32_t at = hash(head, size);
             while (members_[node.table + (at & node.mask)].node != 0)
@@ -182,13 +169,13 @@ void Plan::lay_out() {
 }
 
 bool Plan::fits(const Schema& schema) const {
-    if (schema.columns.size() != sources_.size() || schema.event_time != event_time_) return false;
+    if (nodes_.empty() || schema.columns.size() != sources_.size()) return false;
     for (std::size_t c = 0; c < sources_.size(); ++c) {
         const Column& column = schema.columns[c];
-        if (column.type != sources_[c].type || column.subtype != columns_[c].subtype ||
-            column.path != sources_[c].path || column.source != columns_[c].source ||
-            column.default_sql != sources_[c].default_sql || column.time_rule != sources_[c].time_rule ||
-            column.number_format != columns_[c].number_format)
+        const PlannedColumn& planned = columns_[c];
+        if (column.type != planned.type || column.subtype != planned.subtype || column.source != planned.source ||
+            column.time_rule != planned.time_rule || column.number_format != planned.number_format ||
+            column.path != sources_[c].path || column.default_sql != sources_[c].default_sql)
             return false;
     }
     return true;

@@ -54,7 +54,7 @@ class Plan {
     Plan() = default;
     Plan(const Plan&) = delete;  // the tables point into the keys
     Plan& operator=(const Plan&) = delete;
-    // `want`: the columns to look for; empty: all, and the event time, whose place is in the tree only then.
+    // `want`: the columns to look for; empty: all.
     void build(const Schema& schema, const std::vector<bool>& want);
     // Whether build() with this schema (all wanted) would give the same plan: compares contents, about 100 ns.
     bool fits(const Schema& schema) const;
@@ -62,7 +62,6 @@ class Plan {
     std::size_t node_count() const { return nodes_.size(); }
     std::uint32_t places() const { return places_; }  // distinct nodes that a value is wanted of
     bool is_place(std::uint32_t node) const { return nodes_[node].place; }
-    std::uint32_t event_time_node() const { return event_time_node_; }
     const PlannedColumn& column(std::size_t c) const { return columns_[c]; }
 
     // The node of member `key` below `node`, 0 when nothing is wanted there.
@@ -101,11 +100,9 @@ class Plan {
         std::int32_t index = 0;
         std::uint32_t node = 0;
     };
-    struct Source {  // what fits() compares
-        ColumnType type;
+    struct Source {  // what fits() compares beside the planned column
         std::vector<PathStep> path;
         std::string default_sql;
-        std::shared_ptr<const TimeRule> time_rule;
     };
     struct Edge {
         std::uint32_t parent = 0;
@@ -125,8 +122,6 @@ class Plan {
     std::vector<Source> sources_;
     std::vector<Edge> edges_;  // edge i leads to node i; owns the keys' bytes
     std::uint32_t places_ = 0;
-    std::uint32_t event_time_node_ = 0;
-    int event_time_ = -1;
 };
 
 // The value of a DEFAULT that is a literal (number, 'text', TRUE, FALSE, x'hex'; signs and parentheses allowed) as a

@@ -6,6 +6,15 @@
 namespace weir::record::detail {
 namespace {
 
+// By the letter after a backslash: the byte that it stands for; 0: none, as for u.
+constexpr std::array<char, 256> escaped_bytes = [] {
+    constexpr std::string_view letters = "\"\\/bfnrt", meanings = "\"\\/\b\f\n\r\t";
+    std::array<char, 256> bytes{};
+    for (std::size_t i = 0; i < letters.size(); ++i)
+        bytes[static_cast<unsigned char>(letters[i])] = meanings[i];
+    return bytes;
+}();
+
 // Four hexadecimal digits as a code unit, or -1.
 int code_unit(const char* at) {
     int unit = 0;
@@ -24,32 +33,21 @@ bool is_low_surrogate(int unit) {
     return unit >= 0xDC00 && unit <= 0xDFFF;
 }
 
+// Of the \uXXXX at `at`.
+bool has_second_half(const char* at, const char* end) {
+    return end - at >= 12 && at[6] == '\\' && at[7] == 'u' && is_low_surrogate(code_unit(at + 8));
+}
+
 }  // namespace
 
 const char* Scanner::skip_escape(const char* at, const char* end) {
     if (end - at < 2) return fail(Fault::unclosed_string, end);
-    switch (at[1]) {
-        case '"':
-        case '\\':
-        case '/':
-        case 'b':
-        case 'f':
-        case 'n':
-        case 'r':
-        case 't':
-            return at + 2;
-        case 'u':
-            break;
-        default:
-            return fail(Fault::bad_escape, at);
-    }
-    const int unit = end - at >= 6 ? code_unit(at + 2) : -1;
+    if (escaped_bytes[static_cast<unsigned char>(at[1])] != 0) return at + 2;
+    const int unit = at[1] == 'u' && end - at >= 6 ? code_unit(at + 2) : -1;
     if (unit < 0) return fail(Fault::bad_escape, at);
     if (is_low_surrogate(unit)) return fail(Fault::lone_surrogate, at);
     if (!is_high_surrogate(unit)) return at + 6;
-    if (end - at < 12 || at[6] != '\\' || at[7] != 'u' || !is_low_surrogate(code_unit(at + 8)))
-        return fail(Fault::lone_surrogate, at);
-    return at + 12;
+    return has_second_half(at, end) ? at + 12 : fail(Fault::lone_surrogate, at);
 }
 
 void unescape(std::string_view inside, std::string& out) {
@@ -59,46 +57,30 @@ void unescape(std::string_view inside, std::string& out) {
         if (plain == std::string_view::npos) return;
         const char* at = inside.data() + plain;
         std::size_t used = 2;
-        switch (at[1]) {
-            case 'b':
-                out.push_back('\b');
-                break;
-            case 'f':
-                out.push_back('\f');
-                break;
-            case 'n':
-                out.push_back('\n');
-                break;
-            case 'r':
-                out.push_back('\r');
-                break;
-            case 't':
-                out.push_back('\t');
-                break;
-            case 'u': {
-                std::uint32_t code = static_cast<std::uint32_t>(code_unit(at + 2));
-                used = 6;
-                if (is_high_surrogate(static_cast<int>(code))) {
-                    code = 0x10000 + ((code - 0xD800) << 10) + static_cast<std::uint32_t>(code_unit(at + 8)) - 0xDC00;
-                    used = 12;
-                }
-                append_code_point(out, code);
-                break;
+        if (at[1] == 'u') {
+            std::uint32_t code = static_cast<std::uint32_t>(code_unit(at + 2));
+            used = 6;
+            // Paths and what is_json() accepts may have half of a pair. It stays a code point of its own.
+            if (is_high_surrogate(static_cast<int>(code)) && has_second_half(at, inside.data() + inside.size())) {
+                code = 0x10000 + ((code - 0xD800) << 10) + static_cast<std::uint32_t>(code_unit(at + 8)) - 0xDC00;
+                used = 12;
             }
-            default:
-                out.push_back(at[1]);  // the quote, the backslash, the slash
+            append_code_point(out, code);
+        } else {
+            const char byte = escaped_bytes[static_cast<unsigned char>(at[1])];
+            out.push_back(byte != 0 ? byte : at[1]);
         }
         inside.remove_prefix(plain + used);
     }
 }
 
-std::size_t first_bad_utf8(std::string_view text) {
-    for (std::size_t at = 0; at < text.size();) {
-        const std::size_t size = utf8_length(text.data() + at, text.size() - at);
-        if (size == 0) return at;
-        at += size;
+// The first byte that is not UTF-8 becomes the fault, unless the walk has found an earlier one.
+void Scanner::check_utf8(std::string_view text) {
+    while (!text.empty() && (fault_ == Fault::none || text.data() <= fault_at_)) {
+        const std::size_t size = utf8_length(text.data(), text.size());
+        if (size == 0) return (void)fail(Fault::bad_utf8, text.data());
+        text.remove_prefix(size);
     }
-    return std::string_view::npos;
 }
 
 }  // namespace weir::record::detail

@@ -3,7 +3,7 @@
 // Why not simdjson On-Demand: it does not look into what it skips, and an event is malformed if any of its bytes are.
 // So every byte has to be walked by our own code anyway; doing only that, with 16 bytes of a string at a time, costs
 // less than finding the structure first and walking it afterwards. Positions come exact, and no index of the input is
-// kept. UTF-8 is not checked here (the decoder checks a whole body at once).
+// kept. A walk does not check UTF-8 (the decoder checks a whole body at once).
 //
 // The input needs 16 readable bytes behind it. Iterative: nesting costs a frame of a fixed array.
 #pragma once
@@ -71,25 +71,30 @@ inline bool is_space(char c) {
     return at;
 }
 
-// Appends the text of a string token's inside whose escapes a walk has checked.
+// Appends the text of a string token's inside. Each escape must be complete; half of a surrogate pair is allowed.
 void unescape(std::string_view inside, std::string& out);
-
-// The position of the first byte that is not UTF-8 (RFC 3629: no surrogates, no overlong forms), or npos.
-std::size_t first_bad_utf8(std::string_view text);
 
 class Scanner {
   public:
-    // Forgets the last event and looks for the plan's places from now on.
-    void use(const Plan& plan) {
-        plan_ = &plan;
-        tokens_.assign(plan.node_count(), Token{});
+    Scanner() = default;  // use() must come first
+    explicit Scanner(const Schema& schema) { use(schema); }
+
+    // Forgets the last event and looks for the columns' places from now on. `want`: see Plan::build().
+    void use(const Schema& schema, const std::vector<bool>& want = {}) {
+        plan_.build(schema, want);
+        tokens_.assign(plan_.node_count(), Token{});
         serial_ = 0;
     }
+    const Plan& plan() const { return plan_; }
 
     // Walks the value that begins after white space at `at`; returns the byte behind it, or null (fault(), fault_at()).
     // `stop_early`: returns as soon as all places are found, wherever it is then.
     template <bool stop_early>
     const char* walk(const char* at, const char* end);
+
+    // Whether `text` is one value and nothing else. If not, fault() is the first in its bytes.
+    // `utf8_checked`: true leaves the check of UTF-8 to the caller.
+    bool walk_whole(std::string_view text, bool utf8_checked);
 
     void forget() { ++serial_; }  // the last event: all places are absent
 
@@ -119,6 +124,7 @@ class Scanner {
     const char* close_quote(const char* at, const char* end, bool& escaped);
     const char* skip_escape(const char* at, const char* end);
     const char* skip_number(const char* at, const char* end, Kind& kind);
+    void check_utf8(std::string_view text);
     std::uint32_t member(std::uint32_t node, const char* key, const char* key_end, bool escaped);
     // Takes a place once: the first of duplicate keys is the one that is read.
     std::uint32_t claim(std::uint32_t node) {
@@ -136,7 +142,7 @@ class Scanner {
         t.escaped = escaped;
     }
 
-    const Plan* plan_ = nullptr;
+    Plan plan_;
     std::vector<Token> tokens_;  // by node
     std::uint64_t serial_ = 0;
     Fault fault_ = Fault::none;
@@ -231,7 +237,7 @@ inline std::uint32_t Scanner::member(std::uint32_t node, const char* key, const 
         key_.append(8, '\0');  // the look-up reads a whole word
         key = key_.data();
     }
-    const std::uint32_t found = plan_->member(node, key, size);
+    const std::uint32_t found = plan_.member(node, key, size);
     return found == 0 ? 0 : claim(found);
 }
 
@@ -240,7 +246,7 @@ const char* Scanner::walk(const char* at, const char* end) {
     std::array<Frame, limits::json_depth_max> frames;  // what is above `depth` is never read
     std::size_t depth = 0;
     std::uint32_t node = 1;  // of the value at hand
-    std::uint32_t missing = plan_->places();
+    std::uint32_t missing = plan_.places();
     bool escaped = false;
     Kind kind = Kind::absent;
     ++serial_;
@@ -269,7 +275,7 @@ value:
                 goto key;
             }
             if (at < end && *at == ']') goto close;
-            node = node == 0 ? 0 : plan_->element(node, 0);
+            node = node == 0 ? 0 : plan_.element(node, 0);
             if (node != 0) node = claim(node);
             goto value;
         }
@@ -302,7 +308,7 @@ value:
     }
 
 value_done:
-    if (stop_early && node != 0 && plan_->is_place(node) && --missing == 0) return at;
+    if (stop_early && node != 0 && plan_.is_place(node) && --missing == 0) return at;
     if (depth == 0) return at;
     at = skip_space(at, end);
     {
@@ -314,7 +320,7 @@ value_done:
             node = 0;
             if (frame.node != 0) {
                 frame.index += frame.index < INT32_MAX ? 1 : 0;
-                node = plan_->element(frame.node, frame.index);
+                node = plan_.element(frame.node, frame.index);
                 if (node != 0) node = claim(node);
             }
             goto value;
@@ -348,6 +354,15 @@ close :  // at the closing bracket
     if (node != 0) note(node, frame.object ? Kind::object : Kind::array, frame.begin, at);
     goto value_done;
 }
+}
+
+inline bool Scanner::walk_whole(std::string_view text, bool utf8_checked) {
+    const char* const end = text.data() + text.size();
+    const char* behind = walk<false>(text.data(), end);
+    if (behind != nullptr && (behind = skip_space(behind, end)) != end) fail(Fault::text_behind, behind);
+    if (!utf8_checked) [[unlikely]]
+        check_utf8(text);
+    return fault_ == Fault::none;
 }
 
 }  // namespace weir::record::detail

@@ -16,16 +16,14 @@
 namespace weir::record::detail {
 namespace {
 
-constexpr std::array<std::int8_t, 256> make_base64_values() {
+constexpr std::array<std::int8_t, 256> base64_values = [] {
     std::array<std::int8_t, 256> values{};
-    for (std::int8_t& v : values)
-        v = -1;
+    values.fill(-1);
     constexpr std::string_view alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     for (std::size_t i = 0; i < alphabet.size(); ++i)
         values[static_cast<unsigned char>(alphabet[i])] = static_cast<std::int8_t>(i);
     return values;
-}
-constexpr std::array<std::int8_t, 256> base64_values = make_base64_values();
+}();
 
 // Whether a number token that no double can hold is too small (true) rather than too large: the decimal exponent of its
 // first digit that is not zero.
@@ -53,35 +51,17 @@ bool is_tiny(std::string_view number) {
     return exponent + point < 0;
 }
 
-Slice append(std::string& bytes, std::string_view text) {
-    const Slice slice{static_cast<std::uint32_t>(bytes.size()), static_cast<std::uint32_t>(text.size())};
-    bytes.append(text);
-    return slice;
-}
-
+// Of a value that is neither absent nor null.
 Read read_text(const Token& token, std::string& bytes, Cell& cell) {
-    switch (token.kind) {
-        case Kind::text:
-            if (token.escaped) {
-                cell.slice.offset = static_cast<std::uint32_t>(bytes.size());
-                unescape({token.begin, token.size}, bytes);
-                cell.slice.size = static_cast<std::uint32_t>(bytes.size()) - cell.slice.offset;
-                return Read::value;
-            }
-            [[fallthrough]];
-        case Kind::integer:
-        case Kind::real:
-        case Kind::yes:
-        case Kind::no:
-            cell.slice = append(bytes, {token.begin, token.size});
-            return Read::value;
-        case Kind::absent:
-        case Kind::null:
-        case Kind::object:
-        case Kind::array:
-            break;
+    if (token.kind == Kind::object || token.kind == Kind::array) return Read::wrong_type;
+    if (token.escaped) {
+        cell.slice.offset = static_cast<std::uint32_t>(bytes.size());
+        unescape({token.begin, token.size}, bytes);
+        cell.slice.size = static_cast<std::uint32_t>(bytes.size()) - cell.slice.offset;
+    } else {
+        cell.slice = append_slice(bytes, {token.begin, token.size});
     }
-    return Read::wrong_type;
+    return Read::value;
 }
 
 Read read_date_or_time(Subtype subtype, const Token& token, std::string& bytes, std::string& scratch, Cell& cell) {
@@ -89,17 +69,35 @@ Read read_date_or_time(Subtype subtype, const Token& token, std::string& bytes, 
     const std::string_view text = text_of(token, scratch);
     if (text.empty()) return Read::null;
     const std::optional<std::string> read = subtype == Subtype::date ? date_of_text(text) : time_of_day_of_text(text);
-    if (read) cell.slice = append(bytes, *read);
+    if (read) cell.slice = append_slice(bytes, *read);
     return read ? Read::value : Read::wrong_type;
 }
 
+// Standard base64 with padding. Of anything else nothing is appended.
 Read read_blob(const Token& token, std::string& bytes, std::string& scratch, Cell& cell) {
     if (token.kind != Kind::text) return Read::wrong_type;
-    const std::string_view text = text_of(token, scratch);
-    cell.slice.offset = static_cast<std::uint32_t>(bytes.size());
-    if (!decode_base64(text, bytes)) return Read::wrong_type;
-    cell.slice.size = static_cast<std::uint32_t>(bytes.size()) - cell.slice.offset;
+    std::string_view text = text_of(token, scratch);
+    if (text.size() % 4 != 0) return Read::wrong_type;
+    if (text.ends_with('=')) text.remove_suffix(text.ends_with("==") ? 2 : 1);
+    const std::size_t mark = bytes.size();
+    std::uint32_t bits = 0;
+    for (std::size_t i = 0; i < text.size(); ++i) {
+        const std::int8_t value = base64_values[static_cast<unsigned char>(text[i])];
+        if (value < 0) {
+            bytes.resize(mark);
+            return Read::wrong_type;
+        }
+        bits = bits << 6 | static_cast<std::uint32_t>(value);
+        if (i % 4 != 0) bytes.push_back(static_cast<char>(bits >> (6 - 2 * (i % 4))));
+    }
+    cell.slice = {static_cast<std::uint32_t>(mark), static_cast<std::uint32_t>(bytes.size() - mark)};
     return Read::value;
+}
+
+// Whether text is a number as JSON writes it, and nothing else.
+bool is_json_number(std::string_view text) {
+    const std::optional<Decimal> number = Decimal::parse(text);
+    return number && (number->whole_digits().size() == 1 || number->whole_digits()[0] != '0');
 }
 
 // 200, 7001.0, "200". Text has an exponent or a leading zero where it is a name: 5E10, 0200.
@@ -147,12 +145,19 @@ Read convert(ColumnType type, const Token& token, ReaderVersion reader, std::str
     return read_double(text, out);
 }
 
-}  // namespace
-
-bool is_json_number(std::string_view text) {
-    const std::optional<Decimal> number = Decimal::parse(text);
-    return number && (number->whole_digits().size() == 1 || number->whole_digits()[0] != '0');
+bool read_first_time(const Token& token, std::string& scratch, std::int64_t& out) {
+    constexpr std::int64_t least_ms = 100'000'000'000;  // a smaller number was taken for seconds, and not read
+    if (token.kind == Kind::integer) {
+        return read_integer({token.begin, token.size}, out) && out <= time_ms_max && out >= -time_ms_max &&
+               (out >= least_ms || out <= -least_ms);
+    }
+    if (token.kind != Kind::text) return false;
+    const std::optional<std::int64_t> ms = parse_rfc3339(text_of(token, scratch));
+    out = ms.value_or(0);
+    return ms.has_value();
 }
+
+}  // namespace
 
 std::string_view text_of(const Token& token, std::string& scratch) {
     const std::string_view text(token.begin, token.size);
@@ -180,25 +185,6 @@ bool read_real(std::string_view number, double& out) {
     if (result.ec == std::errc()) return std::isfinite(out);
     if (result.ec != std::errc::result_out_of_range || !is_tiny(number)) return false;
     out = number[0] == '-' ? -0.0 : 0.0;
-    return true;
-}
-
-bool decode_base64(std::string_view text, std::string& out) {
-    if (text.size() % 4 != 0) return false;
-    if (text.empty()) return true;
-    const std::size_t padding = text[text.size() - 1] != '=' ? 0 : text[text.size() - 2] != '=' ? 1 : 2;
-    text.remove_suffix(padding);
-    const std::size_t mark = out.size();
-    std::uint32_t bits = 0;
-    for (std::size_t i = 0; i < text.size(); ++i) {
-        const std::int8_t value = base64_values[static_cast<unsigned char>(text[i])];
-        if (value < 0) {
-            out.resize(mark);
-            return false;
-        }
-        bits = bits << 6 | static_cast<std::uint32_t>(value);
-        if (i % 4 != 0) out.push_back(static_cast<char>(bits >> (6 - 2 * (i % 4))));
-    }
     return true;
 }
 
@@ -246,12 +232,30 @@ Read read_value(const PlannedColumn& column, const Token& token, ReaderVersion r
         case ColumnType::timestamp:
             return read_time(column.time_rule.get(), token, reader, scratch, cell.number);
         case ColumnType::json:
-            cell.slice = append(bytes, token.raw());
+            cell.slice = append_slice(bytes, token.raw());
             return Read::value;
         case ColumnType::blob:
             return read_blob(token, bytes, scratch, cell);
     }
     return Read::wrong_type;
+}
+
+Read first_read_value(const PlannedColumn& column, const Token& token, ReaderVersion reader, std::string& bytes,
+                      std::string& scratch, Cell& cell) {
+    if (token.kind == Kind::absent || token.kind == Kind::null) return Read::null;
+    // FORMAT and ZONE are younger than these events.
+    if (column.type == ColumnType::timestamp && column.time_rule == nullptr)
+        return read_first_time(token, scratch, cell.number) ? Read::value : Read::wrong_type;
+    if (column.type == ColumnType::integer) {
+        const bool is_read = token.kind == Kind::integer && read_integer({token.begin, token.size}, cell.number);
+        return is_read ? Read::value : Read::wrong_type;
+    }
+    const bool is_number = token.kind == Kind::integer || token.kind == Kind::real;
+    if (column.type == ColumnType::real && column.number_format == NumberFormat::plain && !is_number)
+        return Read::wrong_type;
+    if (column.type == ColumnType::boolean && token.kind != Kind::yes && token.kind != Kind::no)
+        return Read::wrong_type;
+    return read_value(column, token, reader, bytes, scratch, cell);
 }
 
 }  // namespace weir::record::detail

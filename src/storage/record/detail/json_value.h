@@ -22,10 +22,6 @@ struct Cell {
 bool read_integer(std::string_view digits, std::int64_t& out);
 // The number of a JSON number token, rounded to the nearest double; what is too small is 0. False: infinite.
 bool read_real(std::string_view number, double& out);
-// Whether text is a number as JSON writes it, and nothing else.
-bool is_json_number(std::string_view text);
-// Appends the bytes of standard base64 with padding. False (and nothing appended): not that.
-bool decode_base64(std::string_view text, std::string& out);
 
 // The text of a string token. `scratch` is overwritten where it has escapes.
 std::string_view text_of(const Token& token, std::string& scratch);
@@ -37,5 +33,9 @@ Read read_time(const TimeRule* rule, const Token& token, ReaderVersion reader, s
 // Text and numbers are converted where nothing is lost; empty text is null for the fixed-width types.
 Read read_value(const PlannedColumn& column, const Token& token, ReaderVersion reader, std::string& bytes,
                 std::string& scratch, Cell& cell);
+// The same for ReaderVersion::first: numbers, booleans and times only as JSON writes them. Events that were stored then
+// keep the values that they had.
+Read first_read_value(const PlannedColumn& column, const Token& token, ReaderVersion reader, std::string& bytes,
+                      std::string& scratch, Cell& cell);
 
 }  // namespace weir::record::detail

@@ -11,11 +11,6 @@
 namespace weir::record::detail {
 namespace {
 
-constexpr std::array<std::string_view, 12> months = {"January",   "February", "March",    "April",
-                                                     "May",       "June",     "July",     "August",
-                                                     "September", "October",  "November", "December"};
-constexpr std::array<std::string_view, 7> weekdays = {"Monday", "Tuesday",  "Wednesday", "Thursday",
-                                                      "Friday", "Saturday", "Sunday"};
 constexpr std::size_t short_name_bytes = 3;
 
 // Its position counted from 1, 0: none of them.
@@ -44,7 +39,7 @@ class FormReader {
 
     std::optional<LocalTime> read() {
         skip_blanks();
-        if (const std::string_view word = peek_word(); is_weekday(word)) {
+        if (const std::string_view word = word_at(rest_); is_weekday(word)) {
             rest_.remove_prefix(word.size());
             (void)take(',');
             skip_blanks();
@@ -60,20 +55,9 @@ class FormReader {
     }
 
   private:
-    bool take(char c) {
-        if (rest_.empty() || rest_[0] != c) return false;
-        rest_.remove_prefix(1);
-        return true;
-    }
-    void skip_blanks() {
-        while (take(' ')) {
-        }
-    }
+    bool take(char c) { return take_char(rest_, c); }
+    void skip_blanks() { rest_.remove_prefix(blanks_at(rest_)); }
     bool at_end() const { return rest_.find_first_not_of(' ') == std::string_view::npos; }
-    std::string_view peek_word() const {
-        return rest_.substr(0,
-                            static_cast<std::size_t>(std::ranges::find_if_not(rest_, is_ascii_letter) - rest_.begin()));
-    }
     // Between `least` and `most` digits, and no more of them behind.
     bool number(std::size_t least, std::size_t most, int& out) {
         const std::size_t count = digits_at(rest_);
@@ -83,7 +67,7 @@ class FormReader {
         return true;
     }
     bool month_name() {
-        const std::string_view word = peek_word();
+        const std::string_view word = word_at(rest_);
         month_ = month_of(word);
         rest_.remove_prefix(word.size());
         return month_ > 0;
@@ -150,21 +134,14 @@ class FormReader {
         }
         if (hour > 23 || minute > 59 || second > 60) return false;  // 60: a leap second
         time_ms_ = ((hour * 60 + minute) * 60 + second) * std::int64_t{1000};
-        if (take('.') || take(',')) {
-            const std::size_t digits = digits_at(rest_);
-            if (digits == 0) return false;
-            std::int64_t unit_ms = 100;
-            for (std::size_t i = 0; i < digits; ++i, unit_ms /= 10)
-                time_ms_ += (rest_[i] - '0') * unit_ms;
-            rest_.remove_prefix(digits);
-        }
+        if ((take('.') || take(',')) && !take_fraction_ms(rest_, time_ms_)) return false;
         needs_time_ = false;
         return half_of_day(hour);
     }
 
     // 08:15 PM. False: 13:15 PM.
     bool half_of_day(int hour) {
-        const std::size_t blanks = std::min(rest_.find_first_not_of(' '), rest_.size());
+        const std::size_t blanks = blanks_at(rest_);
         const std::string_view word = rest_.substr(blanks, 2);
         const bool is_pm = compare_names(word, "PM") == 0;
         if (!is_pm && compare_names(word, "AM") != 0) return true;
@@ -198,7 +175,7 @@ class FormReader {
 // Behind an offset the zone's name adds nothing: +01:00[Europe/Berlin], GMT+0100 (Central European Time), +0100 CET.
 void skip_zone_name(std::string_view& rest) {
     constexpr std::size_t abbreviation_bytes_max = 5;
-    const std::size_t begin = std::min(rest.find_first_not_of(' '), rest.size());
+    const std::size_t begin = blanks_at(rest);
     const std::string_view name = rest.substr(begin);
     std::size_t size = 0;
     if (name.starts_with('(') || name.starts_with('[')) {
@@ -215,15 +192,15 @@ void skip_zone_name(std::string_view& rest) {
 }  // namespace
 
 int month_of(std::string_view word) {
-    return name_in(months, word);
+    return name_in(month_names, word);
 }
 
 bool is_weekday(std::string_view word) {
-    return name_in(weekdays, word) > 0;
+    return name_in(weekday_names, word) > 0;
 }
 
 bool take_offset(std::string_view& rest, std::optional<std::int64_t>& offset_ms) {
-    std::string_view at = rest.substr(std::min(rest.find_first_not_of(' '), rest.size()));
+    std::string_view at = rest.substr(blanks_at(rest));
     if (at.empty()) {
         rest = at;
         return true;
@@ -236,23 +213,16 @@ bool take_offset(std::string_view& rest, std::optional<std::int64_t>& offset_ms)
         break;
     }
     std::int64_t minutes = 0;
-    const bool is_number = !at.empty() && (at[0] == '+' || at[0] == '-');
+    const bool is_behind = take_char(at, '-');
+    const bool is_number = is_behind || take_char(at, '+');
     if (is_number) {
-        const bool is_behind = at[0] == '-';
-        at.remove_prefix(1);
         const std::size_t count = digits_at(at);
-        int hour = 0, minute = 0;
-        if (count == 4) {
-            hour = value_of_digits(at.substr(0, 2));
-            minute = value_of_digits(at.substr(2, 2));
-        } else if (count == 2 || (count == 1 && is_named)) {  // GMT+1
-            hour = value_of_digits(at.substr(0, count));
-        } else {
-            return false;
-        }
+        if (count != 4 && count != 2 && !(count == 1 && is_named)) return false;  // GMT+1
+        const int hour = value_of_digits(at.substr(0, std::min<std::size_t>(count, 2)));
+        int minute = count == 4 ? value_of_digits(at.substr(2, 2)) : 0;
         at.remove_prefix(count);
         if (count <= 2 && !at.empty() && at[0] == ':') {
-            if (digits_at(at.substr(1)) != 2) return false;
+            if (digits_at(at, 1) != 2) return false;
             minute = value_of_digits(at.substr(1, 2));
             at.remove_prefix(3);
         }

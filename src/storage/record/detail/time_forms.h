@@ -2,6 +2,9 @@
 // may be in March or in May, so it is refused.
 #pragma once
 
+#include "base/ascii.h"
+
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -35,6 +38,14 @@ std::optional<LocalTime> read_time_form(std::string_view text);
 // an offset the name of its zone may follow. False: something else stands there. At the end of the text there is no
 // offset.
 bool take_offset(std::string_view& rest, std::optional<std::int64_t>& offset_ms);
+
+// How many blanks stand at the front, and the letters that do.
+inline std::size_t blanks_at(std::string_view text) {
+    return std::min(text.find_first_not_of(' '), text.size());
+}
+inline std::string_view word_at(std::string_view text) {
+    return {text.begin(), std::ranges::find_if_not(text, is_ascii_letter)};
+}
 
 // The month whose English name (or its first three letters) `word` is, 1 to 12; 0: none.
 int month_of(std::string_view word);

@@ -2,10 +2,10 @@
 #include "record/detail/zone.h"
 
 #include "base/name_map.h"
+#include "base/number_text.h"
 #include "record/detail/civil.h"
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
 #include <utility>
 
@@ -45,10 +45,8 @@ std::string_view take_until(std::string_view& text, char separator) {
 
 std::vector<std::int64_t> numbers_of(std::string_view list) {
     std::vector<std::int64_t> numbers;
-    while (!list.empty()) {
-        const std::string_view number = take_until(list, ',');
-        std::from_chars(number.data(), number.data() + number.size(), numbers.emplace_back());
-    }
+    while (!list.empty())
+        numbers.push_back(leading_number<std::int64_t>(take_until(list, ',')));
     return numbers;
 }
 
@@ -68,16 +66,16 @@ int weekday_of_year(int year) {
     return static_cast<int>(((detail::days_since_epoch(year, 1, 1) % 7) + 7) % 7);
 }
 
-// How many days earlier the same weekdays and dates were in a year that the tables have.
-std::int64_t days_back(std::int64_t days, int last_years_begin) {
+// How much earlier the same weekdays and dates were in a year that the tables have.
+std::int64_t ms_back(std::int64_t local_ms, int last_years_begin) {
     const int last_years_end = last_years_begin + cycle_years;
-    const int year = detail::civil_date(days).year;
+    const int year = detail::civil_date(detail::floor_quotient(local_ms, detail::day_ms)).year;
     if (year < last_years_end) return 0;
     int like = last_years_begin;
     while (like < last_years_end - 1 &&
            (detail::is_leap(like) != detail::is_leap(year) || weekday_of_year(like) != weekday_of_year(year)))
         ++like;
-    return detail::days_since_epoch(year, 1, 1) - detail::days_since_epoch(like, 1, 1);
+    return (detail::days_since_epoch(year, 1, 1) - detail::days_since_epoch(like, 1, 1)) * detail::day_ms;
 }
 
 }  // namespace
@@ -168,8 +166,7 @@ std::optional<std::int64_t> Zone::offset_ms_of(std::string_view abbreviation, st
 }
 
 std::int64_t Zone::to_utc(std::int64_t local_ms) const {
-    const std::int64_t day = local_ms >= 0 ? local_ms / detail::day_ms : -((-local_ms - 1) / detail::day_ms) - 1;
-    const std::int64_t back_ms = days_back(day, last_years_begin_) * detail::day_ms;
+    const std::int64_t back_ms = ms_back(local_ms, last_years_begin_);
     const std::int64_t ms = local_ms - back_ms;
     auto span = std::ranges::partition_point(
         spans_, [ms](const Span& s) { return s.local_end_s != INT64_MAX && ms >= s.local_end_s * 1000; });
@@ -178,8 +175,7 @@ std::int64_t Zone::to_utc(std::int64_t local_ms) const {
 }
 
 std::int64_t Zone::first_reaches(std::int64_t local_ms) const {
-    const std::int64_t day = local_ms / detail::day_ms - (local_ms % detail::day_ms < 0 ? 1 : 0);
-    const std::int64_t back_ms = days_back(day, last_years_begin_) * detail::day_ms;
+    const std::int64_t back_ms = ms_back(local_ms, last_years_begin_);
     const std::int64_t ms = local_ms - back_ms;
     const auto span = std::ranges::partition_point(
         spans_, [ms](const Span& s) { return s.local_end_s != INT64_MAX && ms >= s.local_end_s * 1000; });

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes tables.gz from Python's codecs: what the bytes of each encoding mean, as detail/code_page.cc reads it.
+"""Writes tables.gz from Python's codecs: what the bytes of each encoding mean, as text_encoding.cc reads it.
 
 An encoding is a line with its name and its other names, separated by commas, then a count (u32) and so many UTF-16
 code units (u16), each as its difference from the one before. Numbers are little-endian. A unit of 0 is no character.

@@ -40,11 +40,11 @@ class AvroComparison {
             resolve_branch(read, written, path, depth);
         } else if (read.kind != written.kind && !is_promoted(written.kind, read.kind)) {
             findings_.add(path, "TYPE_MISMATCH",
-                          "the writer's " + described(written) + " cannot be read as " + described(read));
+                          concat("the writer's ", described(written), " cannot be read as ", described(read)));
         } else if (!has_name_of(read, written)) {
             findings_.add(path, "NAME_MISMATCH",
-                          "the writer's " + described(written) + " is " + described(read) +
-                              " for the reader; keep the name, or add an alias");
+                          concat("the writer's ", described(written), " is ", described(read),
+                                 " for the reader; keep the name, or add an alias"));
         } else {
             resolve_alike(read, written, path, depth);
         }
@@ -79,8 +79,9 @@ class AvroComparison {
         const std::set<std::string_view> symbols(read.symbols.begin(), read.symbols.end());
         for (const std::string& symbol : written.symbols) {
             if (read.has_default || symbols.contains(symbol)) continue;
-            findings_.add(path, "MISSING_ENUM_SYMBOLS",
-                          "the reader's " + described(read) + " lacks the symbol " + symbol + ", and has no default");
+            findings_.add(
+                path, "MISSING_ENUM_SYMBOLS",
+                concat("the reader's ", described(read), " lacks the symbol ", symbol, ", and has no default"));
         }
         resolve_fields(read, written, path, depth);
     }

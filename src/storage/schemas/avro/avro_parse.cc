@@ -3,6 +3,7 @@
 #include "base/utf8.h"
 #include "record/json_string.h"
 #include "schemas/avro/avro.h"
+#include "schemas/exact_types.h"
 #include "schemas/json_tree.h"
 
 #include <algorithm>
@@ -27,13 +28,12 @@ std::string_view without_namespace(std::string_view name) {
 
 std::string full_name(std::string_view name, std::string_view space) {
     if (space.empty() || name.find('.') != std::string_view::npos) return std::string(name);
-    return std::string(space) + "." + std::string(name);
+    return concat(space, ".", name);
 }
 
 std::optional<std::size_t> count_attribute(const JsonNode& node, std::string_view name) {
     const JsonNode* count = node.find(name);
-    if (count == nullptr || !count->is(JsonNode::Kind::number) || count->text.size() > 9 ||
-        count->text.find_first_not_of("0123456789") != std::string_view::npos)
+    if (count == nullptr || !count->is(JsonNode::Kind::number) || count->text.size() > 9 || !is_digits(count->text))
         return std::nullopt;
     return static_cast<std::size_t>(count->number());
 }
@@ -86,7 +86,7 @@ class AvroParser {
     Error wrong(const std::string& what) const {
         return {Errc::invalid_argument, (field_.empty() ? "" : "field " + field_ + ": ") + what};
     }
-    static std::string shown(std::string_view name) { return "\"" + std::string(cut_utf8(name, 100)) + "\""; }
+    static std::string shown(std::string_view name) { return concat("\"", cut_utf8(name, 100), "\""); }
 
     std::size_t add(AvroKind kind) {
         schema_.types.emplace_back().kind = kind;
@@ -186,7 +186,7 @@ class AvroParser {
             field.name = item.text_of("name");
             if (!is_avro_name(field.name))
                 return wrong("a field needs a name of letters, digits and _, not " + shown(field.name));
-            field_ = (outer.empty() ? "" : outer + ".") + std::string(cut_utf8(field.name, 100));
+            field_ = concat(outer.empty() ? "" : outer + ".", cut_utf8(field.name, 100));
             if (!names.insert(item.text_of("name")).second) return wrong("the record has this field twice");
             if (item.find("type") == nullptr) return wrong("it needs a \"type\"");
             schema_.normalised += (names.size() > 1 ? ",{\"name\":\"" : "{\"name\":\"") + field.name + "\",\"type\":";
@@ -212,7 +212,8 @@ class AvroParser {
         std::set<std::string_view> seen;
         for (const JsonNode& symbol : *list) {
             if (!symbol.is(JsonNode::Kind::string) || !is_avro_name(symbol.text) || !seen.insert(symbol.text).second)
-                return wrong("the symbol " + shown(symbol.text) + " of enum " + made.name + " is invalid or repeated");
+                return wrong(
+                    concat("the symbol ", shown(symbol.text), " of enum ", made.name, " is invalid or repeated"));
             made.symbols.emplace_back(symbol.text);
         }
         made.has_default = node.find("default") != nullptr;
@@ -301,59 +302,68 @@ record::ColumnType column_type(const AvroSchema& schema, const AvroType& type) {
     using record::ColumnType;
     if (type.logical == AvroLogical::decimal) return ColumnType::real;
     if (type.logical != AvroLogical::none) return ColumnType::timestamp;
-    switch (type.kind) {
-        case AvroKind::boolean:
-            return ColumnType::boolean;
-        case AvroKind::int32:
-        case AvroKind::int64:
-            return ColumnType::integer;
-        case AvroKind::float32:
-        case AvroKind::float64:
-            return ColumnType::real;
-        case AvroKind::bytes:
-        case AvroKind::fixed:
-            return ColumnType::blob;
-        case AvroKind::string:
-        case AvroKind::enumeration:
-            return ColumnType::text;
-        case AvroKind::null:
-        case AvroKind::record:
-        case AvroKind::array:
-        case AvroKind::map:
-            return ColumnType::json;
-        case AvroKind::one_of:
-            break;
-    }
+    if (type.kind == AvroKind::boolean) return ColumnType::boolean;
+    if (type.kind == AvroKind::int32 || type.kind == AvroKind::int64) return ColumnType::integer;
+    if (type.kind == AvroKind::float32 || type.kind == AvroKind::float64) return ColumnType::real;
+    if (type.kind == AvroKind::bytes || type.kind == AvroKind::fixed) return ColumnType::blob;
+    if (type.kind == AvroKind::string || type.kind == AvroKind::enumeration) return ColumnType::text;
+    if (type.kind != AvroKind::one_of) return ColumnType::json;
     std::set<ColumnType> types;
     for (const std::size_t branch : type.parts)
         if (schema.types[branch].kind != AvroKind::null) types.insert(column_type(schema, schema.types[branch]));
     return types.size() == 1 ? *types.begin() : ColumnType::json;
 }
 
+std::string exact_type(const AvroSchema& schema, const AvroType& type) {
+    constexpr std::size_t column_digits_max = 38, millisecond_digits = 3;
+    if (type.logical == AvroLogical::decimal && type.precision <= column_digits_max)
+        return concat("DECIMAL(", type.precision, ", ", type.scale, ")");
+    if (type.logical == AvroLogical::timestamp || type.logical == AvroLogical::local_timestamp)
+        return type.scale > millisecond_digits ? "TIMESTAMP(6)" : "";
+    if (type.kind != AvroKind::one_of) return "";
+    std::set<std::string> types;
+    for (const std::size_t branch : type.parts)
+        if (schema.types[branch].kind != AvroKind::null) types.insert(exact_type(schema, schema.types[branch]));
+    return types.size() == 1 ? *types.begin() : "";
+}
+
+// The first of each name. A union at the top is how a topic gets several types of events.
+std::vector<const AvroField*> top_fields(const AvroSchema& schema) {
+    const AvroType& root = schema.types[schema.root];
+    std::vector<const AvroField*> fields;
+    std::set<std::string_view> names;
+    for (const std::size_t index : root.kind == AvroKind::one_of ? root.parts : std::vector{schema.root}) {
+        for (const AvroField& field : schema.types[index].fields)
+            if (names.insert(field.name).second) fields.push_back(&field);
+    }
+    return fields;
+}
+
 }  // namespace
 
 Result<AvroSchema> parse_avro(const Source& source) {
     AvroParser parser;
-    for (const Import& import : source.imports) {
-        if (const Status parsed = parser.parse(*import.text); !parsed)
-            return Error{parsed.error().code, "reference " + import.name + ": " + parsed.error().detail};
-    }
+    for (const Import& import : source.imports)
+        TRY(prefixed(parser.parse(*import.text), "reference ", import.name, ": "));
     TRY(parser.parse(*source.text));
     return parser.take();
 }
 
 std::vector<Field> fields_of(const AvroSchema& schema) {
-    const AvroType& root = schema.types[schema.root];
-    // A union at the top is how a topic gets several types of events.
-    const std::vector<std::size_t> records = root.kind == AvroKind::one_of ? root.parts : std::vector{schema.root};
     std::vector<Field> fields;
-    std::set<std::string_view> names;
-    for (const std::size_t index : records) {
-        for (const AvroField& field : schema.types[index].fields)
-            if (names.insert(field.name).second)
-                fields.push_back({field.name, column_type(schema, schema.types[field.type])});
-    }
+    for (const AvroField* field : top_fields(schema))
+        fields.push_back({field->name, column_type(schema, schema.types[field->type])});
     return fields;
+}
+
+std::map<std::string, std::string> exact_types_of(const Source& source) {
+    if (source.type != Type::avro) return {};
+    const Result<AvroSchema> parsed = parse_avro(source);
+    if (!parsed) return {};
+    std::map<std::string, std::string> types;
+    for (const AvroField* field : top_fields(parsed.value()))
+        types.emplace(field->name, exact_type(parsed.value(), parsed.value().types[field->type]));
+    return types;
 }
 
 }  // namespace weir::schemas

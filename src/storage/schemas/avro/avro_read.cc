@@ -17,7 +17,7 @@ class AvroReader {
 
     bool read() {
         if (!value(schema_.types[schema_.root], 0)) return false;
-        return rest_.empty() || out_.fault.set(std::to_string(rest_.size()) + " bytes follow the value");
+        return rest_.empty() || out_.fault.set(concat(rest_.size(), " bytes follow the value"));
     }
 
   private:
@@ -47,7 +47,7 @@ class AvroReader {
         std::int64_t number = 0;
         if (!integer(number)) return false;
         index = static_cast<std::size_t>(number);
-        return index < count || out_.fault.set(std::string("the ") + of + " has no index " + std::to_string(number));
+        return index < count || out_.fault.set(concat("the ", of, " has no index ", number));
     }
 
     bool value(const AvroType& type, std::size_t depth) {
@@ -55,8 +55,7 @@ class AvroReader {
         std::size_t index = 0;
         switch (type.kind) {
             case AvroKind::null:
-                out_.raw("null");
-                return true;
+                return out_.raw("null");
             case AvroKind::boolean:
                 if (!take(1, bytes)) return false;
                 out_.raw(bytes[0] == 1 ? "true" : "false");
@@ -65,13 +64,9 @@ class AvroReader {
             case AvroKind::int64:
                 return whole_number(type);
             case AvroKind::float32:
-                if (!take(4, bytes)) return false;
-                out_.real(std::bit_cast<float>(WireReader(bytes).u32()));
-                return true;
+                return take(4, bytes) && out_.real(std::bit_cast<float>(WireReader(bytes).u32()));
             case AvroKind::float64:
-                if (!take(8, bytes)) return false;
-                out_.real(std::bit_cast<double>(WireReader(bytes).u64()));
-                return true;
+                return take(8, bytes) && out_.real(std::bit_cast<double>(WireReader(bytes).u64()));
             case AvroKind::bytes:
                 return sized(bytes) && binary(type, bytes);
             case AvroKind::fixed:
@@ -96,7 +91,7 @@ class AvroReader {
         std::int64_t number = 0;
         if (!integer(number)) return false;
         if (type.kind == AvroKind::int32 && number != static_cast<std::int32_t>(number))
-            return out_.fault.set(std::to_string(number) + " does not fit an int");
+            return out_.fault.set(concat(number, " does not fit an int"));
         if (type.logical == AvroLogical::date && out_.date(number)) return true;
         if (type.logical == AvroLogical::timestamp || type.logical == AvroLogical::local_timestamp) {
             const std::int64_t unit = type.scale == 3 ? 1'000 : type.scale == 6 ? 1'000'000 : 1'000'000'000;
@@ -105,19 +100,14 @@ class AvroReader {
                           type.logical == AvroLogical::timestamp))
                 return true;
         }
-        out_.number(number);
-        return true;
+        return out_.number(number);
     }
 
     bool binary(const AvroType& type, std::string_view bytes) {
         if (!out_.has_room(0, bytes.size())) return false;
-        if (type.logical != AvroLogical::decimal) {
-            out_.base64(bytes);
-            return true;
-        }
+        if (type.logical != AvroLogical::decimal) return out_.base64(bytes);
         if (bytes.size() > avro_decimal_bytes_max) return out_.fault.set("the decimal has too many digits");
-        out_.decimal(bytes, type.scale);
-        return true;
+        return out_.decimal(bytes, type.scale);
     }
 
     bool members(const AvroType& type, std::size_t depth) {
@@ -127,8 +117,7 @@ class AvroReader {
             if (!value(schema_.types[field.type], depth)) return out_.fault.in_member(field.name);
             out_.raw(',');
         }
-        out_.close('}');
-        return true;
+        return out_.close('}');
     }
 
     // Blocks of a count and its items, until a count of zero. A negative count is followed by the block's size.
@@ -149,8 +138,7 @@ class AvroReader {
                 out_.raw(',');
             }
         }
-        out_.close(is_map ? '}' : ']');
-        return true;
+        return out_.close(is_map ? '}' : ']');
     }
 
     const AvroSchema& schema_;

@@ -15,8 +15,7 @@ class Findings {
   public:
     void add(std::string_view path, std::string_view rule, const std::string& why) {
         ++count_;
-        if (muted_ == 0 && told_.size() < told_max)
-            told_.push_back(std::string(path) + ": " + why + " (" + std::string(rule) + ")");
+        if (muted_ == 0 && told_.size() < told_max) told_.push_back(concat(path, ": ", why, " (", rule, ")"));
     }
 
     // Whether `walk` finds nothing. What it finds is not reported.

@@ -9,7 +9,6 @@
 #include "schemas/schema.h"
 
 #include <algorithm>
-#include <cmath>
 #include <utility>
 
 namespace weir::schemas {
@@ -17,11 +16,6 @@ namespace {
 
 constexpr std::int64_t first_second = -62'167'219'200, last_second = 253'402'300'799;  // of the years 0 and 9999
 constexpr std::int64_t seconds_a_day = 86'400;
-
-std::string_view not_a_number(double value) {
-    if (std::isnan(value)) return "\"NaN\"";
-    return value < 0 ? "\"-Infinity\"" : "\"Infinity\"";
-}
 
 }  // namespace
 
@@ -38,35 +32,28 @@ bool ValueFault::in_member(std::string_view name) {
 }
 
 bool ValueFault::in_element(std::size_t index) {
-    path_.insert(0, "[" + std::to_string(index) + "]");
+    path_.insert(0, concat("[", index, "]"));
     return false;
 }
 
 Error ValueFault::error() const {
-    return {code_, "$" + std::string(cut_utf8(path_, 240)) + ": " + what_};
+    return {code_, concat("$", cut_utf8(path_, 240), ": ", what_)};
 }
 
 bool JsonOutput::has_room(std::size_t depth, std::size_t more_bytes) {
-    if (depth >= depth_max) return fault.set("nested deeper than " + std::to_string(depth_max), Errc::too_large);
+    if (depth >= depth_max) return fault.set(concat("nested deeper than ", depth_max), Errc::too_large);
     if (text_.size() + more_bytes <= bytes_max_) return true;
-    return fault.set("as JSON, the record is larger than " + std::to_string(bytes_max_) + " bytes", Errc::too_large);
+    return fault.set(concat("as JSON, the record is larger than ", bytes_max_, " bytes"), Errc::too_large);
 }
 
 Status JsonOutput::finish(bool is_sound) {
     return is_sound && has_room(0) ? Status() : Status(fault.error());
 }
 
-void JsonOutput::close(char bracket) {
+bool JsonOutput::close(char bracket) {
     if (text_.back() == ',') text_.pop_back();
     text_.push_back(bracket);
-}
-
-void JsonOutput::real(float value) {
-    return std::isfinite(value) ? number(value) : raw(not_a_number(value));
-}
-
-void JsonOutput::real(double value) {
-    return std::isfinite(value) ? number(value) : raw(not_a_number(value));
+    return true;
 }
 
 bool JsonOutput::string(std::string_view text) {
@@ -79,10 +66,11 @@ bool JsonOutput::string(std::string_view text) {
     return true;
 }
 
-void JsonOutput::base64(std::string_view bytes) {
+bool JsonOutput::base64(std::string_view bytes) {
     raw('"');
     append_base64(text_, bytes);
     raw('"');
+    return true;
 }
 
 bool JsonOutput::time(std::int64_t seconds, std::int64_t fraction, std::size_t digits, bool is_utc) {
@@ -92,8 +80,7 @@ bool JsonOutput::time(std::int64_t seconds, std::int64_t fraction, std::size_t d
     text_.append(digits, '0');
     for (std::size_t at = text_.size(); fraction > 0; fraction /= 10)
         text_[--at] = static_cast<char>('0' + fraction % 10);
-    raw(is_utc ? "Z\"" : "\"");
-    return true;
+    return raw(is_utc ? "Z\"" : "\"");
 }
 
 bool JsonOutput::date(std::int64_t days) {
@@ -104,7 +91,7 @@ bool JsonOutput::date(std::int64_t days) {
     return true;
 }
 
-void JsonOutput::decimal(std::string_view unscaled, std::size_t scale) {
+bool JsonOutput::decimal(std::string_view unscaled, std::size_t scale) {
     const bool is_negative = !unscaled.empty() && (unscaled.front() & 0x80) != 0;
     if (is_negative) raw('-');
     // The digits stand in reverse until the end. A negative number is its inverted bytes plus one.
@@ -123,6 +110,7 @@ void JsonOutput::decimal(std::string_view unscaled, std::size_t scale) {
     text_.resize(std::max(text_.size(), first + scale + 1), '0');
     if (scale > 0) text_.insert(first + scale, 1, '.');
     std::reverse(text_.begin() + static_cast<std::ptrdiff_t>(first), text_.end());
+    return true;
 }
 
 }  // namespace weir::schemas

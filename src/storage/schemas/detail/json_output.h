@@ -5,6 +5,7 @@
 
 #include <array>
 #include <charconv>
+#include <cmath>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -35,24 +36,33 @@ class JsonOutput {
     // `is_sound`: what the walk returned.
     Status finish(bool is_sound);
 
-    void raw(std::string_view json) { text_.append(json); }
     void raw(char c) { text_.push_back(c); }
-    // Writes `bracket` in the place of the comma after the last item, if there is one.
-    void close(char bracket);
-    template <class Number>
-    void number(Number value) {
-        std::array<char, 32> digits;
-        text_.append(digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), value).ptr);
+    // The others return whether the value was written, as a walk does. Most cannot fail.
+    bool raw(std::string_view json) {
+        text_.append(json);
+        return true;
     }
-    void real(float value);  // NaN and the infinities are strings, as in Protobuf's JSON
-    void real(double value);
+    // Writes `bracket` in the place of the comma after the last item, if there is one.
+    bool close(char bracket);
+    template <class Number>
+    bool number(Number value) {
+        std::array<char, 32> digits;
+        return raw({digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), value).ptr});
+    }
+    // NaN and the infinities are strings, as in Protobuf's JSON.
+    template <class Real>
+    bool real(Real value) {
+        if (std::isfinite(value)) return number(value);
+        if (std::isnan(value)) return raw("\"NaN\"");
+        return raw(value < 0 ? "\"-Infinity\"" : "\"Infinity\"");
+    }
     bool string(std::string_view text);  // false: it is not UTF-8
-    void base64(std::string_view bytes);
+    bool base64(std::string_view bytes);
     // RFC 3339 with 3, 6 or 9 digits of `fraction`. False, and nothing is written: not in the years 0 to 9999.
     bool time(std::int64_t seconds, std::int64_t fraction, std::size_t digits, bool is_utc);
     bool date(std::int64_t days);
     // `unscaled`: big-endian two's complement. Cost: quadratic in its size.
-    void decimal(std::string_view unscaled, std::size_t scale);
+    bool decimal(std::string_view unscaled, std::size_t scale);
 
     ValueFault fault;
 

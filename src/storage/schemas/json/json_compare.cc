@@ -71,7 +71,7 @@ class JsonComparison {
         if ((types & ~read.types) != 0) {
             return findings_.add(
                 path, "TYPE_NARROWED",
-                "the writer allows " + json_types_text(types) + ", and the reader " + json_types_text(read.types));
+                concat("the writer allows ", json_types_text(types), ", and the reader ", json_types_text(read.types)));
         }
         compare_values(read, written, path);
         if ((types & json_integer) != 0) compare_ranges(read.number, written.number, path);
@@ -121,7 +121,7 @@ class JsonComparison {
         }
         findings_.add(
             path, "BRANCH_MISSING",
-            "no branch of the reader's " + read.name + " accepts the writer's " + json_types_text(writer.types()));
+            concat("no branch of the reader's ", read.name, " accepts the writer's ", json_types_text(writer.types())));
     }
 
     void compare_values(const JsonRule& read, const JsonRule& written, const std::string& path) {
@@ -131,7 +131,7 @@ class JsonComparison {
         if (!findings_.may_go_on(0, written.values->size())) return;
         for (const std::string& value : *written.values) {
             if (!read.values->contains(value))
-                findings_.add(path, "ENUM_NARROWED", "the reader lacks the value " + std::string(cut_utf8(value, 60)));
+                findings_.add(path, "ENUM_NARROWED", concat("the reader lacks the value ", cut_utf8(value, 60)));
         }
     }
 
@@ -140,8 +140,8 @@ class JsonComparison {
             if ((read.*end).is_as_wide_as(written.*end)) continue;
             const std::string& other = (written.*end).text;
             findings_.add(path, "BOUND_NARROWED",
-                          "the reader has " + (read.*end).text + ", and the writer " +
-                              (other.empty() ? "has no such bound" : other));
+                          concat("the reader has ", (read.*end).text, ", and the writer ",
+                                 other.empty() ? "has no such bound" : other));
         }
     }
 

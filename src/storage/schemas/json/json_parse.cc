@@ -1,5 +1,6 @@
 // A JSON Schema as a table of rules. Each subschema that can be reached is queued once and compiled in turn, so
 // references may form cycles. `$ref` finds only this schema and its registered references.
+#include "base/encodings.h"
 #include "base/utf8.h"
 #include "schemas/json/json_schema.h"
 #include "schemas/json_tree.h"
@@ -39,20 +40,11 @@ constexpr std::array<RangeKeyword, 5> range_keywords = {{
 std::string pointer_step(std::string_view text) {
     std::string step;
     for (std::size_t at = 0; at < text.size(); ++at) {
-        const std::string_view rest = text.substr(at);
-        unsigned byte = 0;
-        if (rest.starts_with("~0") || rest.starts_with("~1")) {
-            step += rest[1] == '0' ? '~' : '/';
-            ++at;
-        } else if (rest.size() > 2 && rest[0] == '%' &&
-                   std::from_chars(rest.data() + 1, rest.data() + 3, byte, 16).ptr == rest.data() + 3) {
-            step += static_cast<char>(byte);
-            at += 2;
-        } else {
-            step += rest[0];
-        }
+        const bool is_slash = text.substr(at).starts_with("~1");
+        step += is_slash ? '/' : text[at];
+        if (is_slash || text.substr(at).starts_with("~0")) ++at;
     }
-    return step;
+    return percent_decoded(step);
 }
 
 // ECMA-262 writes \u00e9 where RE2 writes \x{00e9}.
@@ -60,7 +52,7 @@ std::string for_re2(std::string_view pattern) {
     std::string text;
     for (std::size_t at = 0; at < pattern.size(); ++at) {
         if (pattern.substr(at).starts_with("\\u") && at + 5 < pattern.size()) {
-            text += "\\x{" + std::string(pattern.substr(at + 2, 4)) + "}";
+            text += concat("\\x{", pattern.substr(at + 2, 4), "}");
             at += 5;
             continue;
         }
@@ -96,12 +88,12 @@ class JsonSchemaParser {
 
   private:
     Error wrong(const std::string& what) const {
-        return {Errc::invalid_argument, std::string(cut_utf8(keyword_, 60)) + " " + what};
+        return {Errc::invalid_argument, concat(cut_utf8(keyword_, 60), " ", what)};
     }
 
     Status expect(const JsonNode& node, NodeKind kind) const {
         if (node.is(kind)) return {};
-        return wrong("must be of type " + std::string(name_of(kind)) + ", not " + std::string(cut_utf8(node.text, 60)));
+        return wrong(concat("must be of type ", name_of(kind), ", not ", cut_utf8(node.text, 60)));
     }
 
     Result<std::size_t> rule_of(const JsonNode& node, const JsonNode* document = nullptr) {
@@ -234,14 +226,14 @@ class JsonSchemaParser {
     Status add_pattern(KeywordKind kind, std::string_view text) {
         std::shared_ptr<const re2::RE2>& pattern = patterns_[text];
         if (patterns_.size() > patterns_max)
-            return Error{Errc::too_large, "a schema is limited to " + std::to_string(patterns_max) + " patterns"};
+            return make_error(Errc::too_large, "a schema is limited to ", patterns_max, " patterns");
         re2::RE2::Options options;
         options.set_log_errors(false);
         options.set_max_mem(pattern_memory_bytes);
         if (pattern == nullptr) pattern = std::make_shared<const re2::RE2>(for_re2(text), options);
         if (!pattern->ok())
-            return wrong(std::string(cut_utf8(text, 100)) + " is not valid in RE2, which has no lookarounds or " +
-                         "backreferences: " + std::string(cut_utf8(pattern->error(), 100)));
+            return wrong(concat(cut_utf8(text, 100), " is not valid in RE2, which has no lookarounds or ",
+                                "backreferences: ", cut_utf8(pattern->error(), 100)));
         add(kind).text = text;
         rule_.keywords.back().pattern = pattern;
         return {};
@@ -264,8 +256,8 @@ class JsonSchemaParser {
              value.is(NodeKind::string) ? Names{std::string(value.text)} : TRY(names_of(value))) {
             const auto at = std::ranges::find(json_type_names, name);
             if (at == json_type_names.end())
-                return wrong("must be null, boolean, integer, number, string, array or object, not " +
-                             std::string(cut_utf8(name, 60)));
+                return wrong(concat("must be null, boolean, integer, number, string, array or object, not ",
+                                    cut_utf8(name, 60)));
             types |= 1U << (at - json_type_names.begin());
         }
         return (types & json_number) != 0 ? types | json_integer : types;
@@ -299,7 +291,7 @@ class JsonSchemaParser {
             if (limit == nullptr || (is_flag && !value.is_true())) return true;
             TRY(expect(*limit, NodeKind::number));
             JsonBound made{is_low ? limit->number() : -limit->number(), keyword.is_exclusive,
-                           std::string(value.name) + " " + std::string(cut_utf8(limit->text, 40))};
+                           concat(value.name, " ", cut_utf8(limit->text, 40))};
             JsonBound& present = is_low ? (rule_.*keyword.range).low : (rule_.*keyword.range).high;
             if (present.is_as_wide_as(made)) present = std::move(made);
             return true;
@@ -320,8 +312,8 @@ class JsonSchemaParser {
             node = child(*node, pointer_step(step));
         }
         if (node != nullptr && pointer.empty()) return rule_of(*node, document);
-        return wrong(std::string(cut_utf8(ref.text, 100)) +
-                     " is neither a JSON Pointer into this schema nor one of its registered references");
+        return wrong(concat(cut_utf8(ref.text, 100),
+                            " is neither a JSON Pointer into this schema nor one of its registered references"));
     }
 
     // Indexed, because thousands of references may lead into thousands of definitions.
@@ -378,7 +370,7 @@ std::string json_types_text(unsigned types) {
     if ((types & json_number) != 0) types &= ~json_integer;
     std::string text;
     for (std::size_t bit = json_type_names.size(); bit-- > 0;)
-        if ((types >> bit & 1) != 0) text += (text.empty() ? "" : " or ") + std::string(json_type_names[bit]);
+        if ((types >> bit & 1) != 0) text += concat(text.empty() ? "" : " or ", json_type_names[bit]);
     return text.empty() ? "nothing" : text;
 }
 

@@ -41,8 +41,8 @@ class JsonValidator {
     bool in_member(std::string_view name) { return trials_ == 0 && fault_.in_member(name); }
 
     static std::string shown(const JsonNode& value) {
-        if (value.is(Kind::array) || value.is(Kind::object)) return "the " + std::string(name_of(value.kind));
-        const std::string text = std::string(cut_utf8(value.text, 40)) + (value.text.size() > 40 ? "..." : "");
+        if (value.is(Kind::array) || value.is(Kind::object)) return concat("the ", name_of(value.kind));
+        const std::string text = concat(cut_utf8(value.text, 40), value.text.size() > 40 ? "..." : "");
         return value.is(Kind::string) ? "\"" + text + "\"" : text;
     }
 
@@ -178,8 +178,8 @@ class JsonValidator {
     bool check_keyword(const JsonKeyword& keyword, const JsonNode& value) {
         const auto holds = [&](bool is_valid) {
             return is_valid || fail([&] {
-                       return shown(value) + " violates " + keyword.name + (keyword.text.empty() ? "" : " ") +
-                              std::string(cut_utf8(keyword.text, 100));
+                       return concat(shown(value), " violates ", keyword.name, keyword.text.empty() ? "" : " ",
+                                     cut_utf8(keyword.text, 100));
                    });
         };
         const auto fits = [&](std::size_t rule) { return passes(rule, value); };

@@ -25,7 +25,7 @@ const ProtobufField* field_numbered(const ProtobufMessage& message, std::uint32_
 }
 
 std::string place_of(const ProtobufMessage& message, const ProtobufField& field) {
-    return message.name + "." + field.name + " = " + std::to_string(field.number);
+    return concat(message.name, ".", field.name, " = ", field.number);
 }
 
 // Of a map, also the types of its keys and values.
@@ -52,8 +52,8 @@ void compare_messages(const ProtobufSchema& reader, const ProtobufMessage& read,
         if (other == nullptr) continue;
         if (!is_same_encoding(reader, field, writer, *other))
             findings.add(place, "FIELD_TYPE_CHANGED",
-                         "the writer's " + other->type_name + " cannot be read as " + field.type_name +
-                             "; use a new field number");
+                         concat("the writer's ", other->type_name, " cannot be read as ", field.type_name,
+                                "; use a new field number"));
         const bool has_length = field.kind == ProtobufKind::message || family_of(field.kind) == ProtobufKind::string;
         if (other->is_repeated && !field.is_repeated && !has_length)
             findings.add(place, "FIELD_LABEL_CHANGED", "the writer repeats this field, and the reader does not");
@@ -76,7 +76,7 @@ void compare(const ProtobufSchema& reader, const ProtobufSchema& writer, Finding
     if (reader.package != writer.package)
         return findings.add(
             "package", "PACKAGE_CHANGED",
-            "it is '" + writer.package + "' for the writer and '" + reader.package + "' for the reader");
+            concat("it is '", writer.package, "' for the writer and '", reader.package, "' for the reader"));
     std::map<std::string_view, const ProtobufMessage*> named;
     for (const ProtobufMessage& message : reader.messages)
         named.emplace(message.name, &message);

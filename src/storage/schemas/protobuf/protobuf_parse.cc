@@ -58,10 +58,8 @@ class ProtoFiles {
   public:
     Result<const pb::FileDescriptor*> build(const Source& source) {
         const pb::LogSilencer silencer;  // it would warn on stderr about a missing `syntax`
-        for (const Import& import : source.imports) {
-            if (const auto built = add(import.name, *import.text); !built)
-                return Error{built.error().code, "reference " + import.name + ": " + built.error().detail};
-        }
+        for (const Import& import : source.imports)
+            TRY(prefixed(add(import.name, *import.text), "reference ", import.name, ": "));
         return add("default", *source.text);
     }
 
@@ -99,8 +97,7 @@ class ProtoFiles {
     struct TextErrors final : pb::io::ErrorCollector {
         std::string first;
         void AddError(int line, int column, const std::string& message) override {
-            if (first.empty())
-                first = "line " + std::to_string(line + 1) + ", column " + std::to_string(column + 1) + ": " + message;
+            if (first.empty()) first = concat("line ", line + 1, ", column ", column + 1, ": ", message);
         }
     };
     struct BuildErrors final : pb::DescriptorPool::ErrorCollector {
@@ -124,7 +121,7 @@ class ProtoFiles {
             if (c == '{' || c == '<') open.push_back(c == '{' ? '}' : '>');
             if (!open.empty() && c == open.back()) open.pop_back();
             if (open.size() > depth_max / 2)
-                return Error{Errc::too_large, "the schema is nested deeper than " + std::to_string(depth_max / 2)};
+                return make_error(Errc::too_large, "the schema is nested deeper than ", depth_max / 2);
         }
         return {};
     }
@@ -267,7 +264,8 @@ class ProtobufTables {
 
     Result<ProtobufField> field_of(const pb::FieldDescriptor& from) {
         if (from.type() == pb::FieldDescriptor::TYPE_GROUP)
-            return Error{Errc::invalid_argument, from.full_name() + ": groups are not supported; use a nested message"};
+            return make_error(Errc::invalid_argument, from.full_name(),
+                              ": groups are not supported; use a nested message");
         ProtobufField field;
         field.name = from.name();
         field.key = "\"" + field.name + "\":";
@@ -350,9 +348,7 @@ Result<std::string> protobuf_descriptor(const Source& source) {
     ProtoFiles files;
     pb::FileDescriptorProto file;
     TRY(files.build(source))->CopyTo(&file);
-    std::string text;
-    append_base64(text, file.SerializeAsString());
-    return text;
+    return to_base64(file.SerializeAsString());
 }
 
 // A record may be any message of the file. Those that are only parts of others give no columns.

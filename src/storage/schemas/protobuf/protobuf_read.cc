@@ -100,35 +100,24 @@ class ProtobufReader {
     bool message(const ProtobufMessage& type, Run pieces, std::size_t depth) {
         const std::size_t base = stack_.size();
         if (!out_.has_room(depth) || !collect(type, pieces)) return false;
-        Run rest{base, stack_.size()};
-        bool is_sound = false;
-        switch (type.shape) {
-            case ProtobufMessage::Shape::object:
-                out_.raw('{');
-                is_sound = members(type, rest, depth + 1);
-                break;
-            case ProtobufMessage::Shape::wrapper:
-                is_sound = type.fields[0].is_repeated ? repeated(type.fields[0], rest, depth)
-                                                      : single(type.fields[0], rest, depth + 1);
-                break;
-            case ProtobufMessage::Shape::value:
-                is_sound = chosen(type, rest, depth + 1);
-                break;
-            case ProtobufMessage::Shape::duration:
-                is_sound = duration(rest);
-                break;
-            case ProtobufMessage::Shape::field_mask:
-                is_sound = field_mask(rest);
-                break;
-            case ProtobufMessage::Shape::any:
-                is_sound = any(rest, depth + 1);
-                break;
-            case ProtobufMessage::Shape::timestamp:
-                is_sound = timestamp(rest);
-                break;
-        }
+        const bool is_sound = shaped(type, {base, stack_.size()}, depth);
         stack_.resize(base);
         return is_sound;
+    }
+
+    bool shaped(const ProtobufMessage& type, Run all, std::size_t depth) {
+        using Shape = ProtobufMessage::Shape;
+        if (type.shape == Shape::object) {
+            out_.raw('{');
+            return members(type, all, depth + 1);
+        }
+        if (type.shape == Shape::timestamp) return timestamp(all);
+        if (type.shape == Shape::duration) return duration(all);
+        if (type.shape == Shape::field_mask) return field_mask(all);
+        if (type.shape == Shape::value) return chosen(type, all, depth + 1);
+        if (type.shape == Shape::any) return any(all, depth + 1);
+        const ProtobufField& wrapped = type.fields[0];
+        return wrapped.is_repeated ? repeated(wrapped, all, depth) : single(wrapped, all, depth + 1);
     }
 
     protobuf::Field last_of(Run run) const { return run.empty() ? protobuf::Field() : stack_[run.last - 1].wire; }
@@ -153,8 +142,8 @@ class ProtobufReader {
         std::string fraction = std::to_string(billion + std::abs(nanos)).substr(1);
         while (fraction.ends_with("000"))
             fraction.resize(fraction.size() - 3);
-        return out_.string((seconds < 0 || nanos < 0 ? "-" : "") + std::to_string(std::abs(seconds)) +
-                           (fraction.empty() ? "" : ".") + fraction + 's');
+        return out_.string(
+            concat(seconds < 0 || nanos < 0 ? "-" : "", std::abs(seconds), fraction.empty() ? "" : ".", fraction, 's'));
     }
 
     // "user.display_name,photo": the paths are names of fields, which stay as they are declared.
@@ -172,19 +161,14 @@ class ProtobufReader {
             const Run run = take(rest, stack_[rest.first].field);
             if (last.empty() || stack_[run.last - 1].order > stack_[last.last - 1].order) last = run;
         }
-        if (!last.empty()) return single(type.fields[stack_[last.first].field], last, depth);
-        out_.raw("null");
-        return true;
+        return last.empty() ? out_.raw("null") : single(type.fields[stack_[last.first].field], last, depth);
     }
 
     // {"@type": URL} with the members of its message. A message that is no object is in "value", and so are the bytes
     // of one that the schema does not have.
     bool any(Run rest, std::size_t depth) {
         const std::string_view url = last_of(take(rest, 0)).bytes, name = url.substr(url.rfind('/') + 1);
-        if (url.empty() && rest.empty()) {
-            out_.raw("{}");
-            return true;
-        }
+        if (url.empty() && rest.empty()) return out_.raw("{}");
         if (!rest.empty()) rest.first = rest.last - 1;
         out_.raw(R"({"@type":)");
         if (!spend(schema_.messages.size()) || !out_.has_room(depth, url.size()) || !out_.string(url)) return false;
@@ -195,10 +179,9 @@ class ProtobufReader {
             return collect(*type, rest) && members(*type, {base, stack_.size()}, depth);
         }
         out_.raw(R"(,"value":)");
-        const bool is_sound =
-            type != schema_.messages.end() ? message(*type, rest, depth) : base64(last_of(rest).bytes);
-        out_.raw('}');
-        return is_sound;
+        if (type != schema_.messages.end()) return message(*type, rest, depth) && out_.raw("}");
+        const std::string_view bytes = last_of(rest).bytes;
+        return out_.has_room(0, bytes.size()) && out_.base64(bytes) && out_.raw("}");
     }
 
     // Whether a later field of the same oneof has replaced this one.
@@ -226,8 +209,7 @@ class ProtobufReader {
                 return out_.fault.in_member(field.name);
             out_.raw(',');
         }
-        out_.close('}');
-        return true;
+        return out_.close('}');
     }
 
     bool single(const ProtobufField& field, Run run, std::size_t depth) {
@@ -249,8 +231,7 @@ class ProtobufReader {
                 return out_.fault.in_element(at - run.first);
             out_.raw(',');
         }
-        out_.close(field.is_map ? '}' : ']');
-        return true;
+        return out_.close(field.is_map ? '}' : ']');
     }
 
     bool packed(const ProtobufField& field, protobuf::Type type, std::string_view bytes) {
@@ -278,12 +259,6 @@ class ProtobufReader {
         return is_sound;
     }
 
-    bool base64(std::string_view bytes) {
-        if (!out_.has_room(0, bytes.size())) return false;
-        out_.base64(bytes);
-        return true;
-    }
-
     bool scalar(const ProtobufField& field, protobuf::Field wire) {
         using enum ProtobufKind;
         if (!out_.has_room(0, wire.bytes.size())) return false;
@@ -298,27 +273,16 @@ class ProtobufReader {
             if (const auto name = names.find(static_cast<std::int32_t>(low)); name != names.end())
                 return out_.string(name->second);
         }
-        if (field.is_null)
-            out_.raw("null");
-        else if (kind == bytes)
-            out_.base64(wire.bytes);
-        else if (kind == boolean)
-            out_.raw(wire.value != 0 ? "true" : "false");
-        else if (kind == float64)
-            out_.real(wire.as_double());
-        else if (kind == float32)
-            out_.real(wire.as_float());
-        else if (kind == sint32 || kind == sint64)
-            out_.number(from_zigzag(kind == sint32 ? low : wire.value));
-        else if (kind == int64 || kind == sfixed64)
-            out_.number(static_cast<std::int64_t>(wire.value));
-        else if (kind == uint64 || kind == fixed64)
-            out_.number(wire.value);
-        else if (kind == uint32 || kind == fixed32)
-            out_.number(low);
-        else
-            out_.number(static_cast<std::int32_t>(low));
-        return true;
+        if (field.is_null) return out_.raw("null");
+        if (kind == bytes) return out_.base64(wire.bytes);
+        if (kind == boolean) return out_.raw(wire.value != 0 ? "true" : "false");
+        if (kind == float64) return out_.real(wire.as_double());
+        if (kind == float32) return out_.real(wire.as_float());
+        if (kind == sint32 || kind == sint64) return out_.number(from_zigzag(kind == sint32 ? low : wire.value));
+        if (kind == int64 || kind == sfixed64) return out_.number(static_cast<std::int64_t>(wire.value));
+        if (kind == uint64 || kind == fixed64) return out_.number(wire.value);
+        if (kind == uint32 || kind == fixed32) return out_.number(low);
+        return out_.number(static_cast<std::int32_t>(low));
     }
 
     const ProtobufSchema& schema_;

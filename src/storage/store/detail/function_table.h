@@ -1,12 +1,11 @@
-// What the SQL functions of SEMANTICS 3 and 4 share: how they are registered, read their arguments and warn. Private to
-// store/.
+// What the SQL functions share: how they are registered, read their arguments, and warn. Private to store/.
 #pragma once
 
 #include "store/detail/sqlite.h"
+#include "store/functions.h"
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -39,19 +38,24 @@ struct ScalarFunction {
     void (*call)(sqlite3_context*, int, sqlite3_value**);
 };
 
-// `warnings` outlives the connection. Null: nobody reads them. `more_flags`: those of sqlite3_create_function().
-Status register_scalars(sqlite3* db, std::span<const ScalarFunction> functions, Warnings* warnings, int more_flags = 0);
+// `user_data` outlives the connection. For warn() it is the Warnings; null: nobody reads them. `more_flags`: those of
+// sqlite3_create_function().
+Status register_scalars(sqlite3* db, std::span<const ScalarFunction> functions, void* user_data = nullptr,
+                        int more_flags = 0);
 
 // For a function that was registered with its Warnings as user data.
 void warn(sqlite3_context* context, Warnings::Kind kind, std::string_view value);
 void fail_with(sqlite3_context* context, std::string_view message);
 void give_string(sqlite3_context* context, std::string_view text);
+void give_made(sqlite3_context* context, const Result<std::string>& text);  // or its error
+std::size_t made_bytes_limit(sqlite3_context* context);                     // of a text or blob
 
 bool has_null(int count, sqlite3_value** arguments);
 // Of a number the text that SQLite writes, of a blob its bytes. Valid until the function returns.
 std::string_view argument_text(sqlite3_value* value);
 // Without the quotes that a JSON column and `->` leave around a string.
 std::string_view unquoted(std::string_view text);
+Value said_number(std::string_view text);  // NULL: it says no number
 // A number, or the number that all of a text says. Anything else is NULL, with a warning unless it was NULL.
 Value number_argument(sqlite3_context* context, sqlite3_value* value);
 
@@ -71,13 +75,17 @@ std::shared_ptr<const T> compiled_argument(sqlite3_context* context, sqlite3_val
     return held;
 }
 
+// In the place of SQLite's, on a connection that runs nothing.
+Status register_text_functions(sqlite3* db, Semantics semantics);
+Status register_json_functions(sqlite3* db);
 // All scalar ones, in the place of the older ones with the same names.
 Status register_third_semantics(sqlite3* db, Warnings* warnings, bool bad_time_is_null);
 // What SEMANTICS 4 adds to them, but for mathematics.
 Status register_fourth_semantics(sqlite3* db, Warnings* warnings);
 Status register_byte_functions(sqlite3* db);
 Status register_json_predicates(sqlite3* db);
-Status register_later_string_functions(sqlite3* db, Warnings* warnings);
+Status register_later_string_functions(sqlite3* db);
+Status register_to_char(sqlite3* db, Warnings* warnings);
 Status register_rounded_math(sqlite3* db);  // for stored expressions
 Status register_quick_math(sqlite3* db);    // for queries
 Status register_series_table(sqlite3* db);  // for queries

@@ -42,4 +42,39 @@ Result<std::string> with_guards(const std::vector<record::Column>& columns, std:
 // Makes the guards known to a connection. Only once the caller's texts have compiled: guards are not theirs to call.
 Status register_guards(sqlite3* db, Use use);
 
+// known_functions.cc
+
+// How a function reads its arguments: where a REAL becomes text, and where a text can mean the clock.
+enum class Takes : unsigned char {
+    values,       // as they are
+    text,         // all as text
+    first_text,   // the first as text
+    json,         // each as a value of JSON
+    json_pairs,   // name, value, name, value ...
+    json_edits,   // document, path, value, path, value ...
+    json_patch,   // document, patch
+    time,         // a time, then modifiers
+    time_format,  // a format, a time, then modifiers
+    format,       // printf's format and what it writes
+    size,         // how many bytes to make
+};
+
+enum class GivesReal : unsigned char {
+    never,
+    maybe,
+    passes,  // where an argument is one
+};
+
+struct KnownFunction {
+    std::string_view name;
+    Takes takes;
+    GivesReal gives;
+};
+
+// `name` in lower case. Null: not one whose result depends on nothing but its arguments.
+const KnownFunction* known_function(std::string_view name);
+
+// Why an expression may not call `name`, for people; empty: it may.
+std::string why_refused(std::string_view name, Use use, Semantics semantics = present_semantics);
+
 }  // namespace weir::store::detail

@@ -16,6 +16,7 @@ namespace weir::store::detail {
 // SQLITE_RESULT_SUBTYPE, the flag of a function that marks results as JSON. Without it, SQLite 3.45 and later can make
 // the call fail. Earlier headers lack the name, and earlier versions ignore the bit.
 constexpr int gives_subtype = 0x001000000;
+constexpr int pure_function = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS;
 
 struct CloseConnection {
     void operator()(sqlite3* db) const { sqlite3_close_v2(db); }
@@ -27,8 +28,39 @@ struct FinalizeStatement {
 };
 using Prepared = std::unique_ptr<sqlite3_stmt, FinalizeStatement>;
 
-// Configures SQLite. It must come before anything else that calls SQLite.
-void count_no_memory();
+// A module that makes and frees `Cursor`s, asks them is_at_end() and row_id(), and frees `Table`s. Without an xCreate,
+// its table is there under the module's name.
+template <class Table, class Cursor>
+constexpr sqlite3_module module_of(decltype(sqlite3_module::xConnect) connect,
+                                   decltype(sqlite3_module::xBestIndex) plan, decltype(sqlite3_module::xFilter) filter,
+                                   decltype(sqlite3_module::xNext) next, decltype(sqlite3_module::xColumn) column) {
+    sqlite3_module module{};  // a later SQLite has more members
+    module.iVersion = 1;
+    module.xConnect = connect;
+    module.xBestIndex = plan;
+    module.xFilter = filter;
+    module.xNext = next;
+    module.xColumn = column;
+    module.xDisconnect = [](sqlite3_vtab* table) {
+        sqlite3_free(table->zErrMsg);
+        delete static_cast<Table*>(table);
+        return SQLITE_OK;
+    };
+    module.xOpen = [](sqlite3_vtab*, sqlite3_vtab_cursor** cursor) {
+        *cursor = new Cursor{};
+        return SQLITE_OK;
+    };
+    module.xClose = [](sqlite3_vtab_cursor* cursor) {
+        delete static_cast<Cursor*>(cursor);
+        return SQLITE_OK;
+    };
+    module.xEof = [](sqlite3_vtab_cursor* cursor) { return static_cast<Cursor*>(cursor)->is_at_end() ? 1 : 0; };
+    module.xRowid = [](sqlite3_vtab_cursor* cursor, sqlite3_int64* id) {
+        *id = static_cast<Cursor*>(cursor)->row_id();
+        return SQLITE_OK;
+    };
+    return module;
+}
 
 // Opens with no mutex (one owner) and extended result codes. `vfs` empty: the default. Errors: not_found (absent and
 // not to be made), io, disk_full, corrupt.
@@ -37,6 +69,7 @@ Result<Connection> open_connection(const std::string& path, int flags, const std
 // What a result code of `db` means to a caller. `doing` opens the detail: "commit". Reads the message and the error
 // offset of the last call on `db`, so nothing may run on `db` in between.
 Error error_of(sqlite3* db, int code, std::string_view doing);
+Status status_of(sqlite3* db, int code, std::string_view doing);  // the same, unless `code` is SQLITE_OK
 
 // Runs statements of our own; rows are dropped.
 Status execute(sqlite3* db, const std::string& sql);
@@ -49,7 +82,7 @@ Result<Prepared> prepare_own(sqlite3* db, std::string_view sql);
 Value value_of(sqlite3_value* value);
 
 // `lives_on`: the bytes outlive the statement; otherwise SQLite copies them.
-void set_result(sqlite3_context* context, const Value& value, bool lives_on);
+void set_result(sqlite3_context* context, const Value& value, bool lives_on = false);
 
 // `lives_on`: text lives until the statement is reset or bound again; otherwise SQLite copies it.
 int bind_value(sqlite3_stmt* statement, int parameter, const Value& value, bool lives_on = true);
