@@ -23,7 +23,7 @@ from run import run_all  # noqa: E402
 from sharded import Sharded  # noqa: E402
 from three_nodes import PATIENCE, Cluster, Load, Node  # noqa: E402
 
-RELEASE = "ab9975a"
+RELEASE = "d9b18bf9"
 HOLD = "WEIR_STORAGE_HOLD_FORMAT"
 
 # Both programs accept these, and must give the same rows for them. {} is a prefix for the names.
@@ -39,13 +39,13 @@ SHARED_STATEMENTS = [
     " json_object('ok', ok) AS details FROM {}typed",
     "CREATE TABLE {}latest AS SELECT ok, id, price FROM {}typed WHERE ok IS NOT NULL PRIMARY KEY (ok)",
     "ALTER STREAM {}typed ADD COLUMN later TEXT DEFAULT 'none'",
-]
-# Only the new program knows these. They must wait for format 4.
-NEW_STATEMENTS = [
     "CREATE STREAM {}prices (price REAL FORMAT 'money')",
     "CREATE STREAM {}exact (amount DECIMAL(30, 2), at TIMESTAMP(6))",
     "CREATE STREAM {}hashed AS SELECT md5(id) AS hash, ln(price) AS scale FROM {}typed",
     "CREATE VIEW {}dear AS SELECT * FROM {}typed WHERE price > 2",
+]
+# Only the new program knows these. They must wait for format 5.
+NEW_STATEMENTS = [
 ]
 
 JSON_EVENTS = """\
@@ -128,7 +128,7 @@ def use_new_features(server: Server, prefix: str) -> Iterator[tuple[int, dict[st
 
 def new_features_wait(server: Server, prefix: str) -> None:
     for status, headers, body in use_new_features(server, prefix):
-        assert status == 503 and "retry-after" in headers and b"needs data format 4" in body, (status, body)
+        assert status == 503 and "retry-after" in headers and b"needs data format 5" in body, (status, body)
 
 
 def new_features_work(server: Server, prefix: str) -> None:
@@ -142,10 +142,10 @@ def old_program_refuses(data: str, backup: str) -> None:
         return {path: path.stat().st_mtime_ns for path in Path(data).rglob("*") if path.name != "LOCK"}
     before = files()
     ran = old_program("serve", "--data", data, "--http", "127.0.0.1:0")
-    assert ran.returncode != 0 and "has data format 4" in ran.stderr, ran
+    assert ran.returncode != 0 and "has data format 5" in ran.stderr, ran
     assert files() == before
     ran = old_program("backup", "restore", backup, "--data", backup + ".restored")
-    assert ran.returncode != 0 and "has format 4" in ran.stderr, ran
+    assert ran.returncode != 0 and "has format 5" in ran.stderr, ran
 
 
 def test_a_single_node_can_go_back_while_it_holds_the_format() -> None:
@@ -220,7 +220,7 @@ def test_a_cluster_is_upgraded_under_load_one_node_at_a_time() -> None:
         restart(n1, Programs.new)
         restart(n3, Programs.new)
 
-        wait_for(lambda: n1.sql("SELECT min(format) FROM sys.nodes") == [[4]], "format 4 on all nodes", PATIENCE)
+        wait_for(lambda: n1.sql("SELECT min(format) FROM sys.nodes") == [[5]], "format 5 on all nodes", PATIENCE)
         use(through=n3, leader=n2, prefix="f_")
         new_features_work(n2, "d_")
         load.check()
@@ -233,7 +233,7 @@ def test_a_cluster_is_upgraded_under_load_one_node_at_a_time() -> None:
         n3.wipe()  # not even with an empty directory does the old program get in
         with running(Programs.old):
             n3.start()
-        wait_for(lambda: "n3 reads only up to format 3" in n1.view_of(n3)["problem"], "its refusal", PATIENCE)
+        wait_for(lambda: "n3 reads only up to format 4" in n1.view_of(n3)["problem"], "its refusal", PATIENCE)
 
 
 def test_the_format_waits_for_the_old_nodes_of_another_shard() -> None:
@@ -249,7 +249,7 @@ def test_the_format_waits_for_the_old_nodes_of_another_shard() -> None:
         assert first.post("far", '{"n":1}')[1]["accepted"] == 1
         second.stop()
         cluster.start()
-        wait_for(lambda: first.sql("SELECT min(format) FROM sys.nodes") == [[4]], "format 4 on all nodes", PATIENCE)
+        wait_for(lambda: first.sql("SELECT min(format) FROM sys.nodes") == [[5]], "format 5 on all nodes", PATIENCE)
         assert first.sql("SELECT n FROM far") == [[1]]
 
 

@@ -207,8 +207,8 @@ def test_activity_writes_nothing_when_idle_or_in_format_2() -> None:
 def test_activity_of_every_node_reaches_all_nodes_within_its_period() -> None:
     with Cluster(env=keys(till="sender"), headers={"Authorization": "Bearer ops"}) as cluster:
         cluster.start()
-        wait_for(lambda: all(node.sql("SELECT min(format) FROM sys.nodes") == [[4]] for node in cluster.nodes),
-                 "format 4", PATIENCE)
+        wait_for(lambda: all(node.sql("SELECT min(format) FROM sys.nodes") == [[5]] for node in cluster.nodes),
+                 "format 5", PATIENCE)
         for node in cluster.nodes:
             node.sql(f"CREATE STREAM {node.name} (n INTEGER)")
             assert node.post(node.name, events(0, 10), headers={"Authorization": "Bearer till"})[0] == 200

@@ -133,7 +133,7 @@ def test_compaction_leaves_the_same_records_on_nodes_that_die_are_away_or_damage
         for node in cluster.nodes:
             node.extra = ["--kafka", "127.0.0.1:0"]
         cluster.start()
-        wait_for(lambda: cluster.nodes[0].sql("SELECT min(format) FROM sys.nodes") == [[4]], "format 4", PATIENCE)
+        wait_for(lambda: cluster.nodes[0].sql("SELECT min(format) FROM sys.nodes") == [[5]], "format 5", PATIENCE)
         topic = Topic(lambda: kafka_address(cluster.leader().output()))
 
         def send(*words: int) -> None:

@@ -22,6 +22,7 @@ from three_nodes import Cluster
 RELEASED = os.path.join(harness.ROOT, "tests", "system", "released", "efb9b14")
 WITH_CLUSTERS = os.path.join(harness.ROOT, "tests", "system", "released", "533dc04")
 WITH_FLOWS = os.path.join(harness.ROOT, "tests", "system", "released", "ab9975a")
+WITH_DELETIONS = os.path.join(harness.ROOT, "tests", "system", "released", "d9b18bf")
 
 # Answers that a later change altered on purpose: statement -> (the rows now, why).
 CHANGED = {}
@@ -114,7 +115,7 @@ def takes_new_events(server):
 
 
 def continues_its_flows(server, release):
-    if release != WITH_FLOWS:
+    if release not in (WITH_FLOWS, WITH_DELETIONS):
         return
     for stream in "payments", "orders":
         with open(os.path.join(release, f"after.{stream}.ndjson")) as events:
@@ -127,6 +128,7 @@ def test_released_clean_data_open_with_the_same_answers():
     opens(RELEASED, "clean", "0:81")
     opens(WITH_CLUSTERS, "clean", "0:87")
     opens(WITH_FLOWS, "clean", "0:98")
+    opens(WITH_DELETIONS, "clean", "0:0")
 
 
 def test_released_killed_data_open_with_the_same_answers():
@@ -134,6 +136,7 @@ def test_released_killed_data_open_with_the_same_answers():
     opens(RELEASED, "killed", "0:81")
     opens(WITH_CLUSTERS, "killed", "0:87", "answers.killed.json.gz")
     opens(WITH_FLOWS, "killed", "0:97", "answers.killed.json.gz")
+    opens(WITH_DELETIONS, "killed", "0:0", "answers.killed.json.gz")
 
 
 def restores(release, keyed_at):
@@ -152,7 +155,7 @@ def starts_as_a_cluster(release, keyed_at):
             node.env["WEIR_TEST_SECONDS_AHEAD"] = str(-age)
         cluster.start()
         for node in cluster.nodes:
-            harness.wait_for(lambda: node.view_of(node)["format"] == 4, "format 4", 60)
+            harness.wait_for(lambda: node.view_of(node)["format"] == 5, "format 5", 60)
             gives_the_recorded_answers(node, recorded("answers.cluster.json.gz", release))
         follower = cluster.roles()[1]
         knows_its_events(follower, keyed_at)
@@ -166,16 +169,18 @@ def starts_as_a_cluster(release, keyed_at):
 def test_released_backup_is_restored_with_the_same_answers():
     restores(WITH_CLUSTERS, "0:92")
     restores(WITH_FLOWS, "0:101")
+    restores(WITH_DELETIONS, "0:0")
 
 
 def test_released_cluster_starts_with_the_same_answers():
     starts_as_a_cluster(WITH_CLUSTERS, "0:92")
     starts_as_a_cluster(WITH_FLOWS, "0:101")
+    starts_as_a_cluster(WITH_DELETIONS, "0:0")
 
 
 def test_released_commands_and_flags_are_still_known():
     now = {command["name"]: command for command in json.loads(subprocess.run([harness.WEIR, "--help=json"], capture_output=True, check=True).stdout)["commands"]}
-    for command in (command for release in (RELEASED, WITH_CLUSTERS, WITH_FLOWS) for command in recorded("help.json.gz", release)["commands"]):
+    for command in (command for release in (RELEASED, WITH_CLUSTERS, WITH_FLOWS, WITH_DELETIONS) for command in recorded("help.json.gz", release)["commands"]):
         assert command["name"] in now, command["name"]
         options = {name: option for option in now[command["name"]]["options"] for name in option["names"]}
         for option in command["options"]:

@@ -17,12 +17,13 @@ namespace weir {
 enum class Format : std::uint32_t {
     v2 = 2,  // everything that version 0.1 reads
     v3 = 3,  // version 0.2
-    v4 = 4,
+    v4 = 4,  // version 0.3
+    v5 = 5,
 };
-constexpr Format format_newest = Format::v4;
+constexpr Format format_newest = Format::v5;
 
 inline std::string format_text(Format format) {
-    return "format " + std::to_string(static_cast<std::uint32_t>(format));
+    return concat("format ", static_cast<std::uint32_t>(format));
 }
 
 // The version number of a checkpoint or a copy. Both had the number 1 until format 3.
@@ -40,11 +41,10 @@ constexpr std::optional<Format> format_of_file_version(std::uint32_t version) {
 // Errors: recovering, because the same request succeeds once the format is raised.
 inline Status require_format(Format in_force, Format needed, std::string_view feature) {
     if (in_force >= needed) return {};
-    return Error{Errc::recovering,
-                 std::string(feature) + " needs data " + format_text(needed) + ", and " + format_text(in_force) +
-                     " is still in force; nothing was changed. Upgrade all nodes and switch "
-                     "storage.hold_format off, then send it again. A node that is gone for good needs "
-                     "`weir node replace`; `weir status` says what the format waits for"};
+    return make_error(Errc::recovering, feature, " needs data ", format_text(needed), ", and ", format_text(in_force),
+                      " is still in force; nothing was changed. Upgrade all nodes and switch "
+                      "storage.hold_format off, then send it again. A node that is gone for good needs "
+                      "`weir node replace`; `weir status` says what the format waits for");
 }
 
 }  // namespace weir

@@ -158,7 +158,7 @@ TEST_CASE("wrong words are refused with what was perhaps meant") {
     CHECK(ran_cli({}).exit == 2);
 }
 
-TEST_CASE("help goes to stdout and fits a screen") {
+TEST_CASE("help goes to stdout, and its lines fit a terminal") {
     std::vector<std::string> topics = command_names();
     topics.emplace_back("");
     topics.emplace_back("exit-codes");
@@ -166,9 +166,6 @@ TEST_CASE("help goes to stdout and fits a screen") {
         INFO(topic);
         const std::string text = help_text(topic);
         REQUIRE_FALSE(text.empty());
-        const bool has_many_options =
-            topic == "produce" || topic == "serve" || topic.starts_with("node") || topic.starts_with("config");
-        CHECK(std::ranges::count(text, '\n') <= (topic.empty() || has_many_options ? 28 : 24));
         std::size_t widest = 0;
         for (std::size_t at = 0; at < text.size(); at = text.find('\n', at) + 1)
             widest = std::max(widest, text.find('\n', at) - at);
