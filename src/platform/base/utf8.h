@@ -7,6 +7,8 @@
 
 namespace weir {
 
+constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
+
 // Bytes of the UTF-8 sequence at `p` (RFC 3629: no overlong forms, no surrogates, nothing above U+10FFFF); 0: not one.
 inline std::size_t utf8_length(const char* p, std::size_t left) {
     auto byte = [&](std::size_t i) { return static_cast<unsigned char>(p[i]); };

@@ -41,7 +41,6 @@ constexpr std::size_t utf8_chunk_bytes = 32 * limits::kib;
 constexpr std::size_t large_rows_min = 65'536;
 constexpr std::size_t events_a_turn = 128;
 constexpr std::size_t column_bytes_max = 2 * limits::body_bytes_max;
-constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
 
 std::uint32_t size32(std::size_t size) {
     return static_cast<std::uint32_t>(size);

@@ -177,9 +177,9 @@ Result<Answer> handle_event(const RouteContext& context, const Call& call, const
     if (!event && event.error().code == Errc::not_found)
         event = query::read_event(context.parts.disk, place, static_cast<std::uint64_t>(*bytes_max));
     auto found = TRY(std::move(event));
-    std::string fields = concat("Weir-Event-Bytes: ", found.bytes, "\r\n");
-    if (found.append_time_ms) fields += "Weir-Append-Time: " + record::format_rfc3339(*found.append_time_ms) + "\r\n";
-    return Answer{.content_type = "application/octet-stream", .headers = fields, .body = std::move(found.value)};
+    std::string headers = concat("Weir-Event-Bytes: ", found.bytes, "\r\n");
+    if (found.append_time_ms) headers += "Weir-Append-Time: " + record::format_rfc3339(*found.append_time_ms) + "\r\n";
+    return Answer{.content_type = "application/octet-stream", .headers = headers, .body = std::move(found.value)};
 }
 
 Result<Answer> handle_histogram(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {

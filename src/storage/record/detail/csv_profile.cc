@@ -1,6 +1,7 @@
 #include "record/detail/csv_profile.h"
 
 #include "base/ascii.h"
+#include "base/utf8.h"
 #include "record/detail/decimal.h"
 #include "record/detail/number_format.h"
 #include "record/json_syntax.h"
@@ -224,7 +225,6 @@ char FieldProfile::decimal_mark() const {
 
 bool repeats_header(const CsvSplitter& row, const std::vector<std::string>& header) {
     if (header.size() < 2 || row.size() != header.size()) return false;
-    constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
     for (std::size_t i = 0; i < header.size(); ++i) {
         std::string_view text = row.field(i).text;
         if (i == 0 && text.starts_with(byte_order_mark)) text.remove_prefix(byte_order_mark.size());
