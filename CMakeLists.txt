@@ -22,7 +22,8 @@ set(WEIR_ARCH "${march_${CMAKE_SYSTEM_PROCESSOR}}" CACHE STRING "-march of the b
 find_program(CCACHE ccache)
 if(CCACHE)
   # The packages, and another clone, find what this build compiled: no object holds the folder that it was made in.
-  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE})
+  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1
+    CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_C_COMPILER_LAUNCHER})
 endif()
 
@@ -42,10 +43,6 @@ set_target_properties(PkgConfig::RE2 PROPERTIES INTERFACE_COMPILE_OPTIONS "")
 pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-core)
 add_library(ext_prometheus INTERFACE)
 target_link_libraries(ext_prometheus INTERFACE PkgConfig::PROMETHEUS)
-# Header-only, as is its fmt: Debian has no static library of either, and one file uses them.
-pkg_check_modules(SPDLOG REQUIRED spdlog)
-add_library(ext_spdlog INTERFACE)
-target_compile_definitions(ext_spdlog INTERFACE SPDLOG_FMT_EXTERNAL FMT_HEADER_ONLY)
 find_package(nlohmann_json REQUIRED)
 add_library(ext_json INTERFACE)
 target_link_libraries(ext_json INTERFACE nlohmann_json::nlohmann_json)
@@ -79,7 +76,7 @@ target_compile_options(weir_flags INTERFACE
   $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-restrict -Wno-subobject-linkage>
   # g++ collects its own garbage less often, which saves a tenth of its time.
   $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>
-  -fno-omit-frame-pointer -ffp-contract=off
+  -pthread -fno-omit-frame-pointer -ffp-contract=off
   # Messages and debug information name files from here on: another checkout finds in ccache what this one compiled.
   -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 if(WEIR_ARCH)
@@ -95,9 +92,31 @@ target_compile_definitions(weir_flags INTERFACE WEIR_VERSION="${PROJECT_VERSION}
 # What makes the release build shorter. Events and rows do not pass through the cold rooms, but for their hot folders, so -O1
 # does for them. Few rooms catch a library's exceptions; the others compile in a sixth less without.
 string(COMPARE EQUAL "${CMAKE_BUILD_TYPE}" RelWithDebInfo is_release)
-set(cold_rooms server alert catalog statement cli pgsql)
+set(cold_rooms server alert catalog statement cli pgsql sql login connection)
 set(hot_folders "^(produce|bench)/")
 set(catching_rooms obs target connect)
+
+# precompile_headers(TARGET flag ...): the target gets these flags. In the release build, it also gets the usual standard
+# headers, precompiled with the same flags. Targets with the same flags share one precompiled file.
+function(precompile_headers target)
+  target_compile_options(${target} PRIVATE ${ARGN})
+  if(NOT is_release OR NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+    return()
+  endif()
+  string(MAKE_C_IDENTIFIER "headers${ARGN}" shared)
+  if(NOT TARGET ${shared})
+    file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/empty.cc CONTENT "")
+    add_library(${shared} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/empty.cc)
+    target_link_libraries(${shared} PRIVATE weir_flags)
+    target_compile_options(${shared} PRIVATE ${ARGN} -fpch-preprocess)
+    set(headers algorithm array atomic charconv chrono cmath deque filesystem functional future map memory optional set span
+      string thread unordered_map variant vector)
+    list(TRANSFORM headers REPLACE ".+" "$<$<COMPILE_LANGUAGE:CXX>:<\\0$<ANGLE-R>>")
+    target_precompile_headers(${shared} PRIVATE ${headers})
+  endif()
+  target_precompile_headers(${target} REUSE_FROM ${shared})
+  target_compile_options(${target} PRIVATE -fpch-preprocess)  # without it, ccache keeps no object
+endfunction()
 
 # room(NAME LEVEL n SOURCES a.cc ... [DECODERS a.cc ...] USES room ... LIBS library ...)
 #   One folder src/GROUP/NAME = one static library weir_NAME. A room uses only rooms of a LOWER level, and only those it
@@ -146,20 +165,21 @@ function(room name)
       target_include_directories(${part} PRIVATE ${used_root})
     endforeach()
     target_link_libraries(${part} PRIVATE weir_flags Threads::Threads ${R_LIBS})
+    set(options "")
     if(name IN_LIST WEIR_QUICK_ROOMS)
-      target_compile_options(${part} PRIVATE -O0)
+      list(APPEND options -O0)
+    elseif(is_release AND name IN_LIST cold_rooms AND part STREQUAL weir_${name})
+      list(APPEND options -O1)
     endif()
     if(is_release AND NOT name IN_LIST catching_rooms)
-      target_compile_options(${part} PRIVATE -fno-exceptions)
+      list(APPEND options -fno-exceptions)
     endif()
+    precompile_headers(${part} ${options})
     # Without exceptions the JSON library aborts. Under another name, the linker keeps that code from those who catch.
     if(name MATCHES "^(target|connect)$")
       target_compile_definitions(${part} PRIVATE NLOHMANN_JSON_NAMESPACE_NO_VERSION=1)
     endif()
   endforeach()
-  if(is_release AND name IN_LIST cold_rooms)
-    target_compile_options(weir_${name} PRIVATE -O1)
-  endif()
   list(TRANSFORM R_USES PREPEND weir_)
   target_link_libraries(weir_${name} PRIVATE ${R_USES})
   set_property(GLOBAL APPEND PROPERTY WEIR_ROOMS ${name})
@@ -182,7 +202,7 @@ function(room_test name)
   set(helpers ${T_SOURCES})
   list(FILTER helpers EXCLUDE REGEX "_test\\.cc$")
   if(helpers)  # they use the house's CHECK, whose name Catch2 takes in a file of tests; simulated machines run long
-    set_source_files_properties(${helpers} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS -O1)
+    set_source_files_properties(${helpers} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -O1)
   endif()
   foreach(used IN LISTS T_USES)
     get_target_property(used_root weir_${used} ROOM_ROOT)
@@ -197,9 +217,8 @@ function(room_test name)
     set_source_files_properties(${T_READS_REPOSITORY} PROPERTIES COMPILE_DEFINITIONS "WEIR_SOURCE_DIR=\"${CMAKE_SOURCE_DIR}\"")
   endif()
   # A test's own code runs once: to optimise it costs more than it brings. What it tests keeps its preset's level.
-  target_compile_options(${name} PRIVATE -O0)
   # No try block around each assertion: our code throws nothing.
-  target_compile_definitions(${name} PRIVATE CATCH_CONFIG_FAST_COMPILE)
+  precompile_headers(${name} -O0 -DCATCH_CONFIG_FAST_COMPILE)
   target_link_options(${name} PRIVATE $<TARGET_OBJECTS:test_strings>)
   set_target_properties(${name} PROPERTIES LINK_DEPENDS $<TARGET_OBJECTS:test_strings>)
   add_dependencies(${name} test_strings)

@@ -2,6 +2,7 @@
 """Style as a test: what a tool can check of src/STYLE.md and of the house. Prints each breach with its place."""
 import ast
 import collections
+import functools
 import glob
 import os
 import re
@@ -29,7 +30,6 @@ THIRD_PARTY = {
     r"libpq-fe\.h|mongoc/.*|hiredis/.*|librdkafka/.*": {"target"},
     r"nlohmann/.*": {"base", "target", "connect", "alert", "apply", "intake", "http", "server", "cli"},
     r"prometheus/.*": {"obs"},
-    r"spdlog/.*": {"obs"},
     r"CLI/.*": {"cli"},
     r"toml\+\+/.*": {"server"},
     r"openssl/.*": {"os", "tls"},
@@ -43,7 +43,7 @@ BANS = [
     (r"\bsleep_for\b|\busleep\s*\(|\bnanosleep\s*\(", set(), "wait on an inbox or a condition, with a deadline"),
     (r"\bstd::(rand|srand|random_device|mt19937)\b|\brand\s*\(\)", set(), "weir::Prng, seeded by os"),
     (r"\b(system_clock|steady_clock|high_resolution_clock)::now\b|\bgettimeofday\b|\bclock_gettime\b|\bstd::time\s*\(|\btime\s*\(\s*(NULL|nullptr|0)\s*\)",
-     {"os"}, "weir::Clock"),
+     {"os", "obs"}, "weir::Clock"),
     (r"\bstd::(mutex|recursive_mutex|shared_mutex|condition_variable)\b", {"os", "obs", "query"}, "os::Inbox, os::Snapshot or os::Progress"),
     (r"\bstd::(thread|async)\b(?!::)", {"os"}, "os::start_thread"),
     (r"\bthrow\b(?!\s*\()", set(), "Result<T>"),
@@ -83,6 +83,7 @@ def strip_comments_and_strings(text):
     return re.sub(r'//[^\n]*|/\*.*?\*/|R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"', blank, text, flags=re.S)
 
 
+@functools.cache
 def rooms():
     """name -> folder, such as src/storage/log"""
     folders = sorted(glob.glob(os.path.join(SRC, "*", "*", "")))

@@ -69,7 +69,7 @@ Json schema_of(const server::SettingRecord& record) {
         case server::SettingType::integer:
         case server::SettingType::boolean:
             schema["type"] = record.type == server::SettingType::integer ? "integer" : "boolean";
-            schema["default"] = Json::parse(record.default_text);
+            schema["default"] = json_or_null<Json>(record.default_text);
             return schema;
         case server::SettingType::list:
             schema["type"] = "array";
@@ -77,7 +77,7 @@ Json schema_of(const server::SettingRecord& record) {
             return schema;
         case server::SettingType::keys:
             schema["type"] = "array";
-            schema["items"] = Json::parse(R"({"type": "object", "additionalProperties": false, "properties": {
+            schema["items"] = json_or_null<Json>(R"({"type": "object", "additionalProperties": false, "properties": {
                 "name": {"type": "string"}, "role": {"enum": []}, "sha256": {"type": "string"},
                 "events_per_second": {"type": "integer"}, "bytes_per_second": {"type": ["integer", "string"]},
                 "groups": {"type": "array", "items": {"type": "string"}, "minItems": 1},
@@ -88,7 +88,7 @@ Json schema_of(const server::SettingRecord& record) {
             return schema;
         case server::SettingType::listeners:
             schema["type"] = "array";
-            schema["items"] = Json::parse(R"({"type": "object", "additionalProperties": false, "properties": {
+            schema["items"] = json_or_null<Json>(R"({"type": "object", "additionalProperties": false, "properties": {
                 "address": {"type": "string"}, "stream": {"type": "string"}, "format": {"enum": ["lines", "syslog"]},
                 "from": {"type": "array", "items": {"type": "string"}}, "tls": {"type": "boolean"},
                 "events_per_second": {"type": "integer"}, "bytes_per_second": {"type": ["integer", "string"]},
@@ -97,7 +97,7 @@ Json schema_of(const server::SettingRecord& record) {
             return schema;
         case server::SettingType::connections:
             schema["type"] = "object";
-            schema["additionalProperties"] = Json::parse(R"({"type": "object", "additionalProperties": false,
+            schema["additionalProperties"] = json_or_null<Json>(R"({"type": "object", "additionalProperties": false,
                 "properties": {"url": {"type": "string"}, "secret_file": {"type": "string"}, "ca_file": {"type": "string"}},
                 "required": ["url"]})");
             return schema;
@@ -133,7 +133,7 @@ std::string config_schema() {
         }
         (*table)["properties"][record.key] = schema_of(record);
     }
-    return schema.dump(2) + '\n';
+    return json_text(schema, 2) + '\n';
 }
 
 Result<std::optional<OutputFormat>> parse_print_format(std::string_view text) {

@@ -170,8 +170,8 @@ query::ServerTable metrics_table(const obs::Metrics& metrics) {
             [&metrics] {
                 Rows rows;
                 for (const obs::Metrics::Line& line : metrics.lines())
-                    rows.push_back({text_value(line.name), text_value(nlohmann::json(line.labels).dump()),
-                                    real_value(line.value)});
+                    rows.push_back(
+                        {text_value(line.name), text_value(json_text(Json(line.labels))), real_value(line.value)});
                 return rows;
             }};
 }

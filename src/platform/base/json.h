@@ -14,17 +14,32 @@ using OrderedJson = nlohmann::ordered_json;  // members stay in their order
 
 // Bytes that are not UTF-8 become U+FFFD.
 template <typename Document = OrderedJson>
-std::string json_text(const Document& json, int indent = -1) {
-    return json.dump(indent, ' ', false, Document::error_handler_t::replace);
+std::string json_text(const Document& json, int indent = -1, bool only_ascii = false) {
+    return json.dump(indent, ' ', only_ascii, Document::error_handler_t::replace);
 }
 
-// null if `text` is not JSON. Documents are copied and printed by recursion: check the depth of a stranger's text
-// first.
+// The result is_discarded() if `text` is not JSON. Documents are copied and printed by recursion: check the depth of a
+// stranger's text first.
+template <typename Document = OrderedJson>
+Document json_or_discarded(std::string_view text) {
+    return Document::parse(text, nullptr, false);
+}
+
+// Like json_or_discarded(), but the result is null if `text` is not JSON.
 template <typename Document = OrderedJson>
 Document json_or_null(std::string_view text) {
-    Document json = Document::parse(text, nullptr, false);
+    Document json = json_or_discarded<Document>(text);
     if (json.is_discarded()) json = nullptr;
     return json;
 }
+
+// The parser and the printer are compiled once, in json.cc. Rooms that catch the library's exceptions have it under
+// another name, and compile their own.
+#if !NLOHMANN_JSON_NAMESPACE_NO_VERSION
+extern template std::string json_text(const Json&, int, bool);
+extern template std::string json_text(const OrderedJson&, int, bool);
+extern template Json json_or_discarded(std::string_view);
+extern template OrderedJson json_or_discarded(std::string_view);
+#endif
 
 }  // namespace weir

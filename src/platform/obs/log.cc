@@ -1,4 +1,4 @@
-// Log lines: our own escaping and limits, spdlog for the time, the sink and its lock.
+// Log lines on stderr, escaped and limited in length.
 #include "obs/log.h"
 
 #include "base/ascii.h"
@@ -9,10 +9,8 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
-#include <memory>
-#include <spdlog/logger.h>
-#include <spdlog/pattern_formatter.h>
-#include <spdlog/sinks/stdout_sinks.h>
+#include <cstdio>
+#include <ctime>
 
 namespace weir::obs {
 namespace {
@@ -85,26 +83,18 @@ bool append_json_text(std::string& out, std::string_view text) {
     return text.empty();
 }
 
-std::unique_ptr<spdlog::formatter> line_formatter(bool is_json) {
-    return std::make_unique<spdlog::pattern_formatter>(
-        is_json ? R"({"time":"%Y-%m-%dT%H:%M:%S.%eZ","level":"%l",%v})" : "%Y-%m-%dT%H:%M:%S.%eZ %l %v",
-        spdlog::pattern_time_type::utc, "\n");
+// Returns the present time in UTC, such as 2015-05-17T10:05:04.123Z.
+std::string time_of_line() {
+    timespec now{};
+    clock_gettime(CLOCK_REALTIME, &now);
+    std::tm utc{};
+    gmtime_r(&now.tv_sec, &utc);
+    std::array<char, 32> seconds{};
+    const std::size_t size = std::strftime(seconds.data(), seconds.size(), "%Y-%m-%dT%H:%M:%S", &utc);
+    return concat(std::string_view(seconds.data(), size), '.', concat(1000 + now.tv_nsec / 1'000'000).substr(1), 'Z');
 }
 
-// By Level.
-constexpr std::array spdlog_levels{spdlog::level::debug, spdlog::level::info, spdlog::level::warn, spdlog::level::err};
-
-spdlog::logger& logger() {
-    // Made at the first line and never destroyed: threads may still log while the program ends.
-    static spdlog::logger* const made = [] {
-        auto* fresh = new spdlog::logger("weir", std::make_shared<spdlog::sinks::stderr_sink_mt>());
-        fresh->set_level(spdlog::level::trace);
-        fresh->set_formatter(line_formatter(false));
-        fresh->set_error_handler([](const std::string&) {});  // stderr is gone: there is nobody left to tell
-        return fresh;
-    }();
-    return *made;
-}
+constexpr std::array level_words{"debug", "info", "warning", "error"};  // by Level
 
 }  // namespace
 
@@ -139,7 +129,7 @@ std::string format_json_fields(std::string_view event, std::initializer_list<Fie
 }
 
 void set_log_json(bool on) {
-    if (is_json_log.exchange(on) != on) logger().set_formatter(line_formatter(on));
+    is_json_log.store(on, std::memory_order_relaxed);
 }
 
 bool logs_json() {
@@ -152,9 +142,12 @@ void set_log_level(Level least) {
 
 void log(Level level, std::string_view event, std::initializer_list<Field> fields) {
     if (level < least_level.load(std::memory_order_relaxed)) return;
-    const std::string text = logs_json() ? format_json_fields(event, fields) : format_fields(event, fields);
-    // The overload without format arguments: braces in the text mean nothing.
-    logger().log(spdlog_levels[static_cast<std::size_t>(level)], spdlog::string_view_t(text.data(), text.size()));
+    const char* word = level_words[static_cast<std::size_t>(level)];
+    const std::string line = logs_json() ? concat(R"({"time":")", time_of_line(), R"(","level":")", word, R"(",)",
+                                                  format_json_fields(event, fields), "}\n")
+                                         : concat(time_of_line(), ' ', word, ' ', format_fields(event, fields), '\n');
+    // One call holds the stream's lock, so lines of two threads do not mix. If it fails, there is nobody left to tell.
+    (void)std::fwrite(line.data(), 1, line.size(), stderr);
 }
 
 }  // namespace weir::obs

@@ -50,7 +50,7 @@ bool VisibleTables::has_dashboard(const apply::CatalogObject& dashboard) const {
 bool VisibleTables::has_dashboard(std::string_view tiles, std::string_view variables) const {
     std::vector<std::string> queries;
     for (const std::string_view list : {tiles, variables})
-        for (const Json& item : list.empty() ? Json::array() : Json::parse(list, nullptr, false))
+        for (const Json& item : list.empty() ? Json::array() : json_or_discarded<Json>(list))
             if (item.contains("sql")) queries.push_back(item.value("sql", ""));
     bool has_any = false;
     for (const std::string& query : queries) {

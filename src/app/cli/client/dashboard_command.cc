@@ -28,7 +28,7 @@ Exit run_dashboard_export(const Asking& ask, const std::string& name) {
     for (const char* key : {"title", "columns", "range", "variables", "tiles"})
         if (!member(dashboard, key).is_null()) file[key] = member(dashboard, key);
     // A terminal gets ASCII only: text that somebody else saved must not move the cursor.
-    return print_lines(ask.console, file.dump(2, ' ', ask.console.out_is_terminal, Json::error_handler_t::replace));
+    return print_lines(ask.console, json_text(file, 2, ask.console.out_is_terminal));
 }
 
 Exit run_dashboard_import(const Asking& ask, const std::string& name, const std::string& file) {

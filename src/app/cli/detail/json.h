@@ -18,7 +18,7 @@ using Json = OrderedJson;
 // Errors: invalid_argument (not JSON, or deeper than limits::json_depth_max).
 inline Result<Json> parse_json(std::string_view text) {
     if (!record::is_shallow_json(text)) return Error{Errc::invalid_argument, "JSON is nested too deep"};
-    Json value = Json::parse(text.begin(), text.end(), nullptr, false);
+    Json value = json_or_discarded<Json>(text);
     if (value.is_discarded()) return Error{Errc::invalid_argument, "not JSON"};
     return value;
 }

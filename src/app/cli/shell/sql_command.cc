@@ -24,7 +24,7 @@ constexpr std::int64_t deadline_slack_ms = 20'000;
 std::string warnings_of(std::string_view document) {
     const std::size_t at = document.rfind(",\"warnings\":[");
     if (at == std::string_view::npos) return {};
-    const Json end = Json::parse(concat("{", document.substr(at + 1)), nullptr, false);
+    const Json end = json_or_discarded<Json>(concat("{", document.substr(at + 1)));
     if (!end.is_object()) return {};
     std::string lines;
     for (const Json& warning : end["warnings"]) {

@@ -122,9 +122,9 @@ Status check_dashboard(const ObjectBody& body) {
     const std::int64_t range_ms = record::parse_duration_ms(body[3]).value_or(0);
     TRY(demand_that(body[3].empty() || (range_ms >= range_ms_min && range_ms <= range_ms_max),
                     "range must be a duration from 1s to 3650d"));
-    if (!body[4].empty()) TRY(check_variables(Json::parse(body[4], nullptr, false)));
-    if (!body[1].empty()) TRY(check_cells("columns", Json::parse(body[1], nullptr, false), grid_columns_max));
-    const Json tiles = Json::parse(body[2], nullptr, false);
+    if (!body[4].empty()) TRY(check_variables(json_or_discarded<Json>(body[4])));
+    if (!body[1].empty()) TRY(check_cells("columns", json_or_discarded<Json>(body[1]), grid_columns_max));
+    const Json tiles = json_or_discarded<Json>(body[2]);
     TRY(demand_that(tiles.is_array(), "tiles must be an array"));
     if (tiles.size() > tiles_max)
         return make_error(Errc::too_large, "a dashboard is limited to ", tiles_max, " tiles; start another one");
@@ -136,7 +136,7 @@ Status check_dashboard(const ObjectBody& body) {
 }  // namespace
 
 Status check_display(const std::string& text) {
-    return check_display_object(Json::parse(text, nullptr, false));
+    return check_display_object(json_or_discarded<Json>(text));
 }
 
 CatalogKinds dashboard_kinds() {

@@ -33,10 +33,10 @@ struct StoredDashboard {
     const apply::CatalogObject* link = nullptr;            // null: it is not shared
     std::optional<statement::VisibleTables> visible = {};  // to a limited key
 
-    Json tiles() const { return Json::parse(object->body[2], nullptr, false); }
+    Json tiles() const { return json_or_discarded<Json>(object->body[2]); }
     const std::string& range() const { return object->body[3]; }
     Json variables() const {
-        return object->body[4].empty() ? Json::array() : Json::parse(object->body[4], nullptr, false);
+        return object->body[4].empty() ? Json::array() : json_or_discarded<Json>(object->body[4]);
     }
 };
 
@@ -89,7 +89,7 @@ Answer whole_dashboard(const RouteContext& context, const std::string& name, con
     out["shared"] = stored.link != nullptr;
     out["created_at"] = record::format_rfc3339(stored.object->created_at_ms);
     out["updated_at"] = record::format_rfc3339(stored.object->updated_at_ms);
-    if (!stored.object->body[1].empty()) out["columns"] = Json::parse(stored.object->body[1], nullptr, false);
+    if (!stored.object->body[1].empty()) out["columns"] = json_or_discarded<Json>(stored.object->body[1]);
     if (!stored.range().empty()) out["range"] = stored.range();
     if (const Json variables = stored.variables(); !variables.empty()) out["variables"] = variables;
     Json views = Json::array();

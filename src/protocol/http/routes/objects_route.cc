@@ -81,7 +81,7 @@ Result<apply::ObjectBody> parse_object_body(const CatalogKind& kind, std::string
             return make_error(Errc::invalid_argument, member->name, " must be a string");
         if (value.is_null()) continue;
         body[static_cast<std::size_t>(member - kind.members.begin())] =
-            member->is_json ? value.dump() : value.get<std::string>();
+            member->is_json ? json_text(value) : value.get<std::string>();
     }
     return body;
 }

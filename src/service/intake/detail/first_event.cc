@@ -61,7 +61,7 @@ bool is_unique(std::string_view body, const std::string& member) {
     for (std::string_view text = first_object(body); !text.empty(); text = first_object(body)) {
         const Json event = members_of(text);
         if (!event.is_object()) break;
-        if (!is_id(event, member.c_str()) || !seen.insert(event[member].dump()).second) return false;
+        if (!is_id(event, member.c_str()) || !seen.insert(json_text(event[member])).second) return false;
         body.remove_prefix(static_cast<std::size_t>(text.data() - body.data()) + text.size());
     }
     return true;
@@ -71,7 +71,7 @@ bool is_unique(std::string_view body, const std::string& member) {
 bool is_event_time(const Json& value) {
     constexpr std::int64_t year_2000_ms = 946'684'800'000, year_2100_ms = 4'102'444'800'000;
     if (value.is_string()) return record::parse_time(value.get_ref<const std::string&>()).has_value();
-    const std::int64_t ms = value.is_number() ? record::parse_time(value.dump()).value_or(0) : 0;
+    const std::int64_t ms = value.is_number() ? record::parse_time(json_text(value)).value_or(0) : 0;
     return ms >= year_2000_ms && ms < year_2100_ms;
 }
 
