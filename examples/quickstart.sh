@@ -40,7 +40,9 @@ step "1/5 install what the build needs (Debian packages)"
 cd "$root"
 if [ -x build/release/weir ]; then step "2/5 build"; else step "2/5 build (the first time takes about ten minutes on two cores)"; fi
 log=$(mktemp)
-if ! { cmake --preset release -DWEIR_TESTS=OFF && cmake --build --preset release --target weir; } >"$log" 2>&1; then
+# Shows a line such as "[31/113] compiled apply" for each step of the build that takes long.
+progress() { sed -unE 's#^(\[[0-9]+/[0-9]+\]) Building CXX object src/[a-z]+/([a-z]+)/CMakeFiles/weir_.*#\1 compiled \2#p'; }
+if ! { cmake --preset release -DWEIR_TESTS=OFF && cmake --build --preset release --target weir; } 2>&1 | tee "$log" | progress >&2; then
   tail -n 40 "$log" >&2
   echo "error: the build failed; the whole log is $log" >&2
   exit 1

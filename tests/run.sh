@@ -1,44 +1,72 @@
 #!/usr/bin/env bash
 # The tests, from a machine that has only git and bash. Ends with 'N passed, N failed'.
-#
-#   tests/run.sh            every functional test, on one build: unit, simulation, system and page
-#   tests/run.sh --deep     also the linters, sanitizers, fuzzers, clang-tidy and the packages
-#   tests/run.sh --threads  like --deep, with ThreadSanitizer also above the platform: ten minutes more
-#
 # What is absent is SKIPPED and says why; it never counts as passed.
 set -uo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 
-deep=0
-threads=(os_test tls_test net_test obs_test)
-for argument in "$@"; do
-  case "$argument" in
-    --deep) deep=1 ;;
-    --threads) deep=1; threads+=(query_test cluster_test shard_test intake_test feed_test tcp_test http_test) ;;
+usage() {
+  cat <<'TEXT'
+usage: tests/run.sh [--deep | --threads | --minutes N | --part NAME ...]
+
+  no option     the parts unit, system and page
+  --deep        all parts but threads
+  --threads     all parts
+  --minutes N   the parts lint, unit, system, page and clang-tidy. Others are begun until N minutes have passed
+  --part NAME   only this part; can be repeated
+
+  lint          the house style, the linters and the type checkers
+  unit          unit tests and the simulation
+  system        the system tests that are not slow
+  page          the page's tests, in a browser
+  clang-tidy    the C++ files that changed since its last clean pass
+  slow          the system tests of tests/system/slow.txt
+  packages      builds and tests the Debian package and the portable program
+  tsan          the platform's unit tests under ThreadSanitizer
+  asan-storage  the unit tests of platform and storage under AddressSanitizer and UBSan
+  asan-engine   the same for engine and replication, and the simulation
+  asan-service  the same for service, protocol and app
+  fuzz          a short, seeded run of each fuzz target
+  threads       ThreadSanitizer above the platform
+TEXT
+}
+
+usual=(unit system page)
+always=(lint "${usual[@]}" clang-tidy)
+others=(slow packages tsan asan-storage asan-engine asan-service fuzz)
+wanted=()
+optional=()
+minutes=0
+while [ $# -gt 0 ]; do
+  case "$1" in
+    --deep) wanted=("${always[@]}" "${others[@]}") ;;
+    --threads) wanted=("${always[@]}" "${others[@]}" threads) ;;
     --quick) ;;  # the default, under its earlier name
-    *) echo "usage: tests/run.sh [--deep | --threads]" >&2; exit 2 ;;
+    --part)
+      [[ " ${always[*]} ${others[*]} threads " == *" ${2:-} "* ]] || { usage >&2; exit 2; }
+      wanted+=("$2")
+      shift ;;
+    --minutes)
+      [[ ${2:-} =~ ^[1-9][0-9]*$ ]] || { usage >&2; exit 2; }
+      minutes=$2
+      wanted=("${always[@]}")
+      # The commit picks the first of the other parts, so that each has its turn when the time is short.
+      first=$((16#$(git rev-parse HEAD | cut -c 1-7) % ${#others[@]}))
+      optional=("${others[@]:first}" "${others[@]:0:first}")
+      shift ;;
+    -h | --help) usage; exit 0 ;;
+    *) usage >&2; exit 2 ;;
   esac
+  shift
 done
+[ "${#wanted[@]}" != 0 ] || wanted=("${usual[@]}")
 
 passed=0
 failed=0
 skipped=0
-started=$SECONDS
 logs=$(mktemp -d)
 trap 'rm -rf "$logs"' EXIT
 
-parts=()  # how long each took, for the end
-part=
-end_part() {
-  [ -z "$part" ] || parts+=("$(printf '%6d s  %s' $((SECONDS - part_started)) "$part")")
-  part=
-}
-say() {
-  end_part
-  part=$*
-  part_started=$SECONDS
-  printf '\n=== [%4d s] %s\n' $((SECONDS - started)) "$*"
-}
+say() { printf '\n=== [%4d s] %s\n' "$SECONDS" "$*"; }
 # What failed is said once more at the end: it may be all that is left of a long output.
 again() { sed "s/^/$1: /" | head -n 20 >>"$logs/again"; }
 fail() { failed=$((failed + 1)); echo "FAILED: $*"; echo "$*" | again "FAILED"; }
@@ -46,8 +74,8 @@ fail() { failed=$((failed + 1)); echo "FAILED: $*"; echo "$*" | again "FAILED"; 
 build() { # preset targets...
   local preset=$1
   shift
-  say "build $preset: $*"
-  if ! { cmake --preset "$preset" -DWEIR_TESTS=ON && cmake --build --preset "$preset" --target "$@"; } >"$logs/$preset.log" 2>&1; then
+  say "build $preset: ${*:-configure only}"
+  if ! { cmake --preset "$preset" -DWEIR_TESTS=ON && { [ $# = 0 ] || cmake --build --preset "$preset" --target "$@"; }; } >"$logs/$preset.log" 2>&1; then
     grep -E 'error|Error|FAILED' "$logs/$preset.log" | head -n 30
     tail -n 15 "$logs/$preset.log"
     fail "build of preset $preset"
@@ -55,30 +83,34 @@ build() { # preset targets...
   fi
 }
 
-ctest_run() { # preset ctest-arguments...
-  local preset=$1
+unit_tests() { # preset programs...
+  local preset=$1 log=$logs/ctest.log
   shift
-  say "unit and simulation tests, $preset"
+  build "$preset" "$@" || return 1
+  say "unit tests, $preset"
   # One Catch2 program is one ctest entry and counts as one. Where each block was allocated takes ASan an eighth of the time:
   # that is for whoever failed, who runs again.
-  ASAN_OPTIONS=malloc_context_size=2 ctest --test-dir "build/$preset" --output-on-failure -j 2 "$@" >"$logs/ctest-$preset.log" 2>&1
-  local code=$? entries
-  sed -n '/^The following tests FAILED/,$p' "$logs/ctest-$preset.log"
-  if [ "$code" != 0 ]; then
-    grep -E '\*\*\*(Failed|Timeout|Exception)|: FAILED:$|SUMMARY: [A-Za-z]+Sanitizer' "$logs/ctest-$preset.log" | again "$preset"
-    tail -n 60 "$logs/ctest-$preset.log"
+  if ! ASAN_OPTIONS=malloc_context_size=2 ctest --test-dir "build/$preset" --output-on-failure -j 2 -R "^($(IFS='|'; echo "$*"))\$" >"$log" 2>&1; then
+    grep -E '\*\*\*(Failed|Timeout|Exception)|: FAILED:$|SUMMARY: [A-Za-z]+Sanitizer' "$log" | again "$preset"
+    tail -n 60 "$log"
     echo "--- those that failed, once more, with whole stacks:"
     ctest --test-dir "build/$preset" --output-on-failure --rerun-failed 2>&1 | tail -n 60
   fi
-  entries=$(sed -nE 's/^([0-9]+)% tests passed, ([0-9]+) tests? failed out of ([0-9]+)$/\2 \3/p' "$logs/ctest-$preset.log")
-  if [ -z "$entries" ]; then
-    fail "ctest of preset $preset ran nothing"
-    return
-  fi
-  set -- $entries
-  echo "$preset: $(($2 - $1)) programs passed, $1 failed"
-  passed=$((passed + $2 - $1))
-  failed=$((failed + $1))
+  local bad all
+  read -r bad all < <(sed -nE 's/^[0-9]+% tests passed, ([0-9]+) tests? failed out of ([0-9]+)$/\1 \2/p' "$log")
+  [ "${all:-0}" = $# ] || fail "ctest of preset $preset ran ${all:-none} of $# programs"
+  echo "$preset: $((${all:-0} - ${bad:-0})) programs passed, ${bad:-0} failed"
+  passed=$((passed + ${all:-0} - ${bad:-0}))
+  failed=$((failed + ${bad:-0}))
+}
+
+# Sets `programs` to the unit tests of these groups of src/.
+tests_of_groups() {
+  local group room
+  programs=()
+  for group in "$@"; do
+    for room in "src/$group"/*/; do programs+=("$(basename "$room")_test"); done
+  done
 }
 
 script() { # name command...
@@ -86,80 +118,80 @@ script() { # name command...
   shift
   say "$name"
   "$@" 2>&1 | tee "$logs/script.log"
-  local code=${PIPESTATUS[0]} line
-  line=$(grep -E '^[0-9]+ passed, [0-9]+ failed(, [0-9]+ skipped)?$' "$logs/script.log" | tail -n 1)
-  if [ -z "$line" ]; then
+  local code=${PIPESTATUS[0]} good bad left
+  read -r good _ bad _ left _ < <(grep -E '^[0-9]+ passed, [0-9]+ failed(, [0-9]+ skipped)?$' "$logs/script.log" | tail -n 1)
+  if [ -z "$good" ]; then
     fail "$name ended with $code and told no result"
     return
   fi
-  set -- $line
-  passed=$((passed + $1))
-  failed=$((failed + $3))
-  skipped=$((skipped + ${5:-0}))
-  [ "$3" = 0 ] || { grep -E '^ *(FAILED|not ok) |: error: ' "$logs/script.log" || tail -n 5 "$logs/script.log"; } | again "$name"
-  if [ "$code" != 0 ] && [ "$3" = 0 ]; then fail "$name ended with $code"; fi
+  passed=$((passed + good))
+  failed=$((failed + bad))
+  skipped=$((skipped + ${left:-0}))
+  [ "$bad" = 0 ] || { grep -E '^ *(FAILED|not ok) |: error: ' "$logs/script.log" || tail -n 5 "$logs/script.log"; } | again "$name"
+  if [ "$code" != 0 ] && [ "$bad" = 0 ]; then fail "$name ended with $code"; fi
 }
 
 page_tests() {
-  (cd web-ui && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error) || return 1
-  WEIR=build/release/weir node web-ui/test/run.mjs
+  (cd web-ui && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error) && WEIR=build/release/weir node web-ui/test/run.mjs
 }
 
-# The page's tests wait for a browser most of the time, the system tests for processes: they share the cores.
-program_tests() {
-  page_tests >"$logs/page.out" 2>&1 &
-  local page=$!
-  script "system tests" python3 tests/system/run.py build/release/weir
-  say "page, the rest"
-  wait "$page"
-  script "page" bash -c "cat '$logs/page.out'; exit $?"
+# Runs one part. Returns 1 after a failed linter or build, because further parts would only repeat the failure.
+run_part() {
+  local programs failed_before=$failed
+  case "$1" in
+    lint)
+      script tidy python3 tests/tidy/tidy.py
+      script lint python3 tests/tidy/lint.py
+      [ "$failed" = "$failed_before" ] ;;
+    unit) tests_of_groups platform storage engine replication service protocol app && unit_tests release "${programs[@]}" sim_test ;;
+    system) build release weir && script "system tests" python3 tests/system/run.py build/release/weir --quick ;;
+    slow) build release weir && script "slow system tests" python3 tests/system/run.py build/release/weir --slow ;;
+    page) build release weir && script page page_tests ;;
+    clang-tidy) build fuzz && script clang-tidy python3 tests/tidy/clang_tidy.py --build build/fuzz ;;
+    packages)
+      # The tests that boot a machine are for a release: tests/packaging/run.sh.
+      say "build the packages"
+      packaging/build.sh --out "$logs/packages" || { fail "packaging/build.sh"; return 1; }
+      script packages python3 tests/packaging/run.py "$logs/packages" package portable ;;
+    # Only rooms in which threads meet. The preset leaves out tests that are [one-thread], or [large]: megabytes take
+    # minutes there, and smaller tests go the same ways.
+    tsan) unit_tests tsan os_test tls_test net_test obs_test ;;
+    threads) unit_tests tsan query_test cluster_test shard_test intake_test feed_test tcp_test http_test ;;
+    # Clang's build serves the tests and the fuzz targets with the same objects, under ASan and UBSan both.
+    asan-storage) tests_of_groups platform storage && unit_tests fuzz "${programs[@]}" ;;
+    asan-engine) tests_of_groups engine replication && unit_tests fuzz "${programs[@]}" sim_test ;;
+    asan-service) tests_of_groups service protocol app && unit_tests fuzz "${programs[@]}" ;;
+    fuzz)
+      mapfile -t programs < <(basename -s .cmake tests/fuzz/*.cmake)
+      build fuzz "${programs[@]/#/fuzz_}" && script fuzz python3 tests/fuzz/run.py build/fuzz --seconds 4 --runs 30000 ;;
+  esac
 }
 
-sanitizers() {
-  # Clang's build serves the tests and the fuzz targets with the same objects, under ASan and UBSan both.
-  build fuzz all && ctest_run fuzz && script "fuzz" python3 tests/fuzz/run.py build/fuzz --seconds 4 --runs 30000
-  # Where threads meet; the other rooms have none of their own. The preset leaves out tests that are [one-thread], or [large]:
-  # megabytes take minutes there, and smaller tests go the same ways.
-  build tsan "${threads[@]}" && ctest_run tsan -R "^($(IFS='|'; echo "${threads[*]}"))\$"
-}
-
-# The tests of the program leave cores unused. At idle priority, this work takes those and does not delay the tests.
-# The packages are linked from the objects of the release build.
-idle_work() {
-  local idle=(chrt --idle 0)
-  "${idle[@]}" true 2>/dev/null || idle=(nice -n 19)  # some containers do not allow the former
-  "${idle[@]}" python3 tests/tidy/clang_tidy.py --build build/fuzz >"$logs/clang-tidy.out" 2>&1
-  "${idle[@]}" packaging/build.sh --out "$logs/packages" >"$logs/packages.out" 2>&1
-}
+# Prints the CPU seconds of all programs that this script has waited for.
+cpu_seconds() { sed 's/.*) //' "/proc/$$/stat" | awk -v ticks="$(getconf CLK_TCK)" '{ printf "%d", ($14 + $15) / ticks }'; }
 
 say "install what is missing"
 needed=(--tests)
-[ "$deep" = 0 ] || needed+=(--package)
+[[ " ${wanted[*]} ${optional[*]} " != *" packages "* ]] || needed+=(--package)
 packaging/install-deps.sh "${needed[@]}" || { echo "0 passed, 1 failed"; exit 1; }
 
-if [ "$deep" = 1 ]; then
-  script "tidy" python3 tests/tidy/tidy.py
-  script "lint" python3 tests/tidy/lint.py
-  sanitizers
-fi
-if build release all; then
-  ctest_run release
-  [ "$deep" = 0 ] || { idle_work & idle_job=$!; }
-  program_tests
-fi
-if [ -n "${idle_job:-}" ]; then
-  say "clang-tidy and packages, the rest"
-  wait "$idle_job"
-  built=$?
-  script "clang-tidy" cat "$logs/clang-tidy.out"
-  cat "$logs/packages.out"
-  # The tests that boot a machine are for a release: tests/packaging/run.sh.
-  if [ "$built" = 0 ]; then script "packages" python3 tests/packaging/run.py "$logs/packages" package portable; else fail "packaging/build.sh"; fi
-fi
+times=()
+left_out=()
+stopped=0
+for part in "${wanted[@]}" "${optional[@]}"; do
+  if [ "$stopped" = 1 ] || { [[ " ${optional[*]} " == *" $part "* ]] && ((SECONDS >= minutes * 60)); }; then
+    left_out+=("$part")
+    continue
+  fi
+  began=$SECONDS
+  cpu_before=$(cpu_seconds)
+  run_part "$part" || stopped=1
+  times+=("$(printf '%6d s %6d CPU s  %s' $((SECONDS - began)) $(($(cpu_seconds) - cpu_before)) "$part")")
+done
 
-end_part
-printf '\n=== [%4d s] done\n' $((SECONDS - started))
-printf '%s\n' "${parts[@]}"
+say "done"
+printf '%s\n' "${times[@]}"
+[ "${#left_out[@]}" = 0 ] || echo "Left out: ${left_out[*]}. To run one: tests/run.sh --part ${left_out[0]}"
 [ ! -s "$logs/again" ] || { echo; echo "What failed:"; cat "$logs/again"; }
 [ "$skipped" = 0 ] || echo "$skipped skipped: the reasons are above"
 echo "$passed passed, $failed failed"

@@ -3,16 +3,16 @@
 
   tests/tidy/clang_tidy.py [--build DIR] [--all] [FILE ...]
 
-Needs a configured build (compile_commands.json), not a built one. A file that passed is not looked at again until one of its
-inputs changes: the file, the headers of this project that it includes, its flags, the checks, the tool, or the libraries of this machine. As a
-compiler cache it serves every checkout of this user (~/.cache/weirhouse). --all looks again at everything.
+Needs a configured build (compile_commands.json), not a built one. It checks the files that have changed since the commit in
+last-clean-pass.txt, and writes the present commit there if nothing is found. Commit that file now and then, so that later
+runs are short. All files are checked with --all, without that commit, and after a change of .clang-tidy.
 
 All files of a room are read as one: most of the time goes into what they include, the checks over the system's headers above all.
 """
 import argparse
 import concurrent.futures
+import functools
 import glob
-import hashlib
 import json
 import os
 import re
@@ -30,7 +30,8 @@ GROUPS = sorted(glob.glob(os.path.join(ROOT, "src", "*", "")))
 TESTS = os.path.join(ROOT, "tests")
 EXEMPT = exempt_files()
 TOOL = "clang-tidy-14"
-CPU_SECONDS_MAX = 600  # not wall-clock time: tests/run.sh runs this at idle priority
+CPU_SECONDS_MAX = 600
+LAST_CLEAN_PASS = os.path.join(TESTS, "tidy", "last-clean-pass.txt")
 
 
 def read(path):
@@ -42,14 +43,33 @@ def sources(endings=(".cc", ".c")):
     return [os.path.join(ROOT, name) for name in project_files() if name.startswith(("src/", "tests/")) and name.endswith(endings)]
 
 
-def wanted(inputs, commands):
-    """The sources that are not exempt, and an exempt one for each header that none of those includes."""
-    files = [p for p in sources() if shown(p) not in EXEMPT]
-    reached = set().union(*map(inputs.reached, files))
-    for header in sources((".h",)):
-        if shown(header) not in EXEMPT and header not in reached:
-            files += [p for p in sources() if p in commands and header in inputs.reached(p)][:1]
-    return sorted(set(files))
+def git(*words):
+    """Returns the lines that git prints, or None if it fails."""
+    done = subprocess.run(["git", *words], cwd=ROOT, capture_output=True, text=True)
+    return done.stdout.splitlines() if done.returncode == 0 else None
+
+
+def changed_since(commit):
+    """Returns the names of the C++ files that differ from that commit's. None stands for all."""
+    names = git("diff", "--name-only", commit, "--")
+    if names is None or ".clang-tidy" in names:
+        return None
+    return {name for name in names + git("ls-files", "--others", "--exclude-standard") if name.endswith((".cc", ".c", ".h"))}
+
+
+def wanted(changed, commands):
+    """Returns the changed sources that are not exempt, and another source for each such header that none of those includes."""
+    def is_due(path):
+        return shown(path) not in EXEMPT and (changed is None or shown(path) in changed)
+    files = list(filter(is_due, sources()))
+    covered = set().union(*map(reached, files))
+    built = [p for p in sources() if p in commands]
+    for header in filter(is_due, sources((".h",))):
+        if header not in covered:
+            for path in [p for p in built if header in reached(p)][:1]:
+                files.append(path)
+                covered |= reached(path)
+    return sorted(files)
 
 
 def own_flags(command):
@@ -82,51 +102,25 @@ def compile_commands(build):
     return found
 
 
-class Inputs:
-    """The key of a file: a hash over everything that the tool's answer depends on."""
+@functools.cache
+def included(path):
+    """Returns the files of this project that the file includes."""
+    found = []
+    for name in re.findall(rb'^\s*#\s*include\s*"([^"]+)"', read(path), re.M):
+        candidates = (os.path.join(folder, name.decode()) for folder in (*GROUPS, os.path.dirname(path), TESTS))
+        found += [os.path.realpath(candidate) for candidate in candidates if os.path.exists(candidate)][:1]
+    return found
 
-    def __init__(self):
-        self.includes = {}  # file -> the files of this project that it includes
-        self.digests = {}
-        version = subprocess.run([TOOL, "--version"], capture_output=True).stdout
-        # These stand for the headers of libraries. Installing any other package must not make every file be checked again.
-        packages = subprocess.run(["dpkg-query", "-W", "-f", "${Package} ${Version}\n", "*-dev", "catch2", TOOL], capture_output=True).stdout
-        packages = b"\n".join(line for line in packages.split(b"\n") if not line.endswith(b" "))  # without a version: not installed
-        self.common = [version, read(os.path.join(ROOT, ".clang-tidy")), read(os.path.abspath(__file__)), packages]
 
-    def look(self, path):
-        text = read(path)
-        self.digests[path] = hashlib.sha256(text).digest()
-        here = os.path.dirname(path)
-        found = []
-        for name in re.findall(rb'^\s*#\s*include\s*"([^"]+)"', text, re.M):
-            name = name.decode()
-            for candidate in (os.path.join(folder, name) for folder in (*GROUPS, here, TESTS)):
-                if os.path.exists(candidate):
-                    found.append(os.path.realpath(candidate))
-                    break
-        self.includes[path] = found
-
-    def reached(self, path):
-        seen = set()
-        waiting = [path]
-        while waiting:
-            file = waiting.pop()
-            if file in seen:
-                continue
+def reached(path):
+    seen = set()
+    waiting = [path]
+    while waiting:
+        file = waiting.pop()
+        if file not in seen:
             seen.add(file)
-            if file not in self.includes:
-                self.look(file)
-            waiting += self.includes[file]
-        return seen
-
-    def key(self, path, flags):
-        total = hashlib.sha256()
-        for part in self.common + [repr(flags).encode()]:
-            total.update(hashlib.sha256(part).digest())
-        for file in sorted(self.reached(path)):
-            total.update(f"{shown(file)}\0{shown(file) in EXEMPT}".encode() + self.digests[file])
-        return total.hexdigest()
+            waiting += included(file)
+    return seen
 
 
 def shown(path):
@@ -165,27 +159,6 @@ def check(paths, database):
     return findings, time.monotonic() - started
 
 
-KEYS_MAX = 8  # a file: as many checkouts, or edits taken back, are remembered
-
-
-def load(record):
-    """What passed before: file -> its last keys. A few a file, and only files that are there, so it cannot grow."""
-    try:
-        with open(record, encoding="utf-8") as f:
-            passed = json.load(f)
-        present = {shown(p) for p in sources()}
-        return {name: [str(key) for key in keys] for name, keys in passed.items() if name in present}
-    except (OSError, ValueError, AttributeError, TypeError):
-        return {}
-
-
-def save(record, passed):
-    os.makedirs(os.path.dirname(record), exist_ok=True)
-    with open(record + ".new", "w", encoding="utf-8") as f:
-        json.dump(passed, f, indent=0, sort_keys=True)
-    os.replace(record + ".new", record)
-
-
 def check_all(todo, commands, jobs, on_result):
     units = {}
     for path in todo:
@@ -217,8 +190,8 @@ def place(finding):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--build", default=None, help="a configured build directory (default: fuzz, asan or release of build/)")
-    parser.add_argument("--all", action="store_true", help="look again at what passed before")
+    parser.add_argument("--build", default=None, help="a configured build directory (default: fuzz, asan or debug of build/)")
+    parser.add_argument("--all", action="store_true", help="also check the files that have not changed")
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)))
     parser.add_argument("files", nargs="*")
     arguments = parser.parse_args()
@@ -227,28 +200,22 @@ def main():
         print(f"SKIPPED clang-tidy: {TOOL} is not installed (packaging/install-deps.sh --tests installs it)")
         print("0 passed, 0 failed, 1 skipped")
         return 0
-    builds = [arguments.build] if arguments.build else [os.path.join(ROOT, "build", p) for p in ("fuzz", "asan", "release")]
+    builds = [arguments.build] if arguments.build else [os.path.join(ROOT, "build", p) for p in ("fuzz", "asan", "debug")]
     build = next((b for b in builds if os.path.exists(os.path.join(b, "compile_commands.json"))), None)
     if build is None:
-        print(f"no compile_commands.json in {', '.join(builds)}: run cmake --preset release first")
+        print(f"no compile_commands.json in {', '.join(builds)}: run cmake --preset fuzz first")
         print("0 passed, 1 failed")
         return 1
 
     commands = compile_commands(build)
-    inputs = Inputs()
-    files = [os.path.realpath(f) for f in arguments.files] or wanted(inputs, commands)
+    last = None if arguments.all or not os.path.exists(LAST_CLEAN_PASS) else read(LAST_CLEAN_PASS).decode().strip()
+    files = [os.path.realpath(f) for f in arguments.files] or wanted(changed_since(last) if last else None, commands)
     absent = [f for f in files if not os.path.isfile(f)]
     if absent:
         print(f"no such file: {', '.join(absent)}", file=sys.stderr)
         return 2
-    # Which build it was does not matter, what its flags say does.
-    keys = {p: inputs.key(p, [flag.replace(os.path.abspath(build), "BUILD").replace(ROOT, "ROOT") for flag in commands[p][1]])
-            for p in files if p in commands}
-    cache = os.environ.get("XDG_CACHE_HOME") or os.path.join(os.path.expanduser("~"), ".cache")
-    record = os.path.join(cache, "weirhouse", "clang-tidy.json")
-    passed_before = load(record)
-    todo = [p for p in keys if arguments.all or keys[p] not in passed_before.get(shown(p), [])]
-    print(f"{len(todo)} of {len(files)} files to check, {arguments.jobs} at a time", flush=True)
+    todo = [p for p in files if p in commands]
+    print(f"{len(todo)} files to check, {arguments.jobs} at a time", flush=True)
 
     failed = {p: [f"{shown(p)}:1: is not built: {os.path.relpath(build, ROOT)}/compile_commands.json does not know it"]
               for p in files if p not in commands}
@@ -256,13 +223,9 @@ def main():
 
     def on_result(paths, findings, seconds):
         seconds_of[shown(paths[0]) + (f" and {len(paths) - 1} more" if len(paths) > 1 else "")] = seconds
-        for path in paths:
-            others = [key for key in passed_before.get(shown(path), []) if key != keys[path]]
-            passed_before[shown(path)] = others if findings else [keys[path], *others][:KEYS_MAX]
         for finding in findings:  # in a header: the first that includes it is to blame
             name = finding.split(":", 1)[0]
             failed.setdefault(next((p for p in paths if shown(p) == name), paths[0]), []).append(finding)
-        save(record, passed_before)  # at once: an interrupted run is not lost
 
     check_all(todo, commands, arguments.jobs, on_result)
     for finding in sorted({f for findings in failed.values() for f in findings}, key=place):
@@ -270,6 +233,9 @@ def main():
     if seconds_of:
         slowest = sorted(seconds_of, key=seconds_of.get, reverse=True)[:3]
         print("slowest: " + ", ".join(f"{name} {seconds_of[name]:.1f} s" for name in slowest))
+    if files and not failed and not arguments.files and changed_since("HEAD") == set():
+        with open(LAST_CLEAN_PASS, "w", encoding="utf-8") as f:
+            print(*git("rev-parse", "HEAD"), file=f)
     print(f"{len(files) - len(failed)} passed, {len(failed)} failed")
     return 1 if failed else 0
 

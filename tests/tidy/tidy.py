@@ -240,8 +240,9 @@ def check_tests_mirror(cmake):
 
 
 def rule_tests():
-    """(file:line, folder of tests/, full name, tags or None) of every test whose name begins with 'rule:'."""
+    """(file:line, folder of tests/, full name, tags) of every test whose name begins with 'rule:'."""
     found = []
+    slow = read(os.path.join(ROOT, "tests", "system", "slow.txt")).split("\n")
     literal = r'"(?:[^"\\\n]|\\.)*"'
     for where, _, names in walk(os.path.join(ROOT, "tests")):
         folder = os.path.relpath(where, os.path.join(ROOT, "tests"))
@@ -258,7 +259,7 @@ def rule_tests():
                 for node in ast.walk(ast.parse(read(path))):
                     if isinstance(node, ast.FunctionDef):
                         title = (ast.get_docstring(node) or "").split("\n")[0]
-                        found.append((f"{shown}:{node.lineno}", folder, title, None))
+                        found.append((f"{shown}:{node.lineno}", folder, title, "[rule][slow]" if node.name in slow else "[rule]"))
     return [test for test in found if re.match(r"rule\s*:", test[2], re.I)]
 
 
@@ -271,6 +272,7 @@ def check_rules():
     if not table:
         fail("src/*/README.md", "has no table 'Rules and their tests'")
     shown = {name: set() for name in table}
+    in_every_run = set()
     for place, folder, title, tags in rule_tests():
         match = re.match(r"rule: ([^:]+): \S", title)
         if not match:
@@ -279,11 +281,15 @@ def check_rules():
             fail(place, f"names a rule that no group's README lists: '{match.group(1)}'")
         else:
             shown[match.group(1)].add(folder)
-        if tags is not None and "[rule]" not in tags:
+            if "[slow]" not in tags:
+                in_every_run.add(match.group(1))
+        if "[rule]" not in tags:
             fail(place, "a rule's test without the tag [rule]")
     for name, folders in table.items():
         if not shown[name]:
             fail("src/*/README.md", f"rule '{name}' has no test")
+        elif name not in in_every_run:
+            fail("tests/system/slow.txt", f"lists every test of the rule '{name}', and one must be in every run")
         elif shown[name] != folders:
             fail("src/*/README.md", f"rule '{name}': its tests are in {', '.join(f'`{f}`' for f in sorted(shown[name]))}")
 
