@@ -115,7 +115,10 @@ function(precompile_headers target)
     target_precompile_headers(${shared} PRIVATE ${headers})
   endif()
   target_precompile_headers(${target} REUSE_FROM ${shared})
-  target_compile_options(${target} PRIVATE -fpch-preprocess)  # without it, ccache keeps no object
+  # Without the first flag, ccache keeps no object. A library's definitions can make the file unfit, and g++ then reads the
+  # headers themselves. The standard headers switch the last three warnings off, which g++ 12 forgets (GCC bug 64117).
+  target_compile_options(${target} PRIVATE -fpch-preprocess -Wno-error=invalid-pch
+    -Wno-stringop-overflow -Wno-stringop-overread -Wno-array-bounds)
 endfunction()
 
 # room(NAME LEVEL n SOURCES a.cc ... [DECODERS a.cc ...] USES room ... LIBS library ...)
