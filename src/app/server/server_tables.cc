@@ -1,6 +1,7 @@
 #include "server/server_tables.h"
 
 #include "apply/tables.h"
+#include "base/json.h"
 #include "base/number_text.h"
 #include "login/stored.h"
 #include "query/stored_tables.h"
