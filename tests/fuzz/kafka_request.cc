@@ -1,6 +1,6 @@
 // Any bytes as a request to the Kafka port, and as a member's subscription or assignment. What is read without a
 // mistake must not depend on bytes after it.
-#include "kafka/detail/groups.h"
+#include "kafka/detail/consumer_bytes.h"
 #include "kafka/requests.h"
 #include "require.h"
 
@@ -14,6 +14,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const std::string_view bytes(reinterpret_cast<const char*>(data), size);
     if (const auto topics = weir::kafka::subscribed_topics(bytes)) require(topics->size() <= size);
     if (const auto topics = weir::kafka::assigned_partitions(bytes)) require(topics->size() <= size);
+    require(weir::kafka::owned_partitions(bytes).size() <= size);
     const auto request = weir::kafka::parse_request(bytes);
     if (!request) return 0;
     const weir::kafka::RequestHeader& header = request.value().header;

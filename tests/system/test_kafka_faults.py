@@ -1,7 +1,6 @@
 """Ordinary setups of the Kafka port that once lost a record, stalled a client or showed a key too much."""
 import contextlib
 import json
-import struct
 from typing import Any
 
 import kafka_port as kafka
@@ -12,7 +11,7 @@ from test_kafka_produce import PRODUCE, batch, consume, new_producer, produce, r
 from test_keys import Client, keys_variable
 from test_registry import register, registry
 
-DESCRIBE_GROUPS, DESCRIBE_ACLS, CREATE_ACLS, DELETE_ACLS, CONSUMER_GROUP_HEARTBEAT = 15, 29, 30, 31, 68
+DESCRIBE_GROUPS, DESCRIBE_ACLS, CREATE_ACLS, DELETE_ACLS = 15, 29, 30, 31
 
 
 def logged_in(server: KafkaServer, key: str) -> Wire:
@@ -85,11 +84,6 @@ def test_kafka_faults_configs_and_requests_are_answered_as_kafka_does() -> None:
         assert wire.ask(DESCRIBE_ACLS, 1, acl, "ihS[b]")[1] == 54
         assert wire.ask(CREATE_ACLS, 1, pack("A", [acl]), "i[hS]")[1][0][0] == 54
         assert wire.ask(DELETE_ACLS, 1, pack("A", [acl]), "i[hS[b]]")[1][0][0] == 54
-        wire.send(CONSUMER_GROUP_HEARTBEAT, 1, b"\0\2g")
-        answer = wire.input.read(int.from_bytes(wire.input.read(4), "big"))
-        assert struct.unpack_from(">h", answer, 9) == (35,)
-        with open(server.log.name) as log:
-            assert "group.protocol=classic" in log.read()
 
 
 def test_kafka_faults_keys_neither_see_nor_delete_more_of_a_group_than_over_http() -> None:

@@ -41,6 +41,8 @@ def test_kafka_settings_are_checked() -> None:
     for variables, want in (({"LISTEN": "0.0.0.0:9092"}, "other machines can reach this address"),
                             ({"LISTEN": "127.0.0.1:9092", "TLS": "true"}, "needs tls.cert_file"),
                             ({"ADVERTISE": "0.0.0.0:9092"}, "an address that clients can reach"),
+                            ({"LISTEN": "127.0.0.1:9092", "GROUP_SESSION_TIMEOUT": "5s"}, "must be shorter than"),
+                            ({"GROUP_HEARTBEAT_INTERVAL": "1h"}, "a duration from 50ms to 30m"),
                             ({"PARTITIONS": "257"}, "a number from 1 to 256")):
         env = {"WEIR_KAFKA_" + name: value for name, value in variables.items()}
         done = subprocess.run([harness.WEIR, "config", "check"], env=env, capture_output=True, text=True)

@@ -32,6 +32,33 @@ test("a group's lag is shown; its offsets are reset, and it is deleted", async (
   await page.context().close();
 });
 
+test("a group of the consumer protocol shows its members and their epochs", async () => {
+  const node = await Node.start({ args: ["--kafka", "127.0.0.1:0"] });
+  await node.sql("CREATE STREAM s (n INTEGER) PARTITIONS 2 BY n");
+  const socket = net.connect(Number(/Kafka +127\.0\.0\.1:(\d+)/.exec(node.said)[1]), "127.0.0.1");
+  const text = (value) => [value.length + 1, ...Buffer.from(value)];
+  // The first ConsumerGroupHeartbeat of a member, whose id is also its client id.
+  const join = async (id) => {
+    const header = [0, 68, 0, 0, 0, 0, 0, 1, 0, id.length, ...Buffer.from(id), 0];
+    const frame = [...header, ...text("g"), ...text(id), 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 2, ...text("s"), 0, 1, 0];
+    socket.write(Buffer.from([0, 0, 0, frame.length, ...frame]));
+    assert.equal((await once(socket, "data"))[0].readInt16BE(13), 0);
+  };
+  const page = await tab(`${node.url}/consumers`);
+  await join("<b>one</b>");
+  await join("two");
+  await page.getByText("rebalancing").waitFor();
+  assert.match(await page.getByRole("region", { name: "Consumer groups" }).locator("tbody tr").innerText(), /\sconsumer\s+2\s/);
+  await page.getByRole("link", { name: "g", exact: true }).click();
+  await page.getByText("consumer protocol, epoch 2, uniform").waitFor();
+  const members = await page.getByRole("region", { name: "Members" }).locator("tbody").innerText();
+  assert.match(members, /^<b>one<\/b>\s+127\.0\.0\.1\s+2\s+1\s+two\s+127\.0\.0\.1\s+0\s+2\s*$/);
+  await looks(page, "consumers-members");
+  socket.destroy();
+  noFaults(page);
+  await page.context().close();
+});
+
 test("an open transaction is listed until it ends", async () => {
   const node = await Node.start({ args: ["--kafka", "127.0.0.1:0"] });
   const socket = net.connect(Number(/Kafka +127\.0\.0\.1:(\d+)/.exec(node.said)[1]), "127.0.0.1");

@@ -135,6 +135,10 @@ void register_group_metrics(obs::Metrics& metrics, const shard::Handle& shard, C
     };
     add("weir_group_lag_events", "Stored events after a consumer group's committed offsets, by stream.", group_lag_sql,
         {"group", "stream"});
+    add("weir_group_members", "Members of a consumer group. Its type is classic or consumer.",
+        "SELECT name, iif(name IN (SELECT name FROM _consumer_groups), 'consumer', 'classic'), members FROM _groups "
+        "WHERE members > 0 ORDER BY name LIMIT 1000",
+        {"group", "type"});
     add("weir_transactions_open", "Unfinished Kafka transactions that write to this shard.",
         "SELECT count(*) FROM _staged", {});
     add("weir_transactions_staged_bytes", "Bytes that unfinished Kafka transactions have staged in this shard.",

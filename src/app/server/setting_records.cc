@@ -122,6 +122,18 @@ constexpr SettingRecord switch_record(const char* section, const char* key, cons
     return {section, key, SettingType::boolean, flag, "", default_text, help, "true or false", apply, show, reloads};
 }
 
+template <std::int64_t kafka::Listener::*span_ms>
+constexpr SettingRecord group_span_record(const char* key, const char* default_text, const char* help) {
+    const auto apply = [](const SettingInput& input, Settings& s) -> Status {
+        const auto ms = record::parse_duration_ms(input.text);
+        if (!ms || *ms < 50 || *ms > 1'800'000) return not_allowed();
+        s.kafka.*span_ms = *ms;
+        return {};
+    };
+    const auto show = [](const Settings& s) { return record::format_duration(s.kafka.*span_ms); };
+    return {"kafka", key, SettingType::text, "", "", default_text, help, "a duration from 50ms to 30m", apply, show};
+}
+
 template <std::int64_t Settings::Alerts::*span_ms>
 constexpr SettingRecord alert_span_record(const char* key, const char* default_text, const char* help) {
     const auto apply = [](const SettingInput& input, Settings& s) -> Status {
@@ -449,6 +461,10 @@ constexpr std::array records{
     size_record<limits::mib, &Settings::kafka, &kafka::Listener::staged_bytes>(
         "kafka", "staged_bytes", "16GiB", "disk space for the records of all open transactions",
         "a size such as 16GiB, at least 1MiB"),
+    group_span_record<&kafka::Listener::group_session_timeout_ms>(
+        "group_session_timeout", "45s", "a consumer with group.protocol=consumer is removed after this much silence"),
+    group_span_record<&kafka::Listener::group_heartbeat_interval_ms>("group_heartbeat_interval", "5s",
+                                                                     "how often such a consumer sends a heartbeat"),
     SettingRecord{"postgres", "listen", SettingType::address, "--postgres", "HOST:PORT", "off",
                   "address for PostgreSQL clients", "an address such as 127.0.0.1:5432, or off",
                   apply_port<&Settings::postgres>,

@@ -333,6 +333,8 @@ class Loader {
         if (!port.address) return;
         if (port.uses_tls && settings.tls_cert_file.empty())
             add(place_of("kafka.tls") + " needs tls.cert_file and tls.key_file");
+        if (port.group_heartbeat_interval_ms >= port.group_session_timeout_ms)
+            add(place_of("kafka.group_heartbeat_interval") + " must be shorter than kafka.group_session_timeout");
         settle_port("kafka.listen", *port.address, port.uses_tls ? "" : "kafka.tls", "topic");
     }
 

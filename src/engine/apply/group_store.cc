@@ -12,9 +12,52 @@ namespace {
 
 constexpr std::string_view group_prefix = "g";
 
+// Leaves an empty classic group, with its offsets.
+Status delete_members(store::Database& database, const std::string& group) {
+    TRY(database.run("DELETE FROM _group_members WHERE name = ?1", group));
+    TRY(database.run("DELETE FROM _group_owners WHERE name = ?1", group));
+    TRY(database.run("DELETE FROM _consumer_members WHERE name = ?1", group));
+    return database.run("DELETE FROM _consumer_groups WHERE name = ?1", group);
+}
+
+// Removes the members that have changed or are gone. It reads the group's owners only once.
+Status delete_changed_members(store::Database& database, const log::GroupEpoch& now) {
+    const auto remove = [&](const std::string& id) -> Status {
+        TRY(database.run("DELETE FROM _group_members WHERE name = ?1 AND member = ?2", now.group, id));
+        return database.run("DELETE FROM _consumer_members WHERE name = ?1 AND member = ?2", now.group, id);
+    };
+    for (const log::ConsumerMember& member : now.members)
+        TRY(remove(member.id));
+    for (const std::string& id : now.gone)
+        TRY(remove(id));
+    return database.run(
+        "DELETE FROM _group_owners WHERE name = ?1 AND member NOT IN (SELECT member FROM _group_members WHERE name = "
+        "?1)",
+        now.group);
+}
+
+Status write_epoch(store::Database& database, const log::GroupEpoch& now, std::int64_t append_ms) {
+    TRY(now.is_whole ? delete_members(database, now.group) : delete_changed_members(database, now));
+    TRY(database.run("INSERT OR REPLACE INTO _groups VALUES (?, ?, ?, ?, '', ?, ?)", now.group, now.epoch,
+                     std::string(log::consumer_protocol_type), now.assignor, now.all_members, append_ms));
+    TRY(database.run("INSERT OR IGNORE INTO _consumer_groups VALUES (?)", now.group));
+    const auto put_member =
+        TRY(database.prepare("INSERT OR REPLACE INTO _group_members VALUES (?, ?, ?, ?, ?, ?, ?, NULL, NULL)"));
+    const auto put_state = TRY(database.prepare("INSERT OR REPLACE INTO _consumer_members VALUES (?, ?, ?, ?)"));
+    const auto put_owner = TRY(database.prepare("INSERT OR REPLACE INTO _group_owners VALUES (?, ?, ?, ?)"));
+    for (const log::ConsumerMember& member : now.members) {
+        TRY(put_member->run(now.group, member.id, member.instance_id, member.client_id, member.host,
+                            member.session_timeout_ms, member.rebalance_timeout_ms));
+        const std::string state = member.encode();
+        TRY(put_state->run(now.group, member.id, member.epoch, store::Value::of_blob(state)));
+        for (const log::Grant& grant : member.grants)
+            TRY(put_owner->run(now.group, grant.at.stream.packed(), grant.at.partition, member.id));
+    }
+    return {};
+}
+
 Status write_generation(store::Database& database, const log::GroupGeneration& now, std::int64_t append_ms) {
-    TRY(database.run("DELETE FROM _group_members WHERE name = ?1", now.group));
-    TRY(database.run("DELETE FROM _group_owners WHERE name = ?1", now.group));
+    TRY(delete_members(database, now.group));
     TRY(database.run("INSERT OR REPLACE INTO _groups VALUES (?, ?, ?, ?, ?, ?, ?)", now.group, now.generation,
                      now.protocol_type, now.protocol, now.leader, now.members.size(), append_ms));
     const auto put_member =
@@ -42,6 +85,7 @@ Status write_commit(store::Database& database, const log::GroupCommit& commit, b
 
 Status write_drop(store::Database& database, const log::GroupDrop& drop) {
     if (drop.partitions.empty()) {
+        TRY(delete_members(database, drop.group));
         TRY(database.run("DELETE FROM _groups WHERE name = ?1", drop.group));
         return database.run("DELETE FROM _group_offsets WHERE name = ?1", drop.group);
     }
@@ -107,23 +151,33 @@ Status GroupStore::check_room_for(const std::string& name) const {
                       " consumer groups, which is the limit: remove some with `weir group rm`");
 }
 
-Result<RowWrite> GroupStore::put(const log::GroupGeneration& section, std::int64_t append_ms) {
-    TRY(check_room_for(section.group));
-    const auto present = groups_.find(section.group);
+Status GroupStore::set_members(const std::string& name, std::size_t count, std::size_t bytes, std::int64_t append_ms) {
+    TRY(check_room_for(name));
+    const auto present = groups_.find(name);
     const std::size_t others = members_bytes_ - (present == groups_.end() ? 0 : present->second.members_bytes);
+    if (bytes > log::group_members_bytes_max - others)
+        return Error{Errc::too_large, "the members of all consumer groups together are limited to 32 MiB"};
+    GroupRecord& group = groups_[name];
+    group.changed_at_ms = append_ms;
+    group.members = static_cast<std::uint32_t>(count);
+    group.members_bytes = bytes;
+    members_bytes_ = others + bytes;
+    changed_.insert(name);
+    return {};
+}
+
+Result<RowWrite> GroupStore::put(const log::GroupGeneration& section, std::int64_t append_ms) {
     std::size_t bytes = 0;
     for (const log::GroupMember& member : section.members)
         bytes += member.bytes();
-    if (others + bytes > log::group_members_bytes_max)
-        return Error{Errc::too_large, "the members of all consumer groups together are limited to 32 MiB"};
-    GroupRecord& group = groups_[section.group];
-    group.changed_at_ms = append_ms;
-    group.members = static_cast<std::uint32_t>(section.members.size());
-    group.members_bytes = bytes;
-    members_bytes_ = others + bytes;
-    changed_.insert(section.group);
+    TRY(set_members(section.group, section.members.size(), bytes, append_ms));
     return RowWrite(
         [section, append_ms](store::Database& tables) { return write_generation(tables, section, append_ms); });
+}
+
+Result<RowWrite> GroupStore::put_epoch(const log::GroupEpoch& section, std::int64_t append_ms) {
+    TRY(set_members(section.group, section.all_members, section.all_members_bytes, append_ms));
+    return RowWrite([section, append_ms](store::Database& tables) { return write_epoch(tables, section, append_ms); });
 }
 
 Result<RowWrite> GroupStore::commit(log::GroupCommit section, std::int64_t append_ms) {

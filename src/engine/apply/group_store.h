@@ -25,6 +25,8 @@
 namespace weir::apply {
 
 // _groups.changed_at: append time of the last generation. _group_owners: which member was assigned which partition.
+// A group of the consumer protocol has its rows in these tables too, and also in _consumer_groups and
+// _consumer_members, whose `state` is an encoded log::ConsumerMember.
 constexpr const char* group_tables_ddl = R"sql(
 CREATE TABLE IF NOT EXISTS _groups(name TEXT PRIMARY KEY, generation INTEGER NOT NULL, protocol_type TEXT NOT NULL,
   protocol TEXT NOT NULL, leader TEXT NOT NULL, members INTEGER NOT NULL, changed_at INTEGER NOT NULL) WITHOUT ROWID;
@@ -36,6 +38,9 @@ CREATE TABLE IF NOT EXISTS _group_owners(name TEXT NOT NULL, stream INTEGER NOT 
 CREATE TABLE IF NOT EXISTS _group_offsets(name TEXT NOT NULL, stream INTEGER NOT NULL, partition INTEGER NOT NULL,
   committed INTEGER NOT NULL, leader_epoch INTEGER NOT NULL, metadata BLOB, committed_at INTEGER NOT NULL,
   PRIMARY KEY (name, stream, partition)) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS _consumer_groups(name TEXT PRIMARY KEY) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS _consumer_members(name TEXT NOT NULL, member TEXT NOT NULL, epoch INTEGER NOT NULL,
+  state BLOB NOT NULL, PRIMARY KEY (name, member));
 )sql";
 
 struct GroupRecord {
@@ -56,6 +61,7 @@ class GroupStore {
     Status recover(stream::StateReader& state);  // errors: corrupt, io
     // Their errors are answers: too_large, conflict (the group has members, or has not expired), not_found.
     Result<RowWrite> put(const log::GroupGeneration& section, std::int64_t append_ms);
+    Result<RowWrite> put_epoch(const log::GroupEpoch& section, std::int64_t append_ms);
     Result<RowWrite> commit(log::GroupCommit section, std::int64_t append_ms);
     // The two halves of commit(), for a transaction.
     Status check_room_for(const log::GroupCommit& section) const;
@@ -66,6 +72,7 @@ class GroupStore {
 
   private:
     Status check_room_for(const std::string& name) const;
+    Status set_members(const std::string& name, std::size_t count, std::size_t bytes, std::int64_t append_ms);
     void erase_offset(GroupRecord& group, log::GroupPartition at);
 
     std::map<std::string, GroupRecord> groups_;

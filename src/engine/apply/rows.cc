@@ -298,8 +298,9 @@ Result<std::string> Applier::digest() {
     TRY(add_table("SELECT * FROM _queries ORDER BY name"));
     TRY(add_table("SELECT * FROM _catalog_objects ORDER BY kind, name"));
     for (const char* table : {"_groups", "_group_members", "_group_owners", "_group_offsets", "_transactions",
-                              "_transaction_offsets", "_staged"})
+                              "_transaction_offsets", "_staged", "_consumer_members"})
         TRY(add_table(concat("SELECT * FROM ", table, " ORDER BY 1, 2, 3")));
+    TRY(add_table("SELECT * FROM _consumer_groups ORDER BY name"));
     TRY(add_table("SELECT * FROM _resent ORDER BY stream, id"));
     TRY(add_table("SELECT * FROM _changes ORDER BY stream, number"));
     for (const char* table : {"_audit", "_usage", "_activity_writers"})

@@ -194,6 +194,10 @@ class Applier::Sections {
         return change_groups(generation.term, [&] { return self_.consumer_groups_.put(generation, append_ms_); });
     }
 
+    Status operator()(const log::GroupEpoch& epoch) {
+        return change_groups(epoch.term, [&] { return self_.consumer_groups_.put_epoch(epoch, append_ms_); });
+    }
+
     Status operator()(const log::GroupCommit& commit) {
         return change_groups(commit.term,
                              [&] { return self_.consumer_groups_.commit(without_dropped(commit), append_ms_); });

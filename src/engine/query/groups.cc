@@ -51,6 +51,43 @@ Result<std::vector<log::GroupGeneration>> read_groups(store::Reader& reader, std
     return groups;
 }
 
+Result<std::vector<log::GroupEpoch>> read_consumer_groups(store::Reader& reader) {
+    std::vector<log::GroupEpoch> groups;
+    Status decoded;
+    TRY(reader.query_internal(
+        "SELECT name, generation, protocol, state FROM main._consumer_groups JOIN main._groups USING (name) LEFT JOIN "
+        "main._consumer_members USING (name) ORDER BY name, member",
+        [&](const Row& row) {
+            if (groups.empty() || groups.back().group != row[0].text) {
+                groups.push_back({std::string(row[0].text), Term(), static_cast<std::int32_t>(row[1].integer),
+                                  std::string(row[2].text), true});
+            }
+            if (row[3].type == store::ValueType::null) return;
+            Result<log::ConsumerMember> member = log::ConsumerMember::decode(row[3].text);
+            if (member)
+                groups.back().members.push_back(std::move(member).value());
+            else
+                decoded = member.error();
+        }));
+    TRY(decoded);
+    return groups;
+}
+
+Result<std::map<std::string, MemberEpochs>> read_member_epochs(store::Reader& reader,
+                                                               std::optional<std::string_view> name) {
+    std::map<std::string, MemberEpochs> groups;
+    TRY(reader.query_internal(
+        "SELECT name, member, epoch FROM main._consumer_groups LEFT JOIN main._consumer_members USING (name)" +
+            where_group(name),
+        [&groups](const Row& row) {
+            MemberEpochs& members = groups[std::string(row[0].text)];
+            if (row[1].type != store::ValueType::null)
+                members.emplace(row[1].text, static_cast<std::int32_t>(row[2].integer));
+        },
+        group_parameter(name)));
+    return groups;
+}
+
 Result<std::vector<GroupPosition>> read_commits(store::Reader& reader, std::optional<std::string_view> name) {
     std::vector<GroupPosition> positions;
     TRY(reader.query_internal(

@@ -13,6 +13,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,6 +25,13 @@ namespace weir::query {
 // `with_bytes`: they have their metadata and assignments, which can be 32 MiB.
 Result<std::vector<log::GroupGeneration>> read_groups(store::Reader& reader, std::optional<std::string_view> name,
                                                       bool with_bytes);
+
+// The groups of the consumer protocol, which read_groups() lists too. Each section is whole.
+Result<std::vector<log::GroupEpoch>> read_consumer_groups(store::Reader& reader);
+// The same groups, or only the group `name`, with nothing but the epoch of each member.
+using MemberEpochs = std::map<std::string, std::int32_t>;
+Result<std::map<std::string, MemberEpochs>> read_member_epochs(store::Reader& reader,
+                                                               std::optional<std::string_view> name);
 
 // A partition that a group has committed an offset for, or has assigned to a member.
 struct GroupPosition {

@@ -135,13 +135,15 @@ std::vector<StoredTable> make_stored_tables() {
          nullptr, 1},
         // These show the last completed generation: only the coordinator knows of a rebalance that is under way.
         {"sys.groups", RowsFrom::first_shard, Access::unlimited,
-         typed_columns("group_name TEXT, state TEXT, generation INTEGER, members INTEGER"),
-         "SELECT name AS group_name, iif(members > 0, 'Stable', 'Empty') AS state, generation AS generation, members "
-         "AS members FROM main._groups"},
+         typed_columns("group_name TEXT, state TEXT, generation INTEGER, members INTEGER, type TEXT"),
+         "SELECT name AS group_name, CASE WHEN members = 0 THEN 'Empty' WHEN EXISTS (SELECT 1 FROM "
+         "main._consumer_members m WHERE m.name = g.name AND m.epoch < g.generation) THEN 'Reconciling' ELSE 'Stable' "
+         "END AS state, generation AS generation, members AS members, iif(name IN (SELECT name FROM "
+         "main._consumer_groups), 'consumer', 'classic') AS type FROM main._groups g"},
         {"sys.group_members", RowsFrom::first_shard, Access::unlimited,
-         typed_columns("group_name TEXT, member TEXT, instance_id TEXT, client_id TEXT, host TEXT"),
+         typed_columns("group_name TEXT, member TEXT, instance_id TEXT, client_id TEXT, host TEXT, epoch INTEGER"),
          "SELECT name AS group_name, member AS member, nullif(instance_id, '') AS instance_id, client_id AS client_id, "
-         "host AS host FROM main._group_members"},
+         "host AS host, epoch AS epoch FROM main._group_members LEFT JOIN main._consumer_members USING (name, member)"},
         {"sys.group_offsets", RowsFrom::group_positions, Access::by_reader, group_offset_table({}).columns, "",
          group_offset_rows},
         {"sys.transactions", RowsFrom::every_shard, Access::by_reader,

@@ -69,7 +69,12 @@ enum class Code : std::int16_t {
     producer_fenced = 90,
     unknown_topic_id = 100,
     transactional_id_not_found = 105,
+    fenced_member_epoch = 110,
+    unreleased_instance_id = 111,
+    unsupported_assignor = 112,
+    stale_member_epoch = 113,
     unsupported_endpoint_type = 115,
+    invalid_regular_expression = 128,
 };
 
 // Versions of a request from before KIP-588 say that a producer is fenced with another code.

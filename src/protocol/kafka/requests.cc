@@ -19,15 +19,15 @@ constexpr auto api_table = std::to_array<Api>({
     {Key{1}, "Fetch", 4, 12, 12, read_fetch},
     {Key{2}, "ListOffsets", 1, 7, 6, read_list_offsets},
     {Key{3}, "Metadata", 0, 12, 9, read_metadata, all_shards},
-    {Key{8}, "OffsetCommit", 2, 8, 8, read_offset_commit, all_shards},
-    {Key{9}, "OffsetFetch", 1, 8, 6, read_offset_fetch, all_shards},
+    {Key{8}, "OffsetCommit", 2, 9, 8, read_offset_commit, all_shards},
+    {Key{9}, "OffsetFetch", 1, 9, 6, read_offset_fetch, all_shards},
     {Key{10}, "FindCoordinator", 0, 4, 3, read_find_coordinator, all_shards},
     {Key{11}, "JoinGroup", 0, 9, 6, read_join_group},
     {Key{12}, "Heartbeat", 0, 4, 4, read_heartbeat},
     {Key{13}, "LeaveGroup", 0, 5, 4, read_leave_group},
     {Key{14}, "SyncGroup", 0, 5, 4, read_sync_group, all_shards},
     {Key{15}, "DescribeGroups", 0, 5, 5, read_describe_groups, all_shards},
-    {Key{16}, "ListGroups", 0, 4, 3, read_list_groups, all_shards},
+    {Key{16}, "ListGroups", 0, 5, 3, read_list_groups, all_shards},
     {Key::sasl_handshake, "SaslHandshake", 0, 1, never_flexible, read_sasl_handshake},
     {Key::api_versions, "ApiVersions", 0, 4, 3, read_api_versions},
     {Key{19}, "CreateTopics", 2, 7, 5, read_create_topics, all_shards},
@@ -56,6 +56,7 @@ constexpr auto api_table = std::to_array<Api>({
     {Key{65}, "DescribeTransactions", 0, 0, 0, read_describe_transactions, all_shards},
     {Key{66}, "ListTransactions", 0, 1, 0, read_list_transactions},
     {Key{68}, "ConsumerGroupHeartbeat", 0, 1, 0, read_consumer_group_heartbeat},
+    {Key{69}, "ConsumerGroupDescribe", 0, 1, 0, read_consumer_group_describe, all_shards},
 });
 
 }  // namespace

@@ -52,6 +52,7 @@ constexpr std::array section_types{stored_as<BatchSection>(batch_type),
                                    stored_as<GroupGeneration>(50),
                                    stored_as<GroupCommit>(51),
                                    stored_as<GroupDrop>(52),
+                                   stored_as<GroupEpoch>(53),
                                    stored_as<Produced>(60),
                                    stored_as<NewProducer>(61),
                                    stored_as<Trim>(62),
@@ -213,6 +214,11 @@ struct SectionFields {
                  member.rebalance_timeout_ms, member.metadata, member.assignment);
             group_partition_fields(wire, member.partitions);
         });
+    }
+    void operator()(Of<GroupEpoch>& s) {
+        wire(s.group, s.term, s.epoch, s.assignor, s.is_whole, s.all_members, s.all_members_bytes);
+        wire.list(s.members, [&](auto& member) { consumer_member_fields(wire, member); });
+        wire(s.gone);
     }
     void operator()(Of<GroupCommit>& s) {
         wire(s.group, s.term);

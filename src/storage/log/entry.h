@@ -35,7 +35,7 @@
 //   remove:        stream u64 | partition i32 | count u32 | {from i64 | to i64}...     see log/rewrite.h
 //   compact:       stream u64 | partition i32 | {from i64 | to i64 | bytes u64}...
 //   erase:         flow u64 | step u8 | {hi u64 | lo u64}...
-//   group generation, group commit, group drop: see log/groups.h
+//   group generation, group epoch, group commit, group drop: see log/groups.h
 //   transaction, staging step: see log/transactions.h
 //   activity:      node | run u64 | number u64 | count u32 | {kind u8 | time i64 | action | key | address | object |
 //                  detail | count i64}... | {key | events, bytes, queries, query us, throttled u64}...
@@ -274,7 +274,7 @@ inline Leaps followed(std::vector<Leap> leaps, std::int64_t append_ms) {
 using Section = std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream,
                              DropView, RenameStream, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap,
                              Relayed, Produced, NewProducer, Trim, Remove, Compact, RaiseFormat, GroupGeneration,
-                             GroupCommit, GroupDrop, Transaction, StagingStep, ActivityRows, Erase>;
+                             GroupEpoch, GroupCommit, GroupDrop, Transaction, StagingStep, ActivityRows, Erase>;
 
 struct Entry {
     std::int64_t append_time_ms = 0;

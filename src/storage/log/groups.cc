@@ -1,5 +1,6 @@
 #include "log/groups.h"
 
+#include "base/message.h"
 #include "base/text.h"
 #include "record/json.h"
 
@@ -20,6 +21,31 @@ Status check_group_name(std::string_view name) {
 std::size_t GroupMember::bytes() const {
     return 256 + id.size() + instance_id.size() + client_id.size() + host.size() + metadata.size() + assignment.size() +
            partitions.size() * (32 + id.size());
+}
+
+std::size_t ConsumerMember::bytes() const {
+    std::size_t all = 512 + id.size() + instance_id.size() + client_id.size() + host.size() + classic_protocol.size() +
+                      assignor.size() + pattern.size() + grants.size() * (64 + id.size());
+    for (const std::string& topic : topics)
+        all += 32 + topic.size();
+    for (const GroupTopic& topic : streams)
+        all += 64 + topic.name.size();
+    return all;
+}
+
+std::string ConsumerMember::encode() const {
+    std::string encoded;
+    MessageWriter out(encoded);
+    consumer_member_fields(out, *this);
+    return encoded;
+}
+
+Result<ConsumerMember> ConsumerMember::decode(std::string_view encoded) {
+    MessageReader in(encoded);
+    ConsumerMember member;
+    consumer_member_fields(in, member);
+    if (!in.is_whole()) return Error{Errc::corrupt, "the stored member of a consumer group is malformed"};
+    return member;
 }
 
 }  // namespace weir::log

@@ -6,6 +6,15 @@
 //   commit:      group | term u64 | count u32, {stream u64 | partition i32 | offset i64 | leader epoch i32 | metadata}
 //   drop:        group | term u64 | if expired u8 | count u32, {stream u64 | partition i32}
 //
+// Groups of the consumer protocol (KIP-848) need format 5. They have epochs in place of generations:
+//
+//   epoch:       group | term u64 | epoch i32 | assignor | is whole u8 | all members u32 | their bytes u64 |
+//                count u32, {consumer} | count u32, {id of a member that is gone}
+//   consumer:    id | instance id | client id | host | session timeout i32 | rebalance timeout i32 | epoch i32 |
+//                previous epoch i32 | is away u8 | classic protocol | assignor | count u32, {topic} | pattern |
+//                count u32, {stream u64 | created at i64 | name | partitions i32} |
+//                count u32, {stream u64 | partition i32 | epoch i32 | is revoked u8}
+//
 // `term` is that of the coordinator that decided. In an entry of another term the section does nothing, because a new
 // coordinator may have read the group already. Term 0 is an operator on any node, who may only change an empty group.
 #pragma once
@@ -60,6 +69,62 @@ struct GroupGeneration {
     std::vector<GroupMember> members = {};
 };
 
+// A stream that a member's subscription matches. With this, a group needs nothing from a shard that is down.
+struct GroupTopic {
+    ObjectId stream;
+    std::int64_t created_at_ms = 0;
+    std::string name = {};
+    PartitionNo partitions = 0;
+    bool operator==(const GroupTopic&) const = default;
+};
+
+// A partition that a member holds.
+struct Grant {
+    GroupPartition at;
+    std::int32_t epoch = 0;   // in which the member got it
+    bool is_revoked = false;  // the member must give it up, and has not said yet that it did
+    bool operator==(const Grant&) const = default;
+};
+
+// A member of a group of the consumer protocol.
+struct ConsumerMember {
+    std::string id;
+    std::string instance_id = {};  // of a static member
+    std::string client_id = {}, host = {};
+    std::int32_t session_timeout_ms = 0;  // only a classic member chooses it
+    std::int32_t rebalance_timeout_ms = 0;
+    std::int32_t epoch = 0, previous_epoch = 0;
+    bool is_away = false;                  // a static member that has left, and keeps its partitions
+    std::string classic_protocol = {};     // not empty: it uses JoinGroup, and prefers this protocol
+    std::string assignor = {};             // "": it has no wish
+    std::vector<std::string> topics = {};  // ascending
+    std::string pattern = {};              // "": none
+    std::vector<GroupTopic> streams = {};  // what `topics` and `pattern` match, by id
+    std::vector<Grant> grants = {};        // by partition
+
+    bool operator==(const ConsumerMember&) const = default;
+    bool is_classic() const { return !classic_protocol.empty(); }
+    std::size_t bytes() const;  // as the limit counts it
+    std::string encode() const;
+    static Result<ConsumerMember> decode(std::string_view encoded);  // errors: corrupt
+};
+
+// The protocol type of groups whose members read topics. Every group of the consumer protocol has it.
+inline constexpr std::string_view consumer_protocol_type = "consumer";
+
+// What has changed in a group of the consumer protocol. It creates the group, or converts a classic one.
+struct GroupEpoch {
+    std::string group;
+    Term term = {};
+    std::int32_t epoch = 0;
+    std::string assignor = {};
+    bool is_whole = false;          // the group has no other members than those in `members`
+    std::uint32_t all_members = 0;  // after this change
+    std::uint64_t all_members_bytes = 0;
+    std::vector<ConsumerMember> members = {};  // new and changed ones
+    std::vector<std::string> gone = {};
+};
+
 struct GroupOffset {
     GroupPartition at;
     std::int64_t offset = 0;
@@ -88,6 +153,13 @@ void group_partition_fields(auto& wire, auto& partitions) {
 void group_offset_fields(auto& wire, auto& offsets) {
     wire.list(offsets,
               [&](auto& one) { wire(one.at.stream, one.at.partition, one.offset, one.leader_epoch, one.metadata); });
+}
+void consumer_member_fields(auto& wire, auto& member) {
+    wire(member.id, member.instance_id, member.client_id, member.host, member.session_timeout_ms,
+         member.rebalance_timeout_ms, member.epoch, member.previous_epoch, member.is_away, member.classic_protocol,
+         member.assignor, member.topics, member.pattern);
+    wire.list(member.streams, [&](auto& one) { wire(one.stream, one.created_at_ms, one.name, one.partitions); });
+    wire.list(member.grants, [&](auto& one) { wire(one.at.stream, one.at.partition, one.epoch, one.is_revoked); });
 }
 
 }  // namespace weir::log

@@ -9,6 +9,7 @@
 // Flags: i ignores case, g replaces every match, s lets the dot match a line break, m lets ^ and $ match at one.
 #include "base/utf8.h"
 #include "store/detail/function_table.h"
+#include "store/whole_match.h"
 
 #include <algorithm>
 #include <memory>
@@ -136,3 +137,14 @@ Status register_regex_functions(sqlite3* db) {
 }
 
 }  // namespace weir::store::detail
+
+namespace weir::store {
+
+Result<WholeMatch> compile_whole_match(std::string_view pattern) {
+    detail::Regex regex = TRY(detail::compile_regex(pattern, ""));
+    return WholeMatch([compiled = std::shared_ptr<const RE2>(std::move(regex.compiled))](std::string_view text) {
+        return RE2::FullMatch(re2::StringPiece(text.data(), text.size()), *compiled);
+    });
+}
+
+}  // namespace weir::store

@@ -12,7 +12,7 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
-CONSUMER_GROUP_HEARTBEAT = 68  # kafka-python has no definition of it
+CONSUMER_PROTOCOL = 68, 69  # kafka-python has no definitions of these requests
 NUMBERS = {"int8": "b", "int16": "h", "int32": "i", "int64": "q", "bool": "?", "uuid": "16s"}
 # By the name of a field. Others get their default, and an array of structs gets one element.
 VALUES: dict[str, Any] = {
@@ -121,7 +121,7 @@ def main() -> None:
     table = ask(known[18, "request"], known[18, "response"], 0).read()[6:]
     asked = 0
     for key, low, high in struct.iter_unpack(">hhh", table):
-        if key == CONSUMER_GROUP_HEARTBEAT:
+        if key in CONSUMER_PROTOCOL:
             continue
         for version in range(max(low, 3) if key == 0 else low, high + 1):
             ask(known[key, "request"], known[key, "response"], version)

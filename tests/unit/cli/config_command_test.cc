@@ -52,6 +52,8 @@ TEST_CASE("print, whole") {
           "kafka.partitions = 1\n"
           "kafka.transaction_bytes = \"4GiB\"\n"
           "kafka.staged_bytes = \"16GiB\"\n"
+          "kafka.group_session_timeout = \"45s\"\n"
+          "kafka.group_heartbeat_interval = \"5s\"\n"
           "postgres.listen = \"off\"\n"
           "postgres.tls = true\n"
           "postgres.timeout = \"1m\"\n"

@@ -19,13 +19,15 @@ interface Lag {
 }
 interface Group extends Lag {
   name: string;
+  state: "Empty" | "Stable" | "Reconciling";
+  type: "classic" | "consumer";
   generation: number;
   members: number;
   protocol: string | null;
   streams: string[];
 }
 interface Details extends Group {
-  consumers: { member: string; instance_id: string | null; client_id: string; host: string }[];
+  consumers: { member: string; instance_id: string | null; client_id: string; host: string; epoch: number | null }[];
   offsets: (Lag & { stream: string; partition: number; committed: number | null; end_offset: number; member: string | null })[];
 }
 interface Transaction {
@@ -49,6 +51,7 @@ export default function Consumers({ rest }: PageProps) {
 }
 
 function State({ of }: { of: Group }) {
+  if (of.state === "Reconciling") return <Status tone="warn">rebalancing</Status>;
   if (of.members > 0) return <Status tone="ok">reading</Status>;
   return of.lag ? <Status tone="warn">stopped, behind</Status> : <Status tone="off">stopped</Status>;
 }
@@ -116,13 +119,14 @@ function GroupTable({ groups }: { groups: Group[] }) {
       <Wide name="Consumer groups">
         <table class="table cards">
           <thead>
-            <tr><th>Group</th><th>State</th><th class="right">Members</th><th class="right">Lag (events)</th><th class="right">Lag (time)</th><th>Streams</th></tr>
+            <tr><th>Group</th><th>State</th><th>Protocol</th><th class="right">Members</th><th class="right">Lag (events)</th><th class="right">Lag (time)</th><th>Streams</th></tr>
           </thead>
           <tbody>
             {groups.map((g) => (
               <tr key={g.name}>
                 <td class="whole"><Link class="name" to={`/consumers/${encodeURIComponent(g.name)}`}>{g.name}</Link></td>
                 <td><State of={g} /></td>
+                <td data-name="protocol">{g.type}</td>
                 <td class="right num" data-name="members">{g.members}</td>
                 <td class="right" data-name="lag (events)"><Count of={g.lag} /></td>
                 <td class="right num" data-name="lag (time)">{age(g)}</td>
@@ -184,7 +188,7 @@ function GroupDetails({ group }: { group: Details }) {
       <div class="tiles">
         <Tile name="Lag (events)" value={f.count(group.lag)} note="stored after the committed offsets" />
         <Tile name="Lag (time)" value={age(group)} note="since the oldest of those arrived" />
-        <Tile name="Members" value={String(group.members)} note={`generation ${group.generation}${group.protocol ? `, ${group.protocol}` : ""}`} />
+        <Tile name="Members" value={String(group.members)} note={`${group.type === "consumer" ? "consumer protocol, epoch" : "generation"} ${group.generation}${group.protocol ? `, ${group.protocol}` : ""}`} />
       </div>
       <section class="panel">
         <div class="panel-head"><h2>Partitions</h2><State of={group} /></div>
@@ -214,6 +218,38 @@ function GroupDetails({ group }: { group: Details }) {
           </Wide>
         )}
       </section>
+      {group.consumers.length > 0 && <Members group={group} />}
     </>
+  );
+}
+
+function Members({ group }: { group: Details }) {
+  const held = new Map<string | null, number>();
+  for (const { member } of group.offsets) held.set(member, (held.get(member) ?? 0) + 1);
+  const hasEpochs = group.type === "consumer";
+  return (
+    <section class="panel">
+      <div class="panel-head">
+        <h2>Members</h2>
+        {hasEpochs && <span class="dim">a member gets the group's epoch once it has given up the partitions that move</span>}
+      </div>
+      <Wide name="Members">
+        <table class="table cards">
+          <thead>
+            <tr><th>Member</th><th>Host</th><th class="right">Partitions</th>{hasEpochs && <th class="right">Epoch</th>}</tr>
+          </thead>
+          <tbody>
+            {group.consumers.map((c) => (
+              <tr key={c.member}>
+                <td class="whole" title={c.member}>{c.instance_id ?? c.client_id}</td>
+                <td data-name="host">{c.host}</td>
+                <td class="right num" data-name="partitions">{held.get(c.member) ?? 0}</td>
+                {hasEpochs && <td class="right num" data-name="epoch">{c.epoch}</td>}
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </Wide>
+    </section>
   );
 }

@@ -141,6 +141,10 @@ struct SectionWords {
         return concat("group ", printable(s.group), ": generation ", s.generation, ", ",
                       people_count_of(std::ssize(s.members), "member"));
     }
+    std::string operator()(const log::GroupEpoch& s) const {
+        return concat("group ", printable(s.group), ": epoch ", s.epoch, ", ",
+                      people_count_of(std::int64_t{s.all_members}, "member"));
+    }
     std::string operator()(const log::GroupCommit& s) const {
         return concat("group ", printable(s.group), ": commit ", people_count_of(std::ssize(s.offsets), "offset"));
     }

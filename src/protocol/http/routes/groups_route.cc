@@ -30,6 +30,7 @@ using GroupPositions = std::span<const query::GroupPosition>;
 struct GroupsRead {
     std::unique_ptr<store::Reader> reader;  // in its snapshot
     std::vector<log::GroupGeneration> groups;
+    std::map<std::string, query::MemberEpochs> epochs;  // of the groups of the consumer protocol
     std::vector<query::GroupPosition> positions;
 };
 
@@ -45,6 +46,7 @@ Result<GroupsRead> read_visible_groups(const RouteContext& context, const Call& 
     read.reader = TRY(open_tables(context, shard));
     TRY(read.reader->begin_snapshot());
     read.groups = TRY(query::read_groups(*read.reader, name, false));
+    read.epochs = TRY(query::read_member_epochs(*read.reader, name));
     read.positions = TRY(!cluster::is_sharded(context.options.shards)
                              ? query::read_positions(*read.reader, name, call.caller.streams)
                          : only_commits ? statement::group_commits(context.statements, name)
@@ -62,8 +64,17 @@ JsonMember text_or_null(std::string_view name, std::string_view text) {
     return text.empty() ? JsonMember(name, RawJson{"null"}) : JsonMember(name, text);
 }
 
-void append_group_summary(std::string& out, const log::GroupGeneration& group, GroupPositions positions) {
-    append_members(out, {{"name", group.group}, {"state", group.members.empty() ? "Empty" : "Stable"}});
+// Here and below, `epochs` is null for a classic group.
+const char* group_state(const log::GroupGeneration& group, const query::MemberEpochs* epochs) {
+    const auto is_behind = [&group](const auto& member) { return member.second < group.generation; };
+    if (group.members.empty()) return "Empty";
+    return epochs != nullptr && std::ranges::any_of(*epochs, is_behind) ? "Reconciling" : "Stable";
+}
+
+void append_group_summary(std::string& out, const log::GroupGeneration& group, const query::MemberEpochs* epochs,
+                          GroupPositions positions) {
+    append_members(out, {{"name", group.group}, {"state", group_state(group, epochs)}});
+    append_members(out, {{"type", epochs == nullptr ? "classic" : "consumer"}});
     append_members(out, {{"generation", group.generation}, {"members", group.members.size()}});
     append_members(out, {text_or_null("protocol_type", group.protocol_type), text_or_null("protocol", group.protocol)});
     std::set<std::string_view> streams;
@@ -79,13 +90,19 @@ void append_group_summary(std::string& out, const log::GroupGeneration& group, G
     append_members(out, {number_or_null("lag", lag), number_or_null("lag_ms", knows_times ? lag_ms : std::nullopt)});
 }
 
-void append_group_details(std::string& out, const log::GroupGeneration& group, GroupPositions positions) {
+void append_group_details(std::string& out, const log::GroupGeneration& group, const query::MemberEpochs* epochs,
+                          GroupPositions positions) {
+    const auto epoch_of = [epochs](const std::string& id) -> std::optional<std::int64_t> {
+        if (epochs == nullptr || !epochs->contains(id)) return std::nullopt;
+        return epochs->at(id);
+    };
     out += ",\"consumers\":[";
     for (const log::GroupMember& member : group.members)
         append_object(out, {{"member", member.id},
                             text_or_null("instance_id", member.instance_id),
                             {"client_id", member.client_id},
-                            {"host", member.host}});
+                            {"host", member.host},
+                            number_or_null("epoch", epoch_of(member.id))});
     out += "],\"offsets\":[";
     for (const query::GroupPosition& position : positions)
         append_object(out, {{"stream", position.stream},
@@ -116,8 +133,9 @@ Result<Answer> groups_answer(const RouteContext& context, const Call& call, std:
             std::ranges::upper_bound(read.positions, group.group, {}, &query::GroupPosition::group));
         if (!name) append_comma(out);
         out += '{';
-        append_group_summary(out, group, own);
-        if (name) append_group_details(out, group, own);
+        const query::MemberEpochs* epochs = read.epochs.contains(group.group) ? &read.epochs.at(group.group) : nullptr;
+        append_group_summary(out, group, epochs, own);
+        if (name) append_group_details(out, group, epochs, own);
         out += '}';
     }
     return Answer{.body = std::move(out) + (name ? "\n" : "]}\n")};

@@ -95,13 +95,19 @@ std::int32_t Broker::node_number() const {
 }
 
 // After a restore, a new stream can get the id of one that was lost. The time tells them apart.
-Uuid Broker::topic_id(const record::Stream& stream) const {
-    const std::string own =
-        std::string(bytes_of(be64(stream.created_at_ms))).append(bytes_of(beu64(stream.id.packed())));
+Uuid Broker::topic_id(ObjectId stream, std::int64_t created_at_ms) const {
+    const std::string own = std::string(bytes_of(be64(created_at_ms))).append(bytes_of(beu64(stream.packed())));
     Uuid id = cluster_uuid_;
     for (std::size_t i = 0; i < id.size(); ++i)
         id[i] = static_cast<char>(id[i] ^ own[i]);
     return id;
+}
+
+ObjectId Broker::stream_of(const Uuid& topic) const {
+    beu64 mixed, cluster_part;
+    std::memcpy(&mixed, topic.data() + sizeof(be64), sizeof mixed);
+    std::memcpy(&cluster_part, cluster_uuid_.data() + sizeof(be64), sizeof cluster_part);
+    return ObjectId::from_packed(std::uint64_t{mixed} ^ std::uint64_t{cluster_part});
 }
 
 std::map<Uuid, record::StreamPtr> Broker::topics_by_id(const catalog::CatalogSnapshot& present) const {

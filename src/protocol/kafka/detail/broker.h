@@ -85,7 +85,9 @@ class Broker {
     std::int32_t node_number() const;
     // Both are the same on every node, and after a restore.
     const std::string& cluster_id() const { return cluster_id_; }
-    Uuid topic_id(const record::Stream& stream) const;
+    Uuid topic_id(const record::Stream& stream) const { return topic_id(stream.id, stream.created_at_ms); }
+    Uuid topic_id(ObjectId stream, std::int64_t created_at_ms) const;
+    ObjectId stream_of(const Uuid& topic) const;  // which need not exist
     std::map<Uuid, record::StreamPtr> topics_by_id(const catalog::CatalogSnapshot& present) const;
 
     // `then` and `done` run on the loop; `then` perhaps at once.

@@ -1,158 +1,61 @@
-// The members of consumer groups, by Kafka's classic protocol (KIP-62, KIP-345, KIP-394). One object serves one term.
+// The coordinator of all consumer groups in one term. It passes each request to the state machine of its group.
 //
-//   Empty --join--> PreparingRebalance --all have joined--> CompletingRebalance --the leader's sync is stored--> Stable
-//     ^                  |      ^                                   |                                              |
-//     `--nobody is left--'      `----------------a member joins, changes, leaves or is silent---------------------'
+//   classic_groups   --the first heartbeat of the consumer protocol-->   consumer_groups
+//                    <--the last member has left, and that is stored--
 //
-// Metadata and assignments are the clients' own bytes. A state machine without I/O: callbacks must not call back in.
-// Owner: the loop.
+// So every empty group is among the classic ones, and either kind of member can be its first. Owner: the loop.
 #pragma once
 
 #include "base/clock.h"
-#include "base/prng.h"
-#include "kafka/codes.h"
-#include "log/groups.h"
+#include "kafka/detail/classic_groups.h"
+#include "kafka/detail/consumer_groups.h"
 
-#include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 namespace weir::kafka {
 
-inline constexpr std::size_t group_members_max = 1'000;
-inline constexpr std::size_t member_bytes_max = limits::mib;  // of its protocols, and of its assignment
-inline constexpr std::int32_t session_timeout_ms_min = 1'000, session_timeout_ms_max = 1'800'000;
-// An empty group waits so long after each new member before it rebalances (KIP-134). Consumers that start together then
-// rebalance once, and their leader has had time to learn the topics' partitions.
-inline constexpr std::int32_t first_rebalance_delay_ms = 500;
-
-enum class GroupState : std::uint8_t { empty, preparing, completing, stable };
-const char* state_name(GroupState state);  // Kafka's
-
-struct MemberClaim {
-    std::string group;
-    std::int32_t generation = -1;
-    std::string id = {}, instance_id = {};
-};
-
-struct MemberProtocol {
-    std::string name, metadata;
-    bool operator==(const MemberProtocol&) const = default;
-};
-
-struct Join {
-    std::string group;
-    log::GroupMember member;  // without an id if it is new; its metadata is in `protocols`
-    std::string protocol_type;
-    std::vector<MemberProtocol> protocols;  // the preferred one first
-    bool gets_id_first = false;             // the client can join again after MEMBER_ID_REQUIRED
-    bool can_skip_assignment = false;
-};
-
-struct Joined {
-    Code code = Code::none;
-    std::string member_id = {};
-    log::GroupGeneration group = {};  // only the leader gets the members
-    bool skips_assignment = false;
-};
-
-struct Sync {
-    MemberClaim member;
-    std::string protocol_type = {}, protocol = {};        // "": not said
-    std::map<std::string, std::string> assignments = {};  // from the leader, by member
-};
-
-struct Synced {
-    Code code = Code::none;
-    std::string protocol_type = {}, protocol = {}, assignment = {};
-};
-
-struct GroupDescription {
-    GroupState state = GroupState::empty;
-    log::GroupGeneration group;
+struct StoredGroupStates {
+    std::vector<log::GroupGeneration> generations;  // of groups of both kinds
+    std::vector<log::GroupEpoch> epochs;
 };
 
 class Coordinator {
   public:
-    // Writes a generation to the log. `done` comes later, and not after this object has ended.
-    using Store = std::function<void(log::GroupGeneration generation, std::function<void(Code)> done)>;
-
-    // The members of `stored` get a whole session to find this coordinator.
-    Coordinator(std::vector<log::GroupGeneration> stored, Store store, Clock& clock, std::uint64_t seed,
-                std::int32_t first_delay_ms);
+    // `topics` and `clock` outlive it.
+    Coordinator(StoredGroupStates stored, ClassicGroups::Store store, ConsumerGroups::Options options,
+                GroupTopics& topics, Clock& clock, std::uint64_t seed);
+    Coordinator(const Coordinator&) = delete;
+    Coordinator& operator=(const Coordinator&) = delete;
 
     void join(Join request, std::function<void(const Joined&)> done);
     void sync(Sync request, std::function<void(const Synced&)> done);
-    Code heartbeat(const MemberClaim& claim);
+    Code heartbeat(const MemberClaim& claim, const sql::StreamScope& scope);
     Code leave(const MemberClaim& claim);  // by its id, its instance id, or both
-    Code check_commit(const MemberClaim& claim);
+    void consumer_heartbeat(const ConsumerHeartbeat& request, std::function<void(const HeartbeatAnswer&)> done);
+
+    Code check_commit(const MemberClaim& claim, const std::vector<log::GroupOffset>& offsets);
+    Code check_fetch(const MemberClaim& claim) const;
+    // Whether the member is still in its group with this generation or epoch, so that no other can have taken its
+    // partitions. Asking does not keep the member alive.
+    bool is_current(const MemberClaim& claim) const;
+
     void on_tick();
     void resign();  // answers all who wait; the object is of no more use
 
     // `with_members`: their metadata and assignments are there once the group has chosen them.
-    std::optional<GroupDescription> describe(const std::string& name, bool with_members) const;
+    std::optional<GroupDescription> describe(const std::string& name, bool with_members);
+    std::optional<ConsumerDescription> describe_consumers(const std::string& name);  // nullopt: classic, or empty
     std::vector<std::string> names() const;
-    void forget_if_empty(const std::string& name);
+    bool has_consumer_groups() const { return !consumer_.empty(); }
+    void forget_if_empty(const std::string& name) { classic_.forget_if_empty(name); }
 
   private:
-    struct Member {
-        log::GroupMember stored;  // without metadata
-        std::vector<MemberProtocol> protocols;
-        std::int64_t heard_us = 0;
-        bool has_synced = true;  // in this generation
-        std::function<void(const Joined&)> joining = nullptr;
-        std::function<void(const Synced&)> syncing = nullptr;
-        std::size_t bytes() const;
-    };
-    struct Group {
-        std::string name;
-        GroupState state = GroupState::empty;
-        std::int32_t generation = 0;
-        std::string protocol_type = {}, protocol = {}, leader = {};
-        std::map<std::string, Member> members = {};
-        std::map<std::string, std::int64_t> invited = {};  // ids that were handed out, and until when they can join
-        std::int64_t deadline_us = INT64_MAX;              // for all to join, or to sync
-        std::int64_t gathers_until_us = 0;                 // the end of its first delay; 0: that is over
-        bool is_storing = false;                           // the leader's sync
-        bool is_stored = false;                            // the log has the group, so it tells when that ends
-        std::size_t bytes = 0;
-    };
-
-    struct Found {
-        Code code = Code::none;
-        Group* group = nullptr;  // both are null unless the code is none
-        Member* member = nullptr;
-    };
-
-    Found find(const MemberClaim& claim);
-    Code check_join(const Group& group, const Join& request, const Member* known) const;
-    void add_member(Group& group, Join request, std::function<void(const Joined&)> done);
-    void replace_member(Group& group, const std::string& old_id, Join request, std::function<void(const Joined&)> done);
-    void rejoin(Group& group, Member& member, Join request, std::function<void(const Joined&)> done);
-    void remove_member(Group& group, const std::string& id, Code told);
-    void begin_rebalance(Group& group);
-    void try_completing(Group& group);
-    void on_assignments_stored(const std::string& name, std::int32_t generation, Code code);
-    void expire(Group& group, std::int64_t now_us);
-    void set_deadline(Group& group);
-    void store(Group& group, std::function<void(Code)> done);
-    void count_bytes(Group& group);
-    std::string new_id(const log::GroupMember& member);
-    static Member* with_instance(Group& group, const std::string& instance_id);
-    static std::string vote(const Group& group);
-    static log::GroupGeneration generation_of(const Group& group, bool with_members);
-    static Joined joined(const Group& group, const std::string& id);
-
-    Store store_;
-    Clock& clock_;
-    Prng prng_;
-    const std::int64_t first_delay_us_;
-    std::map<std::string, Group> groups_;
-    std::size_t bytes_ = 0;  // of all groups
+    ClassicGroups classic_;
+    ConsumerGroups consumer_;
 };
 
 }  // namespace weir::kafka

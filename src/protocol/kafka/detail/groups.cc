@@ -1,6 +1,7 @@
 #include "kafka/detail/groups.h"
 
 #include "kafka/detail/broker.h"
+#include "kafka/detail/consumer_bytes.h"
 #include "os/clock.h"
 #include "query/groups.h"
 
@@ -34,21 +35,16 @@ Result<std::vector<std::string>> read_expired(Tables& tables, std::int64_t now_m
     return names;
 }
 
+Result<StoredGroupStates> read_group_states(Tables& tables, Freshness freshness) {
+    if (freshness != Freshness::current) return Error{Errc::recovering, "this node is behind"};
+    store::Reader& reader = *TRY(tables.snapshot());
+    StoredGroupStates stored;
+    stored.generations = TRY(query::read_groups(reader, std::nullopt, true));
+    stored.epochs = TRY(query::read_consumer_groups(reader));
+    return stored;
+}
+
 }  // namespace
-
-std::optional<std::vector<std::string_view>> subscribed_topics(std::string_view metadata) {
-    Reader in(metadata, 0, false);
-    in.i16();  // later versions only append
-    std::vector<std::string_view> names = in.strings();
-    return in.ok() ? std::optional(std::move(names)) : std::nullopt;
-}
-
-std::optional<std::vector<Topic<std::int32_t>>> assigned_partitions(std::string_view assignment) {
-    Reader in(assignment, 0, false);
-    in.i16();
-    std::vector<Topic<std::int32_t>> topics = in.topic_numbers();
-    return in.ok() ? std::optional(std::move(topics)) : std::nullopt;
-}
 
 MemberClaim read_claim(Reader& in, int instance_since) {
     return {std::string(in.string()), in.i32(), std::string(in.string()),
@@ -58,8 +54,9 @@ MemberClaim read_claim(Reader& in, int instance_since) {
 Groups::Groups(Broker& broker, obs::Metrics& metrics)
     : broker_(broker),
       generations_(metrics.counter("weir_group_rebalances_total",
-                                   "Generations of consumer groups that this node has written as their coordinator.")) {
-}
+                                   "Generations and epochs of consumer groups that this node has written as their "
+                                   "coordinator.")),
+      topics_(broker) {}
 
 Code Groups::follow_leadership() {
     const Leadership now = broker_.leadership();
@@ -75,22 +72,25 @@ Code Groups::follow_leadership() {
 void Groups::load() {
     is_loading_ = true;
     broker_.catch_up_and_read([this, term = broker_.leadership().term](Tables& tables, Freshness freshness) {
-        const auto reader =
-            freshness == Freshness::current ? tables.snapshot() : Error{Errc::recovering, "this node is behind"};
-        auto groups = reader ? query::read_groups(*reader.value(), std::nullopt, true) : reader.error();
+        Result<StoredGroupStates> groups = read_group_states(tables, freshness);
         if (!groups) tables.report(groups.error());
         broker_.post([this, term, stored = std::move(groups)]() mutable { on_loaded(term, std::move(stored)); });
     });
 }
 
-void Groups::on_loaded(Term term, Result<std::vector<log::GroupGeneration>> stored) {
+void Groups::on_loaded(Term term, Result<StoredGroupStates> stored) {
     is_loading_ = false;
     const Leadership now = broker_.leadership();
     if (stored && now.is_here && now.term == term) {
         term_ = term;
         next_expiry_us_ = 0;
-        coordinator_ = std::make_shared<Coordinator>(std::move(stored).value(), std::bind_front(&Groups::store, this),
-                                                     broker_.parts.clock, os::random_u64(), first_rebalance_delay_ms);
+        const Listener& settings = broker_.options.listener;
+        ConsumerGroups::Options options{std::bind_front(&Groups::store_epoch, this),
+                                        static_cast<std::int32_t>(settings.group_session_timeout_ms),
+                                        static_cast<std::int32_t>(settings.group_heartbeat_interval_ms)};
+        coordinator_ =
+            std::make_shared<Coordinator>(std::move(stored).value(), std::bind_front(&Groups::store, this),
+                                          std::move(options), topics_, broker_.parts.clock, os::random_u64());
     }
     const Code failed = now.is_here ? Code::coordinator_load_in_progress : Code::not_coordinator;
     for (const Work& work : std::exchange(waiting_, {}))
@@ -128,9 +128,21 @@ void Groups::store(log::GroupGeneration generation, std::function<void(Code)> do
     const SurveyPtr& survey = broker_.last_survey();
     const auto present = survey ? survey->names : broker_.parts.catalog.snapshot();
     for (log::GroupMember& member : generation.members)
-        if (generation.protocol_type == consumer_protocol_type)
+        if (generation.protocol_type == log::consumer_protocol_type)
             member.partitions = partitions_of(*present, member.assignment);
-    propose(generation, Code::group_max_size_reached,
+    propose_members(generation, std::move(done));
+}
+
+void Groups::store_epoch(log::GroupEpoch change, bool raises_epoch, std::function<void(Code)> done) {
+    change.term = term_;
+    propose_members(change, [this, raises_epoch, told = std::move(done)](Code code) {
+        if (raises_epoch && code == Code::none) generations_.add();
+        told(code);
+    });
+}
+
+void Groups::propose_members(const log::Section& section, std::function<void(Code)> done) {
+    propose(section, Code::group_max_size_reached,
             [asker = std::weak_ptr(coordinator_), told = std::move(done)](Code code) {
                 if (!asker.expired()) told(code);
             });
@@ -154,6 +166,7 @@ void Groups::drop(log::GroupDrop section, std::function<void(Code)> done) {
 void Groups::on_tick() {
     if (follow_leadership() != Code::none || !coordinator_) return;
     coordinator_->on_tick();
+    if (coordinator_->has_consumer_groups()) topics_.survey_if_due();
     const std::int64_t now_us = broker_.parts.clock.monotonic_us();
     if (now_us < next_expiry_us_) return;
     next_expiry_us_ = now_us + expiry_every_us;

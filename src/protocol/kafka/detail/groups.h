@@ -3,6 +3,7 @@
 #pragma once
 
 #include "kafka/detail/call.h"
+#include "kafka/detail/catalog_topics.h"
 #include "kafka/detail/coordinator.h"
 #include "log/entry.h"
 #include "obs/metrics.h"
@@ -10,16 +11,10 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string_view>
 #include <vector>
 
 namespace weir::kafka {
-
-// What the members of a group with the protocol type "consumer" say. nullopt: the bytes are something else.
-inline constexpr std::string_view consumer_protocol_type = "consumer";
-std::optional<std::vector<std::string_view>> subscribed_topics(std::string_view metadata);
-std::optional<std::vector<Topic<std::int32_t>>> assigned_partitions(std::string_view assignment);
 
 // The fields that most requests of a member begin with.
 MemberClaim read_claim(Reader& in, int instance_since);
@@ -45,13 +40,16 @@ class Groups {
   private:
     Code follow_leadership();
     void load();
-    void on_loaded(Term term, Result<std::vector<log::GroupGeneration>> stored);
+    void on_loaded(Term term, Result<StoredGroupStates> stored);
     void store(log::GroupGeneration generation, std::function<void(Code)> done);
+    void store_epoch(log::GroupEpoch change, bool raises_epoch, std::function<void(Code)> done);
+    void propose_members(const log::Section& section, std::function<void(Code)> done);
     void propose(const log::Section& section, Code too_large, std::function<void(Code)> done);
     void drop_expired();
 
     Broker& broker_;
     obs::Counter generations_;
+    CatalogTopics topics_;
     Term term_;  // of the coordinator
     std::shared_ptr<Coordinator> coordinator_;
     bool is_loading_ = false;

@@ -1,24 +1,11 @@
 #include "kafka/detail/shown_groups.h"
 
-#include "kafka/detail/groups.h"
+#include "kafka/detail/consumer_bytes.h"
 
 #include <utility>
 #include <vector>
 
 namespace weir::kafka {
-namespace {
-
-// Version 0 of the consumer protocol: the version, a list, and the assignor's own bytes.
-template <class List, class Write>
-std::string consumer_bytes(const List& list, const Write& write) {
-    Writer out(0, false);
-    out.i16(0);
-    out.structs(list, [&](const auto& element) { write(out, element); });
-    out.bytes("");
-    return out.take();
-}
-
-}  // namespace
 
 OffsetReader::OffsetReader(const Call& call, Tables& tables) : call_(call), tables_(tables) {
     const auto present = call.names();
@@ -56,20 +43,17 @@ Result<ShownOffsets> OffsetReader::read(std::string_view group) const {
 void hide_other_topics(const Call& call, log::GroupGeneration& group) {
     if (!call.client->caller.streams.is_limited()) return;
     const auto visible = catalog::within(call.names(), call.client->caller.streams);
-    const bool is_understood = group.protocol_type == consumer_protocol_type;
+    const bool is_understood = group.protocol_type == log::consumer_protocol_type;
     for (log::GroupMember& member : group.members) {
         const std::string metadata = std::exchange(member.metadata, {});
         const std::string assignment = std::exchange(member.assignment, {});
         if (auto names = subscribed_topics(metadata); names && is_understood) {
             std::erase_if(*names, [&](std::string_view name) { return !visible->stream(name); });
-            member.metadata = consumer_bytes(*names, [](Writer& out, std::string_view name) { out.string(name); });
+            member.metadata = subscription_bytes(*names);
         }
         if (auto topics = assigned_partitions(assignment); topics && is_understood) {
             std::erase_if(*topics, [&](const Topic<std::int32_t>& topic) { return !visible->stream(topic.name); });
-            member.assignment = consumer_bytes(*topics, [](Writer& out, const Topic<std::int32_t>& topic) {
-                out.string(topic.name);
-                out.i32s(topic.partitions);
-            });
+            member.assignment = assignment_bytes(*topics);
         }
     }
 }

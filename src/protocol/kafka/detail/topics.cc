@@ -112,6 +112,10 @@ Refusal create_topic(const Call& call, const NewTopic& topic) {
     };
     if (const Status good = sql::check_name(topic.name); !good) return {Code::invalid_topic, good.error().detail};
     if (Refusal taken = check_taken(); taken.code != Code::none) return taken;
+    if (topic.name == offsets_topic)
+        return {Code::invalid_topic, concat("there is no topic ", offsets_topic,
+                                            ": read the offsets of groups with "
+                                            "OffsetFetch, or in sys.group_offsets")};
     if (const Status free = check_companion_names(call, topic.name); !free)
         return {Code::invalid_topic, free.error().detail};
     if (topic.partitions < 1 || topic.partitions > limits::partitions_max)

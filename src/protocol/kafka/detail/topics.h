@@ -12,6 +12,10 @@
 
 namespace weir::kafka {
 
+// Where Kafka keeps the offsets of groups. Clients cannot create it, because a lag monitor that reads an empty topic of
+// this name would report that no group lags.
+inline constexpr std::string_view offsets_topic = "__consumer_offsets";
+
 inline constexpr std::int8_t topic_resource = 2, broker_resource = 4;
 // Where the value of a config comes from.
 inline constexpr std::int8_t dynamic_topic_config = 1, static_broker_config = 4, default_config = 5;

@@ -259,9 +259,9 @@ void Transactions::stage_offsets(const ProducerClaim& claim, MemberClaim member,
         if (turn->now.encode().size() > transaction_record_bytes_max)
             return finish(turn, Code::invalid_commit_offset_size);
         // The check and the entry are one act, so the group's next generation finds the offsets staged.
-        broker_.groups.coordinate([this, turn, sender](Code code, Coordinator* coordinator) {
+        broker_.groups.coordinate([this, turn, sender, more](Code code, Coordinator* coordinator) {
             const bool is_member = sender.generation >= 0 || !sender.id.empty();  // old versions do not say
-            if (coordinator != nullptr && is_member) code = coordinator->check_commit(sender);
+            if (coordinator != nullptr && is_member) code = coordinator->check_commit(sender, more);
             code == Code::none || code == Code::rebalance_in_progress ? put(turn, nullptr) : finish(turn, code);
         });
     };

@@ -1,5 +1,6 @@
 // DeleteGroups, and OffsetDelete for some offsets of a group.
 #include "kafka/detail/broker.h"
+#include "kafka/detail/consumer_bytes.h"
 #include "kafka/detail/shown_groups.h"
 #include "kafka/requests/readers.h"
 
@@ -78,7 +79,7 @@ std::optional<std::set<std::string_view>> topics_in_use(const log::GroupGenerati
     std::set<std::string_view> all;
     for (const log::GroupMember& member : group.members) {
         const auto names = subscribed_topics(member.metadata);
-        if (!names || group.protocol_type != consumer_protocol_type) return std::nullopt;
+        if (!names || group.protocol_type != log::consumer_protocol_type) return std::nullopt;
         all.insert(names->begin(), names->end());
     }
     return all;

@@ -1,9 +1,6 @@
-// What a member of a consumer group sends: JoinGroup, SyncGroup, Heartbeat and LeaveGroup.
-#include "base/text.h"
-#include "base/utf8.h"
+// What a classic member of a consumer group sends: JoinGroup, SyncGroup, Heartbeat and LeaveGroup.
 #include "kafka/detail/broker.h"
 #include "kafka/requests/readers.h"
-#include "obs/log.h"
 
 #include <algorithm>
 #include <memory>
@@ -73,6 +70,7 @@ Action read_join_group(Reader& in) {
         }
         join->member.client_id = call->header.client_id;
         join->member.host = call->client->host;
+        join->scope = call->client->caller.streams;
         call->broker.groups.coordinate(*call, join->group, [call, join](Code code, Coordinator* coordinator) {
             if (coordinator == nullptr) return answer_join(*call, {code, join->member.id});
             call->drop_body();
@@ -103,7 +101,7 @@ Action read_heartbeat(Reader& in) {
     return [claim = read_claim(in, 3)](const CallPtr& call) {
         call->broker.groups.coordinate(*call, claim.group, [call, claim](Code code, Coordinator* coordinator) {
             Writer out = call->response(ThrottleSince{1});
-            out.code(coordinator == nullptr ? code : coordinator->heartbeat(claim));
+            out.code(coordinator == nullptr ? code : coordinator->heartbeat(claim, call->client->caller.streams));
             call->answer(std::move(out));
         });
     };
@@ -135,27 +133,6 @@ Action read_leave_group(Reader& in) {
             }
             call->answer(std::move(out));
         });
-    };
-}
-
-// ConsumerGroupHeartbeat (KIP-848) is offered only to refuse it, as by a Kafka that has this protocol switched off.
-// Otherwise librdkafka sends nothing, and its consumer waits for ever without an error.
-Action read_consumer_group_heartbeat(Reader& in) {
-    return [group = in.string()](const CallPtr& call) {
-        constexpr std::string_view why = "group.protocol=consumer is not supported: set group.protocol=classic";
-        if (call->broker.may_warn())
-            obs::log(obs::Level::warning, "kafka_group_refused",
-                     {{"group", printable(cut_utf8(group, 255))},
-                      {"peer", call->client->caller.peer},
-                      {"why", std::string(why)}});
-        Writer out = call->response();
-        out.code(Code::unsupported_version);
-        out.string(why);
-        out.string_or_null("");  // the member's id
-        out.i32(0);              // its epoch
-        out.i32(0);              // the heartbeat interval
-        out.i8(-1);              // no assignment
-        call->answer(std::move(out));
     };
 }
 

@@ -116,13 +116,13 @@ void find_topics(const Call& call, MetadataAsked& asked, Freshness freshness) {
     }
 }
 
-bool is_unknown_topic(const TopicAsked& topic) {
-    return topic.found.code == Code::unknown_topic_or_partition;
+bool can_be_created(const TopicAsked& topic) {
+    return topic.found.code == Code::unknown_topic_or_partition && topic.name != offsets_topic;
 }
 
 void create_unknown_topics(Call& call, MetadataAsked& asked) {
     for (TopicAsked& topic : asked.topics) {
-        if (!is_unknown_topic(topic) || call.is_abandoned) continue;
+        if (!can_be_created(topic) || call.is_abandoned) continue;
         const std::string_view name = topic.name.value_or("");
         const Code code = create_topic(call, {name, call.broker.options.listener.partitions}).code;
         call.survey_again();
@@ -190,7 +190,7 @@ Action read_metadata(Reader& in) {
             // As over HTTP, whoever may send events creates their stream.
             const bool creates = asked->may_create && call->broker.options.undeclared_streams &&
                                  call->client->caller.role != auth::Role::reader;
-            if (!creates || std::ranges::none_of(asked->topics, is_unknown_topic))
+            if (!creates || std::ranges::none_of(asked->topics, can_be_created))
                 return answer_metadata(*call, *asked, freshness);
             call->broker.change([call, asked, freshness] {
                 create_unknown_topics(*call, *asked);

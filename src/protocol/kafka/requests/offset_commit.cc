@@ -22,7 +22,9 @@ using Committings = std::vector<Topic<Committing>>;
 
 // `code`: for the partitions that have none of their own.
 void answer_commit(Call& call, const Committings& topics, Code code) {
-    Writer out = call.response(call.header.api->key == Key::txn_offset_commit ? ThrottleSince{0} : ThrottleSince{3});
+    const bool is_transaction = call.header.api->key == Key::txn_offset_commit;
+    Writer out = call.response(is_transaction ? ThrottleSince{0} : ThrottleSince{3});
+    if (code == Code::stale_member_epoch && (is_transaction || !out.since(9))) code = Code::illegal_generation;
     out.topics(topics, [&](const Committing& one) {
         out.i32(one.partition);
         out.code(one.code == Code::none ? code : one.code);
@@ -56,12 +58,12 @@ Action read_offset_commit(Reader& in) {
     }));
     return [claim, topics](const CallPtr& call) {
         call->broker.groups.coordinate(*call, claim.group, [=](Code code, Coordinator* coordinator) {
-            if (coordinator != nullptr) code = coordinator->check_commit(claim);
             if (code == Code::none && call->body.size() > log::group_offsets_bytes_max)
                 code = Code::invalid_commit_offset_size;
             if (code != Code::none) return answer_commit(*call, *topics, code);
             log::GroupCommit section{claim.group, {}, offsets_to_store(*call, *topics)};
-            if (section.offsets.empty()) return answer_commit(*call, *topics, code);
+            code = coordinator->check_commit(claim, section.offsets);
+            if (code != Code::none || section.offsets.empty()) return answer_commit(*call, *topics, code);
             call->broker.groups.commit(std::move(section),
                                        [call, topics](Code stored) { answer_commit(*call, *topics, stored); });
         });

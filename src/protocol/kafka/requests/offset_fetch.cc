@@ -15,9 +15,12 @@ namespace {
 
 struct OffsetsAsked {
     std::string_view group;
+    std::string_view member;
+    std::int32_t epoch = -1;
     bool wants_all = false;
     std::vector<Topic<std::int32_t>> topics;
     bool wants_stable = false;
+    Code member_code = Code::none;
 };
 
 // A restored shard gives out some offsets a second time, and the group must not skip those records.
@@ -69,6 +72,7 @@ Result<std::set<log::GroupPartition>> read_unstable(Tables& tables, const Offset
 
 void write_group_offsets(Writer& out, const Call& call, Tables& tables, const OffsetReader& offsets,
                          const OffsetsAsked& asked, Code code) {
+    if (code == Code::none) code = asked.member_code;
     if (const Code refused = call.check_group(asked.group); refused != Code::none) code = refused;
     Result<ShownOffsets> shown = code == Code::none ? offsets.read(asked.group) : ShownOffsets();
     const auto unstable = read_unstable(tables, asked);
@@ -112,7 +116,10 @@ void write_group_offsets(Writer& out, const Call& call, Tables& tables, const Of
 }  // namespace
 
 Action read_offset_fetch(Reader& in) {
-    const auto read_group = [&in] { return OffsetsAsked{in.string(), in.is_null(), in.topic_numbers()}; };
+    const auto read_group = [&in] {
+        return OffsetsAsked{in.string(), in.since(9) ? in.string() : "", in.since(9) ? in.i32() : -1, in.is_null(),
+                            in.topic_numbers()};
+    };
     const auto groups =
         std::make_shared<std::vector<OffsetsAsked>>(in.since(8) ? in.structs(read_group) : std::vector{read_group()});
     const bool wants_stable = in.since(7) && in.boolean();
@@ -130,8 +137,11 @@ Action read_offset_fetch(Reader& in) {
                 call->answer(std::move(out));
             });
         };
-        call->broker.groups.coordinate([call, answer](Code code, Coordinator*) {
+        call->broker.groups.coordinate([call, groups, answer](Code code, Coordinator* coordinator) {
             if (code != Code::none) return answer(code);
+            for (OffsetsAsked& asked : *groups)
+                asked.member_code =
+                    coordinator->check_fetch({std::string(asked.group), asked.epoch, std::string(asked.member)});
             call->broker.catch_up([answer](Freshness freshness) {
                 answer(freshness == Freshness::current ? Code::none : Code::coordinator_load_in_progress);
             });

@@ -13,7 +13,8 @@ ReadRequest read_create_topics, read_delete_topics, read_describe_log_dirs, read
 ReadRequest read_describe_configs, read_alter_configs, read_incremental_alter_configs;
 ReadRequest read_join_group, read_sync_group, read_heartbeat, read_leave_group;
 ReadRequest read_offset_commit, read_offset_fetch, read_offset_delete;
-ReadRequest read_list_groups, read_describe_groups, read_delete_groups, read_consumer_group_heartbeat;
+ReadRequest read_list_groups, read_describe_groups, read_delete_groups;
+ReadRequest read_consumer_group_heartbeat, read_consumer_group_describe;
 ReadRequest read_describe_acls, read_create_acls, read_delete_acls;
 ReadRequest read_add_partitions_to_txn, read_add_offsets_to_txn, read_txn_offset_commit, read_end_txn;
 ReadRequest read_list_transactions, read_describe_transactions, read_describe_producers;

@@ -1,4 +1,4 @@
-#include "kafka/detail/coordinator.h"
+#include "kafka/detail/classic_groups.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -28,7 +28,7 @@ struct GroupBench : Clock {
     std::int64_t now_us = 0;
     std::deque<std::pair<log::GroupGeneration, std::function<void(Code)>>> proposed;
     std::vector<log::GroupGeneration> stored;
-    std::unique_ptr<Coordinator> coordinator;
+    std::unique_ptr<ClassicGroups> coordinator;
 
     std::int32_t first_delay_ms;
 
@@ -42,7 +42,7 @@ struct GroupBench : Clock {
             proposed.emplace_back(std::move(group), std::move(done));
         };
         coordinator =
-            std::make_unique<Coordinator>(stored, store, *this, static_cast<std::uint64_t>(++now_us), first_delay_ms);
+            std::make_unique<ClassicGroups>(stored, store, *this, static_cast<std::uint64_t>(++now_us), first_delay_ms);
     }
     void commit(Code code = Code::none) {
         for (auto& [group, done] : std::exchange(proposed, {})) {
