@@ -107,6 +107,21 @@ TEST_CASE("coordinator: an empty group waits after each new member, and a group 
     CHECK(c.generation == 2);
 }
 
+TEST_CASE("coordinator: a member is current until it goes or the generation ends, and asking does not keep it") {
+    GroupBench bench;
+    TestMember a, b;
+    bench.form(a, b);
+    const MemberClaim first = a.claim();
+    CHECK(!bench.coordinator->is_current({"other", a.generation, a.id}));
+    bench.pass(9, {&a});
+    CHECK(bench.coordinator->is_current(b.claim()));
+    bench.pass(2, {&a});
+    CHECK(!bench.coordinator->is_current(b.claim()));
+    CHECK(bench.coordinator->is_current(first));
+    bench.join(a);
+    CHECK(!bench.coordinator->is_current(first));
+}
+
 TEST_CASE("coordinator: new members cannot delay the first rebalance beyond its timeout") {
     GroupBench bench(3'000);
     std::deque<TestMember> members;

@@ -92,6 +92,7 @@ class Call {
     Broker& broker;
     const std::shared_ptr<Login> login;
     const std::shared_ptr<const Client> client;
+    std::uint64_t connection = 0;  // a connection that was accepted later has a higher number
     RequestHeader header;
     std::string body;      // the whole frame, which the request's views point into. 64 more bytes are readable
     intake::Lease memory;  // of `body`

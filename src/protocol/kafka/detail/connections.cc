@@ -280,6 +280,7 @@ void Connections::begin(Peer& peer) {
             [this, id, number, made = std::move(response)]() mutable { on_response(id, number, std::move(made)); });
     };
     const auto call = std::make_shared<Call>(*broker_, peer.login, deliver);
+    call->connection = peer.connection.id();
     call->body = std::move(frame);
     call->memory = broker_->budget.lease(intake::Account::bodies, call->body.size());
     call->is_abandoned = peer.has_ended;

@@ -131,7 +131,7 @@ void Participant::start() {
     if (broker_.options.shards == nullptr) return;
     broker_.options.shards->handle(
         cluster::ShardCall::transactions, [this](const std::string&, const std::string& call, const Done& reply) {
-            const bool is_known = !call.empty() && static_cast<Request>(call[0]) <= Request::fate;
+            const bool is_known = !call.empty() && static_cast<Request>(call[0]) <= Request::owner;
             const auto step = log::StagingStep::decode(is_known ? std::string_view(call).substr(1) : "");
             if (!step) return reply(step.error());
             broker_.post(
@@ -163,11 +163,12 @@ void Participant::serve(Request request, const log::StagingStep& step, Done done
     const Status allowed = require_format(broker_.parts.catalog.snapshot()->format, Format::v4, "a transaction");
     if (!allowed) return done(allowed.error());
     if (request == Request::fate) return broker_.transactions.tell_fate(step, std::move(done));
+    if (request == Request::owner) return broker_.transactions.tell_owner(step, std::move(done));
     if (request == Request::commit) return commit(step, std::move(done));
     if (step.comes_with_batch()) return done(Error{Errc::invalid_argument, "only admission makes this step"});
     broker_.propose(step, [this, told = std::move(done)](LogIndex, const Status& status) {
         told(status ? Result<std::string>(std::string()) : status.error());
-        tell_ended();
+        wake();
     });
 }
 
@@ -248,16 +249,16 @@ void Participant::end(const Commit& commit, const Status& status) {
     }
     for (const Done& done : commit.waiting)
         done(status ? Result<std::string>(std::string()) : status.error());
-    tell_ended();
+    wake();
 }
 
-void Participant::tell_ended() {
+void Participant::wake() {
     for (const auto& task : std::exchange(after_end_, {}))
         task();
 }
 
 void Participant::on_tick() {
-    tell_ended();
+    wake();
     const std::int64_t now_us = broker_.parts.clock.monotonic_us();
     if (now_us < next_orphans_us_ || !cluster::is_sharded(broker_.options.shards)) return;
     next_orphans_us_ = now_us + orphans_every_us;

@@ -31,18 +31,23 @@ class Participant {
     enum class Request : std::uint8_t {
         step,    // log it
         commit,  // is answered when everything is released
-        fate,    // of shard 0; the answer is one of the two below, or empty if the transaction is still open
+        fate,    // of shard 0; the answer is was_committed or was_aborted, or empty if the transaction is still open
+        // Of shard 0. The answer is has_same_owner if the transaction is open, and the group members that sent its
+        // offsets still have their partitions. It is empty if not, or if the coordinator does not know.
+        owner,
     };
     static constexpr const char* was_committed = "committed";
     static constexpr const char* was_aborted = "aborted";
+    static constexpr const char* has_same_owner = "same";
     using Done = std::function<void(Result<std::string>)>;
 
     Participant(Broker& broker, obs::Metrics& metrics);
 
     // `shard` may be this node's. `done` runs on the loop, perhaps at once.
     void ask(ShardId shard, Request request, const log::StagingStep& step, Done done);
-    // Runs `task` when the next transaction has ended here, or at the next tick.
+    // Runs `task` when the next transaction has ended here, at the next tick, or at wake().
     void after_end(std::function<void()> task) { after_end_.push_back(std::move(task)); }
+    void wake();
 
     void start();
     void on_tick();
@@ -59,7 +64,6 @@ class Participant {
     void release(const CommitPtr& commit, Chunk& chunk);
     void try_ending(const CommitPtr& commit);
     void end(const Commit& commit, const Status& status);
-    void tell_ended();
     void end_orphans();
 
     Broker& broker_;

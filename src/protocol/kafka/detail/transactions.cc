@@ -15,6 +15,8 @@ namespace {
 using TransactionState = log::Transaction::State;
 
 constexpr std::int64_t turn_patience_us = 5'000'000;
+// KafkaJS does not repeat an EndTxn, and most clients give up a request after 30 s.
+constexpr std::int64_t commit_patience_us = 25'000'000;
 constexpr std::int64_t sweep_every_us = 1'000'000;
 constexpr std::size_t transaction_record_bytes_max = limits::mib;
 // Leaves room for the epoch that fences the producer.
@@ -48,6 +50,11 @@ void merge_offsets(std::vector<log::GroupOffset>& staged, const std::vector<log:
     staged.erase(std::unique(staged.begin(), staged.end(), is_same), staged.end());
 }
 
+// Old versions of TxnOffsetCommit name no member, and neither does a consumer that assigns its partitions itself.
+bool names_member(const MemberClaim& sender) {
+    return sender.generation >= 0 || !sender.id.empty();
+}
+
 }  // namespace
 
 struct Transactions::Turn {
@@ -55,6 +62,7 @@ struct Transactions::Turn {
     Then work;
     Done done;  // null: the client has its answer
     std::int64_t deadline_us = 0;
+    bool is_commit = false;                        // it asks a shard that has failed again, until the deadline
     Code if_late = Code::concurrent_transactions;  // also if a shard fails
     Term term = {};
     std::int64_t unfinished = 0;  // transactions of all ids
@@ -71,20 +79,22 @@ Transactions::Transactions(Broker& broker, obs::Metrics& metrics)
       timed_out_(metrics.counter("weir_transactions_timed_out_total",
                                  "Kafka transactions that this node has aborted because of their timeout.")) {}
 
-void Transactions::take_turn(const std::string& name, Then work, Done done) {
+void Transactions::take_turn(const std::string& name, Then work, Done done, bool is_commit) {
+    const std::int64_t deadline_us =
+        broker_.parts.clock.monotonic_us() + (is_commit ? commit_patience_us : turn_patience_us);
     std::deque<TurnPtr>& line = lines_[name];
-    const TurnPtr turn = line.emplace_back(std::make_shared<Turn>(
-        Turn{{name}, std::move(work), std::move(done), broker_.parts.clock.monotonic_us() + turn_patience_us}));
+    const TurnPtr turn = line.emplace_back(
+        std::make_shared<Turn>(Turn{{name}, std::move(work), std::move(done), deadline_us, is_commit}));
     if (line.size() == 1) begin(turn);
 }
 
-void Transactions::take_claimed_turn(const ProducerClaim& claim, Then work, Done done) {
-    const auto check = [this, claim, then = std::move(work)](const TurnPtr& turn) {
+Transactions::Then Transactions::for_claim(const ProducerClaim& claim, Code if_last_epoch, Then work) {
+    return [this, claim, if_last_epoch, then = std::move(work)](const TurnPtr& turn) {
         if (turn->now.producer < 0 || turn->now.producer != claim.producer)
             return finish(turn, Code::invalid_producer_id_mapping);
-        turn->now.epoch == claim.epoch ? then(turn) : finish(turn, Code::producer_fenced);
+        if (claim.epoch == turn->now.epoch) return then(turn);
+        finish(turn, claim.epoch >= 0 && claim.epoch == turn->now.last_epoch ? if_last_epoch : Code::producer_fenced);
     };
-    take_turn(claim.name, check, std::move(done));
 }
 
 // The coordinator of groups exists once this node shows all that earlier leaders have decided.
@@ -93,6 +103,7 @@ void Transactions::begin(const TurnPtr& turn) {
         if (code != Code::none) return finish(turn, code);
         if (broker_.parts.catalog.snapshot()->format < Format::v4) return finish(turn, Code::coordinator_not_available);
         turn->term = broker_.groups.term();
+        if (std::exchange(senders_term_, turn->term) != turn->term) senders_.clear();
         broker_.read([this, turn, name = turn->now.name](Tables& tables) {
             std::int64_t count = 0;
             const auto read = [&]() -> Result<log::Transaction> {
@@ -123,7 +134,7 @@ void Transactions::settle(const TurnPtr& turn) {
     timed_out_.add();
     if (broker_.may_warn())
         obs::log(obs::Level::warning, "transaction_timed_out", {{"transactional_id", printable(now.name)}});
-    raise_epoch(now, -1);
+    raise_epoch(now, now.epoch);  // its producer can go on with the next epoch (KIP-588)
     decide(turn, false, work);
 }
 
@@ -148,8 +159,9 @@ void Transactions::put(const TurnPtr& turn, Then then) {
 
 void Transactions::decide(const TurnPtr& turn, bool commits, const Then& then) {
     turn->now.state = commits ? TransactionState::committing : TransactionState::aborting;
-    put(turn, [this, then](const TurnPtr& decided) {
-        if (!then) decided->if_late = Code::none;  // the outcome is all that EndTxn must tell
+    put(turn, [this, commits, then](const TurnPtr& decided) {
+        senders_.erase(decided->now.name);
+        if (!then && !commits) decided->if_late = Code::none;  // no later write can depend on an abort
         complete(decided, then);
     });
 }
@@ -184,6 +196,7 @@ void Transactions::tell_shards(const TurnPtr& turn, Participant::Request request
                      {{"transactional_id", printable(turn->now.name)}, {"error", answer.error().detail}});
         }
         if (--asked->open > 0) return;
+        if (asked->has_failed && turn->is_commit && turn->done) return stalled_.push_back(turn);
         if (asked->has_failed) return finish(turn, turn->if_late);
         then ? then(turn) : finish(turn, Code::none);
     };
@@ -224,7 +237,8 @@ void Transactions::give_epoch(const TurnPtr& turn, std::int32_t timeout_ms) {
 
 void Transactions::add(const ProducerClaim& claim, std::vector<log::GroupPartition> partitions, std::string group,
                        Done done) {
-    const auto work = [this, added = std::move(partitions), name = std::move(group)](const TurnPtr& turn) {
+    const auto work = [this, connection = claim.connection, added = std::move(partitions),
+                       name = std::move(group)](const TurnPtr& turn) {
         log::Transaction& now = turn->now;
         if (now.state != TransactionState::open) {
             if (turn->unfinished >= std::int64_t{log::open_transactions_max})
@@ -243,11 +257,14 @@ void Transactions::add(const ProducerClaim& claim, std::vector<log::GroupPartiti
         for (const log::GroupPartition& at : added)
             steps[at.stream.shard].partitions.push_back(at);
         // The coordinator's entry comes first, or nobody might end what a shard has opened.
-        put(turn, [this, all = std::move(steps)](const TurnPtr& stored) {
+        put(turn, [this, connection, all = std::move(steps)](const TurnPtr& stored) {
+            std::uint64_t& newest = senders_[stored->now.name].newest_connection;
+            newest = std::max(newest, connection);
             tell_shards(stored, Participant::Request::step, all, nullptr);
         });
     };
-    take_claimed_turn(claim, work, std::move(done));
+    // This code makes clients abort, and ask for the current epoch.
+    take_turn(claim.name, for_claim(claim, Code::unknown_producer_id, work), std::move(done));
 }
 
 void Transactions::stage_offsets(const ProducerClaim& claim, MemberClaim member, std::vector<log::GroupOffset> offsets,
@@ -255,26 +272,39 @@ void Transactions::stage_offsets(const ProducerClaim& claim, MemberClaim member,
     const auto work = [this, sender = std::move(member), more = std::move(offsets)](const TurnPtr& turn) {
         const auto commit = std::ranges::find(turn->now.commits, sender.group, &log::GroupCommit::group);
         if (commit == turn->now.commits.end()) return finish(turn, Code::invalid_txn_state);
+        const bool is_first = commit->offsets.empty();
         merge_offsets(commit->offsets, more);
         if (turn->now.encode().size() > transaction_record_bytes_max)
             return finish(turn, Code::invalid_commit_offset_size);
         // The check and the entry are one act, so the group's next generation finds the offsets staged.
-        broker_.groups.coordinate([this, turn, sender, more](Code code, Coordinator* coordinator) {
-            const bool is_member = sender.generation >= 0 || !sender.id.empty();  // old versions do not say
-            if (coordinator != nullptr && is_member) code = coordinator->check_commit(sender, more);
-            code == Code::none || code == Code::rebalance_in_progress ? put(turn, nullptr) : finish(turn, code);
+        broker_.groups.coordinate([this, turn, sender, more, is_first](Code code, Coordinator* coordinator) {
+            if (coordinator != nullptr && names_member(sender)) code = coordinator->check_commit(sender, more);
+            if (code != Code::none && code != Code::rebalance_in_progress) return finish(turn, code);
+            std::map<std::string, MemberClaim>& members = senders_[turn->now.name].members;
+            if (is_first) members[sender.group] = sender;
+            const auto first = members.find(sender.group);
+            if (first != members.end() &&
+                (first->second.id != sender.id || first->second.generation != sender.generation))
+                members.erase(first);
+            put(turn, nullptr);
         });
     };
-    take_claimed_turn(claim, work, std::move(done));
+    take_turn(claim.name, for_claim(claim, Code::producer_fenced, work), std::move(done));
 }
 
 void Transactions::end(const ProducerClaim& claim, bool commits, Done done) {
-    const auto work = [this, commits](const TurnPtr& turn) {
-        if (turn->now.state == TransactionState::open) return decide(turn, commits, nullptr);
+    const auto work = [this, commits, connection = claim.connection](const TurnPtr& turn) {
+        if (turn->now.state == TransactionState::open) {
+            const auto senders = senders_.find(turn->now.name);
+            const bool is_late = senders != senders_.end() && connection < senders->second.newest_connection;
+            return is_late ? finish(turn, Code::network_exception) : decide(turn, commits, nullptr);
+        }
         const bool is_repeated = turn->now.state == (commits ? TransactionState::committed : TransactionState::aborted);
         finish(turn, is_repeated ? Code::none : Code::invalid_txn_state);
     };
-    take_claimed_turn(claim, work, std::move(done));
+    // The last epoch's transaction was aborted when the epoch rose.
+    take_turn(claim.name, for_claim(claim, commits ? Code::producer_fenced : Code::none, work), std::move(done),
+              commits);
 }
 
 void Transactions::tell_fate(const log::StagingStep& step, Participant::Done done) {
@@ -289,6 +319,32 @@ void Transactions::tell_fate(const log::StagingStep& step, Participant::Done don
         });
 }
 
+void Transactions::tell_owner(const log::StagingStep& step, Participant::Done done) {
+    const auto work = [this, step](const TurnPtr& turn) {
+        broker_.groups.coordinate([this, step, turn](Code code, const Coordinator* groups) {
+            const log::Transaction& now = turn->now;
+            const bool is_open = now.state == TransactionState::open && now.producer == step.producer &&
+                                 now.started_ms == step.started_ms;
+            if (code == Code::none && !(is_open && has_same_owners(now, *groups))) code = Code::invalid_txn_state;
+            finish(turn, code);
+        });
+    };
+    take_turn(step.name, work, [told = std::move(done)](Code code, const log::Transaction&) {
+        told(std::string(code == Code::none ? Participant::has_same_owner : ""));
+    });
+}
+
+// Offsets that come later are checked against the group's generation when they arrive.
+bool Transactions::has_same_owners(const log::Transaction& now, const Coordinator& groups) const {
+    const auto senders = senders_.find(now.name);
+    return std::ranges::all_of(now.commits, [&](const log::GroupCommit& commit) {
+        if (commit.offsets.empty()) return true;
+        if (senders == senders_.end() || !senders->second.members.contains(commit.group)) return false;
+        const MemberClaim& sender = senders->second.members.at(commit.group);
+        return !names_member(sender) || groups.is_current(sender);
+    });
+}
+
 void Transactions::on_tick() {
     const std::int64_t now_us = broker_.parts.clock.monotonic_us();
     std::vector<TurnPtr> late;
@@ -299,6 +355,8 @@ void Transactions::on_tick() {
     }
     for (const TurnPtr& turn : late)
         turn->answer(turn->if_late);
+    for (const TurnPtr& turn : std::exchange(stalled_, {}))
+        turn->done ? begin(turn) : finish(turn, Code::none);
     if (now_us < next_sweep_us_ || broker_.home().id() != cluster::first_shard) return;
     next_sweep_us_ = now_us + sweep_every_us;
     if (broker_.leadership().is_here && !broker_.is_stopping()) sweep();

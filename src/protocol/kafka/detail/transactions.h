@@ -2,8 +2,9 @@
 //
 //   empty, committed, aborted --add--> open --end, timeout, init--> committing, aborting --> committed, aborted
 //
-// It keeps nothing between requests. Those of one id take turns. A turn reads the id from view.db, first finishes a
-// transaction that is decided or has timed out, and then does its own work. So a new leader has nothing to recover.
+// The requests of one id take turns. A turn reads the id from view.db, first finishes a transaction that is decided or
+// has timed out, and then does its own work. So a new leader has nothing to recover. Between requests it only remembers
+// who has sent the parts of each open transaction.
 //
 // Owner: the loop.
 #pragma once
@@ -30,11 +31,13 @@ struct ProducerClaim {
     std::string name;  // the transactional id
     std::int64_t producer = -1;
     std::int16_t epoch = -1;
+    std::uint64_t connection = 0;  // as Call has it
 };
 
 class Transactions {
   public:
-    // On the loop, within a few seconds. An old epoch gets producer_fenced, which old versions of a request lack.
+    // On the loop, within 5 s, or 25 s for a commit. An old epoch gets producer_fenced, which old versions of a request
+    // lack.
     using Done = std::function<void(Code code, const log::Transaction& now)>;
 
     Transactions(Broker& broker, obs::Metrics& metrics);
@@ -45,8 +48,12 @@ class Transactions {
     void add(const ProducerClaim& claim, std::vector<log::GroupPartition> partitions, std::string group, Done done);
     void stage_offsets(const ProducerClaim& claim, MemberClaim member, std::vector<log::GroupOffset> offsets,
                        Done done);
+    // A commit succeeds only once its records and offsets are in place. network_exception: the request was delayed on
+    // a connection that the client has given up, and belongs to an earlier transaction.
     void end(const ProducerClaim& claim, bool commits, Done done);
+    // These two answer the Participant::Request of their name.
     void tell_fate(const log::StagingStep& step, Participant::Done done);
+    void tell_owner(const log::StagingStep& step, Participant::Done done);
 
     void on_tick();
 
@@ -55,8 +62,15 @@ class Transactions {
     using TurnPtr = std::shared_ptr<Turn>;
     using Then = std::function<void(const TurnPtr&)>;
 
-    void take_turn(const std::string& name, Then work, Done done);
-    void take_claimed_turn(const ProducerClaim& claim, Then work, Done done);
+    // Who has sent the parts of an open transaction in this term.
+    struct Senders {
+        std::uint64_t newest_connection = 0;         // that added partitions or a group
+        std::map<std::string, MemberClaim> members;  // by group: the member that sent all of its offsets
+    };
+
+    void take_turn(const std::string& name, Then work, Done done, bool is_commit = false);
+    // Runs `work` only for the current epoch. The epoch before it gets `if_last_epoch`.
+    Then for_claim(const ProducerClaim& claim, Code if_last_epoch, Then work);
     void begin(const TurnPtr& turn);
     void settle(const TurnPtr& turn);
     void finish(const TurnPtr& turn, Code code);
@@ -67,11 +81,15 @@ class Transactions {
     void tell_shards(const TurnPtr& turn, Participant::Request request,
                      const std::map<ShardId, log::StagingStep>& steps, const Then& then);
     void give_epoch(const TurnPtr& turn, std::int32_t timeout_ms);
+    bool has_same_owners(const log::Transaction& now, const Coordinator& groups) const;
     void sweep();
 
     Broker& broker_;
     obs::Counter committed_, aborted_, timed_out_;
     std::map<std::string, std::deque<TurnPtr>> lines_;  // by id; the first turn is running
+    std::vector<TurnPtr> stalled_;                      // commits that begin again at the next tick
+    std::map<std::string, Senders> senders_;            // by id
+    Term senders_term_;
     std::int64_t next_sweep_us_ = 0;
 };
 

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <utility>
@@ -76,52 +78,85 @@ void answer_list_offsets(Call& call, const OffsetLookUps& topics) {
     call.answer(std::move(out));
 }
 
-// The end of a partition is not told while a transaction that is committing, or that has offsets of a group, has
-// records for it. Kafka Streams restores a changelog up to that end, and would pair new offsets with old state
-// (KAFKA-10167).
+// Kafka Streams restores a changelog up to its end, which it asks for as `read_uncommitted`. If a transaction of the
+// task's former owner committed afterwards, the new owner would pair new offsets with old state (KAFKA-10167). So that
+// end waits for each transaction with offsets, unless the coordinator knows that the owner has not changed.
 struct EndWait {
     CallPtr call;
     OffsetLookUps topics;
     std::int64_t deadline_us = 0;
     std::int64_t started_ms_max = INT64_MAX;  // transactions that start after the first look are not waited for
+    // By producer and start: the transactions that the coordinator was asked about, and whether it has cleared them.
+    std::map<std::pair<std::int64_t, std::int64_t>, bool> is_cleared = {};
 };
+using EndWaitPtr = std::shared_ptr<EndWait>;
 
-// True: the code of some partitions says that they have to wait.
-bool mark_waiting(EndWait& wait, const std::vector<log::StagedTransaction>& staged) {
-    std::set<log::GroupPartition> busy;
+// Calls `visit` for each look-up of an end that a changelog's reader may be asking for.
+void each_changelog_end(EndWait& wait, const std::function<void(OffsetLookUp&, log::GroupPartition)>& visit) {
+    const auto names = wait.call->names();
+    for (Topic<OffsetLookUp>& topic : wait.topics) {
+        const record::StreamPtr stream = names->stream(topic.name);
+        if (!stream || !(stream->schema.needs_keys() || topic.name.ends_with("-changelog"))) continue;
+        for (OffsetLookUp& one : topic.partitions)
+            if (one.wanted == wants_end) visit(one, {stream->id, one.partition});
+    }
+}
+
+// Gives an error code to the look-ups that have to wait, and returns the transactions that they wait for.
+std::vector<log::StagingStep> mark_waiting(EndWait& wait, const std::vector<log::StagedTransaction>& staged) {
+    std::set<log::GroupPartition> asked, busy;
+    each_changelog_end(wait, [&asked](OffsetLookUp&, log::GroupPartition at) { asked.insert(at); });
+    std::vector<log::StagingStep> awaited;
     wait.started_ms_max = 0;
     for (const log::StagedTransaction& one : staged) {
         wait.started_ms_max = std::max(wait.started_ms_max, one.started_ms);
-        for (const auto& [at, partition] : one.partitions)
-            if (partition.records > 0) busy.insert(at);
+        const auto known = wait.is_cleared.find({one.producer, one.started_ms});
+        if (known != wait.is_cleared.end() && known->second) continue;
+        bool is_awaited = false;
+        for (const auto& [at, partition] : one.partitions) {
+            if (partition.records == 0 || !asked.contains(at)) continue;
+            busy.insert(at);
+            is_awaited = true;
+        }
+        if (is_awaited) awaited.push_back({log::StagingStep::Kind::opened, one.producer, one.started_ms, one.name});
     }
     const Code not_yet = wait.call->header.version >= 5 ? Code::offset_not_available : Code::leader_not_available;
-    bool waits = false;
-    for (Topic<OffsetLookUp>& topic : wait.topics) {
-        const record::StreamPtr stream = wait.call->names()->stream(topic.name);
-        for (OffsetLookUp& one : topic.partitions) {
-            const bool is_busy = stream && one.wanted == wants_end && busy.contains({stream->id, one.partition});
-            one.code = is_busy ? not_yet : Code::none;
-            waits = waits || is_busy;
-        }
-    }
-    return waits;
+    each_changelog_end(
+        wait, [&](OffsetLookUp& one, log::GroupPartition at) { one.code = busy.contains(at) ? not_yet : Code::none; });
+    return awaited;
 }
 
-void wait_for_transactions(const std::shared_ptr<EndWait>& wait) {
+void ask_coordinator(const EndWaitPtr& wait, const log::StagingStep& step) {
+    const std::pair transaction(step.producer, step.started_ms);
+    if (!wait->is_cleared.try_emplace(transaction, false).second) return;
+    Participant& participant = wait->call->broker.participant;
+    participant.ask(cluster::first_shard, Participant::Request::owner, step,
+                    [&participant, waiting = std::weak_ptr(wait), transaction](const Result<std::string>& answer) {
+                        const EndWaitPtr unanswered = waiting.lock();
+                        if (!unanswered || !answer || answer.value() != Participant::has_same_owner) return;
+                        unanswered->is_cleared[transaction] = true;
+                        participant.wake();
+                    });
+}
+
+void wait_for_transactions(const EndWaitPtr& wait) {
     Broker& broker = wait->call->broker;
-    broker.catch_up_and_read([&broker, wait](Tables& tables, Freshness freshness) {
-        const auto staged = tables.staged("(has_offsets OR is_committing) AND started_at <= ?1", wait->started_ms_max);
-        const bool is_known = staged && freshness == Freshness::current;
-        const bool waits = is_known && mark_waiting(*wait, staged.value());
-        for (Topic<OffsetLookUp>& topic : wait->topics)
-            for (OffsetLookUp& one : topic.partitions)
-                if (!is_known) one.code = staged ? Code::not_leader_or_follower : tables.report(staged.error());
-        broker.post([&broker, wait, waits] {
-            if (waits && !broker.is_stopping() && broker.parts.clock.monotonic_us() < wait->deadline_us)
-                return broker.participant.after_end([wait] { wait_for_transactions(wait); });
-            look_up_offsets(wait->call, std::move(wait->topics), find_by_time, answer_list_offsets);
-        });
+    const auto on_read = [&broker, wait](Code code, const std::vector<log::StagedTransaction>& staged) {
+        const std::vector<log::StagingStep> awaited = mark_waiting(*wait, staged);
+        if (code != Code::none) each_changelog_end(*wait, [code](OffsetLookUp& one, auto) { one.code = code; });
+        if (awaited.empty() || broker.is_stopping() || broker.parts.clock.monotonic_us() >= wait->deadline_us)
+            return look_up_offsets(wait->call, std::move(wait->topics), find_by_time, answer_list_offsets);
+        broker.participant.after_end([wait] { wait_for_transactions(wait); });
+        for (const log::StagingStep& step : awaited)
+            ask_coordinator(wait, step);
+    };
+    broker.catch_up_and_read([&broker, on_read, until_ms = wait->started_ms_max](Tables& tables, Freshness freshness) {
+        auto read = tables.staged("has_offsets AND started_at <= ?1", until_ms);
+        Code code = freshness == Freshness::current ? Code::none : Code::not_leader_or_follower;
+        if (!read) code = tables.report(read.error());
+        std::vector<log::StagedTransaction> found;
+        if (code == Code::none) found = std::move(read).value();
+        broker.post([on_read, code, staged = std::move(found)] { on_read(code, staged); });
     });
 }
 
@@ -154,12 +189,16 @@ void answer_epoch_ends(Call& call, const OffsetLookUps& topics) {
 }  // namespace
 
 Action read_list_offsets(Reader& in) {
-    in.i32();                  // replica
-    if (in.since(2)) in.i8();  // isolation
+    in.i32();  // replica
+    const bool reads_committed = in.since(2) && in.i8() != 0;
     OffsetLookUps asked = in.topics([&in] { return OffsetLookUp{in.i32(), in.since(4) ? in.i32() : -1, in.i64()}; });
-    return [topics = std::move(asked)](const CallPtr& call) {
+    return [reads_committed, topics = std::move(asked)](const CallPtr& call) {
         const std::int64_t deadline_us = call->broker.parts.clock.monotonic_us() + transactions_wait_us;
-        wait_for_transactions(std::make_shared<EndWait>(EndWait{call, topics, deadline_us}));
+        const auto wait = std::make_shared<EndWait>(EndWait{call, topics, deadline_us});
+        bool may_restore = false;
+        if (!reads_committed) each_changelog_end(*wait, [&may_restore](OffsetLookUp&, auto) { may_restore = true; });
+        if (may_restore) return wait_for_transactions(wait);
+        look_up_offsets(call, std::move(wait->topics), find_by_time, answer_list_offsets);
     };
 }
 

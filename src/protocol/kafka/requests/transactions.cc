@@ -34,6 +34,11 @@ ProducerClaim read_producer_claim(Reader& in) {
     return {std::string(in.string()), in.i64(), in.i16()};
 }
 
+ProducerClaim sent_by(const Call& call, ProducerClaim claim) {
+    claim.connection = call.connection;
+    return claim;
+}
+
 // `code`: for the partitions that have none of their own.
 void answer_added(Call& call, const CheckedPartitions& topics, Code code) {
     Writer out = call.response();
@@ -46,6 +51,8 @@ void answer_added(Call& call, const CheckedPartitions& topics, Code code) {
 
 Transactions::Done answer_with_code(const CallPtr& call) {
     return [call](Code code, const log::Transaction&) {
+        if (code == Code::network_exception)
+            return call->hang_up("an EndTxn came late: its producer has gone on with a newer connection");
         Writer out = call->response();
         out.code(fenced_as(code, out.since(2)));
         call->answer(std::move(out));
@@ -97,7 +104,7 @@ Action read_add_partitions_to_txn(Reader& in) {
         }
         if (code != Code::none) return answer_added(*call, *topics, code);
         call->broker.transactions.add(
-            claim, std::move(partitions), "",
+            sent_by(*call, claim), std::move(partitions), "",
             [call, topics](Code added, const log::Transaction&) { answer_added(*call, *topics, added); });
     };
 }
@@ -108,7 +115,7 @@ Action read_add_offsets_to_txn(Reader& in) {
         Code code = call->check_transaction(claim.name, Need::send);
         if (code == Code::none) code = call->check_group(group);
         if (code != Code::none) return answer_with_code(call)(code, {});
-        call->broker.transactions.add(claim, {}, std::string(group), answer_with_code(call));
+        call->broker.transactions.add(sent_by(*call, claim), {}, std::string(group), answer_with_code(call));
     };
 }
 
@@ -117,7 +124,7 @@ Action read_end_txn(Reader& in) {
     return [claim, commits = in.boolean()](const CallPtr& call) {
         const Code code = call->check_transaction(claim.name, Need::send);
         if (code != Code::none) return answer_with_code(call)(code, {});
-        call->broker.transactions.end(claim, commits, answer_with_code(call));
+        call->broker.transactions.end(sent_by(*call, claim), commits, answer_with_code(call));
     };
 }
 

@@ -1,0 +1,2 @@
+#!/usr/bin/env bash
+exec timeout 300 java -cp "lib/*:." Paused "$2"
