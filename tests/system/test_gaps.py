@@ -117,6 +117,25 @@ def test_gaps_at_the_start_in_the_middle_and_at_the_end_for_all_readers():
         assert about.keys() == {"newer", "derived"}, checks
 
 
+def test_gaps_a_fetch_skips_batches_that_have_nothing_from_its_offset_on():
+    with KafkaServer() as server, contextlib.closing(Wire(server.kafka)) as wire:
+        topic = Topic(server, delete_retention_ms="0")
+        for keys in (range(10), range(10, 20), range(20, 30), [*range(10), *range(13, 30)]):
+            topic.send(keys)
+        topic.compact()
+        assert topic.offsets()[:4] == [10, 11, 12, 30]
+        # With room for one byte, a response has exactly one batch.
+        for offset, wanted in (0, range(10, 13)), (12, range(10, 13)), (13, range(30, 57)), (29, range(30, 57)):
+            assert wire.fetch("t", offset, bytes_max=1) == (0, 57, [wanted])
+        server.sql("DELETE FROM t WHERE _offset >= 30")
+        assert wire.fetch("t", 0) == (0, 57, [range(10, 13)])
+        assert wire.fetch("t", 13) == (0, 57, [range(13, 13)])
+        assert kcat(server.kafka, "-C", "-t", "t", "-o", "13", "-e", "-q", "-X", "check.crcs=true") == b""
+        wire.send_fetch("t", 13, wait_ms=30_000)  # the empty batch is no reason to answer early
+        topic.send([1])
+        assert wire.fetched() == (0, 58, [range(57, 58)])
+
+
 def test_gaps_column_files_are_made_again_without_removed_values():
     def stored():
         found = b""

@@ -33,8 +33,17 @@ Result<std::string> slice_of(const record::BatchView& batch, std::int64_t from_o
         next = one.offset + 1;
     }
     end_slice();
-    if (slices.empty()) return record::empty_batch(from_offset, batch.next_offset(), batch.header.leader_epoch);
     return slices;
+}
+
+// Whether the batch has a record at or after the offset. A batch that has lost records keeps its range of offsets.
+Result<bool> has_record_from(const record::BatchView& batch, std::int64_t offset) {
+    if (batch.header.count == 0) return false;
+    if (batch.header.base_offset + batch.header.count > offset) return true;
+    auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
+    for (record::Record one; TRY(records.next(one));)
+        if (one.offset >= offset) return true;
+    return false;
 }
 
 struct BatchLimit {
@@ -43,17 +52,27 @@ struct BatchLimit {
     bool takes_zstd = false;
 };
 
-Status read_batches(os::Disk& disk, const query::StoredPartition& stored, const BatchLimit& limit,
-                    Fetch::Partition& into) {
+// Leaves out batches that have nothing for the consumer: KafkaJS and sarama would ask for the same offset for ever. If
+// there are only such batches, an empty one takes the consumer to the end.
+// Returns the bytes that count against the limits, which those of the empty batch do not.
+Result<std::size_t> read_batches(os::Disk& disk, const query::StoredPartition& stored, const BatchLimit& limit,
+                                 Fetch::Partition& into) {
     log::ReadRange range;
     range.from_offset = into.offset;
     range.block_bytes = 256 * limits::kib;  // stays in the CPU's cache until it is copied
     const auto batches = TRY(log::PartitionReader::open(disk, stored.dir, stored.bound, range, true));
-    while (into.records.empty() || into.records.size() < limit.bytes) {
+    for (std::int32_t epoch = -1; into.records.empty() || into.records.size() < limit.bytes;) {
         const auto bytes = TRY(batches->next());
+        if (!bytes && into.records.empty()) {
+            const std::int64_t end = std::min<std::int64_t>(stored.bound.end_offset, into.offset + INT32_MAX);
+            into.records = record::empty_batch(into.offset, end, epoch);
+            return std::size_t{0};
+        }
         if (!bytes) break;
-        if (into.records.size() + bytes->size() > limit.bytes && !(limit.takes_one && into.records.empty())) break;
         const record::BatchView batch = TRY(record::read_batch(*bytes));
+        epoch = batch.header.leader_epoch;
+        if (!TRY(has_record_from(batch, into.offset))) continue;
+        if (into.records.size() + bytes->size() > limit.bytes && !(limit.takes_one && into.records.empty())) break;
         if (bytes->size() > fetch_bytes_max && batch.header.count > 1) {
             into.records = TRY(slice_of(batch, into.offset, std::max(limit.bytes, limits::mib)));
             break;
@@ -66,12 +85,12 @@ Status read_batches(os::Disk& disk, const query::StoredPartition& stored, const 
             // Room for as many such batches as are left and fit, so that nothing is copied again. The usual limit
             // itself, 1 MiB, would be mapped anew for each fetch.
             const auto left = static_cast<std::size_t>(stored.bound.end_offset - batch.header.base_offset);
-            const auto count = static_cast<std::size_t>(std::max(std::int32_t{batch.header.count}, 1));
+            const auto count = static_cast<std::size_t>(std::int32_t{batch.header.count});
             into.records.reserve(std::min(left / count, limit.bytes / bytes->size()) * bytes->size());
         }
         into.records += *bytes;
     }
-    return {};
+    return into.records.size();
 }
 
 }  // namespace
@@ -99,10 +118,13 @@ Fetch::Found Fetch::read(Tables& tables, std::size_t budget_bytes) {
                 const std::size_t own_limit = std::min<std::size_t>(
                     limit - std::min(limit, bytes), static_cast<std::size_t>(std::max(partition.bytes_max, 0)));
                 const BatchLimit batch_limit{own_limit, bytes == 0, call->header.version >= first_fetch_with_zstd};
+                Result<std::size_t> counted = std::size_t{0};
                 if (own_limit > 0 || bytes == 0)
-                    status = read_batches(tables.disk, *stored.value(), batch_limit, partition);
-                bytes += partition.records.size();
-                is_cut = is_cut || 2 * partition.records.size() >= own_limit;
+                    counted = read_batches(tables.disk, *stored.value(), batch_limit, partition);
+                if (!counted) status = counted.error();
+                const std::size_t own_bytes = counted ? counted.value() : partition.records.size();
+                bytes += own_bytes;
+                is_cut = is_cut || 2 * own_bytes >= own_limit;
             }
             // The batches before a damaged one are still sent.
             if (!status && partition.records.empty()) partition.code = tables.report(status.error());

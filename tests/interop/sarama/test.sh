@@ -1,0 +1,2 @@
+#!/usr/bin/env bash
+exec timeout 180 ./client "$1" "$2"
