@@ -46,6 +46,7 @@ SHARED_STATEMENTS = [
 ]
 # Only the new program knows these. They must wait for format 5.
 NEW_STATEMENTS = [
+    "CREATE TABLE {}by_key FROM TOPIC {}typed",
 ]
 
 JSON_EVENTS = """\

@@ -212,6 +212,18 @@ class FlowPlanner {
     sql::TableShape shape_;
 };
 
+// The stream's columns are copied as they are, so the table evaluates no expression.
+Status plan_from_topic(const sql::FlowQuery& query, const sql::JoinedRow& row, ProjectionPlan& projection) {
+    projection.is_from_topic = true;
+    projection.values.assign(projection.columns.size(), {0, ""});
+    for (std::size_t c = 1; c + 1 < query.items.size(); ++c) {
+        projection.values[c].column = row.schema().column(query.items[c].name);
+        if (projection.values[c].column < 0)
+            return refusal_at(query.stream_position, query.stream, " has no column ", query.items[c].name);
+    }
+    return {};
+}
+
 Status plan_projection(const sql::CreateStream& statement, const sql::FlowQuery& query, const sql::JoinedRow& row,
                        FlowPlan& plan, sql::FlowExpressions& expressions) {
     FlowPlanner planner(row, plan, expressions);
@@ -238,6 +250,7 @@ Status plan_projection(const sql::CreateStream& statement, const sql::FlowQuery&
     projection.columns = statement.schema.columns;
     projection.checks_integers = expressions.semantics() >= 4;
     projection.is_token.resize(projection.columns.size());
+    if (query.is_from_topic) return plan_from_topic(query, row, projection);
     for (std::size_t c = 0; c < std::min(query.items.size(), projection.columns.size()); ++c)
         TRY(planner.plan_column(TRY(row.bind(query.items[c].value)), c));
     if (statement.is_table) {
@@ -304,8 +317,22 @@ void keep_column_types(sql::CreateStream& statement, const sql::CreateStream& pr
     }
 }
 
+Status check_topic_columns(const sql::FlowQuery& query) {
+    for (std::size_t c = 1; c + 1 < query.items.size(); ++c) {
+        const sql::FlowItem& item = query.items[c];
+        for (const std::string_view own : {sql::key_bytes_column, sql::value_bytes_column, sql::deleted_column}) {
+            if (!sql::same_word(item.name, own)) continue;
+            return refusal_at(
+                item.position, query.stream, " has a column called ", item.name,
+                ", and a table FROM TOPIC needs that name itself: use ALTER STREAM ... RENAME COLUMN first");
+        }
+    }
+    return {};
+}
+
 Status settle_columns(sql::CreateStream& statement, const record::Schema& source, sql::JoinedRow row) {
     statement.query->items = TRY(without_stars(statement.query->items, row));
+    if (statement.query->is_from_topic) TRY(check_topic_columns(*statement.query));
     sql::FlowQuery query = *statement.query;
     sql::FlowExpressions expressions(query.semantics, query.printed);
     TRY(plan_over(query, row, expressions));
@@ -325,6 +352,10 @@ Status settle_columns(sql::CreateStream& statement, const record::Schema& source
         schema.columns.push_back(item_column(item.name, bound, plain, row, query));
     }
     if (!statement.is_table) return {};
+    if (query.is_from_topic) {
+        for (record::Column* column : {&schema.columns.front(), &schema.columns.back()})
+            *column = sql::member_column(column->name, record::ColumnType::blob);
+    }
     for (const sql::Placed& key : std::exchange(statement.query->primary_key, {})) {
         const int column = schema.column(key.sql);
         if (column < 0 || std::ranges::count(statement.primary_key, column) > 0) {
@@ -467,7 +498,9 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
     query.semantics = semantics;
     // The expressions that stay keep their meaning, also those of an earlier SEMANTICS.
     query.printed = replaces && semantics >= 4 ? TRY(plan_flow(*present, find)).printed : std::vector<sql::Printed>();
-    const record::Stream source = TRY(settle_selects(statement, find));
+    record::Stream source = TRY(settle_selects(statement, find));
+    // A compacted topic is kept for ever, but nothing compacts the table's changes.
+    if (query.is_from_topic) source.retain_ms = std::min(source.retain_ms, sql::CreateStream().retain_ms);
     if (replaces && semantics >= 4 && (statement.is_table || !query.is_whole_event()))
         keep_column_types(statement, *present);
     statement.check_places.clear();

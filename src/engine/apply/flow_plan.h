@@ -42,8 +42,10 @@ struct ProjectionPlan {
     std::shared_ptr<const record::RegisteredSchemas> registered;  // with it, an encoded event is kept as its JSON
     std::vector<stream::Input> values;                            // else one for each of `columns`
     std::vector<record::Column> columns;
-    std::vector<bool> is_token;       // by column: its type is ANY, and its value is JSON that the event takes as it is
-    bool checks_integers = false;     // a value beyond an INTEGER column makes a dead letter
+    std::vector<bool> is_token;    // by column: its type is ANY, and its value is JSON that the event takes as it is
+    bool checks_integers = false;  // a value beyond an INTEGER column makes a dead letter
+    // FROM TOPIC: key_bytes, value_bytes and _deleted come from the record, and their `values` are not read.
+    bool is_from_topic = false;
     PartitionNo first_partition = 0;  // of the output, for the input's partition 0
 };
 

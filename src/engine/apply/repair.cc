@@ -121,9 +121,9 @@ Status read_ids(os::Disk& disk, const RepairJob& job, PartitionNo partition, con
             record::Fingerprint id;
             if (job.stream->id.is_null()) {  // the answers to requests with a key, which is the record's
                 id = dedup::id_of_bytes(record.key);
-            } else {
+            } else if (const auto event = record::stored_event(record, partition); !event.is_tombstone()) {
                 columns.reset(schema);
-                decoder.decode_wanted(schema, record::stored_event(record, partition), wanted, columns);
+                decoder.decode_wanted(schema, event, wanted, columns);
                 if (record::typed_key(schema, columns, 0, typed))
                     id = record::event_fingerprint(job.fingerprint_key, schema, typed, record.value);
             }

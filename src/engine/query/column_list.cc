@@ -22,6 +22,12 @@ std::string exact_type(const std::string& type) {
     return shown.empty() ? "ANY" : shown;
 }
 
+// A tombstone has NULL in the columns of the value, whatever they declare.
+bool is_never_null(const record::Schema& schema, std::size_t c) {
+    const record::Column& column = schema.columns[c];
+    return column.not_null && !(schema.may_have_tombstones() && column.source == record::ColumnSource::value);
+}
+
 void add_column_row(OwnedRows& rows, const std::string& table, const std::string& kind, const std::string& name,
                     const std::string& type, bool is_not_null) {
     // Every shard must find the same number, also for what it does not have. PostgreSQL keeps the lower ones for
@@ -46,7 +52,7 @@ Result<OwnedRows> CatalogReader::column_rows() {
         const std::string kind = table.object.is_view ? "view" : table.kind == Kind::view ? "table" : "stream";
         for (std::size_t i = 0; i < table.shape.columns.size() - table.shape.hidden; ++i)
             add_column_row(rows, name, kind, table.shape.columns[i].first, table.shape.columns[i].second,
-                           !table.object.is_view && table.stream->schema.columns[i].not_null);
+                           !table.object.is_view && is_never_null(table.stream->schema, i));
     }
     // A plain view has the columns that it had when it was created, each as a name, a type and a comma.
     constexpr std::size_t types_column = 5;

@@ -182,9 +182,10 @@ Result<std::vector<std::string>> CatalogReader::explain_flow(const Table& table)
         std::string key;
         for (const int column : create->primary_key)
             key += (key.empty() ? "" : ", ") + create->schema.columns[static_cast<std::size_t>(column)].name;
-        lines.push_back(
-            concat("one row for each (", key,
-                   "): ", create->query ? "the change with the latest event time wins" : "the last row that was sent"));
+        const char* const winner = !create->query                 ? "the last row that was sent"
+                                   : create->query->is_from_topic ? "the last record in the log wins"
+                                                                  : "the change with the latest event time wins";
+        lines.push_back(concat("one row for each (", key, "): ", winner));
     } else if (create->query) {
         lines.emplace_back(create->query->is_whole_event() ? "events keep their bytes"
                                                            : "events are JSON objects of the columns");

@@ -37,11 +37,21 @@ void add_piece(std::vector<Piece>& out, const Piece& whole, std::int64_t from, s
         out.push_back({whole.partition, from, to});
 }
 
+// The index knows no tombstones, so it cannot find all events by a key that a tombstone can have.
+std::vector<int> indexed_key(const record::Schema& schema) {
+    const auto is_in_tombstones = [&schema](int c) {
+        return c == schema.event_time ||
+               schema.columns[static_cast<std::size_t>(c)].source != record::ColumnSource::value;
+    };
+    if (schema.may_have_tombstones() && std::ranges::all_of(schema.dedup_key, is_in_tombstones)) return {};
+    return schema.dedup_key;
+}
+
 }  // namespace
 
 IdLookUp::IdLookUp(const StreamTableParts& parts)
     : parts_(parts),
-      key_(parts.stream->schema.dedup_key),
+      key_(indexed_key(parts.stream->schema)),
       finder_(*parts.disk, apply::stream_dir(parts.shard_dir, parts.stream->id) + "/dedup", parts.known_ids.runs),
       known_(parts.known_ids.partitions) {
     std::size_t fences = 0;

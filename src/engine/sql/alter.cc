@@ -258,7 +258,9 @@ Status check_retain(std::int64_t retain_ms, Format in_force) {
 Status settle_stream(CreateStream& statement, const record::Schema* present, Format in_force) {
     if (statement.is_table || statement.query)
         TRY(require_format(in_force, Format::v3, statement.is_table ? "a table" : "a derived stream"));
+    if (statement.query && statement.query->is_from_topic) TRY(require_format(in_force, Format::v5, "FROM TOPIC"));
     statement.schema.revision = present != nullptr ? present->revision : 0;
+    if (present != nullptr && present->may_have_tombstones()) remember_tombstones(statement.schema);
     if (!statement.schema.masks.empty()) TRY(require_format(in_force, Format::v4, "MASK"));
     std::vector<std::size_t> restated;
     for (std::size_t c = 0; c < statement.schema.columns.size(); ++c) {

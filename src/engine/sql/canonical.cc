@@ -84,6 +84,7 @@ std::string joins_text(const std::string& alias, const std::vector<Join>& joins)
 }
 
 std::string query_text(const FlowQuery& query) {
+    if (query.is_from_topic) return " FROM TOPIC " + quoted_if_needed(query.stream);
     std::string out;
     for (const FlowQuery* select : query.selects()) {
         out += select == &query ? " AS SELECT " : " UNION ALL SELECT ";
@@ -154,6 +155,7 @@ record::Stream stream_of(const CreateStream& statement, std::string text) {
     stream.statement = std::move(text);
     stream.is_derived = statement.query.has_value();
     stream.primary_key = statement.primary_key;
+    stream.is_from_topic = statement.query && statement.query->is_from_topic;
     return stream;
 }
 

@@ -25,6 +25,8 @@ constexpr std::size_t selects_max = 16;  // of a UNION ALL
 
 // The last column of a table's stream of changes. It is no column of the table's rows.
 constexpr std::string_view deleted_column = "_deleted";
+// The first and the last column of a table FROM TOPIC, which have the bytes of its records.
+constexpr std::string_view key_bytes_column = "key_bytes", value_bytes_column = "value_bytes";
 
 struct Join {
     enum class Kind : std::uint8_t { inner, left, each } kind = Kind::inner;
@@ -59,6 +61,8 @@ struct FlowQuery {
     // As they were sent behind the SELECT. A stored definition has them with its columns.
     std::vector<Placed> primary_key;
     std::optional<std::int64_t> retain_ms, retain_bytes;
+    // FROM TOPIC. The first and the last of `items` only hold the places of key_bytes and value_bytes.
+    bool is_from_topic = false;
 
     // SELECT * of the first stream, and nothing else: events keep their bytes.
     bool is_whole_event() const;
@@ -69,7 +73,7 @@ struct FlowQuery {
 
 // " o LEFT JOIN products p ON ...": what follows the first source.
 std::string joins_text(const std::string& alias, const std::vector<Join>& joins);
-// " AS SELECT ...", canonical.
+// " AS SELECT ..." or " FROM TOPIC ...", canonical.
 std::string query_text(const FlowQuery& query);
 
 }  // namespace weir::sql

@@ -227,6 +227,11 @@ Result<std::vector<ConfigChange>> parse_configs(Cursor& cursor) {
     return changes;
 }
 
+void remember_tombstones(record::Schema& schema) {
+    if (!schema.dedup_key.empty() || std::ranges::any_of(schema.columns, &record::Column::not_null))
+        schema.topic_configs.try_emplace("cleanup.policy", "delete");
+}
+
 void configure(CreateStream& stream, const std::vector<ConfigChange>& changes) {
     record::Schema& schema = stream.schema;
     const auto is_named = [&changes](std::string_view name) {
@@ -237,13 +242,14 @@ void configure(CreateStream& stream, const std::vector<ConfigChange>& changes) {
         schema.topic_configs.erase(name);
         return number;
     };
-    const bool was_compacted = only_compacts(schema);
+    const bool was_compacted = only_compacts(schema), had_tombstones = schema.may_have_tombstones();
     for (const ConfigChange& change : changes) {
         if (change.value)
             schema.topic_configs[change.name] = *change.value;
         else
             schema.topic_configs.erase(change.name);
     }
+    if (had_tombstones) remember_tombstones(schema);
     if (is_named(future_ms) && schema.event_time >= 0)
         schema.max_future_ms = std::min(take(future_ms), duration_ms_max);
     if (only_compacts(schema)) {

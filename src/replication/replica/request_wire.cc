@@ -125,7 +125,7 @@ Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& 
     }
     if (!in.at_end()) events->reader = static_cast<record::ReaderVersion>(in.u8());
     const std::uint32_t masks = in.at_end() ? 0 : in.u32();
-    if (!in.is_whole() || !is_sound || events->reader > record::reader_version) return broken;
+    if (!in.is_whole() || !is_sound || events->reader > record::reader_version_max) return broken;
 
     request.stream = stream_named(name, id);
     if (request.stream == nullptr || request.stream->id != id || request.stream->version < version)

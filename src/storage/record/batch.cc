@@ -252,7 +252,7 @@ Result<BatchView> read_batch(std::string_view bytes) {
     if (size > bytes.size()) return corrupt("cut off");
     view.bytes = bytes.substr(0, size);
     if (h.count < 0 || h.last_offset_delta < 0) return corrupt("a negative count");
-    if (view.reader() > reader_version)
+    if (view.reader() > reader_version_max)
         return Error{Errc::unsupported, "record batch: written by a newer version of Weirhouse"};
     if (h.base_offset > std::numeric_limits<std::int64_t>::max() - h.last_offset_delta - 1)
         return corrupt("the base offset is absurd");

@@ -323,6 +323,7 @@ struct JsonDecoder::State {
         DecodedEvents* out = nullptr;
         StoredEvent record = {{}, event_time_is_append_time};  // of the present event; over HTTP it has no parts
         std::string_view encoded = {};                         // the present value, while its JSON is read in its place
+        std::span<const Record> records = {};                  // of a client's batch
 
         // What cannot be read is null or absent, and is no reason to reject the event.
         bool forgives() const { return schema->lenient || schema->keeps_all(); }
@@ -342,6 +343,7 @@ struct JsonDecoder::State {
     bool take_time(const char* begin, const char* end, std::uint32_t index, std::int64_t& time_ms);
     bool take_columns(const char* begin, const char* end, std::uint32_t index, std::size_t row, std::int64_t time_ms);
     void take_key(std::size_t row);
+    bool skips_check(std::size_t row, std::size_t c) const;
     void run_checks(ColumnCheck& check);
     void reject(const char* begin, const char* end, std::uint32_t index, Reject reason, std::int32_t column,
                 std::string message);
@@ -399,9 +401,13 @@ void JsonDecoder::decode(const Schema& schema, BodyShape shape, std::string_view
 
 void JsonDecoder::decode_records(const Schema& schema, std::span<const Record> records, std::string_view body,
                                  std::int64_t now_ms, const FingerprintKey& hash_key, ColumnCheck* check,
-                                 DecodedEvents& out) {
+                                 DecodedEvents& out, bool takes_tombstones) {
     State& s = *state_;
     s.begin_call({&schema, body, now_ms, hash_key, false, &out}, reader_version);
+    s.call.records = records;
+    if (takes_tombstones)
+        out.reader =
+            reads_zones_2025b(out.reader) ? ReaderVersion::tombstones_with_zones_2025b : ReaderVersion::tombstones;
     for (std::size_t i = 0; i < records.size() && !s.is_full(); ++i)
         s.take_record(records[i], size32(i));
     s.end_call(check);
@@ -583,7 +589,7 @@ void JsonDecoder::State::take_event(const char* begin, const char* end, std::uin
             return reject(begin, end, index, Reject::bad_cloudevent, -1, std::move(why));
     }
     if (!schema.subject.empty() && !satisfies_subject(begin, end, index)) return;
-    if (!call.forgives()) {
+    if (!call.forgives() && !call.record.is_tombstone()) {
         for (const int c : schema.dedup_key) {
             const Token& t = token(static_cast<std::size_t>(c));
             if (t.kind == Kind::absent || t.kind == Kind::null)
@@ -634,7 +640,9 @@ bool JsonDecoder::State::take_time(const char* begin, const char* end, std::uint
     if (schema.event_time < 0) return true;
     const Column& column = schema.columns[static_cast<std::size_t>(schema.event_time)];
     std::int64_t ms = call.record.time_ms;
-    if (column.source != ColumnSource::timestamp) {
+    // A tombstone whose time is too far ahead still has to remove its key, so it gets the append time.
+    const bool borrows_time = call.record.is_tombstone() && column.source != ColumnSource::timestamp;
+    if (column.source != ColumnSource::timestamp && !borrows_time) {
         const Token& t = token(static_cast<std::size_t>(schema.event_time));
         const Read read = detail::read_time(column.time_rule.get(), t, call.out->reader, scratch, ms);
         if (read != Read::value && call.forgives()) {
@@ -650,7 +658,7 @@ bool JsonDecoder::State::take_time(const char* begin, const char* end, std::uint
     }
     if (ms > call.now_ms && static_cast<std::uint64_t>(ms) - static_cast<std::uint64_t>(call.now_ms) >
                                 static_cast<std::uint64_t>(std::max<std::int64_t>(schema.max_future_ms, 0))) {
-        if (call.forgives()) {  // mostly a local time without its offset
+        if (call.forgives() || borrows_time) {  // mostly a local time without its offset
             time_ms = event_time_ahead;
             return true;
         }
@@ -666,6 +674,7 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
                                       std::int64_t time_ms) {
     const Schema& schema = *call.schema;
     ColumnBatch& batch = call.out->columns;
+    const bool is_tombstone = call.record.is_tombstone();
     for (std::size_t c = 0; c < schema.columns.size(); ++c) {
         const PlannedColumn& planned_column = scanner.plan().column(c);
         const bool is_event_time = static_cast<int>(c) == schema.event_time;
@@ -673,8 +682,13 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
             put_value(batch.columns[c], false, row, Cell{time_ms, {}});  // has been read already
             continue;
         }
-        if (planned_column.source == ColumnSource::timestamp) {  // for CHECKs; the append time is not known yet
+        // For CHECKs; the append time is not known yet.
+        if (planned_column.source == ColumnSource::timestamp || (is_tombstone && is_event_time)) {
             put_value(batch.columns[c], false, row, Cell{is_stamped(time_ms) ? call.now_ms : time_ms, {}});
+            continue;
+        }
+        if (is_tombstone && planned_column.source == ColumnSource::value) {
+            put_absent(batch, c, row, planned_column, false);
             continue;
         }
         if (!put_shared(batch, c, planned_column, row)) {
@@ -715,8 +729,8 @@ void JsonDecoder::State::take_key(std::size_t row) {
     DecodedEvents& out = *call.out;
     const Schema& schema = *call.schema;
     ColumnBatch& batch = out.columns;
-    // Only a stream that forgives has events without a key.
-    const bool has_key = typed_key(schema, batch, row, key_bytes);
+    // Apart from tombstones, only a stream that forgives has events without a key.
+    const bool has_key = !call.record.is_tombstone() && typed_key(schema, batch, row, key_bytes);
     const std::string_view event = call.body.substr(out.raw[row].offset, out.raw[row].size);
     out.fingerprint[row] = has_key ? event_fingerprint(call.hash_key, schema, key_bytes, event) : Fingerprint{};
 
@@ -748,6 +762,12 @@ void JsonDecoder::State::take_key(std::size_t row) {
     set_key(append_slice(batch.bytes, key_bytes));
 }
 
+// Whether the row is a tombstone, and the column is one of the value.
+bool JsonDecoder::State::skips_check(std::size_t row, std::size_t c) const {
+    return reads_tombstones(call.out->reader) && !call.records[call.out->index[row]].has_value &&
+           c < call.schema->columns.size() && call.schema->columns[c].source == ColumnSource::value;
+}
+
 void JsonDecoder::State::run_checks(ColumnCheck& check) {
     DecodedEvents& out = *call.out;
     const Schema& schema = *call.schema;
@@ -761,7 +781,7 @@ void JsonDecoder::State::run_checks(ColumnCheck& check) {
     std::size_t kept = 0;
     const char* const body = call.body.data();
     for (std::size_t row = 0; row < rows; ++row) {
-        if (status && failed[row] < 0) {
+        if (status && (failed[row] < 0 || skips_check(row, static_cast<std::size_t>(failed[row])))) {
             if (kept != row) each_row_vector(out, schema, [kept, row](auto& vector) { vector[kept] = vector[row]; });
             ++kept;
             continue;
@@ -857,6 +877,10 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
         else
             column.number.push_back(0);
         const bool is_of_value = planned_column.source == ColumnSource::value;
+        if (event.is_tombstone() && static_cast<int>(c) == schema.event_time) {
+            put_value(column, sliced, row, Cell{event.time_ms, {}});
+            continue;
+        }
         if ((is_of_value && event.is_null) || put_shared(out, c, planned_column, row)) continue;
         Cell cell;
         Read read = is_of_value ? read_value(planned_column, stored_scanner.token(planned_column.node), event.reader,

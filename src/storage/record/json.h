@@ -22,6 +22,9 @@
 // A record's key and headers are read as text is, except that BLOB takes their bytes and JSON parses them. A null value
 // is checked as {}, and once it is stored all columns of the value are null. With ON ERROR KEEP any bytes are an event:
 // a value that is not JSON as a whole has no members.
+//
+// A tombstone is a null value that arrives in a compacted stream. It passes all checks of the value's columns, has no
+// dedup key, and its event time is its record's timestamp, which the EVENT TIME column shows.
 #pragma once
 
 #include "base/limits.h"
@@ -137,6 +140,8 @@ struct StoredEvent {
     std::string_view headers = {};  // as Record has them
     std::int32_t partition = -1;    // with `offset`: where it is stored; by default it arrives now
     std::int64_t offset = INT64_MAX;
+
+    bool is_tombstone() const { return is_null && reads_tombstones(reader); }
 };
 inline StoredEvent stored_event(const Record& record, std::int32_t partition = -1) {
     return {record.value, record.timestamp_ms, record.reader, !record.has_value,
@@ -167,8 +172,10 @@ class JsonDecoder {
 
     // The same for the records of a client's batch, which point into `body`. One value is one event, and `index` is its
     // position. A record whose timestamp_ms is event_time_is_append_time has no time of its own.
+    // `takes_tombstones`: null values are tombstones, which needs format 5.
     void decode_records(const Schema& schema, std::span<const Record> records, std::string_view body,
-                        std::int64_t now_ms, const FingerprintKey& hash_key, ColumnCheck* check, DecodedEvents& out);
+                        std::int64_t now_ms, const FingerprintKey& hash_key, ColumnCheck* check, DecodedEvents& out,
+                        bool takes_tombstones = false);
 
     // A body that never becomes an event: one rejection of all of it. `message` is cut to its limit.
     static void refuse(const Schema& schema, std::string_view body, Reject reason, std::string message,

@@ -131,6 +131,8 @@ struct Schema {
     bool reads_only_value() const;
     std::string_view topic_config(std::string_view name) const;  // empty: it is not set
     bool needs_keys() const;                                     // its cleanup.policy has `compact`
+    // Whether it is compacted, or may have been. A stream whose tombstones can matter keeps naming its policy.
+    bool may_have_tombstones() const { return topic_configs.contains("cleanup.policy"); }
 
     // Index or -1. An exact match first, then one that differs only in the case of ASCII letters, as SQL names do.
     int column(std::string_view name) const;

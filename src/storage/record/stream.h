@@ -32,6 +32,7 @@ struct Stream {
     std::int64_t created_at_ms = 0;     // append time of its definition
     bool is_derived = false;            // AS SELECT: nobody can send to it
     std::vector<int> primary_key = {};  // of a table, whose changes it holds
+    bool is_from_topic = false;         // a derived table in which the later change wins, whatever its event time is
 
     // Set where this only describes a view to the flows that read it, as if it were a table. A part of its key that no
     // column shows is -1 in `primary_key`.

@@ -298,7 +298,7 @@ std::optional<std::int64_t> TimeRule::read(std::string_view text, ReaderVersion 
     }
     if (!time) return std::nullopt;
     if (time->offset_ms || zones_.empty()) return time->ms - time->offset_ms.value_or(0);
-    return (reader < ReaderVersion::third ? zones_.front() : zones_.back())->to_utc(time->ms);
+    return (reads_zones_2025b(reader) ? zones_.front() : zones_.back())->to_utc(time->ms);
 }
 
 }  // namespace weir::record

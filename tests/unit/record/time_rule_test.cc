@@ -114,7 +114,8 @@ TEST_CASE("the newest table has today's rules, also after 2037, and earlier even
     CHECK(read_by("", "Australia/Sydney", "2500-01-15 12:00") == "2500-01-15T01:00:00.000Z");
     const auto adopted = TimeRule::make("", "America/Vancouver", "2026f", "2025b").value();
     CHECK(adopted->read("2027-01-15 12:00", ReaderVersion::third) == parse_time("2027-01-15 19:00"));
-    for (const ReaderVersion earlier : {ReaderVersion::second, ReaderVersion::third_with_zones_2025b})
+    for (const ReaderVersion earlier :
+         {ReaderVersion::second, ReaderVersion::third_with_zones_2025b, ReaderVersion::tombstones_with_zones_2025b})
         CHECK(adopted->read("2027-01-15 12:00", earlier) == parse_time("2027-01-15 20:00"));
 }
 

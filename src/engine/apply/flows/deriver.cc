@@ -43,6 +43,7 @@ class Projection {
         TRY(where_.evaluate(batch, rows));
         for (std::uint32_t i = 0; i < rows.size(); ++i) {
             if (!where_.empty() && where_.at(i, 0).integer == 0) continue;
+            if (plan_.is_from_topic && !origins[i].has_key) continue;
             passed_.push_back(rows[i]);
             passed_origins_.push_back(origin_of.empty() ? i : origin_of[i]);
         }
@@ -83,6 +84,7 @@ class Projection {
             events_ += decoded_;
         for (std::size_t v = 0; v < members_.size() && events_.size() - before <= limits::event_bytes_max; ++v) {
             events_ += members_[v];
+            if (plan_.is_from_topic && add_record_part(v, origin)) continue;
             const auto from = static_cast<std::size_t>(plan_.values[v].column);
             const record::Column& column = plan_.columns[v];
             // Its token, so that an element which is an object stays one.
@@ -105,6 +107,16 @@ class Projection {
         const std::size_t written = events_.size() - before;
         bytes_ += (written == 0 ? origin.value.size() : written) + origin.key.size() + origin.headers.size();
         is_too_much_ = ends_.size() > events_max || bytes_ > bytes_max || written > limits::event_bytes_max;
+    }
+
+    // Writes key_bytes, value_bytes or _deleted of a table FROM TOPIC. False: column `v` is none of them.
+    bool add_record_part(std::size_t v, const record::Record& origin) {
+        if (v > 0 && v + 2 < members_.size()) return false;
+        store::Value part = store::Value::of(std::int64_t{origin.has_value ? 0 : 1});
+        if (v == 0) part = store::Value::of_blob(origin.key);
+        if (v + 2 == members_.size()) part = origin.has_value ? store::Value::of_blob(origin.value) : store::Value();
+        append_json_value(events_, plan_.columns[v], part);
+        return true;
     }
 
     Status end_origin(const record::Record& origin, PartitionNo partition, DerivedLog& log) {

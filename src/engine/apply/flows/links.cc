@@ -20,7 +20,12 @@ constexpr const char* overlay_letter = "O";
 Status check_unchanged(const std::string& flow, const std::string& statement, const std::vector<std::string>& changed) {
     const sql::Statement parsed = TRY(sql::parse(statement));
     const auto* derived = std::get_if<sql::CreateStream>(&parsed);
-    const std::string text = derived != nullptr && derived->query ? sql::query_text(*derived->query) : statement;
+    std::string text = derived != nullptr && derived->query ? sql::query_text(*derived->query) : statement;
+    if (derived != nullptr && derived->query && derived->query->is_from_topic) {
+        text.clear();
+        for (const sql::FlowItem& item : derived->query->items)
+            text += item.value.sql + " ";
+    }
     for (const std::string& column : changed)
         if (sql::may_read(text, column))
             return make_error(Errc::conflict, flow, " reads the column ", column, ": drop ", flow,

@@ -184,7 +184,7 @@ bool Table::read_change(const stream::PartitionRows& changes, std::size_t i) {
     const bool deletes = deleted.present[row] != 0 && deleted.number[row] != 0;
     item_.assign(1, deletes ? deleted_item : row_item);
     WireWriter out(item_);
-    out.i64(changes_->is_derived ? batch.event_time_ms[row] : changes.append_time_ms);
+    out.i64(goes_by_time() ? batch.event_time_ms[row] : changes.append_time_ms);
     out.i32(changes.partition);
     out.i64(changes.base_offset + static_cast<std::int64_t>(i));
     out.i64(changes.append_time_ms);
@@ -207,7 +207,7 @@ Result<std::string_view> Table::item_of_change() {
 
 // It does not matter whether end_entry() has already forgotten a key that was deleted too long ago.
 bool Table::wins_over(std::string_view old) const {
-    if (!changes_->is_derived || old == no_item) return true;
+    if (!goes_by_time() || old == no_item) return true;
     const ChangePlace now = place_of_item(item_), before = place_of_item(old);
     if (old[0] == deleted_item && now.append_ms - before.append_ms > deleted_key_ms) return true;
     return std::tie(now.time_ms, now.partition, now.offset) >=
@@ -224,7 +224,7 @@ Status Table::store_change(bool was_deleted, bool has_overlays) {
         return {};
     }
     TRY(rows_->erase(key_.bytes, key_.moment));
-    if (!changes_->is_derived) return {};  // its changes come in order
+    if (!goes_by_time()) return {};  // its changes come in order
     TRY(deleted_->put(deleted_item + key_.bytes, key_.moment, item_));
     const ChangePlace place = place_of_item(item_);
     const std::uint64_t tie =

@@ -3,7 +3,7 @@
 // Rows are items of a Timeline. If the key ends in a TIMESTAMP, that is the item's time, so that ASOF is one seek.
 // For ASOF on another type, the table gets an index of its keys when the first such flow joins it. It may list keys
 // that are deleted, because a build may still see their rows.
-// A table that a stream feeds also remembers deleted keys, in a second Timeline with a queue to forget them by.
+// A table AS SELECT also remembers deleted keys, in a second Timeline with a queue to forget them by.
 //
 //   item   kind u8: 'r' row, 'd' deleted, 'n' none | event time i64 | partition i32 | offset i64 | append time i64 |
 //   cells cell   present u8 | if so: i64, or length u32 and bytes, as a ColumnBatch has them
@@ -84,6 +84,8 @@ class Table {
 
     explicit Table(record::StreamPtr changes) : changes_(std::move(changes)) {}
     std::size_t width() const { return changes_->schema.columns.size() - 1; }  // without _deleted
+    // Whether the change with the latest event time wins. Otherwise the last one does.
+    bool goes_by_time() const { return changes_->is_derived && !changes_->is_from_topic; }
     bool read_change(const stream::PartitionRows& changes, std::size_t i);
     Result<std::string_view> item_of_change();
     bool wins_over(std::string_view old) const;

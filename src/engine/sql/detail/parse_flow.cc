@@ -292,6 +292,33 @@ Result<FlowQuery> parse_flow_query(Cursor& cursor, bool is_table) {
     return FlowParser(cursor, is_table).parse();
 }
 
+Result<FlowQuery> parse_from_topic(Cursor& cursor, const CreateStream& stream) {
+    const Token& where = cursor.peek();
+    TRY(cursor.expect({"FROM", "TOPIC"}));
+    if (!stream.is_table)
+        return cursor.error(where, "FROM TOPIC makes a table: write CREATE TABLE, or copy a stream with AS SELECT");
+    FlowQuery query;
+    query.is_from_topic = true;
+    query.semantics = 4;
+    query.stream_position = cursor.position();
+    query.stream = TRY(parse_source_name(cursor, "a stream after FROM TOPIC"));
+    const auto add = [&query](std::string_view name, std::string sql) {
+        query.items.push_back({std::string(name), name.empty(), {std::move(sql)}, query.stream_position});
+    };
+    const std::vector<record::Column>& listed = stream.schema.columns;
+    if (!listed.empty() && (listed.front().name != key_bytes_column || listed.back().name != value_bytes_column))
+        return cursor.error(where, "FROM TOPIC gives the table its columns and its key: leave the list of columns out");
+    add(key_bytes_column, "NULL");
+    if (listed.empty()) {
+        add("", "");
+        query.primary_key.push_back({std::string(key_bytes_column)});
+    }
+    for (std::size_t c = 1; c + 1 < listed.size(); ++c)
+        add(listed[c].name, quoted_name(listed[c].name));
+    add(value_bytes_column, "NULL");
+    return query;
+}
+
 bool FlowQuery::is_whole_event() const {
     if (items.size() != 1 || !items[0].is_star) return false;
     return items[0].name.empty() ? joins.empty() : same_word(items[0].name, alias.empty() ? stream : alias);

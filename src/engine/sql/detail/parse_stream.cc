@@ -85,10 +85,8 @@ class StreamParser {
             TRY(parse_new_name(cursor_, is_table ? "TABLE" : "STREAM", or_replace));
         if (cursor_.sees({"SHARD"}))
             return cursor_.error("SHARD follows the columns; AS SELECT is in the shard that it reads");
-        if (cursor_.accept({"AS"})) {
-            stream_.query = TRY(parse_flow_query(cursor_, is_table));
-            return std::move(stream_);
-        }
+        TRY(query());
+        if (stream_.query) return std::move(stream_);
         TRY(cursor_.expect_op("(", is_table ? "the table's name" : "the stream's name"));
         do {
             TRY(item());
@@ -96,9 +94,9 @@ class StreamParser {
         if (!cursor_.accept_op(")"))
             return cursor_.unexpected({"',' or ')' after a column", "FROM", "NOT NULL", "DEFAULT", "CHECK"});
         in_columns_ = false;
-        while (!cursor_.at_end() && !cursor_.sees({"AS"}))
+        while (!cursor_.at_end() && !cursor_.sees({"AS"}) && !cursor_.sees({"FROM", "TOPIC"}))
             TRY(clause());
-        if (cursor_.accept({"AS"})) stream_.query = TRY(parse_flow_query(cursor_, is_table));
+        TRY(query());
         TRY(resolve());
         if (is_table) TRY(resolve_table());
         TRY(check_masks(stream_));
@@ -307,6 +305,15 @@ class StreamParser {
         return {};
     }
 
+    // AS SELECT or FROM TOPIC, if one of them stands here.
+    Status query() {
+        if (cursor_.accept({"AS"}))
+            stream_.query = TRY(parse_flow_query(cursor_, stream_.is_table));
+        else if (cursor_.sees({"FROM"}))
+            stream_.query = TRY(parse_from_topic(cursor_, stream_));
+        return {};
+    }
+
     // One clause behind the column list (EVENT TIME and DEDUP KEY: or in it).
     Status clause() {
         if (TRY(cursor_.accept_once({"EVENT", "TIME"}))) return event_time();
@@ -500,6 +507,8 @@ class StreamParser {
                 return error_at(key.position, "PRIMARY KEY names " + key.name + " twice");
             stream_.primary_key.push_back(index);
         }
+        if (!is_declared && stream_.query->is_from_topic && stream_.primary_key != std::vector{0})
+            return error_at(primary_key_[0].position, "the PRIMARY KEY of a table FROM TOPIC is key_bytes");
         for (std::size_t c = 0; c < schema().columns.size() && is_declared; ++c) {
             record::Column& column = schema().columns[c];
             if (std::ranges::count(stream_.primary_key, static_cast<int>(c)) > 0) {

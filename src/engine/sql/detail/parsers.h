@@ -50,6 +50,9 @@ Status set_masks(CreateStream& stream, std::vector<record::Mask> masks);  // err
 Result<std::vector<ConfigChange>> parse_configs(Cursor& cursor);
 // Stores checked topic configs, or turns them into the clauses that they stand for (topic.h).
 void configure(CreateStream& stream, const std::vector<ConfigChange>& changes);
+// Makes a stream that was compacted go on naming its cleanup.policy, if its tombstones break a NOT NULL or are missing
+// from its dedup index (Schema::may_have_tombstones).
+void remember_tombstones(record::Schema& schema);
 // Whether the stream's other clauses go with ON ERROR KEEP and with its topic configs. Errors: invalid_argument.
 Status check_topic_clauses(const CreateStream& stream);
 
@@ -80,6 +83,8 @@ Result<std::vector<RowPiece>> resolve_row(Cursor& cursor, const syntax::Expr& ex
 Status parse_joins(Cursor& cursor, const std::string& stream, std::string& alias, std::vector<Join>& joins);
 // The cursor stands behind AS. Leaves it at the end of the statement.
 Result<FlowQuery> parse_flow_query(Cursor& cursor, bool is_table);
+// The cursor stands at FROM TOPIC. `stream` has the columns that the statement lists, if any.
+Result<FlowQuery> parse_from_topic(Cursor& cursor, const CreateStream& stream);
 // The cursor stands behind SEMANTICS 4. Empty: no PRINTED follows.
 Result<std::vector<Printed>> parse_printed(Cursor& cursor);
 Result<std::string> parse_printed_text(Cursor& cursor);

@@ -166,11 +166,13 @@ Step Decoder::check_records(Work& work, std::unique_ptr<replica::ClientBatch> ba
         for (record::Record& sent : batch->records) {
             (void)batch->reader.next(sent);  // it is valid
             // Kafka's -1 means that the record has no time.
-            if (sent.timestamp_ms < 0 || (has_record_time(schema) && !keeps_times))
+            if (sent.timestamp_ms < 0 ||
+                ((has_record_time(schema) || !sent.has_value) && sql::uses_append_time(schema)))
                 sent.timestamp_ms = record::event_time_is_append_time;
         }
+        const bool takes_tombstones = schema.needs_keys() && parts_.catalog.snapshot()->format >= Format::v5;
         decoder_.decode_records(schema, batch->records, batch->reader.bytes(), now, shard.fingerprint_key(),
-                                check.value(), *events);
+                                check.value(), *events, takes_tombstones);
         if (events->unchecked) return Step::wants_thread;
         if (events->too_many) return end_with(work, {Errc::too_large, events->rejected[0].message});
         if (!events->rejected.empty() && !work.has_waited_for_schemas && has_unknown_id(schema, batch->records))

@@ -239,7 +239,16 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     if (const Status known = check_subject(run, create.schema.subject); writes && !known) return {known.error()};
     if (!create.schema.masks.empty()) TRY(check_maskable(run, create.name, create.schema.subject));
     Outcome outcome = changed(run, catalog.create(create));
-    if (!as_written.query) return outcome;
+    if (!as_written.query || as_written.query->is_from_topic) return outcome;
+    if (const record::StreamPtr source = present->stream(create.query->stream);
+        outcome.summary && create.is_table && source != nullptr && source->schema.needs_keys()) {
+        outcome.summary.value().warnings.push_back(concat(
+            source->name,
+            " is compacted, and this table can differ from what its consumers see: here the latest "
+            "event time wins, not the last record, and a column is also NULL if it cannot read its key or value. "
+            "For the last record of each key, use CREATE TABLE ",
+            sql::quoted_if_needed(create.name), " FROM TOPIC ", sql::quoted_if_needed(source->name)));
+    }
     if (outcome.summary && create.is_table && !as_written.query->where.sql.empty()) {
         outcome.summary.value().warnings.push_back(
             concat("WHERE leaves changes out, so a row stays in ", create.name,
