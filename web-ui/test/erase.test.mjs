@@ -53,3 +53,12 @@ test("the SQL screen asks before a DELETE, and keeps no copy of it", async () =>
   noFaults(page);
   await page.context().close();
 });
+
+test("the dialog shows the warnings about its condition", async () => {
+  await node.send("visits", [{ user: "ann" }]);
+  const page = await tab(`${node.url}/s/visits?where=${encodeURIComponent("usr IS NULL")}`);
+  await page.getByRole("button", { name: "Delete these events", exact: true }).click();
+  await page.getByRole("dialog").getByText("did you mean user?").waitFor();
+  noFaults(page);
+  await page.context().close();
+});

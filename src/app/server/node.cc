@@ -341,8 +341,9 @@ void Node::make_services(const Opening& opening) {
         [this](const sql::ChangeConnector& change) { return connectors_->change(change); },
         [this](const sql::ChangeAlert& change, const auth::Caller& caller) { return alerts_->change(change, caller); },
         shards(), disk_.get()});
-    statements_->insert = [this](const record::StreamPtr& stream, std::string body, std::optional<PartitionNo> from) {
-        return intake::insert({*catalog_, *metrics_, clock()}, stream, std::move(body), from);
+    statements_->insert = [this](const record::StreamPtr& stream, std::string body, std::span<const PartitionNo> from,
+                                 bool is_dry_run) {
+        return intake::insert({*catalog_, *metrics_, clock()}, stream, std::move(body), from, is_dry_run);
     };
     statements_->connectors_of = [this](ObjectId id) { return connect::copies_in_connectors(*catalog_, id); };
     statements_->cluster_state = [this] { return cluster_state(); };

@@ -36,6 +36,7 @@ enum class ShardCall : std::uint8_t {
     transactions,
     keys,          // to shard 0: login/keyring.cc
     keys_changed,  // to every node
+    insert,        // with a session's zone, or in two steps; from format 5 on
 };
 
 // Thread-safe.

@@ -1,5 +1,6 @@
 #include "intake/lines.h"
 
+#include "base/check.h"
 #include "intake/detail/decoder.h"
 #include "intake/detail/masker.h"
 
@@ -24,10 +25,19 @@ Result<std::optional<replica::IngestRequest>> decode_here(const Parts& parts, co
     return std::move(work.request);
 }
 
+Result<std::optional<replica::IngestRequest>> decode_ndjson(const Parts& parts, const record::StreamPtr& stream,
+                                                            std::string lines, bool is_dry_run) {
+    Work work;
+    work.plan.content_type = "application/x-ndjson";
+    work.plan.dry_run = is_dry_run;
+    work.shape = record::BodyShape::ndjson;
+    return decode_here(parts, stream, work, std::move(lines));
+}
+
 // A stream with BY or DEDUP KEY gives each record its own key and partition. Any other keeps the key, and the
 // partition if it can.
 Result<std::vector<replica::IngestRequest>> spread(const Parts& parts, const record::StreamPtr& stream,
-                                                   std::string batch, PartitionNo from) {
+                                                   std::string batch, std::span<const PartitionNo> from) {
     const record::Schema& schema = stream->schema;
     const shard::Handle& shard = parts.catalog.shard_of(*stream);
     const auto open = [&batch] {
@@ -45,9 +55,10 @@ Result<std::vector<replica::IngestRequest>> spread(const Parts& parts, const rec
         records.push_back(one);
     std::vector<PartitionNo> partitions;
     partitions.reserve(records.size());
+    CHECK(records.size() == from.size());
     for (const record::Record& one : records) {
         const auto hash = static_cast<PartitionNo>(one.has_key ? record::murmur2(one.key) & 0x7fffffff : 0);
-        partitions.push_back((one.has_key ? hash : from) % schema.partitions);
+        partitions.push_back((one.has_key ? hash : from[partitions.size()]) % schema.partitions);
     }
     record::DecodedEvents events;
     if (schema.partition_by >= 0 || !schema.dedup_key.empty())
@@ -74,12 +85,12 @@ Result<std::vector<replica::IngestRequest>> spread(const Parts& parts, const rec
 }
 
 Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::string body,
-                   std::optional<PartitionNo> partition, replica::IngestOutcome& all) {
+                   std::span<const PartitionNo> partitions, bool is_dry_run, replica::IngestOutcome& all) {
     constexpr std::chrono::seconds patience{30};
     std::vector<replica::IngestRequest> requests;
-    if (partition)
-        requests = TRY(spread(parts, stream, std::move(body), *partition));
-    else if (auto request = TRY(decode_lines(parts, stream, std::move(body))))
+    if (!partitions.empty())
+        requests = TRY(spread(parts, stream, std::move(body), partitions));
+    else if (auto request = TRY(decode_ndjson(parts, stream, std::move(body), is_dry_run)))
         requests.push_back(std::move(*request));
     Status status;
     std::vector<std::future<replica::IngestOutcome>> sent;
@@ -112,10 +123,7 @@ Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::str
 
 Result<std::optional<replica::IngestRequest>> decode_lines(const Parts& parts, const record::StreamPtr& stream,
                                                            std::string lines) {
-    Work work;
-    work.plan.content_type = "application/x-ndjson";
-    work.shape = record::BodyShape::ndjson;
-    return decode_here(parts, stream, work, std::move(lines));
+    return decode_ndjson(parts, stream, std::move(lines), false);
 }
 
 Result<std::optional<replica::IngestRequest>> decode_copied_batch(const Parts& parts, const record::StreamPtr& stream,
@@ -127,9 +135,9 @@ Result<std::optional<replica::IngestRequest>> decode_copied_batch(const Parts& p
 }
 
 replica::IngestOutcome insert(const Parts& parts, const record::StreamPtr& stream, std::string body,
-                              std::optional<PartitionNo> partition) {
+                              std::span<const PartitionNo> partitions, bool is_dry_run) {
     replica::IngestOutcome all;
-    all.status = insert_into(parts, stream, std::move(body), partition, all);
+    all.status = insert_into(parts, stream, std::move(body), partitions, is_dry_run, all);
     return all;
 }
 

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 
 namespace weir::intake {
@@ -17,9 +18,10 @@ Result<std::optional<replica::IngestRequest>> decode_lines(const Parts& parts, c
 Result<std::optional<replica::IngestRequest>> decode_copied_batch(const Parts& parts, const record::StreamPtr& stream,
                                                                   std::int32_t partition, std::string batch);
 
-// For INSERT: stores NDJSON, or the batch of records that another stream has in `partition`, and blocks until that is
-// committed. Only the leader takes a batch. The outcome has counts, errors, a status and an index.
+// For INSERT: stores NDJSON, or a batch of another stream's records, and blocks until that is committed. `partitions`
+// has the partition that each record had there, and is empty for NDJSON. Only the leader takes a batch. A dry run of
+// NDJSON stores nothing. The outcome has counts, errors, a status and an index.
 replica::IngestOutcome insert(const Parts& parts, const record::StreamPtr& stream, std::string body,
-                              std::optional<PartitionNo> partition);
+                              std::span<const PartitionNo> partitions, bool is_dry_run);
 
 }  // namespace weir::intake

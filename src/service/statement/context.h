@@ -11,7 +11,7 @@
 
 #include <atomic>
 #include <functional>
-#include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -54,8 +54,9 @@ struct Context {
     cluster::Shards* shards = nullptr;  // null: this node is alone
     os::Disk* disk = nullptr;           // needed with `shards`, and by groups.h
     // intake::insert(); empty: this server has no INSERT.
-    std::function<replica::IngestOutcome(const record::StreamPtr&, std::string, std::optional<PartitionNo>)> insert =
-        {};
+    std::function<replica::IngestOutcome(const record::StreamPtr&, std::string body,
+                                         std::span<const PartitionNo> partitions, bool is_dry_run)>
+        insert = {};
     // For DELETE; both may be empty.
     std::function<std::vector<ConnectorCopies>(ObjectId relation)> connectors_of = {};
     cluster::ReadState cluster_state = {};

@@ -20,6 +20,17 @@
 
 namespace weir::statement {
 
+// Checked events of INSERTs into one stream, which are not stored yet (held_rows.h).
+struct HeldRows {
+    static constexpr std::size_t bytes_max = 16 * limits::mib;
+    static constexpr std::int64_t count_max = 100'000;
+
+    std::string stream = {};
+    ObjectId id = {};
+    std::string lines = {};  // NDJSON
+    std::int64_t count = 0;
+};
+
 struct Request {
     std::string text;
     std::vector<query::OwnedValue> parameters = {};
@@ -40,6 +51,11 @@ struct Request {
     bool has_own_limits = false;  // the protocol limits time and rows itself, so high limits need no admin
     std::string logged_text = {};  // for the query log, if `text` is a translation of what the user wrote
     bool has_no_rows = false;      // the protocol has no place for the rows of a DELETE: they become warnings
+    // Only for INSERT. A TIMESTAMP column without FORMAT and ZONE reads a time without an offset in this zone.
+    std::string time_zone = {};  // empty: UTC
+    // Gets the rows, which are then not stored, and the summary counts those that would be. It stays empty if the
+    // statement fails. A statement whose rows are all rejected still stores its dead letters.
+    HeldRows* held = nullptr;
 
     std::int64_t deadline_us() const { return arrived_us + timeout_ms * 1000; }
 };

@@ -6,6 +6,7 @@
 #include "sql/tokens.h"
 #include "statement/detail/run.h"
 #include "statement/groups.h"
+#include "statement/held_rows.h"
 #include "statement/schemas.h"
 
 #include <chrono>
@@ -17,7 +18,6 @@ namespace weir::statement {
 namespace {
 
 constexpr std::chrono::seconds change_patience{40};  // longer than the catalog's own
-constexpr std::chrono::seconds insert_patience{3600};
 
 class NoRows final : public query::ResultSink {
   public:
@@ -125,6 +125,7 @@ void serve_other_shards(const Context& context, cluster::CallThreads& threads) {
         threads.serve(kind, [&context, answer](std::string_view bytes) { return answer(context, bytes); });
     };
     serve(cluster::ShardCall::statement, answer_change);
+    serve(cluster::ShardCall::insert, answer_insert);
     serve(cluster::ShardCall::rows, answer_rows);
     serve(cluster::ShardCall::groups, answer_groups);
     serve(cluster::ShardCall::schemas, answer_schemas);

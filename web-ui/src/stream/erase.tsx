@@ -1,6 +1,6 @@
 // Deletes the events that match the filter: first what would go, then the statement, then what it could not reach.
 import { useSignal } from "@preact/signals";
-import { ident, type Problem, rows, useResource } from "../api.ts";
+import { ident, type Problem, rows, sql, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { Link } from "../router.tsx";
 import { Dialog } from "../ui/dialog.tsx";
@@ -19,13 +19,20 @@ interface Reach {
 
 const timeoutMs = 60_000; // the server waits up to 30 s for its nodes
 
+// Returns what the statement would delete, and the warnings about its condition.
+async function explain(asked: string, signal: AbortSignal) {
+  const answer = await sql(`EXPLAIN ${asked}`, { signal, timeoutMs });
+  const reach = answer.rows.map(([relation, kind, deleted, note]) => ({ relation, kind, deleted, note }) as Reach);
+  return { asked, reach, warnings: (answer as { warnings?: string[] }).warnings ?? [] };
+}
+
 export function Erase({ info, close }: { info: StreamInfo; close: () => void }) {
   const field = useFields();
   const answer = useSignal<Reach[] | undefined>(undefined);
   const statement = () => `DELETE FROM ${ident(info.name)}${whereOf([...chips(), ...(field("always") ? [] : rangeSql(info))])}${field("cascade") ? " CASCADE" : ""}`;
   const explained = useResource((signal) => {
     const asked = statement();
-    return answer.value ? undefined : rows<Reach>(`EXPLAIN ${asked}`, { signal, timeoutMs }).then((reach) => ({ asked, reach }));
+    return answer.value ? undefined : explain(asked, signal);
   });
   const plan = !explained.error.value && explained.data.value?.asked === statement() ? explained.data.value.reach : undefined;
   const run = async () => {
@@ -53,6 +60,7 @@ export function Erase({ info, close }: { info: StreamInfo; close: () => void }) 
       {rangeSql(info).length > 0 && <Check label="Also outside the chosen time range" name="always" />}
       <Check label="Also in the views, tables and streams that are computed from it (CASCADE)" name="cascade" />
       {plan ? <Reached all={plan} heading="To delete" /> : <div role="status">{explained.error.value ? <Status tone="err">{explained.error.value.detail}</Status> : <span class="dim">Counting …</span>}</div>}
+      {plan && explained.data.value?.warnings.map((warning) => <Status key={warning} tone="warn">{warning}</Status>)}
       <Field label={`There is no undo. Type ${info.name} to confirm`} name="name" />
     </FormDialog>
   );

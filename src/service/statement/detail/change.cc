@@ -6,6 +6,7 @@
 #include "sql/settle_stream.h"
 #include "sql/tokens.h"
 #include "statement/detail/plain_views.h"
+#include "statement/detail/replacing.h"
 #include "statement/detail/run.h"
 #include "statement/freshness.h"
 #include "statement/other_shards.h"
@@ -300,7 +301,11 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     if (auto refused =
             alter.changes.empty() ? std::nullopt : check_dependents(run, alter.name, "changing the columns of "))
         return std::move(*refused);
-    return changed(run, run.context.catalog.alter(alter));
+    std::vector<std::string> warnings;
+    if (!alter.new_name.empty()) warnings = rename_warnings(run, alter);
+    Outcome outcome = changed(run, run.context.catalog.alter(alter));
+    if (outcome.summary) outcome.summary.value().warnings = std::move(warnings);
+    return outcome;
 }
 
 Outcome perform(const Run& run, const sql::DropObject& as_written) {

@@ -35,7 +35,7 @@ class Deletion {
           statement_(statement),
           listed_(listed),
           home_(run.context.catalog.home()),
-          search_(run, statement) {}
+          search_(run, statement, listed) {}
 
     Result<query::QuerySummary> perform() {
         TRY(check_ready(run_.context));
@@ -50,7 +50,9 @@ class Deletion {
         TRY(search_below());
         TRY(search_answers());
         TRY(search_transactions());
-        if (listed_.is_cancelled()) return Error{Errc::conflict, "CANCEL QUERY stopped it; nothing was deleted"};
+        const auto goes = [](const Part& part) { return part.doomed.count > 0 || !part.doomed.keys.empty(); };
+        if (!statement_.is_explained && std::ranges::any_of(parts_, goes)) TRY(search_.check_members());
+        if (!search_.is_wanted()) return Error{Errc::cancelled, "the statement was cancelled"};
         LogIndex index = home_.visible();
         if (!statement_.is_explained) {
             TRY(check_names_unchanged());
@@ -396,7 +398,9 @@ class Deletion {
     }
 
     query::QuerySummary answer(LogIndex index) const {
-        query::QuerySummary summary{index};
+        query::QuerySummary summary{.applied_index = index, .warnings = search_.warnings()};
+        if (has_changed_ && listed_.is_cancelled())
+            summary.warnings.emplace_back("CANCEL QUERY came after the search, when the DELETE could not be stopped");
         const auto text = [](std::string_view one) { return one.empty() ? store::Value() : store::Value::of(one); };
         if (run_.request.has_no_rows) {
             summary.rows = parts_[0].doomed.count.value_or(0);
@@ -438,7 +442,10 @@ Outcome perform(const Run& run, const sql::DeleteRows& statement) {
     Deletion deletion(run, statement, listed);
     Result<query::QuerySummary> summary = deletion.perform();
     // An error's text may quote the condition.
-    (void)listed.end(summary ? Status() : Error{summary.error().code, errc_name(summary.error().code)});
+    const bool is_cancelled = listed.is_cancelled() && !summary && summary.error().code == Errc::cancelled;
+    const Status ended = listed.end(summary ? Status() : Error{summary.error().code, errc_name(summary.error().code)});
+    if (is_cancelled && !deletion.has_changed())
+        return {make_error(Errc::cancelled, ended.error().detail, "; nothing was deleted"), Cause::cancel_query};
     if (summary || !deletion.has_changed()) return {std::move(summary), Cause::statement, deletion.has_changed()};
     Error error = std::move(summary).error();
     error.detail += "; the DELETE may be done in part: send it again";

@@ -26,23 +26,70 @@ bool is_unfit(const Error& error) {
            (error.code == Errc::not_found && error.detail.starts_with("no such column"));
 }
 
-DeleteSearch::DeleteSearch(const Run& run, const sql::DeleteRows& deletion)
-    : run_(run), deletion_(deletion), request_(run.request) {
+DeleteSearch::DeleteSearch(const Run& run, const sql::DeleteRows& deletion, const query::QueryLog::Running& listed)
+    : run_(run), deletion_(deletion), listed_(listed), request_(run.request) {
     request_.rows_max = deleted_rows_max;
     request_.stays_here = true;
     request_.on_read = nullptr;
     for (sql::Token token = sql::next_token(deletion.condition, 0); token.kind != sql::TokenKind::end;
          token = sql::next_token(deletion.condition, token.end())) {
-        if (token.is_name()) names_.insert(lower_ascii(sql::token_value(token)));
+        const bool is_qualifier = sql::next_token(deletion.condition, token.end()).is(".") &&
+                                  same_text(sql::token_value(token), deletion.name);
+        if (token.is_name() && !is_qualifier) names_.insert(lower_ascii(sql::token_value(token)));
         if (token.kind != sql::TokenKind::string) continue;
-        // Without the wildcards of LIKE.
+        // Without the wildcards of LIKE and GLOB.
         const std::string text = sql::token_value(token);
-        const std::size_t first = std::min(text.find_first_not_of('%'), text.size());
-        values_.insert(text.substr(first, text.find_last_not_of('%') + 1 - first));
+        const std::size_t first = std::min(text.find_first_not_of("%*"), text.size());
+        values_.insert(text.substr(first, text.find_last_not_of("%*") + 1 - first));
     }
     for (const query::OwnedValue& parameter : request_.parameters)
         values_.insert(parameter.text);
-    std::erase_if(values_, [](const std::string& value) { return value.size() < quoted_value_bytes_min; });
+    // A condition that was translated from PostgreSQL's dialect has the two words wherever it reads a member.
+    std::erase_if(values_, [](const std::string& value) {
+        return value.size() < quoted_value_bytes_min || value == "true" || value == "false";
+    });
+}
+
+Status DeleteSearch::look(const std::string& text, const EachRow::OnRow& on_row) {
+    Request request = request_;
+    request.parameters.clear();
+    EachRow rows(on_row, [this] { return is_wanted(); });
+    TRY(read_rows({run_.context, run_.caller, request, rows}, run_.context.queries, text, rows));
+    return {};
+}
+
+// The warning rests on a sample, so all events are searched for the member before the statement is refused.
+Status DeleteSearch::check_members() {
+    constexpr std::string_view proposal = "; did you mean ";
+    const auto visible = catalog::within(run_.context.catalog.snapshot(), run_.caller.streams);
+    sql::TableShape shape;
+    const auto find = [&](std::string_view name) -> const sql::TableShape* {
+        const record::StreamPtr stream = visible->stream(visible->declared_name(std::string(name)));
+        if (stream != nullptr) shape = sql::stream_shape(stream->name, stream->schema);
+        return stream != nullptr ? &shape : nullptr;
+    };
+    const auto query =
+        sql::rewrite_query("SELECT 1" + from(sql::quoted_name(deletion_.name)) + deletion_.condition, find);
+    for (const sql::Member& member : query ? query.value().members : std::vector<sql::Member>()) {
+        for (const std::string& warning : warnings()) {
+            const std::size_t proposed = warning.find(proposal);
+            if (!warning.starts_with(concat(member.name, " is no column of ", member.stream, ",")) ||
+                proposed == std::string::npos)
+                continue;
+            // A dot is a step of the path, or it was part of a quoted name.
+            const std::string path = sql::quote_string("$." + member.name);
+            bool is_found = false;
+            TRY(look(concat("SELECT 1 FROM ", sql::quoted_name(member.stream), " WHERE payload -> ", path,
+                            " IS NOT NULL OR payload -> ", sql::quote_string("$.\"" + member.name + '"'),
+                            " IS NOT NULL LIMIT 1"),
+                     [&is_found](const Values&) { is_found = true; }));
+            if (is_found) continue;
+            return make_error(Errc::invalid_argument, member.name, " is no column of ", member.stream,
+                              ", and no event has that member", warning.substr(proposed),
+                              " Nothing was deleted. If the name is right, write payload ->> ", path);
+        }
+    }
+    return {};
 }
 
 bool DeleteSearch::names(std::string_view column) const {
@@ -70,12 +117,13 @@ Status DeleteSearch::select(const std::string& before, const std::string& after,
     // A search that is behind would miss events, so it waits for all of them or fails.
     shard::Handle& home = run_.context.catalog.home();
     request_.min_index = {{home.id(), home.committed()}};
-    EachRow rows(on_row);
+    EachRow rows(on_row, [this] { return is_wanted(); });
     const Run search{run_.context, run_.caller, request_, rows, false, table};
     auto summary = read_rows(search, run_.context.queries, before + '(' + deletion_.condition + ')' + after, rows);
     if (summary && summary.value().truncated)
         return make_error(Errc::too_large, "one DELETE removes at most ", deleted_rows_max,
                           " rows of a relation; nothing was deleted: split it, for example by time");
+    if (summary && !warnings_) warnings_ = std::move(summary.value().warnings);
     if (summary) return {};
     Error error = std::move(summary).error();
     const std::int64_t within = error.position - std::ssize(before) - 1;
@@ -189,14 +237,11 @@ std::string DeleteSearch::columns_from_json(const record::Stream& relation) cons
 Status DeleteSearch::find_dead_letters(const record::Stream& stream, Doomed& doomed) {
     const std::string letters = " FROM " + sql::quoted_name(doomed.name);
     std::int64_t all = 0, parsed = 0;
-    EachRow counts([&](const Values& row) {
-        all = row[0].integer;
-        parsed = row[1].integer;
-    });
-    Request request = request_;
-    request.parameters.clear();
-    TRY(read_rows({run_.context, run_.caller, request, counts}, run_.context.queries,
-                  "SELECT count(*), count(*) FILTER (WHERE json_valid(raw) OR length(raw) = 0)" + letters, counts));
+    TRY(look("SELECT count(*), count(*) FILTER (WHERE json_valid(raw) OR length(raw) = 0)" + letters,
+             [&](const Values& row) {
+                 all = row[0].integer;
+                 parsed = row[1].integer;
+             }));
     if (all == 0) return {};
     Status found = Error{Errc::invalid_argument, "the condition is about offsets"};
     if (!names_places()) {

@@ -57,8 +57,14 @@ bool is_unfit(const Error& error);
 // Errors of all searches: those of queries, with positions in the DELETE; too_large.
 class DeleteSearch {
   public:
-    // Both outlive it.
-    DeleteSearch(const Run& run, const sql::DeleteRows& deletion);
+    // All outlive it. A search stops when `listed` is cancelled, or the client gives up.
+    DeleteSearch(const Run& run, const sql::DeleteRows& deletion, const query::QueryLog::Running& listed);
+
+    bool is_wanted() const { return !listed_.is_cancelled() && run_.sink.wanted(); }
+    // Those of the first search, which is the target's. A SELECT with this condition has the same.
+    std::vector<std::string> warnings() const { return warnings_.value_or(std::vector<std::string>()); }
+    // Errors: invalid_argument, if the condition has a bare name that no event has, and a near name exists.
+    Status check_members();
 
     // Each adds to `doomed`, whose name it searches.
     Status find_events(Doomed& doomed) { return find_offsets("_partition, _offset", doomed); }
@@ -83,6 +89,7 @@ class DeleteSearch {
     bool names(std::string_view column) const;
     std::string from(const std::string& table) const;
     std::string columns_from_json(const record::Stream& relation) const;
+    Status look(const std::string& text, const EachRow::OnRow& on_row);  // a query without the condition
     Status select(const std::string& before, const std::string& after, const EachRow::OnRow& on_row,
                   const query::TableRows* table = nullptr);
     Status select_offsets(const std::string& before, const std::string& after, Doomed& doomed);
@@ -90,7 +97,9 @@ class DeleteSearch {
 
     const Run& run_;
     const sql::DeleteRows& deletion_;
+    const query::QueryLog::Running& listed_;
     Request request_;
+    std::optional<std::vector<std::string>> warnings_;
     std::set<std::string> names_, values_;  // the names in lower case
 };
 

@@ -1,5 +1,5 @@
-// INSERT INTO: a query's rows become events, and go through the intake like those of any sender. There is no
-// transaction: each batch is committed by itself.
+// INSERT INTO: a query's rows become events, and go through the intake like those of any sender. Each batch is
+// committed by itself, unless the rows are held (held_rows.h).
 //
 // SELECT * of a stream is a copy instead. It reads the stored records, a range of offsets at a time, so that no single
 // query has to last long, and so that it also fits through a call to another shard.
@@ -15,13 +15,18 @@
 #include "record/json_syntax.h"
 #include "record/time.h"
 #include "sql/tokens.h"
+#include "statement/detail/arrival_order.h"
+#include "statement/detail/replacing.h"
 #include "statement/detail/run.h"
+#include "statement/detail/session_zone.h"
 #include "statement/other_shards.h"
 
 #include <algorithm>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -33,14 +38,14 @@ using store::Value;
 using store::ValueType;
 
 constexpr std::size_t insert_batch_bytes = limits::mib, insert_batch_rows = 10'000;
-constexpr std::int64_t copy_page_offsets = 20'000, copy_page_ms = 60'000;
+constexpr std::int64_t copy_page_ms = 60'000;
 constexpr std::int64_t leader_patience_us = 3'000'000;
 
 // Gives whole rows to a function, which may refuse one.
 class RowTaker final : public query::ResultSink {
   public:
-    using Take = std::function<Status(const std::vector<Value>&)>;
-    RowTaker(Take take, std::function<bool()> is_wanted) : take_(std::move(take)), is_wanted_(std::move(is_wanted)) {}
+    RowTaker(TakeRow take, std::function<bool()> is_wanted)
+        : take_(std::move(take)), is_wanted_(std::move(is_wanted)) {}
 
     bool columns(const std::vector<query::QueryColumn>& columns) override {
         described = columns;
@@ -65,7 +70,7 @@ class RowTaker final : public query::ResultSink {
     Status status;
 
   private:
-    Take take_;
+    TakeRow take_;
     std::function<bool()> is_wanted_;
     std::vector<query::OwnedValue> parts_;
 };
@@ -98,7 +103,8 @@ Status add_member(EventMember& event, const record::Column& column, std::size_t 
 }
 
 // `type`: of the query's column.
-void append_inserted(std::string& out, const record::Column& column, const std::string& type, const Value& value) {
+void append_inserted(std::string& out, const record::Column& column, const std::string& type, const Value& value,
+                     const std::optional<SessionZone>& zone) {
     const bool is_boolean = type == "BOOLEAN" || column.type == record::ColumnType::boolean;
     const bool is_number = column.type == record::ColumnType::integer || column.type == record::ColumnType::real;
     const bool is_json = column.type == record::ColumnType::json && (!column.is_untyped || type == "JSON");
@@ -117,6 +123,8 @@ void append_inserted(std::string& out, const record::Column& column, const std::
         case ValueType::real:
             return append_json_real(out, value.real);
         case ValueType::text:
+            if (zone && column.type == record::ColumnType::timestamp && column.time_rule == nullptr)
+                if (const auto time = zone->with_offset(value.text)) return append_json_string(out, *time);
             if (!is_json || !record::is_json(value.text)) return append_json_string(out, value.text, JsonStyle::stored);
             out += record::compact_json(value.text);
             return;
@@ -127,14 +135,14 @@ void append_inserted(std::string& out, const record::Column& column, const std::
 
 // Recurses as deep as a path is long.
 void append_event(std::string& out, const EventMember& at, const std::vector<query::QueryColumn>& types,
-                  const std::vector<Value>& row) {
-    if (at.column != nullptr) return append_inserted(out, *at.column, types[at.value].type, row[at.value]);
+                  const std::vector<Value>& row, const std::optional<SessionZone>& zone) {
+    if (at.column != nullptr) return append_inserted(out, *at.column, types[at.value].type, row[at.value], zone);
     out += '{';
     for (const EventMember& member : at.members) {
         append_comma(out);
         append_json_string(out, member.name);
         out += ':';
-        append_event(out, member, types, row);
+        append_event(out, member, types, row, zone);
     }
     out += '}';
 }
@@ -174,7 +182,15 @@ class Inserter {
         if (const std::string leader = is_for_leader ? wait_for_leader() : ""; !leader.empty())
             return {change_on_node(*run_.context.shards, leader, run_.caller, run_.request.text, {},
                                    run_.request.parameters)};
-        const bool has_changed = done() > duplicates_;
+        return outcome_of(status);
+    }
+
+    // The rate limit was checked when the rows were held.
+    Outcome store_held(std::string lines) { return outcome_of(listed_.end(send(std::move(lines), {}, false))); }
+
+  private:
+    Outcome outcome_of(const Status& status) {
+        const bool has_changed = !is_dry_run_ && done() > duplicates_;
         if (!status) {
             Error error = status.error();
             if (done() > 0) {
@@ -185,24 +201,25 @@ class Inserter {
             }
             return {std::move(error), listed_.is_cancelled() ? Cause::cancel_query : Cause::statement, has_changed};
         }
+        // Storing the held rows gives the other warnings.
+        if (run_.request.held != nullptr && run_.request.held->count > 0) return {std::move(summary_)};
         if (duplicates_ > 0)
             summary_.warnings.push_back("dropped as duplicates: " + people_count_of(duplicates_, "row"));
         if (rejected_ == 0) return {std::move(summary_), Cause::statement, has_changed};
-        const bool are_kept = stream_->schema.on_error != record::OnError::reject;
         const std::string text =
             concat(people_count_of(rejected_, "row"), " of ", done(),
-                   are_kept ? " went to " + stream_->name + "_dead_letters" : " could not be stored",
-                   ". The first: ", first_rejection_);
-        if (!are_kept || rejected_ == done())
+                   are_kept() ? " went to " + stream_->name + "_dead_letters" : " could not be stored",
+                   is_dry_run_ ? ", so none was" : "", ". The first: ", first_rejection_);
+        if (!are_kept() || rejected_ == done())
             return {Error{Errc::invalid_argument, text}, Cause::statement, has_changed};
         summary_.warnings.push_back(text);
         return {std::move(summary_), Cause::statement, has_changed};
     }
 
-  private:
+    bool are_kept() const { return stream_->schema.on_error != record::OnError::reject; }  // the rejected rows
     std::int64_t done() const { return summary_.rows + duplicates_ + rejected_; }
     bool is_wanted() const { return !listed_.is_cancelled() && !run_.context.stopping && run_.sink.wanted(); }
-    RowTaker taker(RowTaker::Take take) const {
+    RowTaker taker(TakeRow take) const {
         return {std::move(take), [this] { return is_wanted(); }};
     }
 
@@ -218,8 +235,7 @@ class Inserter {
 
     bool copies() const {
         if (insert_.source.empty() || stream_->is_table()) return false;
-        const auto present = run_.context.catalog.snapshot();
-        if (const auto* here = present->streams.find(insert_.source)) return !here->value->is_table();
+        if (const auto* here = present_->streams.find(insert_.source)) return !here->value->is_table();
         if (!cluster::is_sharded(run_.context.shards)) return false;
         const auto directory = run_.context.shards->directory();
         const auto* owner = directory->owner(insert_.source);
@@ -249,7 +265,11 @@ class Inserter {
             read_rows({run_.context, run_.caller, request, rows}, run_.context.queries, std::move(text), rows);
         TRY(Status(rows.status));
         if (result && result.value().truncated) return Error{Errc::too_large, "the query has too many rows"};
-        if (result && !is_page) summary_.warnings = std::move(result.value().warnings);
+        if (result && purpose != Purpose::look && !has_query_warnings_) {
+            has_query_warnings_ = !result.value().warnings.empty();  // each page of a copy would repeat them
+            for (std::string& warning : result.value().warnings)
+                summary_.warnings.push_back(std::move(warning));
+        }
         if (result) return {};
         Error error = std::move(result).error();
         error.position = is_page || error.position < 0 ? -1 : error.position + insert_.query_position;
@@ -267,6 +287,9 @@ class Inserter {
                 return make_error(Errc::invalid_argument, stream_->name, " has no column ", insert_.columns[i]);
             TRY(add_member(event, schema.columns[static_cast<std::size_t>(column)], i));
         }
+        std::optional<SessionZone> zone;
+        if (!run_.request.time_zone.empty()) zone = TRY(SessionZone::of(run_.request.time_zone));
+        const bool holds = run_.request.held != nullptr;
         std::string lines;
         std::size_t waiting = 0;
         RowTaker rows = taker([&](const std::vector<Value>& row) -> Status {
@@ -274,122 +297,138 @@ class Inserter {
                 return make_error(Errc::invalid_argument, "INSERT has ",
                                   people_count_of(static_cast<std::int64_t>(count), "column"), ", and each row has ",
                                   people_count_of(std::ssize(row), "value"));
-            append_event(lines, event, rows.described, row);
+            append_event(lines, event, rows.described, row, zone);
             lines += '\n';
-            if (++waiting % insert_batch_rows != 0 && lines.size() < insert_batch_bytes) return {};
-            return store(std::exchange(lines, {}), std::nullopt);
+            ++waiting;
+            if (holds && lines.size() > HeldRows::bytes_max)
+                return make_error(Errc::too_large, "the rows of this INSERT have more than ",
+                                  people_bytes(HeldRows::bytes_max), "; send fewer at once");
+            if (holds || (waiting % insert_batch_rows != 0 && lines.size() < insert_batch_bytes)) return {};
+            return store(std::exchange(lines, {}));
         });
         TRY(read(insert_.query, rows, Purpose::own_query));
-        return lines.empty() ? Status() : store(std::move(lines), std::nullopt);
+        warn_of_positions(rows.described);
+        if (lines.empty()) return {};
+        return holds ? hold(std::move(lines)) : store(std::move(lines));
+    }
+
+    // A dry run tells now whether the statement fails, while its transaction can still be dropped.
+    Status hold(std::string lines) {
+        TRY(store(lines, {}, true));
+        if (rejected_ == done()) {
+            rejected_ = 0;
+            return store(std::move(lines));
+        }
+        if (rejected_ == 0 || are_kept()) *run_.request.held = {stream_->name, stream_->id, std::move(lines), done()};
+        return {};
+    }
+
+    // With LIMIT, for example, SELECT * is no copy, and its columns go by position.
+    void warn_of_positions(const std::vector<query::QueryColumn>& given) {
+        const sql::Token first = sql::next_token(insert_.query, 0);
+        if (!insert_.columns.empty() || !sql::next_token(insert_.query, first.end()).is("*")) return;
+        const record::Schema& schema = stream_->schema;
+        std::string moved;
+        for (std::size_t i = 0; i < std::min(given.size(), schema.columns.size()); ++i)
+            if (const int same = schema.column(given[i].name); same >= 0 && static_cast<std::size_t>(same) != i)
+                append_all(moved, moved.empty() ? "" : ", ", schema.columns[i].name, " gets ", given[i].name);
+        if (moved.empty()) return;
+        summary_.warnings.push_back("this INSERT is no copy, so its columns go by position and not by name: " + moved);
     }
 
     Status copy() {
-        struct Range {
-            PartitionNo partition = 0;
-            std::int64_t from = 0, last = 0;
-        };
         const std::string source = " FROM " + sql::quoted_name(insert_.source);
         const std::string condition = insert_.condition.empty() ? "" : " AND (" + insert_.condition + "\n)";
-        warn_of_differences();
-        std::deque<Range> ranges;
+        std::vector<OffsetRange> ranges;
         RowTaker ends = taker([&](const std::vector<Value>& row) {
             ranges.push_back({static_cast<PartitionNo>(row[0].integer), row[1].integer, row[2].integer});
             return Status();
         });
         TRY(read("SELECT _partition, min(_offset), max(_offset)" + source + " GROUP BY 1", ends, Purpose::look));
-        const std::string select = "SELECT _value, _key, _headers, _append_time, " + time_column() + source;
-        // The partitions take turns, so that the copy has about the order of the original.
-        for (std::int64_t offsets = copy_page_offsets; !ranges.empty();) {
-            Range range = ranges.front();
-            const std::int64_t before = done();
-            const Status copied =
-                copy_page(concat(select, " WHERE _partition = ", range.partition, " AND _offset BETWEEN ", range.from,
-                                 " AND ", std::min(range.last, range.from + offsets - 1), condition),
-                          range.partition);
-            if (!copied && copied.error().code == Errc::too_large && done() == before && offsets > 1) {
-                offsets = (offsets + 3) / 4;  // for a call to another shard
-                continue;
-            }
-            TRY(Status(copied));
-            ranges.pop_front();
-            range.from += offsets;
-            if (range.from <= range.last) ranges.push_back(range);
-        }
-        return {};
-    }
-
-    void warn_of_differences() {
-        const auto visible = catalog::within(run_.context.catalog.snapshot(), run_.caller.streams);
-        const record::StreamPtr source = visible->stream(visible->declared_name(insert_.source));
-        if (source == nullptr) return;
-        if (stream_->retain_ms < source->retain_ms)
-            summary_.warnings.push_back(concat(stream_->name, " keeps events for a shorter time than ", source->name,
-                                               ": if the copy replaces the original, raise its RETAIN"));
-        // After RENAME COLUMN, for example, the same name does not mean the same member.
-        for (const record::Column& old : source->schema.columns) {
-            const int own = stream_->schema.column(old.name);
-            if (own < 0) continue;
-            const record::Column& column = stream_->schema.columns[static_cast<std::size_t>(own)];
-            if (column.path != old.path)
-                summary_.warnings.push_back(concat("a copy keeps each event's bytes, and the column ", column.name,
-                                                   " is FROM ", old.path_text, " in ", source->name, ", but FROM ",
-                                                   column.path_text, " in ", stream_->name));
-        }
-    }
-
-    // What a column FROM TIMESTAMP gets: the source's column of that name, or else the source's event time.
-    std::string time_column() {
-        const auto& columns = stream_->schema.columns;
-        const auto own = std::ranges::find(columns, record::ColumnSource::timestamp, &record::Column::source);
-        if (own == columns.end()) return "NULL";
-        RowTaker none = taker([](const std::vector<Value>&) { return Status(); });
-        (void)read("SELECT * FROM " + sql::quoted_name(insert_.source) + " LIMIT 0", none, Purpose::look);
-        for (const query::QueryColumn& column : none.described)
-            if (column.type == "TIMESTAMP" && sql::same_word(column.name, own->name))
-                return sql::quoted_name(column.name);
-        const auto present = run_.context.catalog.snapshot();
-        const auto* source = present->streams.find(insert_.source);
-        if (source == nullptr || source->value->schema.event_time < 0) return "NULL";
-        const record::Schema& schema = source->value->schema;
-        return sql::quoted_name(schema.columns[static_cast<std::size_t>(schema.event_time)].name);
-    }
-
-    Status copy_page(std::string text, PartitionNo partition) {
+        RowTaker shown = taker([](const std::vector<Value>&) { return Status(); });
+        TRY(read("SELECT *" + source + " LIMIT 0", shown, Purpose::look));
+        summary_.warnings = copy_warnings(run_, *stream_, insert_.source, shown.described);
+        const std::string select = concat("SELECT _offset, _append_time, ", event_time(), ", ",
+                                          time_column(shown.described), ", _key, _value, _headers", source);
+        const auto read_range = [&](const OffsetRange& range, const TakeRow& take) {
+            RowTaker rows = taker(take);
+            return read(concat(select, " WHERE _partition = ", range.partition, " AND _offset BETWEEN ", range.from,
+                               " AND ", range.last, condition, " ORDER BY _offset"),
+                        rows, Purpose::page);
+        };
         record::BatchBuilder batch;
+        std::vector<PartitionNo> partitions;
         const auto flush = [&] {
             batch.finish(0, 0);
-            return store(batch.take(), partition);
+            return store(batch.take(), std::exchange(partitions, {}));
         };
-        const auto bytes_of = [](const Value& value) {
-            return value.type == ValueType::null ? std::string_view() : value.text.empty() ? "" : value.text;
-        };
-        RowTaker rows = taker([&](const std::vector<Value>& row) {
+        const auto add = [&](PartitionNo partition, const std::vector<query::OwnedValue>& row) {
+            const query::OwnedValue &key = row[4], &value = row[5];
             std::deque<std::string> texts;
-            batch.add(row[row[4].type == ValueType::integer ? 4 : 3].integer,
-                      row[1].type == ValueType::null ? std::nullopt : std::optional(bytes_of(row[1])), bytes_of(row[0]),
-                      headers_in(row[2].text, texts));
+            batch.add(row[row[3].type == ValueType::integer ? 3 : 1].integer,
+                      key.type == ValueType::null ? std::nullopt : std::optional<std::string_view>(key.text),
+                      value.type == ValueType::null ? std::string_view() : std::string_view(value.text),
+                      headers_in(row[6].text, texts));
+            partitions.push_back(partition);
             return batch.bytes() < insert_batch_bytes ? Status() : flush();
-        });
-        TRY(read(std::move(text), rows, Purpose::page));
+        };
+        TRY(read_in_arrival_order(ranges, read_range, add));
         return batch.empty() ? Status() : flush();
     }
 
-    Status store(std::string body, std::optional<PartitionNo> partition) {
+    // Null: it has none, or it is in another shard.
+    const record::Column* event_time_of_source() const {
+        const auto* source = present_->streams.find(insert_.source);
+        if (source == nullptr || source->value->schema.event_time < 0) return nullptr;
+        const record::Schema& schema = source->value->schema;
+        return &schema.columns[static_cast<std::size_t>(schema.event_time)];
+    }
+
+    // The event time that a copied event will have, or else the one that it has, as SQL over the source.
+    std::string event_time() const {
+        const record::Column* old = event_time_of_source();
+        std::string known = old == nullptr ? "NULL" : sql::quoted_name(old->name);
+        if (stream_->schema.event_time < 0) return known;
+        const record::Column& own = stream_->schema.columns[static_cast<std::size_t>(stream_->schema.event_time)];
+        if (own.source != record::ColumnSource::value || (old != nullptr && old->path == own.path)) return known;
+        return concat("coalesce(TRY_CAST(iif(json_valid(_value), _value, NULL) ->> ", sql::quote_string(own.path_text),
+                      " AS TIMESTAMP), ", known, ")");
+    }
+
+    // What a column FROM TIMESTAMP gets: the source's column of that name, or else the source's event time.
+    std::string time_column(const std::vector<query::QueryColumn>& shown) const {
+        const auto& columns = stream_->schema.columns;
+        const auto own = std::ranges::find(columns, record::ColumnSource::timestamp, &record::Column::source);
+        if (own == columns.end()) return "NULL";
+        for (const query::QueryColumn& column : shown)
+            if (column.type == "TIMESTAMP" && sql::same_word(column.name, own->name))
+                return sql::quoted_name(column.name);
+        const record::Column* old = event_time_of_source();
+        return old == nullptr ? "NULL" : sql::quoted_name(old->name);
+    }
+
+    Status store(std::string body, std::span<const PartitionNo> partitions = {}, bool is_dry_run = false) {
         if (!is_wanted()) return Error{Errc::cancelled, "the statement was cancelled"};
-        const record::StreamPtr now = run_.context.catalog.snapshot()->stream(stream_->name);
-        if (now == nullptr || now->id != stream_->id)
-            return make_error(Errc::conflict, stream_->name, " was dropped or renamed in the meantime");
-        const std::int64_t now_us = run_.context.clock.monotonic_us();
-        auth::Meter* const meter = run_.caller.meter;
-        if (meter != nullptr && meter->wait_us(now_us) > 0) {
+        if (auth::Meter* meter = run_.caller.meter;
+            meter != nullptr && meter->wait_us(run_.context.clock.monotonic_us()) > 0) {
             meter->count_throttled();
             return make_error(Errc::overloaded, "API key ", run_.caller.name, " is above its rate limit");
         }
+        return send(std::move(body), partitions, is_dry_run);
+    }
+
+    Status send(std::string body, std::span<const PartitionNo> partitions, bool is_dry_run) {
+        const record::StreamPtr now = run_.context.catalog.snapshot()->stream(stream_->name);
+        if (now == nullptr || now->id != stream_->id) return lost_its_name(stream_->name);
+        const std::int64_t now_us = run_.context.clock.monotonic_us();
         const std::size_t bytes = body.size();
-        const replica::IngestOutcome outcome = run_.context.insert(now, std::move(body), partition);
+        const replica::IngestOutcome outcome = run_.context.insert(now, std::move(body), partitions, is_dry_run);
+        is_dry_run_ = is_dry_run;
+        if (is_dry_run && !outcome.status && outcome.status.error().code == Errc::timed_out)
+            return Error{Errc::overloaded, "the rows could not be checked in time, and are not stored"};
         const std::uint32_t count = outcome.accepted + outcome.duplicates + outcome.rejected;
-        if (meter != nullptr && count > 0) meter->charge(count, bytes, now_us);
-        for (std::uint32_t i = 0; i < count; ++i)
+        if (run_.caller.meter != nullptr && count > 0 && !is_dry_run) run_.caller.meter->charge(count, bytes, now_us);
+        for (std::uint32_t i = 0; i < count && !is_dry_run; ++i)
             listed_.count_row();
         summary_.rows += outcome.accepted;
         duplicates_ += outcome.duplicates;
@@ -402,13 +441,32 @@ class Inserter {
     const Run& run_;
     const sql::Insert& insert_;
     const record::StreamPtr stream_;
+    const std::shared_ptr<const catalog::CatalogSnapshot> present_ = run_.context.catalog.snapshot();
     query::QueryLog::Running listed_;
     query::QuerySummary summary_{run_.context.catalog.home().visible()};  // its rows are the events that were stored
     std::int64_t duplicates_ = 0, rejected_ = 0;
     std::string first_rejection_;
+    bool is_dry_run_ = false;  // the counts are those of one
+    bool has_query_warnings_ = false;
 };
 
 }  // namespace
+
+Error lost_its_name(const std::string& stream) {
+    return make_error(Errc::conflict, stream, " was dropped or renamed in the meantime");
+}
+
+Outcome store_rows(const Run& run, HeldRows rows) {
+    TRY(wait_for_writes(run.context, run.request, run.request.timeout_ms));
+    record::StreamPtr stream = catalog::within(run.context.catalog.snapshot(), run.caller.streams)->stream(rows.stream);
+    if (stream == nullptr || stream->id != rows.id) return lost_its_name(rows.stream);
+    sql::Insert insert;
+    insert.name = rows.stream;
+    insert.query = "VALUES";
+    Outcome outcome = Inserter(run, insert, std::move(stream)).store_held(std::move(rows.lines));
+    account(run, insert, outcome, run.request.arrived_us);
+    return outcome;
+}
 
 std::string without_values(const sql::Insert& insert) {
     const std::string head = "INSERT INTO " + sql::quoted_if_needed(insert.name) + " ";

@@ -26,19 +26,24 @@ struct Run {
     const query::TableRows* table = nullptr;  // that a query may read besides the others
 };
 
-// Gives each row to a function, if it has one.
+inline constexpr std::chrono::seconds insert_patience{3600};  // for an INSERT that runs on another node
+
+// Gives each row to a function, if it has one. The query stops when `is_wanted` says so.
 class EachRow final : public query::ResultSink {
   public:
     using OnRow = std::function<void(const std::vector<store::Value>&)>;
-    explicit EachRow(OnRow on_row = {}) : on_row_(std::move(on_row)) {}
+    explicit EachRow(OnRow on_row = {}, std::function<bool()> is_wanted = {})
+        : on_row_(std::move(on_row)), is_wanted_(std::move(is_wanted)) {}
     bool columns(const std::vector<query::QueryColumn>&) override { return true; }
     bool row(const std::vector<store::Value>& values) override {
         if (on_row_) on_row_(values);
-        return true;
+        return wanted();
     }
+    bool wanted() override { return !is_wanted_ || is_wanted_(); }
 
   private:
     OnRow on_row_;
+    std::function<bool()> is_wanted_;
 };
 
 // gather.cc, with several shards. Adds the tables of other shards to `query`. If it has to run in another shard, runs
@@ -72,6 +77,8 @@ Outcome perform(const Run& run, const sql::ChangeAlert& change);
 
 // insert.cc. The caller is a writer. The result is one row: how many events were stored.
 Outcome perform(const Run& run, const sql::Insert& insert);
+Outcome store_rows(const Run& run, HeldRows rows);
+Error lost_its_name(const std::string& stream);         // conflict
 std::string without_values(const sql::Insert& insert);  // for logs, which no MASK or DELETE covers
 
 // delete.cc

@@ -1,0 +1,189 @@
+#include "statement/detail/replacing.h"
+
+#include "base/ascii.h"
+#include "record/time_rule.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+namespace weir::statement {
+namespace {
+
+using Warnings = std::vector<std::string>;
+
+// The first column of a query's rows, with commas between them. Nothing: the query failed.
+std::optional<std::string> listed_by(const Run& run, const auth::Caller& caller, const std::string& text) {
+    std::string list;
+    EachRow rows([&list](const auto& row) { append_all(list, list.empty() ? "" : ", ", row.at(0).text); });
+    const Request request{
+        .text = text, .arrived_us = run.context.clock.monotonic_us(), .committed = run.request.committed};
+    if (!read_rows({run.context, caller, request, rows}, run.context.own_queries, text, rows)) return std::nullopt;
+    return list;
+}
+
+auth::Caller without_scope(auth::Caller caller) {
+    caller.streams = {};
+    return caller;
+}
+
+bool may_have_events(const Run& run, const record::Stream& stream) {
+    return listed_by(run, run.caller, "SELECT 'yes' FROM " + sql::quoted_name(stream.name) + " LIMIT 1") != "";
+}
+
+// The paths that `from` masks, and `to` does not mask or masks in another way.
+std::string lost_masks(const record::Stream& from, const record::Stream& to) {
+    std::string paths;
+    for (const record::Mask& mask : from.schema.masks) {
+        const auto covers = [&mask](const record::Mask& other) {
+            return other.path == mask.path && (other.kind == record::Mask::Kind::null ||
+                                               (other.kind == mask.kind && other.characters <= mask.characters));
+        };
+        if (std::ranges::none_of(to.schema.masks, covers)) append_all(paths, paths.empty() ? "" : ", ", mask.path_text);
+    }
+    return paths;
+}
+
+// Whether `column` reads what `shown` reads, or a member of that.
+bool reads_part_of(const record::Column& column, const record::Column& shown) {
+    if (column.source != shown.source || column.header != shown.header) return false;
+    if (column.path == shown.path) return true;
+    return shown.type == record::ColumnType::json && shown.path.size() < column.path.size() &&
+           std::equal(shown.path.begin(), shown.path.end(), column.path.begin());
+}
+
+bool reads_times_alike(const record::Column& a, const record::Column& b) {
+    if (a.type != record::ColumnType::timestamp || b.type != record::ColumnType::timestamp) return true;
+    const auto rule_of = [](const record::Column& column) {
+        return column.time_rule == nullptr ? std::pair<std::string, std::string>()
+                                           : std::pair(column.time_rule->format(), column.time_rule->zone());
+    };
+    return rule_of(a) == rule_of(b);
+}
+
+// Of a stream in another shard only the names are known.
+record::Schema schema_by_names(const std::vector<query::QueryColumn>& shown) {
+    record::Schema schema;
+    for (const query::QueryColumn& column : shown) {
+        schema.columns.push_back(sql::member_column(column.name, std::nullopt));
+        if (column.name == "payload") schema.columns.back().path.clear();
+    }
+    return schema;
+}
+
+void warn_of_columns(const record::Stream& target, const std::string& source, const record::Schema& schema,
+                     Warnings& warnings) {
+    constexpr std::string_view keeps = "a copy keeps each event's bytes, and ";
+    std::string unshown;
+    for (const record::Column& column : target.schema.columns) {
+        // The first kind gets the source's time, and the second shows the whole event.
+        if (column.source == record::ColumnSource::timestamp ||
+            (column.source == record::ColumnSource::value && column.path.empty()))
+            continue;
+        const int same = schema.column(column.name);
+        const record::Column* old = same < 0 ? nullptr : &schema.columns[static_cast<std::size_t>(same)];
+        const auto is_read = [&column](const record::Column& shown) { return reads_part_of(column, shown); };
+        if (old != nullptr && !is_read(*old))  // after RENAME COLUMN, for example
+            warnings.push_back(concat(keeps, "the column ", column.name, " is FROM ", old->path_text, " in ", source,
+                                      ", but FROM ", column.path_text, " in ", target.name));
+        else if (old != nullptr && !reads_times_alike(column, *old))
+            warnings.push_back(concat(keeps, "the column ", column.name, " has another FORMAT or ZONE in ", target.name,
+                                      " than in ", source));
+        else if (std::ranges::none_of(schema.columns, is_read))
+            append_all(unshown, unshown.empty() ? "" : ", ", column.name, " (FROM ", column.path_text, ")");
+    }
+    if (unshown.empty()) return;
+    warnings.push_back(concat(keeps, "these columns of ", target.name, " read what no column of ", source,
+                              " shows, so they may be NULL: ", unshown,
+                              ". To fill columns by their position, list them after INSERT INTO ",
+                              sql::quoted_if_needed(target.name)));
+}
+
+Warnings swap_warnings(const Run& run, const record::Stream& first, const record::Stream& second) {
+    Warnings warnings;
+    const bool is_first_used = may_have_events(run, first), is_second_used = may_have_events(run, second);
+    // Senders use the name of the stream that has events.
+    const auto check_name = [&](const record::Stream& old, const record::Stream& next, bool is_old_used) {
+        if (const std::string paths = lost_masks(old, next); !paths.empty())
+            warnings.push_back(concat("the stream that is now named ", old.name, " lacks the MASK of ", paths,
+                                      ", so new events are stored with these values; add it with ALTER STREAM"));
+        if (is_old_used && next.schema.needs_keys())
+            warnings.push_back(concat(old.name,
+                                      " is compacted, and a copy stores the old events after the new ones, so the old "
+                                      "value of a key wins for good. Stop the producers until the copy is done, or "
+                                      "leave out the keys that they have written since the SWAP"));
+    };
+    if (is_first_used || !is_second_used) check_name(first, second, is_first_used);
+    if (is_second_used || !is_first_used) check_name(second, first, is_second_used);
+    if (run.caller.streams.is_limited() || (!is_first_used && !is_second_used)) return warnings;
+    // SWAP is refused while a sink reads either stream, so only the audit trail still knows of one.
+    const std::string dropped =
+        listed_by(run, run.caller,
+                  "SELECT DISTINCT object FROM sys.audit WHERE action = 'statement' AND time > ago('1d') AND "
+                  "detail LIKE '%DROP SINK%' LIMIT 10")
+            .value_or("");
+    if (!dropped.empty())
+        warnings.push_back(
+            concat("a sink that you create again writes the copied events to its target a second time: "
+                   "empty the target first, or give the sink a KEY. Sinks that were dropped within a day: ",
+                   dropped));
+    return warnings;
+}
+
+}  // namespace
+
+Warnings copy_warnings(const Run& run, const record::Stream& target, const std::string& source,
+                       const std::vector<query::QueryColumn>& shown) {
+    Warnings warnings;
+    const auto visible = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
+    const record::StreamPtr here = visible->stream(visible->declared_name(source));
+    if (here != nullptr && target.retain_ms < here->retain_ms)
+        warnings.push_back(concat(target.name, " keeps events for a shorter time than ", here->name,
+                                  ": if the copy replaces the original, raise its RETAIN"));
+    warn_of_columns(target, here != nullptr ? here->name : source,
+                    here != nullptr ? here->schema : schema_by_names(shown), warnings);
+    if (const std::string paths = here != nullptr ? lost_masks(*here, target) : ""; !paths.empty())
+        warnings.push_back(concat(target.name, " lacks the MASK that ", here->name, " has for ", paths,
+                                  ": the copied values stay masked, but new events are stored with theirs"));
+    if (target.schema.needs_keys() && may_have_events(run, target))
+        warnings.push_back(concat(target.name,
+                                  " is compacted and already had events. The copied ones come after them, so where "
+                                  "both have a key, the copied value wins: send the newer values again"));
+    const std::string sinks =
+        listed_by(
+            run, without_scope(run.caller),
+            "SELECT name FROM sys.sinks WHERE relation = " + sql::quote_string(target.name) + " ORDER BY 1 LIMIT 10")
+            .value_or("");
+    // The names of sinks are for keys without a scope.
+    if (!sinks.empty())
+        warnings.push_back(concat("the sinks of ", target.name,
+                                  run.caller.streams.is_limited() ? "" : " (" + sinks + ")",
+                                  " write the copied events as new ones, so a target that has them from before gets "
+                                  "every row twice, unless its sink has a KEY"));
+    return warnings;
+}
+
+Warnings rename_warnings(const Run& run, const sql::AlterStream& alter) {
+    const auto present = run.context.catalog.snapshot();
+    const record::StreamPtr stream = present->stream(alter.name);
+    if (stream == nullptr || present->format < Format::v4) return {};
+    if (alter.is_swap) {
+        const record::StreamPtr other = present->stream(present->declared_name(alter.new_name));
+        return other == nullptr ? Warnings() : swap_warnings(run, *stream, *other);
+    }
+    std::string reads = "0";
+    for (const std::string_view suffix : {std::string_view(), sql::dead_letters_suffix})
+        append_all(reads, " OR instr(' ' || lower(reads) || ' ', ",
+                   sql::quote_string(concat(" ", lower_ascii(stream->name), suffix, " ")), ") > 0");
+    const std::string text = "SELECT name FROM sys.plain_views WHERE " + reads + " ORDER BY 1 LIMIT 20";
+    const std::optional<std::string> all = listed_by(run, without_scope(run.caller), text);
+    if (all == "") return {};
+    const std::string seen = (run.caller.streams.is_limited() ? listed_by(run, run.caller, text) : all).value_or("");
+    return {concat("plain views go by names, so those over ", stream->name, seen.empty() ? "" : " (" + seen + ")",
+                   " now fail, and later read whichever stream gets that name. Use CREATE OR REPLACE VIEW to make them "
+                   "read ",
+                   alter.new_name)};
+}
+
+}  // namespace weir::statement

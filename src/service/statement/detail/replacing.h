@@ -1,0 +1,19 @@
+// Warnings of the statements that put one stream in the place of another: a copy, SWAP and RENAME TO. Each is asked
+// before its statement changes anything. A query of theirs that fails does not stop the statement.
+#pragma once
+
+#include "record/stream.h"
+#include "statement/detail/run.h"
+
+#include <string>
+#include <vector>
+
+namespace weir::statement {
+
+// `shown` are the columns of SELECT * FROM `source`, which may be in another shard.
+std::vector<std::string> copy_warnings(const Run& run, const record::Stream& target, const std::string& source,
+                                       const std::vector<query::QueryColumn>& shown);
+
+std::vector<std::string> rename_warnings(const Run& run, const sql::AlterStream& alter);
+
+}  // namespace weir::statement

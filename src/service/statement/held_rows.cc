@@ -1,0 +1,119 @@
+// Between shards:
+//
+//   call:    the caller | step u8 | text | zone | timeout ms i64 | the held rows
+//   answer:  rows i64 | index u64 | warnings | the held rows
+#include "statement/held_rows.h"
+
+#include "base/message.h"
+#include "statement/detail/run.h"
+#include "statement/other_shards.h"
+
+#include <cstdint>
+#include <utility>
+
+namespace weir::statement {
+namespace {
+
+struct InsertCall {
+    enum class Step : std::uint8_t { run, hold, store } step = Step::run;
+    std::string text = {}, time_zone = {};
+    std::int64_t timeout_ms = limits::sql_timeout_ms_default;
+    HeldRows rows = {};
+};
+
+void held_fields(auto& wire, auto& rows) {
+    wire(rows.stream, rows.id, rows.lines, rows.count);
+}
+
+void insert_call_fields(auto& wire, auto& call) {
+    wire(call.step, call.text, call.time_zone, call.timeout_ms);
+    held_fields(wire, call.rows);
+}
+
+void insert_answer_fields(auto& wire, auto& summary, auto& rows) {
+    wire(summary.rows, summary.applied_index, summary.warnings);
+    held_fields(wire, rows);
+}
+
+// `held` gets the rows of the answer.
+Result<query::QuerySummary> send_insert(cluster::Shards& shards, ShardId shard, const auth::Caller& caller,
+                                        const InsertCall& call, HeldRows& held) {
+    std::string bytes;
+    MessageWriter out(bytes);
+    write_caller(out, caller);
+    insert_call_fields(out, call);
+    const Result<std::string> node = shards.node_of(shard);
+    const Result<std::string> answer =
+        node ? shards.ask(node.value(), cluster::ShardCall::insert, bytes, insert_patience) : node.error();
+    if (!answer)
+        return answer.error().code == Errc::timed_out ? answer.error() : cluster::failed_in(shard, answer.error());
+    MessageReader in(answer.value());
+    query::QuerySummary summary;
+    insert_answer_fields(in, summary, held);
+    if (!in.ok()) return malformed_call();
+    return summary;
+}
+
+Result<query::QuerySummary> store_here(const Context& context, const auth::Caller& caller, HeldRows rows) {
+    const Request request{
+        .text = {}, .arrived_us = context.clock.monotonic_us(), .committed = context.catalog.home().committed()};
+    EachRow none;
+    return store_rows({context, caller, request, none}, std::move(rows)).summary;
+}
+
+}  // namespace
+
+Status check_held(const Context& context, const HeldRows& rows) {
+    if (rows.id.shard != context.catalog.home().id()) return {};
+    const record::StreamPtr now = context.catalog.snapshot()->stream(rows.stream);
+    return now != nullptr && now->id == rows.id ? Status() : lost_its_name(rows.stream);
+}
+
+Result<query::QuerySummary> store_held(const Context& context, const auth::Caller& caller, HeldRows rows) {
+    const ShardId shard = rows.id.shard;
+    if (shard == context.catalog.home().id()) return store_here(context, caller, std::move(rows));
+    HeldRows none;
+    return send_insert(*context.shards, shard, caller, {.step = InsertCall::Step::store, .rows = std::move(rows)},
+                       none);
+}
+
+Result<query::QuerySummary> insert_in_shard(const Context& context, ShardId shard, const auth::Caller& caller,
+                                            const Request& request) {
+    if (context.catalog.snapshot()->format < Format::v5) {
+        query::QuerySummary summary = TRY(change_in_shard(*context.shards, shard, caller, request.text));
+        if (!request.time_zone.empty())
+            summary.warnings.emplace_back(
+                "until data format 5 is in force, a stream of another shard reads a time without an offset as UTC");
+        return summary;
+    }
+    const auto step = request.held != nullptr ? InsertCall::Step::hold : InsertCall::Step::run;
+    HeldRows none;
+    return send_insert(*context.shards, shard, caller, {step, request.text, request.time_zone, request.timeout_ms},
+                       request.held != nullptr ? *request.held : none);
+}
+
+Result<std::string> answer_insert(const Context& context, std::string_view bytes) {
+    MessageReader in(bytes);
+    const auth::Caller caller = TRY(read_caller(in));
+    InsertCall call;
+    insert_call_fields(in, call);
+    if (!in.is_whole() || call.step > InsertCall::Step::store) return malformed_call();
+    HeldRows held;
+    const Request request{.text = std::move(call.text),
+                          .timeout_ms = call.timeout_ms,
+                          .arrived_us = context.clock.monotonic_us(),
+                          .committed = context.catalog.home().committed(),
+                          .has_own_limits = true,
+                          .time_zone = std::move(call.time_zone),
+                          .held = call.step == InsertCall::Step::hold ? &held : nullptr};
+    EachRow none;
+    const query::QuerySummary summary =
+        TRY(call.step == InsertCall::Step::store ? store_here(context, caller, std::move(call.rows))
+                                                 : execute(context, caller, request, none).summary);
+    std::string answer;
+    MessageWriter out(answer);
+    insert_answer_fields(out, summary, held);
+    return answer;
+}
+
+}  // namespace weir::statement
