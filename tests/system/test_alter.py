@@ -246,7 +246,7 @@ def test_alter_insert_takes_parameters_on_the_postgres_port() -> None:
         assert session.execute("INSERT INTO s SELECT * FROM s WHERE n = 0-%s", [7]).rowcount == 2
         assert state(session, "INSERT INTO s (n) VALUES ($1)") == "42P02"
         session.execute("BEGIN")
-        assert state(session, "INSERT INTO s (n) VALUES (1)") == "25001"
+        assert state(session, "INSERT INTO s (n) SELECT n FROM s") == "25001"
 
 
 def test_alter_works_through_a_follower_and_another_shard() -> None:

@@ -17,6 +17,37 @@ Translation refusal(const Error& error) {
     return {Problem{says("too deeply") ? "54001" : state, error.detail, error.position}};
 }
 
+// Parses the statement, and gives its tree and its root to `use`.
+Translation with_tree(std::string_view text, bool is_change, const auto& use) {
+    if (text.size() > limits::sql_bytes_max)
+        return {Problem{"54000",
+                        concat("a statement may have ", limits::sql_bytes_max, " bytes, this one has ", text.size())}};
+    std::deque<std::string> texts;
+    Result<std::vector<syntax::Token>> tokens = detail::read_tokens(text, texts);
+    if (!tokens) return refusal(tokens.error());
+    syntax::Tree tree(tokens.value());
+    if (is_change) {
+        const Result<detail::Change> change = detail::read_change(tokens.value(), tree);
+        return change ? use(tree, change.value()) : refusal(change.error());
+    }
+    const Result<const syntax::Query*> root = syntax::parse_query(tree, syntax::Grammar::postgres);
+    return root ? use(tree, *root.value()) : refusal(root.error());
+}
+
+Translation translate_text(std::string_view text, bool is_change, const Session& session,
+                           std::span<const Parameter> parameters) {
+    return with_tree(text, is_change, [&](const syntax::Tree& tree, const auto& root) {
+        Translation first = detail::Translator(tree, session, parameters).run(root);
+        // In SELECT $1, n = $1 the first result learns its type only from the second.
+        std::vector<Parameter> typed(parameters.begin(), parameters.end());
+        typed.resize(first.parameters.size());
+        bool has_learned = false;
+        for (std::size_t i = 0; i < typed.size(); ++i)
+            if (std::exchange(typed[i].type, first.parameters[i]) == Type::unknown) has_learned = true;
+        return has_learned ? detail::Translator(tree, session, typed).run(root) : first;
+    });
+}
+
 }  // namespace
 
 namespace detail {
@@ -31,6 +62,10 @@ Translation Translator::run(const syntax::Query& root) {
         out.columns.push_back({item.name, item.value.type});
     }
     out.sql = whole.sql();
+    return finished(std::move(out));
+}
+
+Translation Translator::finished(Translation out) {
     is_within_limits(0, out.sql.size());
     if (error_ || lack_) return {error_ ? error_ : lack_};
     for (const Parameter& one : parameters_)
@@ -83,24 +118,15 @@ void add_column(std::vector<Relation>& relations, std::string_view table, std::s
 }
 
 Translation translate(std::string_view text, const Session& session, std::span<const Parameter> parameters) {
-    if (text.size() > limits::sql_bytes_max)
-        return {Problem{"54000",
-                        concat("a statement may have ", limits::sql_bytes_max, " bytes, this one has ", text.size())}};
-    std::deque<std::string> texts;
-    const Result<std::vector<syntax::Token>> tokens = detail::read_tokens(text, texts);
-    if (!tokens) return refusal(tokens.error());
-    syntax::Tree tree(tokens.value());
-    const Result<const syntax::Query*> root = syntax::parse_query(tree, syntax::Grammar::postgres);
-    if (!root) return refusal(root.error());
-    Translation first = detail::Translator(tree, session, parameters).run(*root.value());
-    // In SELECT $1, n = $1 the first result learns its type only from the second.
-    std::vector<Parameter> typed(parameters.begin(), parameters.end());
-    typed.resize(first.parameters.size());
-    bool has_learned = false;
-    for (std::size_t i = 0; i < typed.size(); ++i)
-        if (std::exchange(typed[i].type, first.parameters[i]) == Type::unknown) has_learned = true;
-    if (!has_learned) return first;
-    return detail::Translator(tree, session, typed).run(*root.value());
+    return translate_text(text, false, session, parameters);
+}
+
+Translation translate_change(std::string_view text, const Session& session, std::span<const Parameter> parameters) {
+    return translate_text(text, true, session, parameters);
+}
+
+std::optional<Problem> syntax_error(std::string_view text, bool is_change) {
+    return with_tree(text, is_change, [](const syntax::Tree&, const auto&) { return Translation(); }).error;
 }
 
 std::string_view state_of_refusal(std::string_view message) {

@@ -1,4 +1,4 @@
-// A query with PostgreSQL's meaning becomes a query with ours. Names and types are known before it runs.
+// A query, INSERT or DELETE with PostgreSQL's meaning becomes one with ours. Names and types are known before it runs.
 //
 // This is a pure function of its arguments, bounded in depth and size, so any thread may call it.
 #pragma once
@@ -61,7 +61,7 @@ struct Problem {
 
 struct Translation {
     std::optional<Problem> error;   // if there is one, the rest is empty
-    std::string sql{};              // one SELECT without parameters. types.h says what its values are
+    std::string sql{};              // one statement without parameters. types.h says what its values are
     std::vector<Column> columns{};  // may be empty (SELECT FROM t): then `sql` has one column that is not to be sent
     std::vector<Type>
         parameters{};  // $1, $2 ...; none is unknown. Give them back at Bind, and the columns stay the same
@@ -73,6 +73,14 @@ struct Translation {
 // `text` is one SELECT, VALUES, WITH or TABLE, also in parentheses, with or without ';'. `parameters` may be fewer
 // than the text uses, unless the SQL is to be run.
 Translation translate(std::string_view text, const Session& session, std::span<const Parameter> parameters = {});
+
+// The same for INSERT, DELETE and EXPLAIN DELETE, which have no columns. An INSERT gives a time without an offset as
+// text, so it must run with the session's zone. A parameter that is a whole value of an INSERT learns its column's type
+// only while it has no value: text is left to the column, which reads more forms than the type has.
+Translation translate_change(std::string_view text, const Session& session, std::span<const Parameter> parameters = {});
+
+// The error that one of the two would give for the syntax alone.
+std::optional<Problem> syntax_error(std::string_view text, bool is_change);
 
 // The SQLSTATE for the message with which our engine refuses translated SQL as invalid. Its position means nothing.
 std::string_view state_of_refusal(std::string_view message);

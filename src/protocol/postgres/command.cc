@@ -195,8 +195,15 @@ class CommandParser {
         if (in_.take("or")) command_.is_destructive = in_.take("replace");
         if (verb == "create" || verb == "drop" || verb == "alter") command_.tag += ' ' + upper_ascii(in_.next());
         if (verb == "insert") command_.tag += " 0";
-        for (; !in_.at_end(); in_.next())
-            command_.has_our_meaning |= in_.is("select");
+        command_.is_translated = verb == "insert" || verb == "delete" || (verb == "explain" && !is_read);
+        bool has_values = false, has_query = false;  // outside of parentheses
+        for (int depth = 0; !in_.at_end(); in_.next()) {
+            command_.has_subquery |= in_.is("select") || (verb == "insert" && in_.is("table"));
+            depth += in_.is("(") ? 1 : in_.is(")") ? -1 : 0;
+            has_values |= depth == 0 && in_.is("values");
+            has_query |= depth == 0 && in_.is_any({"select", "table", "union", "except", "intersect"});
+        }
+        command_.has_values = verb == "insert" && has_values && !has_query;
         return {};
     }
 

@@ -1,5 +1,5 @@
-// What a statement asks of a session. A query is only recognised here: pgsql/ reads it. Our own statements pass as they
-// are. Positions count bytes from the statement's beginning.
+// What a statement asks of a session. A query, an INSERT or a DELETE is only recognised here: pgsql/ reads it. Our
+// other statements pass as they are. Positions count bytes from the statement's beginning.
 #pragma once
 
 #include "pgsql/translate.h"
@@ -53,8 +53,10 @@ struct Command {
 
     std::string text = {};           // the query, or our own statement
     std::int64_t text_position = 0;  // -1: the client has not written `text`
-    bool has_our_meaning = false;    // our own statement contains a query
+    bool has_subquery = false;       // our own statement contains a query
     bool is_destructive = false;     // a ROLLBACK would be expected to bring something back
+    bool is_translated = false;      // INSERT, DELETE and EXPLAIN DELETE
+    bool has_values = false;         // INSERT ... VALUES, whose rows can be held
     std::optional<CopyOptions> copy = std::nullopt;
 
     // Of SET and BEGIN. No value: the default. SET without any is RESET ALL.
@@ -64,6 +66,7 @@ struct Command {
     bool is_binary = false, is_held = false;  // of DECLARE
     std::int64_t count = 1;                   // of FETCH and MOVE; -1: back to the beginning
 
+    bool is_insert() const { return tag.starts_with("INSERT"); }
     bool has_query() const { return kind == Kind::query || kind == Kind::copy || kind == Kind::declare; }
 };
 
@@ -72,7 +75,7 @@ std::size_t statement_size(std::string_view script);
 bool is_blank(std::string_view script);  // it has only white space, comments and semicolons
 Checked<Command> parse_command(std::string_view statement);
 
-// Our own statements take $1, $2 ... as literals, so that they can pass to other nodes as text.
+// A statement that is not translated takes $1, $2 ... as literals, so that it can pass to other nodes as text.
 std::size_t count_parameters(std::string_view statement);
 Checked<std::string> with_literals(std::string_view statement, std::span<const pgsql::Parameter> parameters);
 

@@ -1,11 +1,15 @@
 #include "postgres/engine.h"
 
+#include "base/number_text.h"
+#include "sql/script.h"
 #include "sql/tokens.h"
 #include "statement/execute.h"
+#include "statement/held_rows.h"
 #include "statement/other_shards.h"
 
 #include <functional>
 #include <utility>
+#include <variant>
 
 namespace weir::postgres {
 namespace {
@@ -109,20 +113,28 @@ statement::Request request_for(const statement::Context& context, const Job& job
             .has_own_limits = true};
 }
 
-// Returns the warnings. `is_translated`: the client has not written the request's text.
+// Returns the warnings. `is_translated`: the request is a query whose text the client has not written.
 Checked<std::vector<std::string>> run_request(const statement::Context& context, const Job& job,
-                                              statement::Request request, JobSink& sink, bool is_translated) {
+                                              statement::Request request, JobSink& sink, bool is_translated,
+                                              bool must_hold = false) {
     bool is_behind = false;
     request.on_read = [&](const statement::Freshness& freshness, std::int64_t) { is_behind = !freshness.is_current(); };
     statement::Outcome outcome = statement::execute(context, job.caller, request, sink);
-    if (outcome.elsewhere)
-        outcome.summary = statement::change_in_shard(*context.shards, *outcome.elsewhere, job.caller, request.text);
+    if (outcome.elsewhere && must_hold) {
+        const Status can_hold = require_format(context.catalog.snapshot()->format, Format::v5,
+                                               "inside a transaction block, an INSERT into another shard");
+        if (!can_hold) return Problem{"25001", can_hold.error().detail};
+    }
+    if (const std::optional<ShardId> shard = outcome.elsewhere)
+        outcome.summary = sql::next_token(request.text, 0).is_word("INSERT")
+                              ? statement::insert_in_shard(context, *shard, job.caller, request)
+                              : statement::change_in_shard(*context.shards, *shard, job.caller, request.text);
     if (sink.problem) return *sink.problem;
     if (!outcome.summary) {
         const Error& error = outcome.summary.error();
         if (error.code == Errc::cancelled && job.is_cancelled) return cancelled_by_client();
         if (error.code == Errc::deadline) return Problem{"57014", out_of_time().message + ": " + error.detail};
-        if (!is_translated) return Problem{state_of(error.code), error.detail, error.position};
+        if (!is_translated) return problem_of(error);
         const bool is_refusal = error.code == Errc::invalid_argument;
         return Problem{std::string(is_refusal ? pgsql::state_of_refusal(error.detail) : state_of(error.code)),
                        error.detail};
@@ -132,6 +144,14 @@ Checked<std::vector<std::string>> run_request(const statement::Context& context,
     if (summary.truncated) return Problem{"54000", "the result has too many rows; add a condition or a LIMIT"};
     if (is_behind) summary.warnings.emplace_back("this node is behind, so the result may lack the newest events");
     return std::move(summary.warnings);
+}
+
+// To us, n < '' is true for every number. But n > '1.5' has a meaning that PostgreSQL only lacks for an integer.
+bool is_about_bad_value(const Problem& problem) {
+    std::string_view value = problem.message;
+    if (problem.state != "22P02" || !value.ends_with('"')) return false;
+    value.remove_prefix(value.find('"') + 1);
+    return !number_from<double>(value.substr(0, value.size() - 1));
 }
 
 // A query that the port needs for itself. False: the node is behind.
@@ -157,6 +177,24 @@ Checked<pgsql::Relation> describe_relation(const statement::Context& context, co
 }
 
 }  // namespace
+
+Checked<> check_ours_instead(const std::string& text, const Problem& problem) {
+    // A relation that this node does not know yet must not change the meaning.
+    if (problem.state == "42P01" || problem.state == "42P02") return problem;
+    const Result<sql::Statement> ours = sql::parse_whole(text);
+    if (ours && std::holds_alternative<sql::DeleteRows>(ours.value()) && is_about_bad_value(problem)) return problem;
+    if (ours) return {};
+    return ours.error().code == Errc::unsupported ? problem_of(ours.error()) : problem;
+}
+
+Problem problem_of(const Error& error) {
+    const bool lacks_column = error.code == Errc::not_found && error.detail.starts_with("no such column");
+    return {lacks_column ? "42703" : state_of(error.code), error.detail, error.position};
+}
+
+Problem no_relation(std::string_view name) {
+    return {"42P01", concat("relation \"", name, "\" does not exist")};
+}
 
 Problem cancelled_by_client() {
     return {"57014", "canceling statement due to user request"};
@@ -185,11 +223,12 @@ Checked<> Engine::read_relations(const Job& job, bool of_this_shard) {
     return {};
 }
 
-Checked<pgsql::Translation> Engine::translate(const Job& job, const std::string& text, pgsql::Session session,
-                                              std::span<const pgsql::Parameter> parameters) {
+Checked<pgsql::Translation> Engine::translate(const Job& job, const Command& command, pgsql::Session session,
+                                              std::span<const pgsql::Parameter> parameters,
+                                              const std::function<bool(std::string_view)>& is_hidden) {
     std::optional<Checked<>> read;
     bool has_own_shard = false;
-    session.relations = [&] {
+    const auto listed = [&] {
         if (!read) {
             read = read_relations(job, false);
             // A shard that is down must not stop queries about this one.
@@ -197,21 +236,41 @@ Checked<pgsql::Translation> Engine::translate(const Job& job, const std::string&
         }
         return std::span<const pgsql::Relation>(relations_);
     };
+    if (!is_hidden) session.relations = listed;
     std::optional<Problem> undescribed;
     session.describe = [&](std::string_view name) -> std::optional<pgsql::Relation> {
+        if (is_hidden && is_hidden(name)) return std::nullopt;
+        if (const pgsql::Relation* known = sql::find_named(listed(), name, &pgsql::Relation::name)) return *known;
         auto relation = describe_relation(context_, job, name);
         if (relation) return std::move(relation.value());
         if (!relation.error().state.starts_with("42") || relation.error().state == "42501")
             undescribed = relation.error();
         return std::nullopt;
     };
-    pgsql::Translation translation = pgsql::translate(text, session, parameters);
+    pgsql::Translation translation = command.is_translated ? pgsql::translate_change(command.text, session, parameters)
+                                                           : pgsql::translate(command.text, session, parameters);
     if (read && !*read) {
-        if (!has_own_shard || translation.error) return read->error();
+        // An INSERT or DELETE needs only the relations that it names, so its other errors count.
+        if (!has_own_shard || (translation.error && (!command.is_translated || translation.error->state == "42P01")))
+            return read->error();
         translation.notices.push_back("only the tables of this node's shard are known: " + read->error().message);
     }
-    if (translation.error) return undescribed.value_or(*translation.error);
+    if (translation.error && undescribed) return *undescribed;
     return translation;
+}
+
+Checked<pgsql::Relation> Engine::relation(const Job& job, std::string_view name) {
+    TRY(read_relations(job, false));
+    if (const pgsql::Relation* known = sql::find_named(relations_, name, &pgsql::Relation::name)) return *known;
+    auto described = describe_relation(context_, job, name);
+    if (!described && described.error().state == "42P01") return no_relation(name);
+    return described;
+}
+
+Checked<std::int64_t> Engine::count_rows(const Job& job, std::string query) {
+    JobSink sink(job, [](const JobSink::Row&) { return Checked<>(); });
+    TRY(look_up(context_, job, std::move(query), sink));
+    return sink.rows;
 }
 
 Checked<Answer> Engine::run_query(const Job& job, const std::string& text, const pgsql::Translation& translation) {
@@ -224,19 +283,34 @@ Checked<Answer> Engine::run_query(const Job& job, const std::string& text, const
     return answer;
 }
 
-Checked<Answer> Engine::run_own(const Job& job, const Command& command) {
+Checked<Answer> Engine::run_own(const Job& job, const Command& command, const OwnStatement& own) {
     Answer answer;
     JobSink sink(job, [&answer](const JobSink::Row& row) { return answer.rows->add(row); });
     sink.on_columns = [&](const JobSink::Columns& columns) {
         answer.columns = typed(columns);
         answer.rows = std::make_shared<Spool>(space_, job.memory, columns.size());
     };
-    statement::Request request = request_for(context_, job, command.text);
+    statement::Request request = request_for(context_, job, own.text);
     request.may_pass = request.has_no_rows = command.kind == Command::Kind::own_change;
-    answer.warnings = TRY(run_request(context_, job, std::move(request), sink, false));
+    request.time_zone = own.time_zone;
+    request.held = own.held;
+    auto warnings = run_request(context_, job, std::move(request), sink, false, own.must_hold);
+    if (!warnings && own.is_translated) warnings.error().position = -1;
+    answer.warnings = TRY(std::move(warnings));
     answer.changed = sink.rows;
     if (answer.rows) TRY(answer.rows->end_block());
     return answer;
+}
+
+Checked<> Engine::check_held(const statement::HeldRows& rows) const {
+    const Status checked = statement::check_held(context_, rows);
+    return checked ? Checked<>() : problem_of(checked.error());
+}
+
+Checked<Answer> Engine::store_held(const Job& job, statement::HeldRows rows) {
+    Result<query::QuerySummary> stored = statement::store_held(context_, job.caller, std::move(rows));
+    if (!stored) return problem_of(stored.error());
+    return Answer{.warnings = std::move(stored.value().warnings), .changed = stored.value().rows};
 }
 
 }  // namespace weir::postgres

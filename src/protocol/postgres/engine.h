@@ -10,14 +10,17 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace weir::statement {
 struct Context;
-}
+struct HeldRows;
+}  // namespace weir::statement
 
 namespace weir::postgres {
 
@@ -37,16 +40,34 @@ struct Answer {
     std::int64_t changed = 0;  // rows, of an INSERT or DELETE
 };
 
+// How one of our own statements runs.
+struct OwnStatement {
+    std::string text;
+    bool is_translated = false;           // the client has not written `text`
+    std::string time_zone = {};           // as in statement::Request
+    statement::HeldRows* held = nullptr;  // as there, but it stays empty if another shard has stored the rows at once
+    bool must_hold = false;               // so the statement fails instead
+};
+
 class Engine {
   public:
     Engine(const statement::Context& context, SpoolSpace& space) : context_(context), space_(space) {}
 
     // In a cluster another node may have changed a stream, so the next translation asks for the columns again.
     void begin_turn();
-    Checked<pgsql::Translation> translate(const Job& job, const std::string& text, pgsql::Session session,
-                                          std::span<const pgsql::Parameter> parameters);
+    // It fails if the relations cannot be looked up. What is wrong with the command is in the translation. Relations
+    // for which `is_hidden` says true do not exist.
+    Checked<pgsql::Translation> translate(const Job& job, const Command& command, pgsql::Session session,
+                                          std::span<const pgsql::Parameter> parameters,
+                                          const std::function<bool(std::string_view)>& is_hidden = {});
     Checked<Answer> run_query(const Job& job, const std::string& text, const pgsql::Translation& translation);
-    Checked<Answer> run_own(const Job& job, const Command& command);
+    Checked<Answer> run_own(const Job& job, const Command& command, const OwnStatement& own);
+    Checked<> check_held(const statement::HeldRows& rows) const;
+    Checked<Answer> store_held(const Job& job, statement::HeldRows rows);
+
+    // For checks. Neither appears in the query log.
+    Checked<pgsql::Relation> relation(const Job& job, std::string_view name);
+    Checked<std::int64_t> count_rows(const Job& job, std::string query);
 
   private:
     Checked<> read_relations(const Job& job, bool of_this_shard);
@@ -59,6 +80,11 @@ class Engine {
     std::weak_ptr<const void> snapshot_;  // the catalog's
 };
 
+// Whether an INSERT or DELETE may run with our meaning, after its translation has failed with `problem`.
+Checked<> check_ours_instead(const std::string& text, const Problem& problem);
+
+Problem problem_of(const Error& error);
+Problem no_relation(std::string_view name);
 Problem cancelled_by_client();
 Problem out_of_time();
 

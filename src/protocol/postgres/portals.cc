@@ -10,14 +10,11 @@ namespace {
 using Columns = std::vector<pgsql::Column>;
 using Verb = Command::Kind;
 
-// With a position in characters of what the client has sent. `text` begins there at `character`.
-template <class T>
-Checked<T> located(Checked<T> checked, std::string_view text, std::int64_t character) {
-    if (checked || checked.error().position < 0) return checked;
-    std::int64_t& position = checked.error().position;
-    position = character < 0 ? -1 : character + count_characters(text.substr(0, static_cast<std::size_t>(position)));
-    return checked;
+Problem needs_transaction(const std::string& what) {
+    return {"25P01", what + " can only be used in transaction blocks"};
 }
+
+}  // namespace
 
 bool have_same_types(const Columns& a, const Columns& b) {
     return std::ranges::equal(a, b, {}, &pgsql::Column::type, &pgsql::Column::type);
@@ -27,12 +24,6 @@ bool have_same_types(const Columns& a, const Columns& b) {
 Problem changed_columns() {
     return {"0A000", "cached plan must not change result type"};
 }
-
-Problem needs_transaction(const std::string& what) {
-    return {"25P01", what + " can only be used in transaction blocks"};
-}
-
-}  // namespace
 
 Checked<std::shared_ptr<Session::Prepared>> Session::prepare(std::string_view text, std::int64_t character) {
     Command command = TRY(located(parse_command(text), text, character));
@@ -52,12 +43,15 @@ Checked<> Session::check_not_failed(const Command& command) const {
     return Problem{"25P02", "current transaction is aborted, commands ignored until end of transaction block"};
 }
 
+pgsql::Session Session::dialect_session() const {
+    return {variables_.value("session_authorization"), database_, variables_.zone().name, pid_, variables_.all()};
+}
+
 Checked<pgsql::Translation> Session::translate(const Prepared& prepared, std::span<const pgsql::Parameter> parameters) {
     const Job job = TRY(begin_job());
-    const std::string& text = prepared.command.text;
-    pgsql::Session session{variables_.value("session_authorization"), database_, variables_.zone().name, pid_,
-                           variables_.all()};
-    return located(engine_->translate(job, text, std::move(session), parameters), text, prepared.text_character);
+    pgsql::Translation translation = TRY(engine_->translate(job, prepared.command, dialect_session(), parameters));
+    if (!translation.error) return translation;
+    return located<pgsql::Translation>(*translation.error, prepared.command.text, prepared.text_character);
 }
 
 Checked<std::optional<Columns>> Session::columns_without_query(const Command& command) {
@@ -70,7 +64,7 @@ Checked<std::optional<Columns>> Session::columns_without_query(const Command& co
     } else if (command.kind == Verb::own_read && !script_) {
         // Only its result tells. It is cheap, and changes nothing.
         const Job job = TRY(begin_job());
-        columns = TRY(located(engine_->run_own(job, command), command.text, 0)).columns;
+        columns = TRY(located(engine_->run_own(job, command, {command.text}), command.text, 0)).columns;
     }
     return columns;
 }
@@ -82,15 +76,15 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
     std::optional<Columns> columns = prepared->columns;
     if (command.has_query()) {
         translation = TRY(translate(*prepared, parameters));
-        if (translation.parameters.size() > parameters.size())
-            return Problem{"42P02", concat("there is no parameter $", translation.parameters.size())};
         if (columns && !have_same_types(*columns, translation.columns)) return changed_columns();
         if (command.kind == Verb::query) columns = translation.columns;
     } else if (command.kind == Verb::own_change) {
-        translation.sql = TRY(with_literals(command.text, parameters));
+        translation = TRY(translate_change(*prepared, parameters));
     } else if (!columns) {
         columns = TRY(columns_without_query(command));
     }
+    if (translation.parameters.size() > parameters.size())
+        return Problem{"42P02", concat("there is no parameter $", translation.parameters.size())};
     Share share = TRY(reserve(sizeof(Portal) + translation.sql.size() + (columns ? columns->size() * 160 : 0)));
     return std::make_shared<Portal>(Portal{.prepared = prepared,
                                            .share = std::move(share),
@@ -119,6 +113,8 @@ Checked<> Session::execute(const std::shared_ptr<Portal>& portal, std::int64_t r
         return {};
     }
     if (!portal->has_run) {
+        const bool keeps_held = (command.has_values && !command.has_subquery) || command.kind == Verb::rollback;
+        if (savepoints_.empty() && !keeps_held) TRY(store_held());
         TRY(run(*portal, tag));
         portal->has_run = true;
         commons_.statements.add();
@@ -191,6 +187,7 @@ Checked<> Session::run_query(Portal& portal) {
     for (const std::vector<std::string>* notices : {&portal.translation.notices, &answer.warnings})
         for (const std::string& notice : *notices)
             notify("NOTICE", "00000", notice);
+    notify_of_held_rows();
     if (command.kind != Verb::declare) {
         portal.rows = std::move(answer.rows);
         return {};
@@ -204,37 +201,6 @@ Checked<> Session::run_query(Portal& portal) {
                                                      .number = ++last_number_,
                                                      .has_run = true,
                                                      .is_cursor = true});
-    return {};
-}
-
-Checked<> Session::run_own(Portal& portal, std::string& tag) {
-    Command command = portal.prepared->command;
-    if (command.kind == Verb::own_change) command.text = portal.translation.sql;
-    const bool is_change = command.kind == Verb::own_change && command.tag != "CANCEL";
-    const std::string verb = command.tag.starts_with("INSERT") ? "INSERT" : command.tag;  // its tag has a number
-    if (is_change && variables_.value("transaction_read_only") == "on")
-        return Problem{"25006", "cannot execute " + verb + " in a read-only transaction"};
-    if (command.is_destructive && caller_.role == auth::Role::reader)
-        return Problem{"42501", "permission denied: a reader's key cannot change anything"};
-    if (command.is_destructive && !savepoints_.empty())
-        return Problem{"25001", verb +
-                                    " cannot run inside a transaction block, because ROLLBACK could not undo "
-                                    "it; switch autocommit on"};
-    const Job job = TRY(begin_job());
-    Answer answer = TRY(
-        located(std::exchange(engine_, nullptr)->run_own(job, command), command.text, portal.prepared->text_character));
-    began_us_.reset();
-    if (is_change && !savepoints_.empty())
-        notify("NOTICE", "00000", command.tag + " takes effect at once, and ROLLBACK does not undo it");
-    if (command.has_our_meaning)
-        notify("NOTICE", "00000", "the SELECT in this statement has Weirhouse's meaning, not PostgreSQL's");
-    for (std::string& warning : answer.warnings)
-        notify("NOTICE", "00000", std::move(warning));
-    if (tag.starts_with("INSERT") || tag == "DELETE") tag += concat(' ', answer.changed);
-    if (command.kind != Verb::own_read) return {};
-    if (portal.columns && !have_same_types(*portal.columns, answer.columns)) return changed_columns();
-    portal.columns = std::move(answer.columns);
-    portal.rows = std::move(answer.rows);
     return {};
 }
 
@@ -285,11 +251,14 @@ Checked<> Session::run_transaction(const Command& command, std::string& tag) {
         return set_variables(command);
     }
     if (savepoints_.empty() && command.is_chained) return needs_transaction(tag + " AND CHAIN");
+    if (has_failed_) tag = "ROLLBACK";
+    Checked<> stored = tag == "COMMIT" ? store_held() : Checked<>();
+    if (!stored && stored.error().state.empty()) return stored;
     if (savepoints_.empty()) notify("WARNING", "25P01", "there is no transaction in progress");
     const std::string is_read_only = variables_.value("transaction_read_only");
-    if (has_failed_) tag = "ROLLBACK";
-    if (tag == "ROLLBACK" && !savepoints_.empty()) roll_back_to(savepoints_.front());
+    if ((tag == "ROLLBACK" || !stored) && !savepoints_.empty()) roll_back_to(savepoints_.front());
     end_transaction();
+    if (!stored) return stored;
     if (!command.is_chained) return {};
     TRY(add_savepoint(std::nullopt));
     return variables_.set("transaction_read_only", is_read_only, true);
@@ -310,19 +279,23 @@ Checked<> Session::run_savepoint(const Command& command) {
 }
 
 Checked<> Session::add_savepoint(const std::optional<std::string>& name) {
-    Share share = TRY(reserve(sizeof(Savepoint) + variables_.bytes() + (name ? name->size() : 0)));
-    savepoints_.push_back({name, variables_, ++last_number_, std::move(share)});
+    HeldInserts::Mark held = held_.mark();
+    Share share = TRY(reserve(sizeof(Savepoint) + variables_.bytes() + (name ? name->size() : 0) +
+                              held.size() * sizeof(HeldInserts::Mark::value_type)));
+    savepoints_.push_back({name, variables_, ++last_number_, std::move(held), std::move(share)});
     return {};
 }
 
 void Session::roll_back_to(const Savepoint& savepoint) {
     variables_ = savepoint.variables;
+    held_.go_back_to(savepoint.held);
     std::erase_if(portals_, [&](const auto& one) { return one.second->number > savepoint.number; });
     has_failed_ = false;
 }
 
 void Session::end_transaction() {
     savepoints_.clear();
+    held_.go_back_to({});
     variables_.end_transaction();
     std::erase_if(portals_,
                   [](const auto& one) { return !one.second->is_cursor || !one.second->prepared->command.is_held; });

@@ -4,6 +4,9 @@
 #include "base/result.h"
 #include "pgsql/translate.h"
 
+#include <algorithm>
+#include <cstdint>
+#include <string_view>
 #include <utility>
 #include <variant>
 
@@ -27,5 +30,18 @@ class [[nodiscard]] Checked {
   private:
     std::variant<T, Problem> state_;
 };
+
+inline std::int64_t count_characters(std::string_view text) {
+    return std::ranges::count_if(text, [](char c) { return (c & 0xC0) != 0x80; });
+}
+
+// With a position in characters of what the client has sent. `text` begins there at `character`.
+template <class T>
+Checked<T> located(Checked<T> checked, std::string_view text, std::int64_t character) {
+    if (checked || checked.error().position < 0) return checked;
+    std::int64_t& position = checked.error().position;
+    position = character < 0 ? -1 : character + count_characters(text.substr(0, static_cast<std::size_t>(position)));
+    return checked;
+}
 
 }  // namespace weir::postgres

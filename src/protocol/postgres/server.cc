@@ -46,6 +46,7 @@ struct Client {
     std::string application;
     const char* state = "idle";
     std::size_t portals = 0;
+    std::int64_t held_rows = 0;
 };
 
 class Port final : public Server, private net::Protocol {
@@ -309,6 +310,7 @@ class Port final : public Server, private net::Protocol {
         client.application = session.application();
         client.state = session.state();
         client.portals = session.portal_count();
+        client.held_rows = session.held_rows();
         if (need == Session::Need::input && client.input.empty()) session.is_cancelled = false;
         if (client.connection == nullptr) {
             clients_.erase(id);
@@ -342,7 +344,7 @@ class Port final : public Server, private net::Protocol {
                              text(is_idle                                ? client.state
                                   : client.place == Client::Place::queue ? "waiting"
                                                                          : "active"),
-                             number(static_cast<std::int64_t>(client.portals))});
+                             number(static_cast<std::int64_t>(client.portals)), number(client.held_rows)});
         }
         session_count_.set(static_cast<double>(rows->size()));
         shown_.set(std::move(rows));
@@ -382,7 +384,7 @@ Result<std::unique_ptr<Server>> Server::open(Options options, const statement::C
 query::ServerTable sessions_table(std::function<const Server*()> server) {
     return {"sys.postgres_sessions", query::RowsFrom::this_node,
             query::typed_columns("pid INTEGER, key TEXT, client TEXT, application TEXT, tls BOOLEAN, "
-                                 "started_at TIMESTAMP, state TEXT, cursors INTEGER"),
+                                 "started_at TIMESTAMP, state TEXT, cursors INTEGER, held_rows INTEGER"),
             [server = std::move(server)] { return server() != nullptr ? server()->sessions() : query::OwnedRows(); }};
 }
 

@@ -11,7 +11,9 @@ namespace {
 constexpr std::size_t output_bytes_enough = 64 << 10, session_bytes_max = 24 << 20;
 
 Problem out_of_memory() {
-    return {"53200", "prepared statements, cursors and savepoints take too much memory; close some of them"};
+    return {"53200",
+            "prepared statements, cursors, savepoints and the rows of open transactions take too much memory; close "
+            "some of them"};
 }
 
 Checked<> check_encoding(std::string_view text) {
@@ -20,10 +22,6 @@ Checked<> check_encoding(std::string_view text) {
 }
 
 }  // namespace
-
-std::int64_t count_characters(std::string_view text) {
-    return std::ranges::count_if(text, [](char c) { return (c & 0xC0) != 0x80; });
-}
 
 Session::Session(Commons& commons, auth::Caller caller, std::string database, std::int32_t pid, Variables variables)
     : commons_(commons),
@@ -56,6 +54,7 @@ Session::Need Session::advance(Engine* engine) {
         } else if (message.value().type == 'X') {
             need = Need::end;
         } else if (!awaits_sync_ || message.value().type == 'S') {
+            ends_batch_ = used + size < input.size() && input[used + size] == 'S';
             done = handle(message.value());
         }
         if (!done && done.error().state.empty()) need = Need::engine;
@@ -75,7 +74,9 @@ Checked<> Session::handle(const Message& message) {
             prepared_.erase("");
             script_ = Script{std::string(message.text)};
             if (is_blank(message.text)) put_message(output, 'I');
-            return check_encoding(message.text);
+            TRY(check_encoding(message.text));
+            if (const ScriptCursor script(message.text, 0); !script.is_last()) return check_syntax(script);
+            return {};
         case 'P':
             return on_parse(message);
         case 'B':
@@ -90,8 +91,7 @@ Checked<> Session::handle(const Message& message) {
             put_message(output, '3');
             return {};
         case 'S':
-            put_ready();
-            return {};
+            return on_sync();
         case 'F':
         case 'p':
             script_ = Script();  // no Sync will follow
@@ -102,24 +102,36 @@ Checked<> Session::handle(const Message& message) {
 }
 
 Checked<> Session::run_script(Script& script) {
-    const std::string_view rest = std::string_view(script.text).substr(script.at);
-    if (is_blank(rest)) {
+    const ScriptCursor cursor(std::string_view(script.text).substr(script.at), script.character);
+    if (cursor.at_end()) {
+        if (savepoints_.empty()) TRY(store_held());
         put_ready();
         return {};
     }
     if (is_cancelled.exchange(false)) return cancelled_by_client();
-    std::size_t skipped = 0;
-    while (is_blank(rest.substr(skipped, statement_size(rest.substr(skipped)))))
-        skipped += statement_size(rest.substr(skipped));
-    const std::string_view text = rest.substr(skipped, statement_size(rest.substr(skipped)));
-    const std::int64_t character = script.character + count_characters(rest.substr(0, skipped));
-    const std::shared_ptr<Portal> portal = TRY(bind(TRY(prepare(text, character)), {}));
+    const std::string_view text = cursor.statement();
+    const std::shared_ptr<Portal> portal = TRY(bind(TRY(prepare(text, cursor.character())), {}));
     const Command& command = portal->prepared->command;
+    ends_batch_ = cursor.is_last();
+    if (command.is_destructive && !command.is_insert() && !ends_batch_ && !script.has_checked_names) {
+        TRY(check_may_change(command));
+        const Job job = TRY(begin_job());
+        TRY(check_later_names(cursor, *engine_, job, dialect_session()));
+        script.has_checked_names = true;
+    }
     if (command.kind == Command::Kind::fetch) portal->binary = TRY(find_portal(command.name.value_or("")))->binary;
     TRY(execute(portal, all_rows));
     if (portal->columns && !command.copy) put_columns(output, *portal->columns, portal->binary);
-    script.at += skipped + text.size();
-    script.character = character + count_characters(text);
+    script.at = static_cast<std::size_t>(text.data() - script.text.data()) + text.size();
+    script.character = cursor.character() + count_characters(text);
+    return {};
+}
+
+Checked<> Session::on_sync() {
+    Checked<> stored = savepoints_.empty() ? store_held() : Checked<>();
+    if (!stored && stored.error().state.empty()) return stored;
+    if (!stored) fail(stored.error());
+    put_ready();
     return {};
 }
 
@@ -137,14 +149,12 @@ Checked<> Session::on_parse(const Message& message) {
     if (command.has_query()) {
         std::vector<pgsql::Parameter> parameters;
         for (const pgsql::Type type : message.types)
-            parameters.push_back({type == pgsql::Type{705} ? pgsql::Type::unknown : type});  // the type named unknown
+            parameters.push_back({type == type_named_unknown ? pgsql::Type::unknown : type});
         pgsql::Translation translation = TRY(translate(*prepared, parameters));
         prepared->parameters = std::move(translation.parameters);
         if (command.kind == Command::Kind::query) prepared->columns = std::move(translation.columns);
     } else if (command.kind == Command::Kind::own_change) {
-        prepared->parameters.resize(std::max(message.types.size(), count_parameters(command.text)));
-        for (pgsql::Type& type : prepared->parameters)
-            if (type == pgsql::Type::unknown || type == pgsql::Type{705}) type = pgsql::Type::text;
+        TRY(describe_parameters(*prepared));
     } else if (command.kind != Command::Kind::fetch) {
         prepared->columns = TRY(columns_without_query(command));
     }
@@ -168,12 +178,16 @@ Checked<> Session::on_bind(const Message& message) {
         return Problem{"42P03", concat("cursor \"", message.portal, "\" already exists")};
     std::vector<pgsql::Parameter> parameters;
     for (std::size_t i = 0; i < message.values.size(); ++i) {
-        parameters.push_back({prepared->parameters[i]});
+        const bool is_open = i < prepared->is_open.size() && prepared->is_open[i];
+        parameters.push_back({is_open ? pgsql::Type::unknown : prepared->parameters[i]});
         const std::optional<std::string_view>& bytes = message.values[i];
         if (!bytes) continue;
         auto text = parameter_text(prepared->parameters[i], *bytes, is_binary(message.binary_values, i));
         if (!text) return Problem{text.error().state, concat(text.error().message, " in parameter $", i + 1)};
         parameters.back().value = std::move(text.value());
+        // Text stays like a quoted literal, of which a column reads more forms than its type has.
+        if (is_binary(message.binary_values, i) && prepared->parameters[i] != pgsql::Type::text)
+            parameters.back().type = prepared->parameters[i];
     }
     const std::shared_ptr<Portal> portal = TRY(bind(prepared, parameters));
     if (portal->columns && message.binary_columns.size() > 1 &&
@@ -242,8 +256,10 @@ Checked<> Session::send_rows(Sending& sending) {
     return {};
 }
 
-void Session::fail(const Problem& problem) {
+void Session::fail(Problem problem) {
     commons_.errors.add();
+    problem.message += done_text();
+    if (savepoints_.empty()) held_.go_back_to({});
     put_problem(output, "ERROR", problem);
     has_failed_ = !savepoints_.empty();
     is_cancelled = false;
@@ -262,6 +278,7 @@ void Session::put_ready() {
     script_.reset();
     began_us_.reset();
     awaits_sync_ = false;
+    done_.clear();
     if (savepoints_.empty()) end_transaction();
     std::vector<Variables::Pair> now = variables_.reported();
     for (std::size_t i = 0; i < now.size(); ++i)

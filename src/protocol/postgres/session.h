@@ -1,8 +1,9 @@
-// A client's session after its login: messages in, messages out. session.cc has the flow of messages, and portals.cc
-// what each command does.
+// A client's session after its login: messages in, messages out. session.cc has the flow of messages, portals.cc
+// what each command does, and changes.cc our own statements.
 //
 // A simple query is a Parse, a Bind, a Describe and an Execute for each of its statements. A cursor is a portal. A
-// transaction is only a state: every statement reads the newest data.
+// transaction does not isolate: every statement reads the newest data. It only holds the rows of its INSERTs. So does a
+// batch without BEGIN, which ends with a Sync or with its simple query.
 //
 // Owner: one thread at a time, which may block. The two flags are for any thread.
 #pragma once
@@ -11,6 +12,8 @@
 #include "base/clock.h"
 #include "obs/metrics.h"
 #include "postgres/engine.h"
+#include "postgres/held_inserts.h"
+#include "postgres/script.h"
 #include "postgres/variables.h"
 #include "postgres/wire.h"
 
@@ -22,6 +25,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::postgres {
@@ -31,7 +35,7 @@ struct Commons {
     Clock& clock;
     SpoolSpace& space;
     std::int64_t timeout_ms = 0;
-    Budget memory{64 << 20};  // prepared statements, portals, savepoints, and large messages
+    Budget memory{64 << 20};  // prepared statements, portals, savepoints, held rows and large messages
     obs::Counter statements = {}, errors = {}, rows = {};
 };
 
@@ -56,6 +60,7 @@ class Session {
     const char* state() const;  // while it needs input, as pg_stat_activity names it
     std::string application() const { return variables_.value("application_name"); }
     std::size_t portal_count() const { return portals_.size() - portals_.count(""); }  // those with a name
+    std::int64_t held_rows() const { return held_.count(); }
 
     std::string input, output;
     std::atomic<bool> is_cancelled{false}, has_left{false};
@@ -65,6 +70,7 @@ class Session {
         Command command;
         std::int64_t text_character = 0;  // where the command's text begins in what the client has sent; -1: nowhere
         std::vector<pgsql::Type> parameters = {};
+        std::vector<bool> is_open = {};  // of our own statement: the client has not given this parameter a type
         std::optional<std::vector<pgsql::Column>> columns = std::nullopt;  // those that the client may have been told
         Share share;
     };
@@ -83,6 +89,7 @@ class Session {
         std::optional<std::string> name;  // none: the transaction's beginning
         Variables variables;
         std::uint64_t number = 0;
+        HeldInserts::Mark held;
         Share share;
     };
     struct Sending {
@@ -93,6 +100,7 @@ class Session {
         std::string text;
         std::size_t at = 0;
         std::int64_t character = 0;  // the same place
+        bool has_checked_names = false;
     };
 
     // session.cc
@@ -101,8 +109,9 @@ class Session {
     Checked<> on_parse(const Message& message);
     Checked<> on_bind(const Message& message);
     Checked<> on_describe(const Message& message);
+    Checked<> on_sync();
     Checked<> send_rows(Sending& sending);
-    void fail(const Problem& problem);
+    void fail(Problem problem);
     void notify(const char* severity, const char* state, std::string message);
     std::int64_t timeout_ms() const;
     // Without an engine it fails with an empty problem, and the step is repeated. So call it before changing anything.
@@ -111,6 +120,7 @@ class Session {
 
     // portals.cc
     Checked<std::shared_ptr<Prepared>> prepare(std::string_view text, std::int64_t character);
+    pgsql::Session dialect_session() const;
     Checked<pgsql::Translation> translate(const Prepared& prepared, std::span<const pgsql::Parameter> parameters);
     Checked<std::optional<std::vector<pgsql::Column>>> columns_without_query(const Command& command);
     Checked<std::shared_ptr<Portal>> bind(const std::shared_ptr<const Prepared>& prepared,
@@ -121,7 +131,6 @@ class Session {
     Checked<> execute(const std::shared_ptr<Portal>& portal, std::int64_t rows_max);
     Checked<> run(Portal& portal, std::string& tag);
     Checked<> run_query(Portal& portal);
-    Checked<> run_own(Portal& portal, std::string& tag);
     Checked<> run_show(Portal& portal);
     Checked<> run_fetch(Portal& portal);
     Checked<> run_transaction(const Command& command, std::string& tag);
@@ -130,6 +139,20 @@ class Session {
     Checked<> set_variables(const Command& command);
     void roll_back_to(const Savepoint& savepoint);
     void end_transaction();
+
+    // changes.cc
+    Checked<pgsql::Translation> translate_change(const Prepared& prepared,
+                                                 std::span<const pgsql::Parameter> parameters);
+    Checked<> describe_parameters(Prepared& prepared);
+    Checked<> check_may_change(const Command& command) const;
+    Checked<> run_own(Portal& portal, std::string& tag);
+    // Returns how many were stored, if that has happened at once and they were the only ones.
+    Checked<std::optional<std::int64_t>> hold(Engine& engine, const Job& job, statement::HeldRows rows);
+    Checked<> store_held();  // calls begin_job() if there are rows
+    Checked<std::int64_t> store_held(Engine& engine, const Job& job);
+    void notify_of_held_rows();  // for a statement that reads
+    void note_done(const std::string& what, std::int64_t rows);
+    std::string done_text() const;  // for the end of an error's message
 
     Commons& commons_;
     const auth::Caller caller_;
@@ -141,6 +164,9 @@ class Session {
     std::map<std::string, std::shared_ptr<const Prepared>, std::less<>> prepared_;
     std::map<std::string, std::shared_ptr<Portal>, std::less<>> portals_;
     std::vector<Savepoint> savepoints_;  // empty: no transaction is open
+    HeldInserts held_{memory_};
+    std::vector<std::pair<std::string, std::int64_t>> done_;  // the changes of this batch, and their rows
+    bool ends_batch_ = false;                                 // the present statement is known to be its last
     std::uint64_t last_number_ = 0;
     bool has_failed_ = false;   // the open transaction
     bool awaits_sync_ = false;  // after an error in the extended protocol
@@ -150,6 +176,9 @@ class Session {
     std::optional<std::int64_t> began_us_;  // since when the present statement has wanted an engine
 };
 
-std::int64_t count_characters(std::string_view text);
+inline constexpr pgsql::Type type_named_unknown{705};
+
+bool have_same_types(const std::vector<pgsql::Column>& a, const std::vector<pgsql::Column>& b);
+Problem changed_columns();
 
 }  // namespace weir::postgres

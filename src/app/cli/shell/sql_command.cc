@@ -6,6 +6,7 @@
 #include "cli/shell/statement_history.h"
 #include "record/json.h"
 #include "server/text_file.h"
+#include "sql/script.h"
 #include "sql/statement.h"
 
 #include <algorithm>
@@ -181,6 +182,25 @@ std::string sql_request(const std::string& statement, const SqlOptions& options)
     return to_text(request);
 }
 
+std::optional<ScriptTypo> find_typo(const std::vector<std::string>& statements) {
+    bool changes = false;
+    for (std::size_t i = 0; statements.size() > 1 && i < statements.size(); ++i) {
+        const Result<sql::Statement> parsed = sql::parse_whole(statements[i]);
+        if (parsed) changes = changes || !sql::is_read(parsed.value());
+        if (parsed || !changes) continue;
+        ScriptTypo typo{i, {}};
+        Problem& problem = typo.outcome.problem = problem_of(parsed.error());
+        if (parsed.error().code == Errc::invalid_argument) {
+            problem.status = 400;
+            problem.code = "sql_error";
+        }
+        problem.detail += "; no statement of the script has run";
+        problem.position = parsed.error().position;
+        return typo;
+    }
+    return std::nullopt;
+}
+
 Exit run_sql(const Console& console, Client& client, const SqlOptions& options) {
     const Result<std::string> read = script_of(options);
     if (!read) return console.fail(Exit::usage, read.error().detail);
@@ -197,6 +217,7 @@ Exit run_sql(const Console& console, Client& client, const SqlOptions& options) 
     if (is_array) console.write("[");
     Exit exit = Exit::ok;
     std::size_t searched = 0;
+    const std::optional<ScriptTypo> typo = find_typo(statements);
     for (const std::string& statement : statements) {
         // Where the statement stands in the script, so that an error names the file's line.
         const std::size_t found = script.find(statement, searched);
@@ -204,8 +225,10 @@ Exit run_sql(const Console& console, Client& client, const SqlOptions& options) 
         searched = found == std::string::npos ? searched : found + statement.size();
         const std::int64_t line = 1 + std::ranges::count(std::string_view(script).substr(0, start), '\n');
 
+        if (typo && &statement != &statements[typo->statement]) continue;
         bool is_torn = false;
-        const Client::Outcome outcome = print_answer(console, client, statement, options, is_torn);
+        const Client::Outcome outcome =
+            typo ? typo->outcome : print_answer(console, client, statement, options, is_torn);
         if (console.write_error != 0) return exit;  // the reader of our output has gone
         if (is_json && !is_torn) {
             if (!outcome.ok()) console.write(error_document(outcome.problem));

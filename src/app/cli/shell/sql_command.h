@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace weir::cli {
 
@@ -25,6 +26,13 @@ struct Asking;
 struct Command;
 // --timeout and --max-rows.
 void add_query_limits(Command& command, SqlOptions& options, std::string& timeout);
+
+// A syntax error in a script, if a statement before it would change something. Then none of the script is sent.
+struct ScriptTypo {
+    std::size_t statement = 0;  // its index
+    Client::Outcome outcome;    // as if the server had refused it
+};
+std::optional<ScriptTypo> find_typo(const std::vector<std::string>& statements);
 
 // Stops at the first statement that fails; its code is the result. Exit::partial: a result had more rows than were
 // returned. `-o json` prints one document: the answer, or an

@@ -232,7 +232,12 @@ bool Shell::take_line(LineEditor& editor, const std::string& line) {
     typed_ += line + '\n';
     if (!ends_statement(typed_)) return true;
     keep(editor, typed_.substr(0, typed_.size() - 1));
-    for (const std::string& statement : sql::split_statements(std::exchange(typed_, {})))
+    const std::vector<std::string> statements = sql::split_statements(std::exchange(typed_, {}));
+    if (const std::optional<ScriptTypo> typo = find_typo(statements)) {
+        say_outcome(console_, typo->outcome, statements[typo->statement], 1);
+        return true;
+    }
+    for (const std::string& statement : statements)
         if (!run_one(statement)) break;
     return true;
 }

@@ -336,11 +336,9 @@ Value Translator::literal(const std::string& text, Type type, std::size_t token)
                                                                                                     : "- 1"}),
                                 Type::date),
                            type);
-        sql = time_literal(word == "epoch"       ? "1970-01-01Z"
-                           : word == "infinity"  ? "9999-12-31"
-                           : word == "-infinity" ? "0001-01-01"
-                                                 : trimmed(text),
-                           type);
+        if (const std::optional<std::int64_t> ms = time_of(text, type))
+            sql = type == Type::date ? "(DATE '" + record::format_rfc3339(*ms).substr(0, 10) + "')"
+                                     : "(TIMESTAMPTZ '" + record::format_rfc3339(*ms) + "')";
     } else if (type == Type::interval) {
         const std::string length = number_from<double>(word) ? word + " seconds" : word;
         if (record::parse_interval(length)) sql = "(INTERVAL " + syntax::quote_string(length) + ")";
@@ -360,7 +358,11 @@ Value Translator::literal(const std::string& text, Type type, std::size_t token)
 }
 
 // An offset or a zone counts only for timestamptz. Without one, the session's zone is meant.
-std::optional<std::string> Translator::time_literal(std::string_view text, Type type) const {
+std::optional<std::int64_t> Translator::time_of(std::string_view text, Type type) const {
+    text = trimmed(text);
+    if (same_text(text, "epoch")) text = "1970-01-01Z";
+    if (same_text(text, "infinity")) text = "9999-12-31";
+    if (same_text(text, "-infinity")) text = "0001-01-01";
     std::size_t zone_at = std::min(text.find_first_of("+-Zz", 10), text.size());
     if (const std::size_t blank = text.rfind(' '); blank < zone_at && text[blank + 1] >= 'A') zone_at = blank + 1;
     const std::string zone = zone_at < text.size() ? std::string(text.substr(zone_at)) : session_.time_zone;
@@ -368,7 +370,7 @@ std::optional<std::string> Translator::time_literal(std::string_view text, Type 
     std::optional<std::int64_t> ms = record::parse_time_literal(wall);
     if (!ms && !number_from<double>(wall)) ms = record::parse_time(wall);
     if (!ms || !record::is_calendar_time(*ms)) return std::nullopt;
-    if (type == Type::date) return "(DATE '" + record::format_rfc3339(*ms).substr(0, 10) + "')";
+    if (type == Type::date) return ms;
     if (const std::optional<std::int64_t> offset_ms = offset_ms_of(zone)) {
         *ms -= type == Type::timestamptz ? *offset_ms : 0;
     } else {
@@ -376,7 +378,7 @@ std::optional<std::string> Translator::time_literal(std::string_view text, Type 
         if (!clock) return std::nullopt;
         if (type == Type::timestamptz) ms = clock.value().to_utc(*ms);
     }
-    return "(TIMESTAMPTZ '" + record::format_rfc3339(*ms) + "')";
+    return ms;
 }
 
 std::string Translator::shifted(const std::string& sql, const std::optional<Value>& zone, bool is_to_local) const {

@@ -158,20 +158,32 @@ Source Translator::named_source(const Table& table, Scope& scope, const std::str
         return out;
     }
     if (std::optional<Source> catalog = catalog_source(table.name, alias)) return std::move(*catalog);
-    const Relation* relation =
-        find_relation(table.name.starts_with("public.") ? without_schema(table.name) : table.name);
-    if (relation == nullptr) {
-        fail(table.span.first, "42P01", "relation \"" + table.name + "\" does not exist");
-        return {};
-    }
-    Source out{relation->name.starts_with("sys.") ? "sys." + syntax::quoted_name(relation->name.substr(4))
-                                                  : syntax::quoted_name(relation->name)};
-    for (const Column& column : relation->columns)
-        out.fields.push_back({"", column.name, made(alias + "." + syntax::quoted_name(column.name), column.type)});
+    const Relation* relation = stored_relation(table.name, table.span.first);
+    if (relation == nullptr) return {};
+    return {relation->name.starts_with("sys.") ? "sys." + syntax::quoted_name(relation->name.substr(4))
+                                               : syntax::quoted_name(relation->name),
+            fields_of(*relation, alias)};
+}
+
+const Relation* Translator::stored_relation(const std::string& name, std::size_t token) {
+    const Relation* relation = find_relation(name.starts_with("public.") ? without_schema(name) : name);
+    if (relation == nullptr) fail(token, "42P01", "relation \"" + name + "\" does not exist");
+    return relation;
+}
+
+std::vector<Field> Translator::fields_of(const Relation& relation, const std::string& alias) {
+    std::vector<Field> fields;
+    for (const Column& column : relation.columns)
+        fields.push_back({"", column.name, made(alias + "." + syntax::quoted_name(column.name), column.type)});
     for (const auto& [name, type] : hidden_fields)
-        if (relation->has_hidden_columns)
-            out.fields.push_back({"", std::string(name), made(concat(alias, ".", name), type), false, true});
-    return out;
+        if (relation.has_hidden_columns)
+            fields.push_back({"", std::string(name), made(concat(alias, ".", name), type), false, true});
+    return fields;
+}
+
+std::string Translator::new_alias() {
+    const std::string alias = concat("t", ++aliases_);
+    return same_text(alias, kept_name_) ? concat("t", ++aliases_) : alias;
 }
 
 // Nothing: it is no function that returns rows. A field without a name gets that of the table.

@@ -29,6 +29,18 @@ using types::has_word;
 // Errors: invalid_argument with position.
 Result<std::vector<syntax::Token>> read_tokens(std::string_view text, std::deque<std::string>& texts);
 
+// An INSERT or a DELETE.
+struct Change {
+    const syntax::Query* query = nullptr;  // of a DELETE: a SELECT with its table and its condition
+    bool is_insert = false, is_explained = false, cascades = false;
+    // Only of an INSERT:
+    std::string name = {};
+    std::size_t name_token = 0;
+    std::vector<std::string> columns = {};
+};
+// changes.cc. `tree` is over `tokens`, of which it changes some. Errors: invalid_argument with position.
+Result<Change> read_change(std::vector<syntax::Token>& tokens, syntax::Tree& tree);
+
 struct Value {
     std::string sql = "NULL";                  // one operand: an operation has parentheses
     Type type = Type::unknown;                 // unknown: a quoted literal, NULL or a parameter, until it meets a type
@@ -105,9 +117,11 @@ class Translator {
     Translator(const syntax::Tree& tree, const Session& session, std::span<const Parameter> parameters)
         : tree_(tree), session_(session), parameters_(parameters.begin(), parameters.end()) {}
     Translation run(const syntax::Query& root);
+    Translation run(const Change& change);
 
   private:
     // translate.cc
+    Translation finished(Translation out);
     Value fail(std::size_t token, const char* state, std::string message);
     // We cannot compute this. Whoever finds that no row needs it restores `lack_`.
     Value lack(std::size_t token, const char* state, std::string message);
@@ -115,6 +129,14 @@ class Translator {
     bool is_within_limits(std::size_t token, std::size_t bytes);
     const std::string* setting(std::string_view name) const;
     const Relation* find_relation(std::string_view name);
+
+    // changes.cc
+    // " FROM name WHERE condition", where the relation has its own name and no alias.
+    std::string filter(const syntax::Select& select, const Relation& relation);
+    std::string insertion(const Change& change);
+    // The SQL of a value for a column of type `to`.
+    std::string assigned(const Value& value, Type to);
+    std::string assigned_constant(const Value& value, Type to);
 
     // queries.cc
     Selected query(const syntax::Query& query, Scope* outer, CommonTable* recursive = nullptr);
@@ -136,7 +158,9 @@ class Translator {
     Source named_source(const syntax::Table& table, Scope& scope, const std::string& alias);
     std::optional<Source> function_source(const std::string& name, Values args, const std::string& alias,
                                           std::size_t token);
-    std::string new_alias() { return concat("t", ++aliases_); }
+    const Relation* stored_relation(const std::string& name, std::size_t token);  // null: it has failed
+    static std::vector<Field> fields_of(const Relation& relation, const std::string& alias);
+    std::string new_alias();
 
     // expressions.cc
     Value expression(const Expr& expr, Scope& scope);
@@ -165,7 +189,7 @@ class Translator {
     Value coerce(Value value, Type to);   // only as PostgreSQL does without being asked
     Type unify(Values& values);           // coerces all to their common type
     Value literal(const std::string& text, Type type, std::size_t token);
-    std::optional<std::string> time_literal(std::string_view text, Type type) const;
+    std::optional<std::int64_t> time_of(std::string_view text, Type type) const;
     Value as_text(const Value& value);
     // What the clock of a zone shows at a time, and back. Without a zone, the session's.
     std::string local(const std::string& sql, const std::optional<Value>& zone = {}) const {
@@ -199,6 +223,7 @@ class Translator {
     std::deque<Relation> described_;
     std::optional<Problem> error_, lack_;
     std::vector<std::pair<std::string, std::string>> settings_;
+    std::string kept_name_;  // of the relation that is printed without an alias
     std::size_t aliases_ = 0, depth_ = 0, printed_bytes_ = 0;
 };
 

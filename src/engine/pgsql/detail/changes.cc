@@ -1,0 +1,204 @@
+// DELETE and INSERT. Their conditions and queries are translated as those of a SELECT are.
+//
+// A value of an INSERT ends up in an event, which its column reads as it reads any sender's. So text stays as it was
+// written wherever the column can read it, and a time without a zone is printed as text without an offset.
+#include "base/ascii.h"
+#include "base/limits.h"
+#include "base/number_text.h"
+#include "pgsql/detail/translator.h"
+#include "record/time.h"
+#include "syntax/parser.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::pgsql::detail {
+namespace {
+
+using syntax::Token;
+
+// The lexer has put these words into quotes, because they are names elsewhere.
+bool is_verb(const Token& token, std::string_view verb) {
+    return token.kind == syntax::TokenKind::quoted && syntax::token_value(token) == verb;
+}
+
+// Whether the query is one SELECT from one table, with at most a WHERE.
+bool is_filter_of_table(const syntax::Query& query) {
+    if (!query.with.empty() || query.selects.size() != 1) return false;
+    const syntax::Select& select = *query.selects[0];
+    return select.from.size() == 1 && select.from[0].form == syntax::Table::Form::name &&
+           select.from[0].columns.empty() && select.from[0].on == nullptr && !select.is_distinct &&
+           select.distinct_on.empty() && std::max(select.where_end, select.from[0].span.last) == query.span.last;
+}
+
+// DELETE FROM t WHERE c is parsed as SELECT FROM t WHERE c.
+Result<Change> read_delete(std::vector<Token>& tokens, syntax::Tree& tree, std::size_t verb) {
+    Change change{.is_explained = verb > 0};
+    if (!tokens[verb + 1].is_word("from")) return tree.error(verb + 1, "syntax error, expected FROM");
+    tokens[verb] = {syntax::TokenKind::word, tokens[verb].position, "select"};
+    std::size_t last = tokens.size() - 2;
+    while (tokens[last].is(";"))
+        --last;
+    change.cascades = tokens[last].is_word("cascade");
+    if (change.cascades) tokens[last] = {syntax::TokenKind::op, tokens[last].position, ";"};
+    change.query = TRY(syntax::parse_query(tree, syntax::Grammar::postgres, verb));
+    if (!is_filter_of_table(*change.query) || change.query->selects[0]->where == nullptr)
+        return tree.error(verb, "DELETE needs one stream, table or view, then WHERE and a condition");
+    return change;
+}
+
+Result<Change> read_insert(const std::vector<Token>& tokens, syntax::Tree& tree) {
+    Change change{.is_insert = true, .name_token = 2};
+    if (!tokens[1].is_word("into")) return tree.error(1, "syntax error, expected INTO");
+    std::size_t at = 1;
+    do {
+        if (!tokens[++at].is_name()) return tree.error(at, "syntax error, expected the name of a stream or table");
+        append_all(change.name, change.name.empty() ? "" : ".", syntax::token_value(tokens[at]));
+    } while (tokens[++at].is("."));
+    if (tokens[at].is_word("as") && tokens[at + 1].is_name()) at += 2;
+    if (tokens[at].is("(") && tokens[at + 1].is_name() &&
+        !tokens[at + 1].is_one_of({"select", "with", "values", "table"})) {
+        do {
+            if (!tokens[++at].is_name()) return tree.error(at, "syntax error, expected a column");
+            change.columns.push_back(syntax::token_value(tokens[at]));
+        } while (tokens[++at].is(","));
+        if (!tokens[at].is(")")) return tree.error(at, "syntax error, expected ')'");
+        ++at;
+    }
+    change.query = TRY(syntax::parse_query(tree, syntax::Grammar::postgres, at));
+    return change;
+}
+
+bool is_star_of_table(const syntax::Query& query) {
+    if (!is_filter_of_table(query)) return false;
+    const syntax::Select& select = *query.selects[0];
+    return select.items.size() == 1 && select.items[0].value == nullptr && select.items[0].table.empty() &&
+           !select.from[0].alias;
+}
+
+bool is_only_values(const syntax::Query& query) {
+    return query.with.empty() && query.selects.size() == 1 && !query.selects[0]->rows.empty() &&
+           query.selects[0]->span.last == query.span.last;
+}
+
+// Whether the text may be a value of the type that no column reads, whatever its FORMAT is.
+bool is_spelling_of_postgres(std::string_view text, Type type) {
+    if (type == Type::boolean) return true;
+    if (type == Type::bytea) return text.starts_with("\\x");
+    const std::string_view last = text.substr(text.rfind(' ') + 1);
+    if (!is_moment(type) || last.empty()) return false;
+    if (text.find_first_of("0123456789") == std::string_view::npos) return true;            // now
+    if (is_ascii_letter(last[0]) && last.find('/') != std::string_view::npos) return true;  // ... Europe/Berlin
+    return type == Type::date && (last[0] == '+' || last[0] == '-');                        // 2026-03-01 +01, from JDBC
+}
+
+}  // namespace
+
+Result<Change> read_change(std::vector<Token>& tokens, syntax::Tree& tree) {
+    if (is_verb(tokens[0], "insert")) return read_insert(tokens, tree);
+    const std::size_t verb = tokens[0].is_word("explain") ? 1 : 0;
+    if (is_verb(tokens[verb], "delete")) return read_delete(tokens, tree, verb);
+    return tree.error(verb, "syntax error, expected INSERT or DELETE");
+}
+
+Translation Translator::run(const Change& change) {
+    Translation out;
+    if (change.is_insert) {
+        out.sql = insertion(change);
+    } else {
+        const syntax::Select& select = *change.query->selects[0];
+        if (const Relation* relation = stored_relation(select.from[0].name, select.from[0].span.first))
+            out.sql = concat(change.is_explained ? "EXPLAIN " : "", "DELETE", filter(select, *relation),
+                             change.cascades ? " CASCADE" : "");
+    }
+    return finished(std::move(out));
+}
+
+std::string Translator::filter(const syntax::Select& select, const Relation& relation) {
+    const std::string name = syntax::quoted_name(relation.name);
+    kept_name_ = relation.name;
+    Scope scope{.fields = fields_of(relation, name)};
+    for (Field& field : scope.fields)
+        field.table = select.from[0].alias.value_or(relation.name);
+    return " FROM " + name + (select.where == nullptr ? "" : " WHERE " + condition(*select.where, scope));
+}
+
+std::string Translator::insertion(const Change& change) {
+    const Relation* target = stored_relation(change.name, change.name_token);
+    if (target == nullptr) return {};
+    std::string head = "INSERT INTO " + syntax::quoted_name(target->name);
+    std::vector<Column> columns = change.columns.empty() ? target->columns : std::vector<Column>();
+    for (const std::string& name : change.columns) {
+        // The statement itself refuses a name that is no column.
+        const auto exact = std::ranges::find(target->columns, name, &Column::name);
+        const Column* known =
+            exact != target->columns.end() ? &*exact : syntax::find_named(target->columns, name, &Column::name);
+        columns.push_back(known != nullptr ? *known : Column{name, name == "_deleted" ? Type::boolean : Type::text});
+        append_all(head, columns.size() == 1 ? " (" : ",", syntax::quoted_if_needed(columns.back().name),
+                   columns.size() == change.columns.size() ? ")" : "");
+    }
+    const auto type_at = [&columns](std::size_t i) { return i < columns.size() ? columns[i].type : Type::text; };
+    const syntax::Select& first = *change.query->selects[0];
+    if (is_only_values(*change.query)) {
+        Scope scope;
+        head += " VALUES ";
+        for (const std::vector<const Expr*>& row : first.rows) {
+            head += &row == first.rows.data() ? "(" : ",(";
+            for (std::size_t i = 0; i < row.size(); ++i)
+                append_all(head, i == 0 ? "" : ",", assigned(expression(*row[i], scope), type_at(i)));
+            head += ')';
+            if (!is_within_limits(row[0]->span.first, 0) || head.size() > limits::sql_bytes_max) break;
+        }
+        return head;
+    }
+    // A copy of a stream has to keep this form.
+    if (change.columns.empty() && is_star_of_table(*change.query) && !catalog_source(first.from[0].name, "t")) {
+        const Relation* source = stored_relation(first.from[0].name, first.from[0].span.first);
+        if (source != nullptr && source->has_hidden_columns) return head + " SELECT *" + filter(first, *source);
+    }
+    Selected rows = query(*change.query, nullptr);
+    // The results keep their types, because GROUP BY, ORDER BY and UNION refer to them.
+    if (!rows.is_plain || !first.group_by.empty() || first.is_distinct || !first.distinct_on.empty())
+        rows = wrapped(std::move(rows));
+    for (std::size_t i = 0; i < rows.items.size(); ++i)
+        rows.items[i].value.sql = assigned(rows.items[i].value, type_at(i));
+    return head + " " + rows.sql();
+}
+
+std::string Translator::assigned(const Value& value, Type to) {
+    if (value.constant) return assigned_constant(value, to);
+    if (value.type == Type::unknown) return convert(value, to).sql;  // a parameter learns its type
+    if (!is_moment(value.type)) return value.sql;
+    if (to == Type::date || to == Type::time) return as_text(convert(value, to)).sql;
+    if (value.type != Type::timestamptz) return category_of(to) == 'N' ? value.sql : as_text(value).sql;
+    // Beside a TIMESTAMP, the text of another row would be read as a time in UTC.
+    return to == Type::timestamptz ? "rfc3339(" + value.sql + ")" : value.sql;
+}
+
+std::string Translator::assigned_constant(const Value& value, Type to) {
+    const std::string& text = *value.constant;
+    const char category = category_of(value.type);
+    if (category == 'X' || category == 'S') {
+        if (!is_spelling_of_postgres(text, to)) return syntax::quote_string(text);
+        const std::optional<Problem> lack_before = lack_;
+        const Value typed = literal(text, to, value.token);
+        lack_ = lack_before;
+        // What is no value of the type makes a dead letter.
+        return typed.type == to ? assigned(typed, to) : syntax::quote_string(text);
+    }
+    if (category == 'D' && value.type != Type::date && (to == Type::timestamptz || category_of(to) == 'S')) {
+        const std::int64_t ms = time_of(text, value.type).value_or(0);
+        const bool has_offset = text.find_first_of("+-Zz", 10) != std::string::npos;
+        if (record::parse_time(text) == ms && has_offset == (value.type == Type::timestamptz))
+            return syntax::quote_string(text);
+        const std::string written = record::format_rfc3339(ms);
+        return syntax::quote_string(value.type == Type::timestamptz ? written : written.substr(0, written.size() - 1));
+    }
+    if (category == 'D') return assigned(made(value.sql, value.type), to);
+    // As text, a decimal keeps all of its digits.
+    if (category == 'T' || category == 'J' || (value.type == Type::numeric && value.parameter != 0))
+        return syntax::quote_string(text);
+    return category == 'N' && number_from<std::int64_t>(text) ? text : value.sql;
+}
+
+}  // namespace weir::pgsql::detail

@@ -1,0 +1,157 @@
+// Our own statements in a session, and the rows of INSERTs that wait for the end of their transaction or batch.
+#include "base/text.h"
+#include "postgres/session.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::postgres {
+
+using statement::HeldRows;
+
+// If the translation keeps its error, the statement is as the client wrote it, and runs with our meaning.
+Checked<pgsql::Translation> Session::translate_change(const Prepared& prepared,
+                                                      std::span<const pgsql::Parameter> parameters) {
+    const Command& command = prepared.command;
+    pgsql::Translation translation;
+    if (command.is_translated) {
+        const Job job = TRY(begin_job());
+        translation = TRY(engine_->translate(job, command, dialect_session(), parameters));
+        if (!translation.error) return translation;
+        TRY(located(check_ours_instead(command.text, *translation.error), command.text, prepared.text_character));
+        translation.notices.push_back(
+            concat("this statement has Weirhouse's meaning, in which LIKE ignores case and a condition's times are in "
+                   "UTC, because it has none in PostgreSQL: ",
+                   translation.error->message));
+    }
+    translation.sql = TRY(with_literals(command.text, parameters));
+    return translation;
+}
+
+Checked<> Session::describe_parameters(Prepared& prepared) {
+    std::vector<pgsql::Type>& types = prepared.parameters;
+    types.resize(std::max(types.size(), count_parameters(prepared.command.text)));
+    std::vector<pgsql::Parameter> parameters;
+    for (pgsql::Type& type : types) {
+        if (type == type_named_unknown) type = pgsql::Type::unknown;
+        prepared.is_open.push_back(type == pgsql::Type::unknown);
+        parameters.push_back({type});
+    }
+    std::vector<pgsql::Type> learned;
+    if (std::ranges::count(prepared.is_open, true) > 0 && variables_.value("weir.text_parameters") == "off")
+        learned = TRY(translate_change(prepared, parameters)).parameters;
+    for (std::size_t i = 0; i < types.size(); ++i)
+        if (prepared.is_open[i]) types[i] = i < learned.size() ? learned[i] : pgsql::Type::text;
+    return {};
+}
+
+Checked<> Session::check_may_change(const Command& command) const {
+    const std::string verb = command.is_insert() ? "INSERT" : command.tag;  // its tag has a number
+    if (command.kind == Command::Kind::own_change && command.tag != "CANCEL" &&
+        variables_.value("transaction_read_only") == "on")
+        return Problem{"25006", "cannot execute " + verb + " in a read-only transaction"};
+    if (command.is_destructive && caller_.role == auth::Role::reader)
+        return Problem{"42501", "permission denied: a reader's key cannot change anything"};
+    if (command.is_destructive && !command.has_values && !savepoints_.empty())
+        return Problem{"25001", concat(command.is_insert() ? "INSERT from a query" : verb,
+                                       " cannot run inside a transaction block, because ROLLBACK could not undo it; "
+                                       "switch autocommit on")};
+    return {};
+}
+
+Checked<> Session::run_own(Portal& portal, std::string& tag) {
+    const Command& command = portal.prepared->command;
+    TRY(check_may_change(command));
+    const Job job = TRY(begin_job());
+    Engine& engine = *std::exchange(engine_, nullptr);
+    for (const std::string& notice : portal.translation.notices)
+        notify("NOTICE", "00000", notice);
+    if (command.has_values && command.has_subquery) notify_of_held_rows();
+    const std::string zone = variables_.zone().name;
+    HeldRows rows;
+    const OwnStatement own{.text = command.kind == Command::Kind::own_change ? portal.translation.sql : command.text,
+                           .is_translated = command.is_translated && !portal.translation.error,
+                           .time_zone = zone == "UTC" ? "" : zone,
+                           .held = command.has_values ? &rows : nullptr,
+                           .must_hold = command.has_values && !savepoints_.empty()};
+    Answer answer = TRY(located(engine.run_own(job, command, own), own.text, portal.prepared->text_character));
+    began_us_.reset();
+    const bool has_changed =
+        command.kind == Command::Kind::own_change && tag != "CANCEL" && tag != "EXPLAIN" && rows.count == 0;
+    if (has_changed && !savepoints_.empty())
+        notify("NOTICE", "00000", command.tag + " takes effect at once, and ROLLBACK does not undo it");
+    if (command.has_subquery && !command.is_translated)
+        notify("NOTICE", "00000", "the SELECT in this statement has Weirhouse's meaning, not PostgreSQL's");
+    for (std::string& warning : answer.warnings)
+        notify("NOTICE", "00000", std::move(warning));
+    if (has_changed) note_done(command.is_insert() ? "INSERT" : tag, answer.changed);
+    if (rows.count > 0) answer.changed = TRY(hold(engine, job, std::move(rows))).value_or(answer.changed);
+    if (command.is_insert() || tag == "DELETE") tag += concat(' ', answer.changed);
+    if (command.kind != Command::Kind::own_read) return {};
+    if (portal.columns && !have_same_types(*portal.columns, answer.columns)) return changed_columns();
+    portal.columns = std::move(answer.columns);
+    portal.rows = std::move(answer.rows);
+    return {};
+}
+
+Checked<std::optional<std::int64_t>> Session::hold(Engine& engine, const Job& job, HeldRows rows) {
+    const HeldInserts::Mark before = held_.mark();
+    const bool has_room = held_.add(std::move(rows));
+    std::optional<std::int64_t> stored;
+    if (savepoints_.empty() && (!has_room || ends_batch_)) {
+        stored = TRY(store_held(engine, job));
+    } else if (!has_room) {
+        held_.go_back_to(before);
+        return Problem{"54000",
+                       concat("a transaction holds at most ", people_count(HeldRows::count_max), " rows and ",
+                              people_bytes(HeldRows::bytes_max),
+                              " of INSERTs, and less while the sessions are short of memory; commit more often")};
+    }
+    return before.empty() ? stored : std::nullopt;
+}
+
+Checked<> Session::store_held() {
+    if (held_.count() == 0) return {};
+    const Job job = TRY(begin_job());
+    TRY(store_held(*std::exchange(engine_, nullptr), job));
+    began_us_.reset();
+    return {};
+}
+
+Checked<std::int64_t> Session::store_held(Engine& engine, const Job& job) {
+    std::vector<HeldRows> streams = held_.take();
+    for (const HeldRows& rows : streams)
+        TRY(engine.check_held(rows));
+    std::int64_t stored = 0;
+    for (HeldRows& rows : streams) {
+        const std::string what = "INSERT INTO " + rows.stream;
+        Answer answer = TRY(engine.store_held(job, std::move(rows)));
+        for (std::string& warning : answer.warnings)
+            notify("NOTICE", "00000", std::move(warning));
+        note_done(what, answer.changed);
+        stored += answer.changed;
+    }
+    return stored;
+}
+
+void Session::notify_of_held_rows() {
+    if (held_.count() > 0)
+        notify("NOTICE", "00000", "the rows that this transaction has inserted are not visible before COMMIT");
+}
+
+void Session::note_done(const std::string& what, std::int64_t rows) {
+    constexpr std::size_t listed_max = 8;
+    const std::string name = done_.size() < listed_max ? what : "more";
+    auto same = std::ranges::find_if(done_, [&](const auto& one) { return one.first == what || one.first == name; });
+    if (same == done_.end()) same = done_.emplace(same, name, 0);
+    same->second += rows;
+}
+
+std::string Session::done_text() const {
+    std::string list;
+    for (const auto& [what, rows] : done_)
+        append_all(list, list.empty() ? "" : ", ", what, rows > 0 ? " (" + people_count_of(rows, "row") + ")" : "");
+    return list.empty() ? list : ". This was done before the error, and stays: " + list;
+}
+
+}  // namespace weir::postgres

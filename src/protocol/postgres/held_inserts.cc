@@ -1,0 +1,55 @@
+#include "postgres/held_inserts.h"
+
+#include <algorithm>
+
+namespace weir::postgres {
+
+using statement::HeldRows;
+
+std::int64_t HeldInserts::count() const {
+    std::int64_t sum = 0;
+    for (const HeldRows& rows : streams_)
+        sum += rows.count;
+    return sum;
+}
+
+std::size_t HeldInserts::bytes() const {
+    std::size_t sum = 0;
+    for (const HeldRows& rows : streams_)
+        sum += sizeof rows + rows.lines.size();
+    return sum;
+}
+
+bool HeldInserts::add(HeldRows rows) {
+    if (const auto same = std::ranges::find(streams_, rows.id, &HeldRows::id); same == streams_.end()) {
+        streams_.push_back(std::move(rows));
+    } else {
+        same->lines += rows.lines;
+        same->count += rows.count;
+    }
+    return bytes() <= HeldRows::bytes_max && count() <= HeldRows::count_max && share_.resize(bytes());
+}
+
+HeldInserts::Mark HeldInserts::mark() const {
+    Mark mark;
+    for (const HeldRows& rows : streams_)
+        mark.emplace_back(rows.lines.size(), rows.count);
+    return mark;
+}
+
+void HeldInserts::go_back_to(const Mark& mark) {
+    streams_.resize(std::min(streams_.size(), mark.size()));
+    for (std::size_t i = 0; i < streams_.size(); ++i) {
+        streams_[i].lines.resize(mark[i].first);
+        streams_[i].lines.shrink_to_fit();
+        streams_[i].count = mark[i].second;
+    }
+    (void)share_.resize(bytes());  // it shrinks
+}
+
+std::vector<HeldRows> HeldInserts::take() {
+    (void)share_.resize(0);
+    return std::exchange(streams_, {});
+}
+
+}  // namespace weir::postgres

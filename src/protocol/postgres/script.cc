@@ -1,0 +1,249 @@
+#include "postgres/script.h"
+
+#include "base/ascii.h"
+#include "sql/rewrite.h"
+#include "sql/script.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+
+namespace weir::postgres {
+namespace {
+
+bool is_own(const Command& command) {
+    return command.kind == Command::Kind::own_read || command.kind == Command::Kind::own_change;
+}
+
+// `checked` has a position in the command's text.
+Checked<> in_script(Checked<> checked, const Command& command, const ScriptCursor& script) {
+    if (checked || checked.error().position < 0) return checked;
+    std::int64_t& position = checked.error().position;
+    position = command.text_position < 0 ? -1 : position + command.text_position;
+    return located(std::move(checked), script.statement(), script.character());
+}
+
+Checked<> check_command(const Command& command) {
+    const std::optional<Problem> problem = command.has_query() || command.is_translated
+                                               ? pgsql::syntax_error(command.text, command.is_translated)
+                                               : std::nullopt;
+    if (!is_own(command) || (command.is_translated && !problem)) return problem ? Checked<>(*problem) : Checked<>();
+    if (command.is_translated) return check_ours_instead(command.text, *problem);
+    const Result<sql::Statement> parsed = sql::parse_whole(command.text);
+    return parsed ? Checked<>() : problem_of(parsed.error());
+}
+
+bool is_about_name(const Problem& problem) {
+    return problem.state == "42P01" || problem.state == "42703" || problem.state == "42883";
+}
+
+// Other errors may be gone by the time the statement runs, but a cancel and the time limit end the check.
+Checked<> only_of_names(Checked<> checked) {
+    return checked || is_about_name(checked.error()) || checked.error().state == "57014" ? checked : Checked<>();
+}
+
+class NameCheck {
+  public:
+    NameCheck(Engine& engine, const Job& job, const pgsql::Session& session)
+        : engine_(engine), job_(job), session_(session) {}
+
+    Checked<> check(const Command& command) {
+        std::string text = command.text;
+        if (command.has_query() || command.is_translated) {
+            bool reads_changed = false;
+            auto translated = engine_.translate(job_, command, session_, {}, [&](std::string_view name) {
+                reads_changed = reads_changed || fate_of(name) == Fate::changed;
+                return fate_of(name) != Fate::kept;
+            });
+            if (!translated) return only_of_names(translated.error());
+            const std::optional<Problem>& problem = translated.value().error;
+            if (reads_changed) return {};
+            if (problem && (command.has_query() || problem->state == "42P01")) return only_of_names(*problem);
+            if (command.has_query()) return {};
+            is_translated_ = !problem;
+            if (is_translated_) text = std::move(translated.value().sql);
+        }
+        const Result<sql::Statement> parsed = sql::parse(text);
+        if (!is_own(command) || !parsed) return {};
+        return std::visit([this](const auto& one) { return only_of_names(this->check_names(one)); }, parsed.value());
+    }
+
+    // Notes what the statement does to names.
+    void pass(const Command& command) {
+        const Result<sql::Statement> parsed = sql::parse(command.text);
+        if (command.kind == Command::Kind::own_change && parsed)
+            std::visit([this](const auto& one) { this->note(one); }, parsed.value());
+    }
+
+  private:
+    enum class Fate : std::uint8_t { kept, changed, dropped };
+
+    void set(std::string_view name, Fate fate) { fates_[lower_ascii(name)] = fate; }
+
+    Fate fate_of(std::string_view name) const {
+        const std::string lower = lower_ascii(name);
+        for (const std::string_view suffix : {std::string_view(), sql::dead_letters_suffix, sql::late_suffix}) {
+            const auto found =
+                lower.ends_with(suffix) ? fates_.find(lower.substr(0, lower.size() - suffix.size())) : fates_.end();
+            if (found != fates_.end()) return found->second;
+        }
+        return Fate::kept;
+    }
+
+    template <class Statement>
+    void note(const Statement& statement) {
+        if constexpr (requires { statement.if_not_exists; }) set(statement.name, Fate::changed);
+    }
+    void note(const sql::DropObject& drop) { set(drop.name, Fate::dropped); }
+    void note(const sql::AlterStream& alter) {
+        set(alter.name, alter.new_name.empty() || alter.is_swap ? Fate::changed : Fate::dropped);
+        if (!alter.new_name.empty()) set(alter.new_name, Fate::changed);
+    }
+    void note(const sql::ChangeConnector& change) {
+        const bool creates = change.verb == sql::ChangeConnector::Verb::create;
+        if (creates) set(concat(change.is_source ? "source " : "sink ", change.name), Fate::changed);
+        if (creates && change.is_source) set(change.relation, Fate::changed);  // it may create its table
+    }
+    void note(const sql::ChangeAlert& change) {
+        if (change.verb == sql::ChangeAlert::Verb::create) set("alert " + change.name, Fate::changed);
+    }
+
+    Checked<> require(const std::string& name) {
+        if (fate_of(name) == Fate::dropped) return no_relation(name);
+        if (fate_of(name) == Fate::kept && !name.empty()) TRY(engine_.relation(job_, name));
+        return {};
+    }
+
+    Checked<> require_sources(const std::string& stream, const std::vector<sql::Join>& joins) {
+        for (const sql::Join& join : joins)
+            if (join.kind != sql::Join::Kind::each) TRY(require(join.name));
+        return require(stream);
+    }
+
+    // `kind` is sink, source or alert.
+    Checked<> require_object(const std::string& kind, const std::string& name) {
+        if (fate_of(concat(kind, " ", name)) != Fate::kept) return {};
+        const std::string text =
+            concat("SELECT 1 FROM sys.", kind, "s WHERE lower(name) = ", sql::quote_string(lower_ascii(name)));
+        if (TRY(engine_.count_rows(job_, text)) > 0) return {};
+        return Problem{"42P01", concat("there is no ", kind, " named ", name)};
+    }
+
+    // `text` is a query with our meaning, and `prefix` makes a statement of it that reads no events.
+    Checked<> compile(std::string_view prefix, const std::string& text) {
+        std::string dropped;
+        (void)sql::rewrite_query(text, [&](std::string_view name) -> const sql::TableShape* {
+            if (fate_of(name) == Fate::dropped) dropped = name;
+            return nullptr;
+        });
+        if (!dropped.empty()) return no_relation(dropped);
+        for (auto at = sql::next_token(text, 0); !at.text.empty(); at = sql::next_token(text, at.end()))
+            if (at.is_name() && fate_of(sql::token_value(at)) != Fate::kept) return {};
+        TRY(engine_.count_rows(job_, concat(prefix, text)));
+        return {};
+    }
+
+    Checked<> check_names(const sql::Show&) { return {}; }
+    Checked<> check_names(const sql::CancelQuery&) { return {}; }
+    Checked<> check_names(const sql::Select& select) { return compile("", select.text); }  // EXPLAIN or DESCRIBE
+    Checked<> check_names(const sql::FlushView& flush) { return require(flush.name); }
+    Checked<> check_names(const sql::DropObject& drop) { return drop.if_exists ? Checked<>() : require(drop.name); }
+    Checked<> check_names(const sql::CreatePlainView& view) {
+        return view.if_not_exists ? Checked<>() : compile("DESCRIBE ", view.query);
+    }
+    Checked<> check_names(const sql::CreateView& view) {
+        return view.if_not_exists ? Checked<>() : require_sources(view.stream, view.joins);
+    }
+    Checked<> check_names(const sql::CreateStream& create) {
+        if (!create.query || create.if_not_exists) return {};
+        for (const sql::FlowQuery* select : create.query->selects())
+            TRY(require_sources(select->stream, select->joins));
+        return {};
+    }
+    Checked<> check_names(const sql::AlterStream& alter) {
+        if (alter.if_exists) return {};
+        if (alter.is_swap) TRY(require(alter.new_name));
+        TRY(require(alter.name));
+        // One change of a column may be about the name that the one before it gives.
+        if (alter.changes.empty() || alter.changes[0].if_exists) return {};
+        return require_columns(alter.name, {alter.changes[0].name});
+    }
+    Checked<> check_names(const sql::Insert& insert) {
+        TRY(require(insert.name));
+        TRY(require_columns(insert.name, insert.columns));
+        return is_translated_ ? Checked<>() : compile("DESCRIBE ", insert.query);
+    }
+    Checked<> check_names(const sql::DeleteRows& deletion) {
+        if (is_translated_) return {};
+        return compile("DESCRIBE ",
+                       concat("SELECT 1 FROM ", sql::quoted_name(deletion.name), " WHERE ", deletion.condition));
+    }
+    Checked<> check_names(const sql::ChangeConnector& change) {
+        if (change.is_optional) return {};
+        if (change.verb != sql::ChangeConnector::Verb::create)
+            return require_object(change.is_source ? "source" : "sink", change.name);
+        return change.is_source ? Checked<>() : require(change.relation);
+    }
+    Checked<> check_names(const sql::ChangeAlert& change) {
+        if (change.is_optional) return {};
+        if (change.verb == sql::ChangeAlert::Verb::drop) return require_object("alert", change.name);
+        return change.verb == sql::ChangeAlert::Verb::create ? compile("DESCRIBE ", change.query) : Checked<>();
+    }
+
+    Checked<> require_columns(const std::string& name, const std::vector<std::string>& columns) {
+        if (fate_of(name) != Fate::kept || columns.empty()) return {};
+        const pgsql::Relation relation = TRY(engine_.relation(job_, name));
+        for (const std::string& column : columns)
+            if (sql::find_named(relation.columns, column, &pgsql::Column::name) == nullptr &&
+                !same_text(column, sql::deleted_column))
+                return Problem{"42703", concat(name, " has no column ", column)};
+        return {};
+    }
+
+    Engine& engine_;
+    const Job& job_;
+    const pgsql::Session& session_;
+    std::map<std::string, Fate> fates_;  // by names in lower case; "sink name" for what is no relation
+    bool is_translated_ = false;         // the present INSERT or DELETE is, so its query has been checked
+};
+
+}  // namespace
+
+void ScriptCursor::next() {
+    do {
+        character_ += count_characters(statement_);
+        statement_ = rest_.substr(0, statement_size(rest_));
+        rest_.remove_prefix(statement_.size());
+    } while (!statement_.empty() && is_blank(statement_));
+}
+
+Checked<> check_syntax(ScriptCursor script) {
+    for (; !script.at_end(); script.next()) {
+        const Command command = TRY(located(parse_command(script.statement()), script.statement(), script.character()));
+        TRY(in_script(check_command(command), command, script));
+    }
+    return {};
+}
+
+Checked<> check_later_names(ScriptCursor script, Engine& engine, const Job& job, const pgsql::Session& session) {
+    NameCheck names(engine, job, session);
+    const Command first = TRY(parse_command(script.statement()));
+    names.pass(first);
+    for (script.next(); !script.at_end(); script.next()) {
+        if (job.is_cancelled) return cancelled_by_client();
+        const Command command = TRY(parse_command(script.statement()));
+        Checked<> checked = in_script(names.check(command), command, script);
+        if (!checked) {
+            checked.error().message += concat(" (in a later statement, so ", first.tag, " has not run)");
+            return checked;
+        }
+        names.pass(command);
+    }
+    return {};
+}
+
+}  // namespace weir::postgres

@@ -1,0 +1,242 @@
+"""INSERT, DELETE and scripts on the PostgreSQL port."""
+import datetime
+import decimal
+import hashlib
+import json
+import subprocess
+from typing import Any
+
+from harness import wait_for
+from neighbours import program
+from sharded import Sharded
+from test_postgres_port import FLAG, PATIENCE, PostgresServer, Wire, connect, driver, port_in, state
+
+CHECKED = "CREATE STREAM s (n INTEGER CHECK (n > 0)) PARTITIONS 1"
+
+
+def notices_of(session: Any) -> list[str]:
+    notices: list[str] = []
+    session.add_notice_handler(lambda notice: notices.append(notice.message_primary))
+    return notices
+
+
+def failure(session: Any, statement: str, rows: Any = None) -> str:
+    try:
+        if rows is None:
+            session.execute(statement)
+        else:
+            session.cursor().executemany(statement, rows)
+    except driver().Error as error:
+        return f"{error.sqlstate} {error.diag.message_primary}"
+    raise AssertionError(statement + " did not fail")
+
+
+def numbers(server: Any, stream: str = "s") -> list[int]:
+    return [row[0] for row in server.sql(f"SELECT n FROM {stream} ORDER BY n")]
+
+
+def test_postgres_changes_delete_removes_what_select_shows() -> None:
+    with PostgresServer() as server, connect(server.postgres, options="-c TimeZone=America/Los_Angeles") as session:
+        notices = notices_of(session)
+        server.sql("CREATE STREAM s (n INTEGER, name TEXT, at TIMESTAMP, payload JSON FROM '$')")
+        server.sql("CREATE MATERIALIZED VIEW names AS SELECT name, count(*) AS n FROM s GROUP BY name")
+        server.post("s", "\n".join(json.dumps({"n": n, "name": name, "at": at, "user": "u"}) for n, name, at in (
+            (1, "test1", None), (2, "Test2", None), (3, "TEST3", None), (4, "a", "2026-01-01T07:59:00Z"),
+            (5, "b", "2026-01-01T08:00:00Z"), (6, "c", None), (7, "d", None), ("bad", "test4", None),
+            ("bad", "Test5", None))))
+        assert "did you mean user?" in failure(session, "DELETE FROM s WHERE usr IS NULL")
+        notices.clear()
+        assert session.execute("""DELETE FROM "public"."s" AS x WHERE x.name LIKE 'test%' CASCADE""").rowcount == 1
+        assert notices[:3] == ["s (stream): 1", "s_dead_letters (dead letters): 1", "names (view): 1"], notices
+        assert session.execute("DELETE FROM s WHERE at >= %s", ["2026-01-01"]).rowcount == 1
+        assert session.execute("DELETE FROM s WHERE n = ANY(%s)", [[6, 60]]).rowcount == 1
+        notices.clear()
+        assert session.execute("DELETE FROM s WHERE name GLOB 'd*' AND n = %s", [7]).rowcount == 1
+        assert "Weirhouse's meaning" in notices[0], notices
+        for wrong, want in ("n IN (SELECT n FROM nothing)", "42P01"), ("n = = 1", "42601"), ("n < ''", "22P02"):
+            assert want in failure(session, "DELETE FROM s WHERE " + wrong), wrong
+        assert numbers(server) == [2, 3, 4]
+        logged = server.sql("SELECT detail FROM sys.audit UNION ALL SELECT statement FROM sys.deletions")
+        assert "DELETE" in str(logged) and "test" not in str(logged), logged
+
+
+def test_postgres_changes_insert_reads_times_in_the_sessions_zone() -> None:
+    with PostgresServer() as server, connect(server.postgres, options="-c TimeZone=America/New_York") as session:
+        session.execute("CREATE STREAM s (n INTEGER, at TIMESTAMP, own TIMESTAMP ZONE 'Europe/Berlin', "
+                        "form TIMESTAMP FORMAT '%Y-%m-%d %H:%M', t TEXT)")
+        wall = datetime.datetime(2026, 1, 1, 10)
+        session.execute("INSERT INTO s VALUES (1, '2026-01-01 10:00', '2026-01-01 10:00', '2026-01-01 10:00', "
+                        "'2026-01-01 10:00')")
+        assert server.sql("SELECT * FROM s") == [
+            [1, "2026-01-01T15:00:00.000Z", "2026-01-01T09:00:00.000Z", "2026-01-01T10:00:00.000Z", "2026-01-01 10:00"]]
+        for n, value in enumerate(("2026-01-01 10:00", wall, wall.replace(hour=15, tzinfo=datetime.timezone.utc)), 2):
+            session.execute("INSERT INTO s (n, at) VALUES (%s, %s)", [n, value])
+        session.execute("INSERT INTO s (n, at) VALUES (5, '2026-01-01 16:00+01'), "
+                        "(6, TIMESTAMP '2026-01-01 10:00+09'), "
+                        "(7, DATE '2026-01-01' + INTERVAL '10 hours'), (8, to_timestamp(1767279600)), "
+                        "(9, '2026-01-01 10:00:00.000123'), (10, '1767279600'), (11, '2026-01-01 16:00 Europe/Berlin')")
+        session.execute("INSERT INTO s (n, at) SELECT 12, t FROM s WHERE at = '2026-01-01 10:00' AND n = 1")
+        session.execute("INSERT INTO s (n, at) SELECT 13, at::timestamp FROM s WHERE n = 1 ORDER BY 2")
+        session.execute("SET TIME ZONE 5.5; INSERT INTO s (n, at) VALUES (14, '2026-01-01 20:30')")
+        assert server.sql("SELECT at, count(*) FROM s GROUP BY 1") == [["2026-01-01T15:00:00.000Z", 14]]
+        assert "15:00:00.000123Z" in server.sql("SELECT _value FROM s WHERE n = 9")[0][0]
+
+
+def test_postgres_changes_insert_takes_postgresql_values() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        session.execute("CREATE STREAM s (t TEXT, ok BOOLEAN, raw BLOB, doc JSON, price REAL FORMAT 'money', "
+                        "exact DECIMAL(20, 2)) PARTITIONS 1; CREATE STREAM b (t TEXT)")
+        session.execute(r"""INSERT INTO "public"."s" AS x (t, ok, raw, doc)
+                            VALUES (E'a\\b', 'yes', '\x00ff', '{"a": 1}'),
+                            ($$it's$$, 1 > 2, '\x01'::bytea, '[1]'::jsonb)""")
+        session.execute("INSERT INTO s (t, doc, price, exact) VALUES ('A', %s, %s, %s)",
+                        [[1, 2], "$1,200.50", decimal.Decimal("123456789012345678.91")])
+        assert session.execute("SELECT t, ok, raw, doc, price FROM s").fetchall() == [
+            ("a\\b", True, b"\0\xff", {"a": 1}, None), ("it's", False, b"\1", [1], None),
+            ("A", None, None, [1, 2], 1200.5)]
+        assert session.execute("INSERT INTO b SELECT * FROM public.s WHERE t LIKE 'A%'").rowcount == 1
+        assert "123456789012345678.91" in server.sql("SELECT _value FROM b")[0][0]  # it was a copy
+        for setting, want in ("off", [25, 16, 701]), ("on", [25, 25, 25]):
+            session.execute(f"SET weir.text_parameters = {setting}")
+            session.pgconn.prepare(b"", b"INSERT INTO s (t, ok, price) VALUES ($1, $2, $3)")
+            described = session.pgconn.describe_prepared(b"")
+            assert [described.param_type(i) for i in range(3)] == want
+
+
+def test_postgres_changes_a_transaction_holds_its_rows() -> None:
+    with PostgresServer() as server, connect(server.postgres, autocommit=False) as session:
+        notices = notices_of(session)
+        server.sql(CHECKED)
+        server.sql("CREATE TABLE t (n INTEGER PRIMARY KEY)")
+        session.cursor().executemany("INSERT INTO s VALUES (%s)", [[1], [2]])
+        assert session.execute("INSERT INTO t VALUES (1), (2)").rowcount == 2
+        assert session.execute("SELECT * FROM s").fetchall() == [] and "before COMMIT" in notices.pop()
+        wait_for(lambda: server.sql("SELECT held_rows FROM sys.postgres_sessions") == [[4]], "held rows", PATIENCE)
+        session.execute("SAVEPOINT p; INSERT INTO s VALUES (3)")
+        assert "s_dead_letters" in failure(session, "INSERT INTO s VALUES (0)")
+        session.execute("ROLLBACK TO p; INSERT INTO s VALUES (4), (-4)")
+        session.commit()
+        assert (numbers(server), numbers(server, "t")) == ([1, 2, 4], [1, 2]) and "1 row of 4" in notices.pop()
+        assert server.sql("SELECT count(*) FROM s_dead_letters") == [[2]]
+        assert server.sql("SELECT count(*) FROM sys.audit WHERE detail LIKE 'INSERT INTO t %'") == [[1]]
+
+        for ending in "ROLLBACK", "DELETE FROM s WHERE n = 1", "DROP STREAM s", "INSERT INTO s SELECT * FROM s":
+            session.execute("INSERT INTO s VALUES (5)")
+            assert state(session, ending) == (None if ending == "ROLLBACK" else "25001")
+            session.commit()
+        with connect(server.postgres) as lost:
+            lost.execute("BEGIN; INSERT INTO s VALUES (6)")
+            lost.close()
+        server.sql("CREATE STREAM gone (n INTEGER)")
+        session.execute("INSERT INTO s VALUES (7); INSERT INTO gone VALUES (7)")
+        server.sql("DROP STREAM gone")
+        assert "gone was dropped" in failure(session, "COMMIT") and state(session, "SELECT 1") is None
+        assert numbers(server) == [1, 2, 4]
+
+
+def test_postgres_changes_a_batch_holds_its_rows() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql(CHECKED)
+        server.sql("CREATE STREAM strict (n INTEGER CHECK (n > 0), DEDUP KEY (n) WITHIN 1h) ON ERROR REJECT")
+        assert "s_dead_letters" in failure(session, "INSERT INTO s VALUES (%s)", [[1], [2], [0]])
+        assert "42P01" in failure(session, "INSERT INTO s VALUES (1); INSERT INTO nothing VALUES (1)")
+        assert "so none was" in failure(session, "INSERT INTO strict VALUES (1), (0)")
+        session.execute("INSERT INTO s VALUES (1); ROLLBACK")
+        assert numbers(server) == numbers(server, "strict") == []
+        assert [session.execute("INSERT INTO strict VALUES (%s)", [1]).rowcount for _ in range(2)] == [1, 0]
+
+        said = failure(session, "INSERT INTO s VALUES (1), (2); SELECT 1; INSERT INTO s VALUES (3); TABLE nothing")
+        assert said.endswith("stays: INSERT INTO s (2 rows)") and numbers(server) == [1, 2], said
+        wire = Wire(server.postgres)
+        for kind, body in ("P", b"\0INSERT INTO s VALUES (4)\0\0\0"), ("B", bytes(8)), ("E", bytes(5)):
+            wire.send(kind, body)
+        wait_for(lambda: server.sql("SELECT sum(held_rows) FROM sys.postgres_sessions") == [[1]], "the row", PATIENCE)
+        assert numbers(server) == [1, 2]
+        wire.send("S")
+        assert wire.read() == "12CZ" and numbers(server) == [1, 2, 4]
+        wire.close()
+        session.execute("INSERT INTO s VALUES (5); INSERT INTO s VALUES ((SELECT max(n) + 1 FROM s))")
+        assert numbers(server) == [1, 2, 4, 5, 6]
+
+
+def test_postgres_changes_held_rows_have_a_limit() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE STREAM s (n INTEGER, t TEXT)")
+        large = "INSERT INTO s VALUES " + ", ".join(["(1, repeat('x', 900000))"] * 7) + ";"
+        assert "54000 a transaction holds at most" in failure(session, "BEGIN;" + large * 3)
+        session.execute("COMMIT")
+        assert numbers(server) == []
+        assert "INSERT INTO s (21 rows)" in failure(session, large * 3 + "INSERT INTO s VALUES (2, ''); TABLE nothing")
+        assert numbers(server) == [1] * 21
+
+
+def test_postgres_changes_a_script_is_checked_before_it_drops() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        for name in "orders", "s":
+            session.execute(f"CREATE STREAM {name} (n INTEGER); INSERT INTO {name} VALUES (1)")
+        ran = subprocess.run([program("psql", "postgresql-client"), f"postgresql://127.0.0.1:{server.postgres}", "-Xc",
+                              "DROP STREAM orders; CREAT STREAM orders (n REAL)"], capture_output=True, check=False)
+        assert ran.returncode == 1 and b"CREAT" in ran.stderr, ran
+        for first in "DROP STREAM orders", "DELETE FROM orders WHERE n = 1", "ALTER STREAM orders RENAME TO old":
+            for later, want in (
+                    ("SELECT * FORM s", "42601"), ("CREATE VIEW v AS SELECT * FORM s", "42601"),
+                    ("INSERT INTO s VALUES (1,)", "42601"), ("UPDATE s SET n = 1", "0A000"),
+                    ("TABLE absent", "42P01"), ("SELECT m FROM s", "42703"), ("INSERT INTO s (m) VALUES (1)", "42703"),
+                    ("ALTER STREAM absent RENAME TO orders", "42P01"),
+                    ("CREATE VIEW v AS SELECT * FROM absent", "42P01"), ("DROP SINK nothing", "42P01"),
+                    ("CREATE MATERIALIZED VIEW v AS SELECT n, count(*) FROM absent GROUP BY n", "42P01"),
+                    ("DROP STREAM s; INSERT INTO s VALUES (1)", "42P01")):
+                assert state(session, f"{first}; {later}") == want, (first, later)
+        assert numbers(server, "orders") == numbers(server) == [1]
+        try:
+            session.execute("DROP STREAM orders; SELECT 'é', m FROM s")
+        except driver().Error as error:
+            assert error.diag.statement_position == "33" and "DROP STREAM has not run" in str(error), error
+        session.execute("""
+            DROP STREAM orders; CREATE STREAM orders (m REAL); INSERT INTO orders (m) VALUES (2);
+            ALTER STREAM s RENAME COLUMN n TO m; ALTER STREAM s RENAME TO u; DROP VIEW IF EXISTS v;
+            CREATE VIEW v AS SELECT m FROM u; INSERT INTO orders (m) SELECT m FROM v; TABLE orders_dead_letters""")
+        assert server.sql("SELECT m FROM orders ORDER BY m") == [[1], [2]]
+        assert "stays: DROP VIEW" in failure(session, "DROP VIEW v; CREATE STREAM u (n INTEGER)")
+
+
+def test_postgres_changes_stay_within_a_keys_scope() -> None:
+    keys = ",".join(f"{name}:{role}:{hashlib.sha256(name.upper().encode()).hexdigest()}{streams}"
+                    for name, role, streams in (("ops", "admin", ""), ("shop", "admin", ":shop_*"),
+                                                ("till", "writer", ":shop_*"), ("ann", "reader", "")))
+    with PostgresServer(env={"WEIR_AUTH_KEYS": keys}) as server, connect(server.postgres, "ops") as ops, \
+            connect(server.postgres, "shop") as shop, connect(server.postgres, "till") as till, \
+            connect(server.postgres) as ann:
+        ops.execute("CREATE STREAM shop_a (n INTEGER); CREATE STREAM pay (n INTEGER); INSERT INTO pay VALUES (1)")
+        till.execute("BEGIN; INSERT INTO shop_a VALUES (1), (2); COMMIT")
+        for session, statement, want in (
+                (till, "INSERT INTO {} VALUES (1)", "42P01"), (till, "INSERT INTO shop_a SELECT * FROM {}", "42P01"),
+                (shop, "DELETE FROM shop_a WHERE n IN (SELECT n FROM {})", "42P01"),
+                (shop, "DROP STREAM shop_a; DESCRIBE {}", "42P01"),
+                (shop, "DROP STREAM shop_a; DROP STREAM {}", "42P01"),
+                (till, "DELETE FROM shop_a WHERE n = 1", "42501"), (ann, "INSERT INTO shop_a VALUES (1)", "42501")):
+            said = failure(session, statement.format("pay"))
+            assert said.startswith(want), said
+            assert said.replace("pay", "nil") == failure(session, statement.format("nil"))
+        assert shop.execute("DELETE FROM shop_a WHERE n = 1").rowcount == 1
+        assert ops.execute("TABLE shop_a").fetchall() == [(2,)]
+        assert ops.execute("SELECT key FROM sys.audit WHERE detail ~ '^INSERT INTO shop_a'").fetchall() == [("till",)]
+
+
+def test_postgres_changes_work_on_a_follower_and_in_another_shard() -> None:
+    with Sharded((3, 1), extra=FLAG) as cluster:
+        cluster.start()
+        follower = next(node for node in cluster.shards[0] if node is not cluster.leader(cluster.shards[0]))
+        with connect(port_in(follower.output()), options="-c TimeZone=Asia/Tokyo") as session:
+            for shard, name in enumerate(("here", "there")):
+                session.execute(f"CREATE STREAM {name} (n INTEGER CHECK (n > 0), t TEXT, at TIMESTAMP) SHARD {shard}")
+                insert = f"INSERT INTO {name} VALUES (%s, %s, '2026-01-01 09:00')"
+                assert "dead_letters" in failure(session, insert, [[1, "a"], [0, "a"]])
+                with session.transaction():
+                    session.cursor().executemany(insert, [[1, "a"], [2, "A"]])
+                    assert numbers(follower, name) == []
+                assert session.execute(f"DELETE FROM {name} WHERE t LIKE 'a' AND at = '2026-01-01 09:00'").rowcount == 1
+                assert follower.sql(f"SELECT n, at FROM {name}") == [[2, "2026-01-01T00:00:00.000Z"]]
+                assert state(session, f"DELETE FROM {name} WHERE n = 2; SELECT m FROM there") in ("42703", "42P01")
+            for target, source, want in ("here", "there", 1), ("there", "here", 2):
+                assert session.execute(f"INSERT INTO {target} SELECT * FROM {source} WHERE t LIKE 'A'").rowcount == want
