@@ -10,7 +10,7 @@ from harness import wait_for
 from kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, pack
 from sharded import Sharded
 from test_kafka_faults import DESCRIBE_GROUPS, logged_in
-from test_kafka_transactions import Producer
+from test_kafka_transactions import Producer, ask_flexible
 from test_keys import Client, keys_variable
 from test_main_job import fill, small_disk, turned_away
 from test_released import WITH_DELETIONS, unpack
@@ -19,6 +19,7 @@ CONSUMER_HEARTBEAT, CONSUMER_DESCRIBE = 68, 69
 LOADING, NOT_AVAILABLE, NOT_COORDINATOR, ILLEGAL_GENERATION, UNKNOWN_MEMBER, REBALANCING = 14, 15, 16, 22, 25, 27
 TOPIC_REFUSED, GROUP_REFUSED, UNSUPPORTED_VERSION, INVALID_REQUEST, NO_SUCH_GROUP = 29, 30, 35, 42, 69
 FENCED_EPOCH, UNRELEASED_INSTANCE, UNSUPPORTED_ASSIGNOR, STALE_EPOCH, INVALID_PATTERN = 110, 111, 112, 113, 128
+UNKNOWN_TOPIC_ID = 100
 LONG_SESSIONS = {"WEIR_KAFKA_GROUP_SESSION_TIMEOUT": "10m"}
 Partitions = dict[bytes, list[int]]  # by topic id
 
@@ -71,9 +72,7 @@ def read_flexible(types: str, data: bytes) -> list[Any]:
 
 def ask(wire: Wire, key: int, version: int, body: bytes, types: str) -> list[Any]:
     """The fields of the response after its throttle time."""
-    wire.send(key, version, b"\0" + body + b"\0")
-    wire.received += 1
-    return read_flexible(f"i.i{types}.", wire.input.read(struct.unpack(">i", wire.input.read(4))[0]))[2:]
+    return read_flexible(types + ".", ask_flexible(wire, key, version, body))
 
 
 def topic_id(wire: Wire, name: str) -> Any:
@@ -227,8 +226,11 @@ def test_kafka_consumer_protocol_follows_the_catalog_within_the_key() -> None:
         ops.sql("CREATE STREAM later (n INTEGER) PARTITIONS 4")
         ops.sql("ALTER STREAM later RENAME TO shop_c")
         assert settle(every) == [10]
+        dropped = topic_id(ours, "shop_b")
         ops.sql("DROP STREAM shop_b")
         assert settle(every) == [5] and settle(named) == [0]
+        answer = ask_flexible(ours, kafka.METADATA, 12, counted([dropped + text("") + b"\0"]) + b"\0\0")
+        assert pack("h", UNKNOWN_TOPIC_ID) + text("") + dropped in answer  # a null name would stop Java's consumer
 
         def refusal(*topics: str, **fields: str) -> Any:
             return Member(ours, "b", *topics, **{"group": "shop_1", **fields}).send(0)
@@ -238,6 +240,22 @@ def test_kafka_consumer_protocol_follows_the_catalog_within_the_key() -> None:
         assert settle(every, Member(theirs, "b", "secret", group="shop_1")) == [5, 1]
         assert [describe(ours, "shop_1")[0], describe(theirs, "shop_1")[0]] == [TOPIC_REFUSED, 0]
         assert "secret" not in repr(ours.ask(DESCRIBE_GROUPS, 0, pack("A", [pack("S", "shop_1")]), "[hSSSS[SSSBB]]"))
+
+
+def test_kafka_consumer_protocol_groups_are_in_a_backup() -> None:
+    with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
+        with KafkaServer(env=LONG_SESSIONS) as server:
+            wire = Wire(server.kafka)
+            assert wire.create("t", 3) == 0
+            a, b = Member(wire, "a", "t"), Member(wire, "b", "t")
+            assert sorted(settle(b, a)) == [1, 2]
+            before = a.epoch, a.owned, b.owned
+            assert server.cli("backup", "create", folder + "/backup").returncode == 0
+            assert server.cli("backup", "restore", folder + "/backup", "--data", folder + "/d").returncode == 0
+        with KafkaServer(data=folder, env=LONG_SESSIONS) as server:
+            a.wire = b.wire = Wire(server.kafka)
+            settle(a, b)
+            assert (a.epoch, a.owned, b.owned) == before
 
 
 def test_kafka_consumer_protocol_removes_a_silent_member() -> None:

@@ -53,8 +53,9 @@ void write_topic_metadata(Writer& out, const Broker& broker, const ShardBrokers&
     const record::StreamPtr& stream = topic.found.stream;
     const Brokers& brokers = shards.at(stream ? stream->id.shard : broker.home().id());
     out.code(topic.found.code);
-    const std::string_view name = stream ? std::string_view(stream->name) : topic.name.value_or("");
-    topic.name || !out.since(12) ? out.string(name) : out.string_or_null(name);
+    // Kafka gives an unknown id a null name. A Java consumer with a pattern asks for the ids of dropped topics, and
+    // after such a name it never updates its metadata again.
+    out.string(stream ? std::string_view(stream->name) : topic.name.value_or(""));
     if (out.since(10)) out.uuid(stream ? broker.topic_id(*stream) : topic.id);
     if (out.since(1)) out.boolean(false);  // internal
     std::vector<std::int32_t> partitions(stream ? static_cast<std::size_t>(stream->schema.partitions) : 0);
