@@ -69,4 +69,20 @@ TEST_CASE("group store: limits hold across a checkpoint, and a dropped stream gi
     CHECK(GroupRecord::decode("short").error().code == Errc::corrupt);
 }
 
+TEST_CASE("group store: both kinds of group share the limit of members") {
+    const auto state = stream::make_memory_store();
+    GroupStore groups;
+    const auto epoch = [](const char* name, std::uint32_t members, std::uint64_t bytes) {
+        return log::GroupEpoch{name, Term(1), 1, "uniform", false, members, bytes};
+    };
+    REQUIRE(groups.put_epoch(epoch("a", 2, log::group_members_bytes_max), 0));
+    groups = after_checkpoint(groups, *state);
+    CHECK(groups.drop({"a"}, 0, {}).error().code == Errc::conflict);
+    CHECK(groups.put_epoch(epoch("b", 1, 1), 0).error().code == Errc::too_large);
+    const log::GroupGeneration classic{"b", Term(1), 1, "consumer", "range", "m", {{"m"}}};
+    CHECK(groups.put(classic, 0).error().code == Errc::too_large);
+    REQUIRE(groups.put_epoch(epoch("a", 0, 0), 0));
+    CHECK((groups.put(classic, 0) && groups.drop({"a"}, 0, {})));
+}
+
 }  // namespace weir::apply

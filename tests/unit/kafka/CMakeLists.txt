@@ -1,2 +1,2 @@
-room_test(kafka_test SOURCES classic_groups_test.cc pipelines_test.cc wire_test.cc
+room_test(kafka_test SOURCES assignors_test.cc classic_groups_test.cc coordinator_test.cc pipelines_test.cc wire_test.cc
   USES kafka sql log record base)

@@ -102,7 +102,7 @@ TEST_CASE("an entry raises the format only to one that this version reads") {
     const std::string bytes = entry_of({RaiseFormat{Format::v3}});
     CHECK(std::get<RaiseFormat>(decode_entry(bytes).value().sections.at(0)).to == Format::v3);
     CHECK_FALSE(decode_entry(entry_of({RaiseFormat{Format::v2}})));
-    CHECK_FALSE(decode_entry(entry_of({RaiseFormat{static_cast<Format>(5)}})));
+    CHECK_FALSE(decode_entry(entry_of({RaiseFormat{static_cast<Format>(6)}})));
 }
 
 TEST_CASE("a catalog object has the sections of format 2 where those can hold it") {
@@ -256,6 +256,13 @@ TEST_CASE("entry: golden bytes of each section") {
     f(GroupGeneration{"g", Term(5), 6, "t", "p", "l", {{"m", "i", "c", "h", 7, 8, "d", "a", {{a, 9}}}}},
       "320000005a000000010000006705000000000000000600000001000000740100000070010000006c01000000010000006d010000"
       "00690100000063010000006807000000080000000100000064010000006101000000020000000000010009000000");
+    const ConsumerMember consumer{
+        "m", "i", "c", "h", 1, 2, 3, 4, true, "p", "a", {"t"}, "r", {{a, 5, "n", 6}}, {{{a, 7}, 8, true}}};
+    f(GroupEpoch{"g", Term(5), 6, "u", true, 7, 8, {consumer}, {"x"}},
+      "350000009f000000010000006705000000000000000600000001000000750107000000080000000000000001000000010000006d"
+      "01000000690100000063010000006801000000020000000300000004000000010100000070010000006101000000010000007401"
+      "000000720100000002000000000001000500000000000000010000006e0600000001000000020000000000010007000000080000"
+      "0001010000000100000078");
     f(GroupCommit{"g", Term(5), {{{a, 6}, 7, 8, "m"}}},
       "330000002e0000000100000067050000000000000001000000020000000000010006000000070000000000000008000000010000"
       "006d");
