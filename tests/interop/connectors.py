@@ -25,6 +25,7 @@ import harness  # noqa: E402
 import run as runner  # noqa: E402
 from harness import Server, Skip, free_ports  # noqa: E402
 from neighbours import program  # noqa: E402
+from networks import FlakyHttp, FlakyTcp  # noqa: E402
 from targets import (REFUSED, STREAM, Folder, Program, Redis, Target, becomes, events, settings,  # noqa: E402
                      survives_faults)
 from test_sink_options import (ROWS, ROWS_STREAM, has_written, iceberg_summaries, measured_verify,  # noqa: E402
@@ -173,6 +174,30 @@ class Kafka(Program):
 def test_mongodb_survives_faults():
     with Mongo() as mongo:
         survives_faults({"mongo": mongo}, down_seconds=5)
+
+
+def test_mongodb_passes_a_flaky_proxy():
+    with Mongo() as mongo, FlakyTcp(("127.0.0.1", mongo.port)) as proxy, \
+            Server(env=settings(None, mongo=f"mongodb://{proxy.address}/shop")) as server:
+        for statement in [STREAM, "CREATE MATERIALIZED VIEW v AS SELECT g, count(*) AS events FROM s GROUP BY g",
+                          "CREATE SINK a FROM s INTO mongo('events')", "CREATE SINK b FROM v INTO mongo('counts')"]:
+            server.sql(statement)
+        for group in range(1, 9):
+            server.post("s", events(range(40 * group, 40 * group + 40)))
+            becomes(mongo.numbers, list(range(40, 40 * group + 40)), "the events")
+            becomes(mongo.counts, dict.fromkeys(range(1, group + 1), 40), "the view")
+            proxy.fail(1)
+        assert proxy.failures >= 3 and server.sql("SELECT written FROM sys.sinks WHERE name = 'b'")[0][0] <= 9 + 8
+
+
+def test_s3_passes_a_flaky_proxy():
+    with S3() as s3, FlakyHttp(s3.port) as proxy, \
+            Server(env=settings(s3.folder, out=(s3.url[0].replace(s3.endpoint, proxy.url), s3.secret))) as server:
+        server.sql(ROWS_STREAM)
+        server.sql("CREATE SINK lake FROM s INTO out('t') FORMAT ICEBERG EVERY 10ms")
+        send_scattered_days(server, 3, 3)
+        assert verify(server, "lake") == {} and set(proxy.met) == set(FlakyHttp.FAULTS)
+        assert server.sql("SELECT warning FROM sys.sinks") == [[None]]
 
 
 def test_mongodb_gets_dates_and_a_time_series_has_each_event_once():

@@ -1,7 +1,10 @@
 // The tables [connections.NAME] of the settings, and the secrets that they name.
+#include "base/number_text.h"
 #include "base/text.h"
 #include "connection/connection.h"
 #include "connection/webhook.h"
+#include "os/address.h"
+#include "record/time.h"
 #include "server/root_key.h"
 #include "server/settings_parts.h"
 
@@ -23,6 +26,31 @@ bool is_plain_text(const FileScalar& value) {
     return value.kind == FileKind::text && value.text.find('\0') == std::string::npos;
 }
 
+Status read_delivered(const FileField& field, connection::Connection& made) {
+    const auto is_status = [](const FileScalar& item) {
+        const int status = leading_number<int>(item.text);
+        return item.kind == FileKind::integer && status >= 300 && status < 500 && status != 408 && status != 429;
+    };
+    if (field.value.kind != FileKind::list || !std::ranges::all_of(field.items, is_status))
+        return bad_connection(
+            "delivered must be a list of statuses from 300 to 499, except 408 and 429, such as [409]");
+    for (const FileScalar& item : field.items)
+        made.delivered.push_back(leading_number<int>(item.text));
+    return {};
+}
+
+Status check_connection_kind(const std::string& key, connection::Kind kind) {
+    const bool is_webhook = kind == connection::Kind::webhook, is_s3 = kind == connection::Kind::s3;
+    if (!is_webhook &&
+        (key == "headers" || key == "token_file" || key == "batch" || key == "alert_body" || key == "delivered"))
+        return bad_connection("only a webhook can have " + key);
+    if (!is_s3 && (key == "credential_process" || key == "kms_key_id" || key == "list_every"))
+        return bad_connection("only a connection to S3 can have " + key);
+    if (!is_s3 && !is_webhook && key == "use_environment")
+        return bad_connection("only a webhook or a connection to S3 can have " + key);
+    return {};
+}
+
 Status read_connection_field(const FileField& field, connection::Connection& made) {
     const std::string& key = field.key;
     const std::map<std::string, std::string*> texts{{"url", &made.url},
@@ -31,15 +59,17 @@ Status read_connection_field(const FileField& field, connection::Connection& mad
                                                     {"reader_key_id", &made.reader_key_id},
                                                     {"reader_secret_file", &made.reader_secret_file},
                                                     {"token_file", &made.token_file},
+                                                    {"kms_key_id", &made.kms_key_id},
                                                     {"alert_body", &made.alert_body}};
-    const bool is_of_webhook = key == "headers" || key == "token_file" || key == "batch" || key == "alert_body";
-    if (is_of_webhook && made.kind != connection::Kind::webhook)
-        return bad_connection("only a webhook can have " + key);
-    if (key == "credential_process" && made.kind != connection::Kind::s3)
-        return bad_connection("only a connection to S3 can have " + key);
-    if (key == "batch") {
-        if (field.value.kind != FileKind::boolean) return bad_connection("batch must be true or false");
-        made.batches = field.value.text == "true";
+    TRY(check_connection_kind(key, made.kind));
+    if (key == "delivered") return read_delivered(field, made);
+    if (key == "batch" || key == "use_environment") {
+        if (field.value.kind != FileKind::boolean) return bad_connection(key + " must be true or false");
+        (key == "batch" ? made.batches : made.uses_environment) = field.value.text == "true";
+    } else if (key == "list_every") {
+        made.list_every_ms = record::parse_duration_ms(field.value.text).value_or(0);
+        if (field.value.kind != FileKind::text || made.list_every_ms < 100 || made.list_every_ms > 86'400'000)
+            return bad_connection("list_every must be a duration from \"100ms\" to \"1d\"");
     } else if (key == "headers" || key == "credential_process") {
         if (field.value.kind != FileKind::list || !std::ranges::all_of(field.items, is_plain_text))
             return bad_connection(key + " must be a list of strings");
@@ -49,9 +79,11 @@ Status read_connection_field(const FileField& field, connection::Connection& mad
         if (!is_plain_text(field.value)) return bad_connection(key + " must be a string");
         *texts.at(key) = field.value.text;
     } else {
-        return bad_connection("unknown key " + printable(key) +
-                              "; there are url, secret_file, ca_file, reader_key_id, reader_secret_file, "
-                              "credential_process, headers, token_file, batch and alert_body");
+        return bad_connection(
+            "unknown key " + printable(key) +
+            "; there are url, secret_file, ca_file, reader_key_id, reader_secret_file, "
+            "credential_process, use_environment, kms_key_id, list_every, headers, token_file, batch, "
+            "delivered and alert_body");
     }
     return {};
 }
@@ -71,6 +103,10 @@ Result<connection::Connection> read_connection(const FileItem& table) {
         return bad_connection("credential_process must begin with the whole path of a program");
     if (!made.credential_process.empty() && !(made.secret_file.empty() && made.parts.user.empty()))
         return bad_connection("use either credential_process, or a key in url and secret_file");
+    if (!made.kms_key_id.empty() && !os::is_host_text(made.kms_key_id))
+        return bad_connection("kms_key_id must be the id, alias or ARN of a key, without spaces");
+    if (!made.kms_key_id.empty() && !made.uses_environment)
+        return bad_connection("kms_key_id needs use_environment = true");
     if (made.reader_key_id.empty() != made.reader_secret_file.empty())
         return bad_connection("set both reader_key_id and reader_secret_file, or neither");
     if (!made.reader_key_id.empty() && made.kind != connection::Kind::s3)
@@ -80,7 +116,7 @@ Result<connection::Connection> read_connection(const FileItem& table) {
 
 Result<std::string> connection_secret(const std::string& place, const std::string& file) {
     if (file.empty()) return std::string();
-    Result<std::string> secret = read_key_file(file);
+    Result<std::string> secret = read_foreign_secret(file);
     if (!secret) return bad_connection(place + ": " + secret.error().detail);
     return secret;
 }

@@ -2,10 +2,10 @@
 
 #include "base/ascii.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "os/digest.h"
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cstring>
 #include <fcntl.h>
@@ -15,19 +15,18 @@
 namespace weir::server {
 namespace {
 
-constexpr std::size_t key_bytes_max = 1024;
+constexpr std::size_t key_bytes_max = 1024, foreign_secret_bytes_max = 65'536;
 
 Error wrong(const std::string& path, std::string why) {
     return Error{Errc::invalid_argument, printable(path) + ' ' + std::move(why)};
 }
 
-}  // namespace
-
-Result<std::string> read_key_file(const std::string& path) {
+// Returns the content without the space around it. It is longer than `bytes_max` if the file is.
+Result<std::string> read_private_file(const std::string& path, std::size_t bytes_max) {
     const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0) return wrong(path, concat("cannot be read: ", std::strerror(errno)));
     struct stat facts {};
-    std::array<char, key_bytes_max + 2> bytes{};
+    std::string bytes(bytes_max + 64, '\0');
     ssize_t got = -1;
     const bool is_file = ::fstat(fd, &facts) == 0 && S_ISREG(facts.st_mode);
     // Its group may read it: that is how Kubernetes (fsGroup) and systemd hand a secret to a service.
@@ -39,12 +38,29 @@ Result<std::string> read_key_file(const std::string& path) {
         return wrong(path, (facts.st_mode & S_IROTH) != 0 ? "can be read by others: chmod 600 it"
                                                           : "is open to others: chmod 600 it");
     if (got < 0) return wrong(path, "cannot be read");
+    if (got == std::ssize(bytes)) return bytes;
     std::string_view text = trimmed({bytes.data(), static_cast<std::size_t>(got)});
+    if (text.starts_with(byte_order_mark)) text.remove_prefix(byte_order_mark.size());  // an editor's, not the secret's
     while (text.ends_with('\n') || text.ends_with('\r'))
         text.remove_suffix(1);
-    text = trimmed(text);
-    const bool is_plain = std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
-    std::string key(text);
+    std::string content(trimmed(text));
+    os::wipe(bytes);
+    return content;
+}
+
+}  // namespace
+
+Result<std::string> read_foreign_secret(const std::string& path) {
+    std::string secret = TRY(read_private_file(path, foreign_secret_bytes_max));
+    const bool has_control = std::ranges::any_of(secret, [](unsigned char c) { return c < ' ' && c != '\t'; });
+    if (!secret.empty() && secret.size() <= foreign_secret_bytes_max && !has_control) return secret;
+    os::wipe(secret);
+    return wrong(path, "must hold one line: a secret of at most 64 KiB, without control characters");
+}
+
+Result<std::string> read_key_file(const std::string& path) {
+    std::string key = TRY(read_private_file(path, key_bytes_max));
+    const bool is_plain = std::ranges::all_of(key, [](char c) { return c > ' ' && c <= '~'; });
     if (key.empty() || key.size() > key_bytes_max || !is_plain) {
         os::wipe(key);
         return wrong(path,

@@ -23,4 +23,8 @@ Result<std::string> read_secret_file(const std::string& path);
 // A key for the client commands from a file: the same rules, but for its length, and the key itself.
 Result<std::string> read_key_file(const std::string& path);
 
+// Reads a secret that another system has chosen. The file must be as private, and its one line can have up to 64 KiB of
+// anything but control characters.
+Result<std::string> read_foreign_secret(const std::string& path);
+
 }  // namespace weir::server

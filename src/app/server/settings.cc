@@ -94,7 +94,7 @@ Status settle_oidc(Settings& settings) {
             Errc::invalid_argument,
             "single sign-on needs an admin key without `streams` and `groups` in auth.keys or auth.root_key_file, "
             "and auth.mode must not be none"};
-    if (!provider.secret_file.empty()) provider.secret = TRY(read_key_file(provider.secret_file));
+    if (!provider.secret_file.empty()) provider.secret = TRY(read_foreign_secret(provider.secret_file));
     return {};
 }
 

@@ -126,10 +126,11 @@ Status Tracer::send(const Spans& spans) {
     const connection::Connection* to = now->settings.connections->find(now->settings.traces_to);
     if (to == nullptr || to->kind != connection::Kind::webhook)
         return connection::no_connection(now->settings.traces_to);
-    if (const std::string made_of = to->address() + ' ' + to->ca_file; made_of != client_settings_) {
+    if (const std::string made_of = to->address() + ' ' + to->options(); made_of != client_settings_) {
         client_settings_ = made_of;
-        client_.set(std::make_shared<const std::unique_ptr<connection::HttpClient>>(
-            std::make_unique<connection::HttpClient>(to->address(), to->ca_file)));
+        client_.set(
+            std::make_shared<const std::unique_ptr<connection::HttpClient>>(std::make_unique<connection::HttpClient>(
+                to->address(), to->ca_file, connection::HttpOptions{to->uses_environment})));
     }
     const connection::Url& url = to->parts;
     const obs::Attributes resource{{"service.name", std::string("weir")},

@@ -5,6 +5,7 @@
 #include "base/wire.h"
 #include "os/clock.h"
 #include "os/hmac.h"
+#include "os/md5.h"
 
 #include <bit>
 #include <climits>
@@ -44,6 +45,12 @@ std::array<std::uint8_t, 20> sha1(std::string_view bytes) {
     CHECK(EVP_Digest(bytes.data(), bytes.size(), digest.data(), &size, EVP_sha1(), nullptr) == 1);
     CHECK(size == digest.size());
     return digest;
+}
+
+std::string md5(std::string_view bytes) {
+    std::array<std::uint8_t, 16> digest{};
+    if (EVP_Digest(bytes.data(), bytes.size(), digest.data(), nullptr, EVP_md5(), nullptr) != 1) return {};
+    return {digest.begin(), digest.end()};
 }
 
 Digest hmac_sha256(std::string_view key, std::string_view bytes) {

@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/json_text.h"
+#include "base/number_text.h"
 #include "base/text.h"
 
 #include <array>
@@ -157,7 +158,11 @@ std::string Connection::without_secrets(std::string text) const {
 
 // No setting has a NUL. Only a webhook has headers, and only S3 a program.
 std::string Connection::options() const {
-    std::string text = ca_file + '\0' + token + '\0' + (batches ? "" : "single") + '\0';
+    std::string text = ca_file + '\0' + token + '\0' + (batches ? "" : "single") + '\0' + kms_key_id + '\0' +
+                       std::to_string(list_every_ms) + '\0' + (uses_environment ? "environment" : "") + '\0';
+    for (const int status : delivered)
+        text += std::to_string(status) + '\0';
+    text += '\0';
     for (const std::string& item : kind == Kind::s3 ? credential_process : headers)
         text += item + '\0';
     return text;
@@ -172,6 +177,11 @@ void Connection::set_options(std::string_view text) {
     ca_file = next();
     token = next();
     batches = next().empty();
+    kms_key_id = next();
+    list_every_ms = leading_number<std::int64_t>(next());
+    uses_environment = !next().empty();
+    for (std::string status = next(); !status.empty(); status = next())
+        delivered.push_back(leading_number<int>(status));
     while (!text.empty())
         (kind == Kind::s3 ? credential_process : headers).push_back(next());
 }

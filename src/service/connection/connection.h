@@ -41,11 +41,16 @@ struct Connection {
     // Of S3: a key that can only read, which the Iceberg catalog gives to its clients. "": none.
     std::string reader_key_id, reader_secret_file, reader_secret;
     std::vector<std::string> credential_process;  // of S3: a program that prints keys, and its arguments
+    std::string kms_key_id;              // of S3: new files are encrypted with this key; "": as the bucket says
+    std::int64_t list_every_ms = 5'000;  // of S3: how often a source lists it while files arrive
+    // Of S3 or a webhook: the proxy's variables apply, and so do AWS's profiles and metadata services.
+    bool uses_environment = false;
     // Of a webhook. `{{token}}` in a header or in `alert_body` stands for the content of `token_file`.
     std::vector<std::string> headers;  // "Name: value"
     std::string token_file, token;
-    std::string alert_body;  // a template (webhook.h); "": an alert's message is sent as it is
-    bool batches = true;     // false: a request has one row
+    std::string alert_body;      // a template (webhook.h); "": an alert's message is sent as it is
+    bool batches = true;         // false: a request has one row
+    std::vector<int> delivered;  // statuses that count as success, besides 2xx
 
     // What may be shown. It has no query, and of a webhook no path, because tokens stand there.
     std::string address() const;

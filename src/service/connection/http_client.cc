@@ -1,89 +1,227 @@
 #include "connection/http_client.h"
 
+#include "base/ascii.h"
+#include "base/number_text.h"
+#include "connection/proxy.h"
 #include "os/address.h"
+#include "os/clock.h"
+#include "record/time.h"
 #include "tls/system_bundle.h"
 
 #include <httplib.h>
 
+#include <algorithm>
+#include <array>
+#include <atomic>
 #include <cstdint>
+#include <fcntl.h>
+#include <optional>
+#include <unistd.h>
 #include <utility>
 
 namespace weir::connection {
+namespace {
 
-struct HttpClient::State {
-    explicit State(const std::string& address) : origin(address), client(address) {}
+constexpr std::int64_t retry_pause_ms_min = 100, retry_pause_ms_max = 3'200, retrying_ms_max = 15'000;
+constexpr std::int64_t retry_after_s_max = 3'600;
+// Gateways forget idle connections without telling either end. A request on such a one would wait for its timeout.
+constexpr std::int64_t idle_ms_max = 30'000;
+
+bool is_passing_status(int status) {
+    constexpr std::array passing{408, 429, 500, 502, 503, 504};
+    return std::ranges::count(passing, status) > 0;
+}
+
+std::int64_t steady_ms() {
+    return os::RealClock().elapsed_us() / 1000;
+}
+
+struct Attempt {
+    Result<HttpResponse> outcome;
+    bool may_pass = false;  // there was no whole response, and another attempt may get one
+};
+
+}  // namespace
+
+class HttpClient::State {
+  public:
+    State(std::string origin, const std::string& ca_file, HttpOptions options)
+        : origin_(std::move(origin)), options_(std::move(options)) {
+        usable_ = open(ca_file.empty() ? tls::system_bundle() : ca_file);
+    }
+
+    Result<HttpResponse> send(HttpRequest& request) {
+        TRY(Status(usable_));
+        httplib::Request out;
+        out.method = request.method;
+        out.path = request.target;
+        out.body = std::move(request.body);
+        const std::int64_t began_ms = steady_ms();
+        if (began_ms - used_ms_ > idle_ms_max) client_->stop();
+        for (std::int64_t pause_ms = retry_pause_ms_min; true; pause_ms = std::min(2 * pause_ms, retry_pause_ms_max)) {
+            const bool was_open = client_->is_socket_open() != 0;
+            Attempt last = attempt(request, out);
+            if (last.may_pass && was_open) last = attempt(request, out);
+            used_ms_ = steady_ms();
+            std::optional<Retry> retry = options_.on_retry ? retry_after(last, request) : std::nullopt;
+            if (!retry) return std::move(last.outcome);
+            // Chance keeps the clients that failed together from coming back together.
+            const auto spread_ms = static_cast<std::int64_t>(os::random_u64() >> 1) % (pause_ms / 2);
+            retry->pause_ms = std::max(retry->pause_ms, pause_ms - spread_ms);
+            retry->spent_ms = used_ms_ - began_ms;
+            const bool is_first = pause_ms == retry_pause_ms_min;  // a timeout alone takes longer than the limit
+            const bool is_last = (is_first ? 0 : retry->spent_ms) + retry->pause_ms > retrying_ms_max;
+            if ((is_last && !retry->is_asked) || !options_.on_retry(*retry) || is_last) return std::move(last.outcome);
+        }
+    }
+
+    void cancel() {
+        is_cancelled_ = true;
+        if (usable_) client_->stop();
+    }
+
+  private:
+    Status open(const std::string& trusted) {
+        const std::optional<Origin> parsed = parse_origin(origin_);
+        if (!parsed) return make_error(Errc::io, origin_, " is not a valid address");
+        server_ = *parsed;
+        if (options_.uses_proxy) proxy_ = TRY(proxy_for(server_, process_variable));
+        const os::HostPort& to = server_.address;
+        if (server_.is_tls)
+            client_ = std::make_unique<httplib::SSLClient>(to.host, to.port);
+        else
+            client_ = std::make_unique<httplib::ClientImpl>(to.host, to.port);
+        if (!client_->is_valid()) return Error{Errc::io, "TLS cannot be set up"};
+        client_->set_connection_timeout(options_.connect_s);
+        client_->set_read_timeout(options_.transfer_s);
+        client_->set_write_timeout(options_.transfer_s);
+        client_->set_keep_alive(true);
+        client_->set_tcp_nodelay(true);
+        client_->set_url_encode(false);
+        client_->set_decompress(false);
+        if (!trusted.empty()) client_->set_ca_cert_path(trusted);
+        if (proxy_ && server_.is_tls) use_tunnels();
+        if (proxy_ && !server_.is_tls) client_->set_proxy(proxy_->address.host, proxy_->address.port);
+        return {};
+    }
+
+    // The tunnels of cpp-httplib 0.11 deadlock if the proxy refuses and closes, and pass the proxy's password on to the
+    // server. So ours takes the place of each new socket. The library's connect() then only learns the outcome of the
+    // non-blocking one in open_tunnel(), and ignores its address, which is set to keep the name from being looked up.
+    void use_tunnels() {
+        client_->set_hostname_addr_map({{server_.address.host, "127.0.0.1"}});
+        client_->set_socket_options([this](int socket) {
+            Result<os::Descriptor> tunnel = open_tunnel(*proxy_, server_.address);
+            if (!tunnel) {
+                tunnel_failure_ = tunnel.error();
+                tunnel = os::Descriptor(::open("/dev/null", O_RDONLY | O_CLOEXEC));  // on which connect() fails
+            }
+            ::dup3(tunnel.value().descriptor(), socket, O_CLOEXEC);
+        });
+    }
+
+    Attempt attempt(const HttpRequest& request, httplib::Request& out) {
+        if (is_cancelled_) return {make_error(Errc::io, "the request to ", origin_, " was cancelled")};
+        HttpHeaders headers = request.headers;
+        if (const Status ready = request.on_attempt ? request.on_attempt(headers) : Status(); !ready)
+            return {ready.error()};
+        out.headers = {headers.begin(), headers.end()};
+        // The library leaves out the brackets of an IPv6 address on the default port.
+        if (!out.has_header("Host") && origin_.ends_with(']'))
+            out.headers.emplace("Host", origin_.substr(origin_.find('[')));
+        if (!out.has_header("User-Agent")) out.headers.emplace("User-Agent", "Weirhouse/" WEIR_VERSION);
+        if (proxy_ && !server_.is_tls && !proxy_->authorization.empty())
+            out.headers.emplace("Proxy-Authorization", proxy_->authorization);
+        HttpResponse response;
+        Status taken;
+        bool has_passed_on = false;
+        out.response_handler = [&response](const httplib::Response& head) {
+            response.status = head.status;
+            return true;
+        };
+        out.content_receiver = [&](const char* bytes, std::size_t size, std::uint64_t, std::uint64_t) {
+            const std::string_view piece(bytes, size);
+            if (request.on_body && response.is_success()) {
+                has_passed_on = true;
+                taken = request.on_body(piece);
+                return taken.has_value();
+            }
+            response.body += piece.substr(0, HttpResponse::body_bytes_max - response.body.size());
+            return response.body.size() < HttpResponse::body_bytes_max;
+        };
+        httplib::Response in;
+        httplib::Error error = httplib::Error::Success;
+        tunnel_failure_.reset();
+        const bool is_whole = client_->send(out, in, error);
+        if (!taken) return {taken.error()};
+        if (tunnel_failure_) return {Error{Errc::io, tunnel_failure_->detail}, tunnel_failure_->code == Errc::io};
+        if (!is_whole && response.body.size() < HttpResponse::body_bytes_max) {
+            const bool lasts =
+                error == httplib::Error::SSLServerVerification || error == httplib::Error::SSLLoadingCerts;
+            return {Error{Errc::io, why_not(error)}, !lasts && (!has_passed_on || request.on_attempt)};
+        }
+        if (is_whole) response.status = in.status;  // a response without a body does not reach the handler
+        for (const auto& [name, value] : in.headers)
+            response.headers.emplace(lower_ascii(name), value);
+        response.retry_after_ms = retry_after_ms(in.get_header_value("Retry-After"), os::RealClock().wall_ms());
+        return {std::move(response)};
+    }
+
+    // Returns nullopt unless the attempt has met a passing error.
+    std::optional<Retry> retry_after(const Attempt& last, const HttpRequest& request) const {
+        if (!last.outcome) return last.may_pass ? std::optional(Retry{last.outcome.error().detail}) : std::nullopt;
+        const HttpResponse& response = last.outcome.value();
+        if (response.is_success()) return std::nullopt;
+        const Error meaning =
+            request.explain ? request.explain(response) : make_error(Errc::io, origin_, " answered ", response.status);
+        if (meaning.code == Errc::already_exists) return std::nullopt;
+        if (response.retry_after_ms > 0)
+            return Retry{meaning.detail + "; it has asked for a pause with Retry-After", response.retry_after_ms, 0,
+                         true};
+        if (is_passing_status(response.status) || meaning.code == Errc::overloaded) return Retry{meaning.detail};
+        return std::nullopt;
+    }
 
     std::string why_not(httplib::Error error) const {
         if (error == httplib::Error::SSLServerVerification)
-            return "TLS: the certificate of " + origin + " is not trusted, or is for another name; check ca_file";
+            return "TLS: the certificate of " + origin_ + " is not trusted, or is for another name; check ca_file";
         if (error == httplib::Error::SSLLoadingCerts) return "TLS: ca_file cannot be read";
-        if (error == httplib::Error::SSLConnection) return "TLS: the handshake with " + origin + " failed";
+        if (error == httplib::Error::SSLConnection) return "TLS: the handshake with " + origin_ + " failed";
         if (error == httplib::Error::Read || error == httplib::Error::Write)
-            return origin + " closed the connection, or did not answer within 30 s";
-        const std::string host = origin.substr(origin.find("://") + 3);
-        const Result<os::HostPort> with_port = os::parse_host_port(host);
-        if (!host.starts_with('[') && !os::look_up(with_port ? with_port.value() : os::HostPort{host, 80}))
-            return "the host name of " + origin + " is unknown";
-        return "cannot connect to " + origin;
+            return concat(origin_, " closed the connection, or did not answer within ", options_.transfer_s, " s");
+        const std::string peer = proxy_ ? "the proxy " + proxy_->address.text() : origin_;
+        if (!os::look_up(proxy_ ? proxy_->address : server_.address)) return "the host name of " + peer + " is unknown";
+        return "cannot connect to " + peer;
     }
 
-    std::string origin;
-    httplib::Client client;
+    const std::string origin_;
+    const HttpOptions options_;
+    Origin server_;
+    std::optional<Proxy> proxy_;
+    std::unique_ptr<httplib::ClientImpl> client_;
+    Status usable_;
+    std::optional<Error> tunnel_failure_;  // of this attempt
+    std::int64_t used_ms_ = 0;
+    std::atomic<bool> is_cancelled_{false};
 };
 
-HttpClient::HttpClient(const std::string& origin, const std::string& ca_file)
-    : state_(std::make_unique<State>(origin)) {
-    httplib::Client& client = state_->client;
-    if (!client.is_valid()) return;
-    client.set_connection_timeout(10);
-    client.set_read_timeout(30);
-    client.set_write_timeout(30);
-    client.set_keep_alive(true);
-    client.set_tcp_nodelay(true);
-    client.set_url_encode(false);
-    client.set_decompress(false);
-    const std::string trusted = ca_file.empty() ? tls::system_bundle() : ca_file;
-    if (!trusted.empty()) client.set_ca_cert_path(trusted);
+std::int64_t retry_after_ms(std::string_view header, std::int64_t now_ms) {
+    if (const auto seconds = number_from<std::int64_t>(header))
+        return std::clamp<std::int64_t>(*seconds, 0, retry_after_s_max) * 1000;
+    return std::clamp<std::int64_t>(record::parse_time(header).value_or(now_ms) - now_ms, 0, retry_after_s_max * 1000);
 }
+
+HttpClient::HttpClient(const std::string& origin, const std::string& ca_file, HttpOptions options)
+    : state_(std::make_unique<State>(origin, ca_file, std::move(options))) {}
 
 HttpClient::~HttpClient() = default;
 
 Result<HttpResponse> HttpClient::send(HttpRequest request) {
-    if (!state_->client.is_valid()) return make_error(Errc::io, state_->origin, " is not a valid address");
-    HttpResponse response;
-    Status taken;
-    httplib::Request out;
-    out.method = std::move(request.method);
-    out.path = std::move(request.target);
-    out.headers.insert(request.headers.begin(), request.headers.end());
-    if (!out.has_header("User-Agent")) out.headers.emplace("User-Agent", "Weirhouse/" WEIR_VERSION);
-    out.body = std::move(request.body);
-    out.response_handler = [&response](const httplib::Response& head) {
-        response.status = head.status;
-        return true;
-    };
-    out.content_receiver = [&](const char* bytes, std::size_t size, std::uint64_t, std::uint64_t) {
-        const std::string_view piece(bytes, size);
-        if (request.on_body && response.is_success()) {
-            taken = request.on_body(piece);
-            return taken.has_value();
-        }
-        response.body += piece.substr(0, HttpResponse::body_bytes_max - response.body.size());
-        return response.body.size() < HttpResponse::body_bytes_max;
-    };
-    httplib::Response in;
-    httplib::Error error = httplib::Error::Success;
-    const bool is_whole = state_->client.send(out, in, error);
-    TRY(taken);
-    if (!is_whole && response.body.size() < HttpResponse::body_bytes_max)
-        return Error{Errc::io, state_->why_not(error)};
-    if (is_whole) response.status = in.status;  // a response without a body does not reach the handler
-    response.retry_after = in.get_header_value("Retry-After");
-    return response;
+    return state_->send(request);
 }
 
 void HttpClient::cancel() {
-    if (state_->client.is_valid()) state_->client.stop();
+    state_->cancel();
 }
 
 }  // namespace weir::connection

@@ -3,12 +3,11 @@
 #include "base/ascii.h"
 #include "base/check.h"
 #include "base/encodings.h"
-#include "base/number_text.h"
 #include "base/text.h"
+#include "os/clock.h"
 #include "os/hmac.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
-#include "record/time.h"
 
 #include <algorithm>
 #include <array>
@@ -33,14 +32,6 @@ std::optional<std::string> decoded_secret(std::string_view text) {
         out += static_cast<char>(bits >> count & 255);
     }
     return out;
-}
-
-// Retry-After has seconds or a date (RFC 9110, 10.2.3).
-std::int64_t retry_pause_ms(std::string_view header, std::int64_t now_ms) {
-    constexpr std::int64_t pause_s_max = 3600;
-    if (const auto seconds = number_from<std::int64_t>(header))
-        return std::clamp<std::int64_t>(*seconds, 0, pause_s_max) * 1000;
-    return std::clamp<std::int64_t>(record::parse_time(header).value_or(now_ms) - now_ms, 0, pause_s_max * 1000);
 }
 
 constexpr std::string_view token_mark = "{{token}}";
@@ -126,38 +117,60 @@ std::string webhook_signature(std::string_view secret, const WebhookMessage& mes
     return "v1," + to_base64(std::string(digest.begin(), digest.end()));
 }
 
-WebhookSender::WebhookSender(const Connection& connection)
-    : connection_(connection), client_(connection.address(), connection.ca_file) {
+WebhookSender::WebhookSender(const Connection& connection, OnRetry on_retry)
+    : connection_(connection),
+      client_(connection.address(), connection.ca_file, {connection.uses_environment, std::move(on_retry)}) {
     CHECK(connection.kind == Kind::webhook);
 }
 
-Status WebhookSender::send(WebhookMessage message, std::int64_t now_ms) {
+Status WebhookSender::send(WebhookMessage message) {
     const Url& url = connection_.parts;
     HttpRequest request{"POST", (url.path.empty() ? "/" : url.path) + (url.query.empty() ? "" : "?" + url.query),
-                        message.headers};
+                        message.headers, message.body};
     request.headers["Content-Type"] = "application/json";
     for (const std::string& header : connection_.headers)
         add_header(request, header, connection_.token);
     request.headers["webhook-id"] = message.id;
-    request.headers["webhook-timestamp"] = std::to_string(now_ms / 1000);
-    if (!connection_.secret.empty())
-        request.headers["webhook-signature"] = webhook_signature(connection_.secret, message, now_ms / 1000);
-    request.body = std::move(message.body);
+    request.on_attempt = [&](HttpHeaders& headers) {
+        const std::int64_t now_s = os::RealClock().wall_ms() / 1000;
+        headers["webhook-timestamp"] = std::to_string(now_s);
+        if (!connection_.secret.empty())
+            headers["webhook-signature"] = webhook_signature(connection_.secret, message, now_s);
+        return Status();
+    };
+    request.explain = [this](const HttpResponse& response) { return explain(response); };
+    status_ = 0;
     retry_after_ms_ = 0;
     const HttpResponse response = TRY(client_.send(std::move(request)));
+    status_ = response.status;
     if (response.is_success()) return {};
-    retry_after_ms_ = retry_pause_ms(response.retry_after, now_ms);
+    Error failure = explain(response);
+    if (failure.code == Errc::already_exists) return {};
+    retry_after_ms_ = response.retry_after_ms;
+    return failure;
+}
+
+// The code already_exists stands for a status that counts as delivered.
+Error WebhookSender::explain(const HttpResponse& response) const {
     const int status = response.status;
     std::string detail = concat(connection_.address(), " answered ", status);
     if (status >= 300 && status < 400)
         detail += ", and redirects are not followed";
     else if (!response.body.empty())
         detail += ": " + printable(connection_.without_secrets(response.body).substr(0, 200));
-    const Errc code = status == 400 || status == 422   ? Errc::invalid_argument
-                      : status == 413                  ? Errc::too_large
-                      : status == 401 || status == 403 ? Errc::unauthorised
-                                                       : Errc::io;
-    return Error{code, std::move(detail)};
+    if (status == 409)
+        detail += ". If that means that the receiver has the message already, set delivered = [409] in the connection";
+    if (status == 410)
+        detail +=
+            ". The receiver says that this address is gone for good. Nothing is skipped, so it is still tried: "
+            "change the connection's url, or drop what sends to it";
+    const Errc code = std::ranges::count(connection_.delivered, status) > 0 ? Errc::already_exists
+                      : status == 429 || response.retry_after_ms > 0        ? Errc::overloaded
+                      : status == 400 || status == 422                      ? Errc::invalid_argument
+                      : status == 413                                       ? Errc::too_large
+                      : status == 401 || status == 403                      ? Errc::unauthorised
+                                                                            : Errc::io;
+    return {code, std::move(detail)};
 }
 
 }  // namespace weir::connection

@@ -36,18 +36,22 @@ Status check_webhook_settings(const Connection& webhook);
 
 class WebhookSender {
   public:
-    explicit WebhookSender(const Connection& connection);  // of Kind::webhook
+    explicit WebhookSender(const Connection& connection, OnRetry on_retry = {});  // of Kind::webhook
 
-    // One attempt; blocks as HttpClient::send() does. No error has the path or the secret.
-    // Errors: invalid_argument (status 400, 422), too_large (413), unauthorised (401, 403), io (any other status but
-    // 2xx, or no response).
-    Status send(WebhookMessage message, std::int64_t now_ms);
+    // Blocks and repeats as HttpClient::send() does. No error has the path or the secret.
+    // Errors: overloaded (status 429, or any with Retry-After), invalid_argument (400, 422), too_large (413),
+    // unauthorised (401, 403), io (any other status that does not count as delivered, or no response).
+    Status send(WebhookMessage message);
+    int status() const { return status_; }                           // of the last response; 0: there was none
     std::int64_t retry_after_ms() const { return retry_after_ms_; }  // of the last response; at most an hour
     void cancel() { client_.cancel(); }
 
   private:
+    Error explain(const HttpResponse& response) const;
+
     const Connection connection_;
     HttpClient client_;
+    int status_ = 0;
     std::int64_t retry_after_ms_ = 0;
 };
 

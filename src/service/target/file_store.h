@@ -5,6 +5,7 @@
 
 #include "base/result.h"
 #include "connection/connection.h"
+#include "connection/http_client.h"
 
 #include <cstdint>
 #include <functional>
@@ -38,7 +39,8 @@ class FileStore {
     enum class Put : std::uint8_t { replace, if_absent };
 
     virtual ~FileStore() = default;
-    // Atomic and durable. Errors: also already_exists.
+    // Atomic and durable. Errors of if_absent: also already_exists, even if an attempt whose response was lost has
+    // created the file; unsupported (the store refuses such requests).
     virtual Status put(const std::string& path, std::string bytes, Put mode = Put::replace) = 0;
     virtual Result<std::string> get(const std::string& path) = 0;  // Errors: also not_found
     virtual Status remove(const std::string& path) = 0;            // a missing file is no error
@@ -53,12 +55,13 @@ class FileStore {
 };
 
 std::unique_ptr<FileStore> folder_store(const connection::Connection& connection);
-std::unique_ptr<FileStore> s3_store(const connection::Connection& connection);
+std::unique_ptr<FileStore> s3_store(const connection::Connection& connection, const connection::OnRetry& on_retry);
 // What Iceberg's clients need to read the bucket. It has the connection's key for readers, and never its own.
 std::map<std::string, std::string> s3_reader_settings(const connection::Connection& connection);
 
-inline std::unique_ptr<FileStore> file_store(const connection::Connection& connection) {
-    return connection.kind == connection::Kind::s3 ? s3_store(connection) : folder_store(connection);
+inline std::unique_ptr<FileStore> file_store(const connection::Connection& connection,
+                                             const connection::OnRetry& on_retry = {}) {
+    return connection.kind == connection::Kind::s3 ? s3_store(connection, on_retry) : folder_store(connection);
 }
 
 // A regular file of this machine; symbolic links are followed. nullopt: there is none.

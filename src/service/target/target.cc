@@ -23,6 +23,7 @@ System system_of(Kind kind, FileFormat format) {
             return {postgres_target,
                     test_postgres_uses,
                     {.stores_position = true,
+                     .notes_keys = true,
                      .reads_columns = true,
                      .reads_events = false,
                      .rows_max = 50'000,

@@ -1,5 +1,6 @@
 // What a sink writes to. The runner (connect/) owns positions, batches, retries and refused rows, so a target only
 // translates: one file of sinks/ each. A target lives for one run; after any error but a refusal, a new run begins.
+// Over HTTP, the client first repeats a request that met a passing error.
 //
 // With these errors write() refuses rows. The runner splits the batch, down to the row that is at fault:
 //   invalid_argument, too_large   its data is wrong; it becomes a dead letter
@@ -16,6 +17,7 @@
 #include "base/format.h"
 #include "base/result.h"
 #include "connection/connection.h"
+#include "connection/http_client.h"
 #include "record/schema.h"
 #include "store/value.h"
 
@@ -112,12 +114,14 @@ struct Sink {
     bool has_begun = false;                       // begin() has succeeded in this epoch before
     Format in_force = format_newest;
     std::int64_t every_ms = 0, max_length = 0, ttl_ms = 0;  // EVERY, MAXLEN and TTL; 0: none
+    connection::OnRetry on_retry = {};
 };
 
 struct Traits {
     bool stores_position = false;  // begin() returns it. Otherwise the log has it
     bool repeats_ranges = false;   // a batch's range is logged first, and a retry has the same rows
     bool collects_files = false;   // write() only collects, until commit()
+    bool notes_keys = false;       // sweep() knows only the keys that this run has written or recalled
     bool reads_columns = false;
     bool reads_events = true;                            // Row::json, value and headers of events
     std::size_t rows_max = 10'000, bytes_max = 4 << 20;  // of a batch
@@ -136,12 +140,15 @@ class Target {
     virtual Status write(const Batch& batch) = 0;
     // Deletes the rows that `pass` has not written, unless their window starts before `kept_before_ms`.
     virtual Status sweep(const std::string& /*pass*/, std::int64_t /*kept_before_ms*/) { return {}; }
+    // A run may continue the pass of the run before it, unless this text has changed, as it does with a new table.
+    virtual std::string identity() const { return {}; }
+    // With Traits::notes_keys: an earlier run has written or refused these rows in this pass.
+    virtual Status recall(std::span<const Row> /*rows*/) { return {}; }
     virtual std::size_t held_bytes() const { return 0; }  // of memory, until commit()
     virtual bool is_full() const { return false; }        // commit() is due
     virtual Status commit(const std::string& /*id*/, const Position& /*after*/) { return {}; }
-    virtual Status maintain() { return {}; }                   // called about once a second
-    virtual std::string warning() const { return {}; }         // what of the rows will not arrive, or of maintain()
-    virtual std::int64_t retry_after_ms() const { return 0; }  // after an error: the pause that the target asked for
+    virtual Status maintain() { return {}; }            // called about once a second
+    virtual std::string warning() const { return {}; }  // what of the rows will not arrive, or of maintain()
 
     // To verify a target that stores its position; neither changes it. describe() shows what it would have of these
     // rows, all or none, and refuses rows as write() does. Of a deleted row only the key counts.

@@ -77,9 +77,12 @@ TEST_CASE("a webhook's headers and template are checked, and its token is hidden
     hook.token = "a\"b";
     CHECK(takes("A: {{token}}", R"({"a": {"b": {{rows}}}, "c": "\"{{ token }}"})"));
     CHECK(hook.without_secrets(R"(a"b or a\"b)") == "(hidden) or (hidden)");
+    hook.delivered = {404, 409};
+    hook.uses_environment = true;
     Connection passed = make_connection("c", hook.url).value();
     passed.set_options(hook.options());
     CHECK((passed.headers == hook.headers && passed.token == hook.token && passed.batches));
+    CHECK((passed.delivered == hook.delivered && passed.uses_environment));
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "target/files/manifests.h"
 #include "target/files/s3_keys.h"
 #include "target/files/table_files.h"
+#include "target/files/table_metadata.h"
 #include "target/values.h"
 
 #include <catch2/catch_test_macros.hpp>
@@ -236,7 +237,7 @@ TEST_CASE("a program's keys are renewed before they expire, and serve while it f
     };
     connection::Connection bucket;
     bucket.credential_process = {"/bin/cat", folder.dir.path() + "/keys"};
-    S3KeySource source(bucket, "here");
+    S3KeySource source{AwsSettings(bucket)};
     const auto id_at = [&source](std::int64_t minute) { return test::ok(source.keys(minute * 60'000)).id; };
     prints("first", "01");
     CHECK(id_at(0) == "first");
@@ -323,6 +324,51 @@ TEST_CASE("a tagged Iceberg snapshot does not expire, and neither do its manifes
     const std::string unused = table["properties"]["weir.expired-files"];
     CHECK(nlohmann::json::parse(unused).size() == 16);  // its list, and the manifests 2 to 16
     CHECK(unused.find("manifest-1-") == std::string::npos);
+}
+
+TEST_CASE("an Iceberg table's properties and branches decide which snapshots expire") {
+    // Snapshot N is N seconds old, and is the parent of the next younger one.
+    const auto kept = [](const nlohmann::json& properties, const nlohmann::json& branch = nullptr) {
+        TableMetadata made = TableMetadata::of_new_table("t");
+        for (std::int64_t age = 100; age > 0; age--)
+            made.add_snapshot(age, "list", {}, (100 - age) * 1000);
+        nlohmann::json json = nlohmann::json::parse(made.text(0));
+        json["properties"] = properties;
+        if (!branch.is_null()) (json["refs"]["work"] = branch).update({{"type", "branch"}, {"snapshot-id", 80}});
+        TableMetadata table(json.dump());
+        while (!table.expire_snapshots(100'000).gone.empty()) {
+        }
+        return table.snapshot_count();
+    };
+    const char *age = "history.expire.max-snapshot-age-ms", *count = "history.expire.min-snapshots-to-keep";
+    CHECK(kept({{"gc.enabled", "true"}}) == 50);
+    CHECK(kept({{"gc.enabled", "false"}, {age, "1"}}) == 100);
+    CHECK(kept({{age, "70500"}}) == 70);
+    CHECK(kept({{age, "1"}}) == 1);
+    CHECK(kept({{age, "1"}, {count, "5"}}) == 5);
+    CHECK(kept({{count, "60"}}) == 60);
+    CHECK(kept({{count, "5"}}) == 50);
+    CHECK(kept({{age, "1"}}, {{"min-snapshots-to-keep", 3}}) == 4);
+    CHECK(kept({{age, "1"}}, {{"max-snapshot-age-ms", 89'500}}) == 11);
+}
+
+TEST_CASE("a restart does not put off an Iceberg sink's merges") {
+    FolderSink folder(FileFormat::iceberg);
+    folder.sink.every_ms = 60'000;
+    const auto restart_and_maintain = [&folder] {
+        const auto target = make_target(folder.sink);
+        test::ok(target->begin());
+        test::ok(FolderSink::commit(*target, folder.version()));
+        test::ok(target->maintain());
+        return folder.table()["snapshots"].back()["summary"]["operation"].get<std::string>();
+    };
+    CHECK(restart_and_maintain() == "append");
+    CHECK(restart_and_maintain() == "append");
+    nlohmann::json table = folder.table();
+    std::string& ended = table["properties"]["weir.merged-at-ms"].get_ref<std::string&>();
+    ended = std::to_string(std::stoll(ended) - 3'600'000);
+    folder.commit_as_other(table);
+    CHECK(restart_and_maintain() == "replace");
 }
 
 TEST_CASE("a manifest list is read by field id, in any order, and from compressed blocks") {

@@ -46,19 +46,21 @@ Status compile_query(const Parts& parts, const Definition& definition);
 // One attempt to send a message. The destructor cancels it.
 class Delivery {
   public:
-    Delivery(const connection::Connection& webhook, const Message& message, std::int64_t now_ms, os::Bell& bell)
-        : sender_(webhook),
-          job_("weir-alert-post", bell, [this, id = message.id, body = body_for(webhook, message), now_ms] {
-              return sender_.send({id, body}, now_ms);
+    Delivery(const connection::Connection& webhook, const Message& message, os::Bell& bell)
+        : sender_(webhook), job_("weir-alert-post", bell, [this, id = message.id, body = body_for(webhook, message)] {
+              return sender_.send({id, body});
           }) {}
 
     ~Delivery() {
-        // More than once, because a cancel before the request has begun has no effect.
+        // More than once, because a cancel just before the request goes out does not stop it.
         for (; result() == nullptr; os::Bell().wait_for(std::chrono::milliseconds(5)))
             sender_.cancel();
     }
 
     const Status* result() const { return job_.result(); }
+    // These two need a result. The receiver will never accept a message that it has refused.
+    bool is_refused() const { return sender_.status() == 413 || sender_.status() == 422; }
+    std::int64_t retry_after_ms() const { return sender_.retry_after_ms(); }
 
   private:
     connection::WebhookSender sender_;

@@ -93,7 +93,7 @@ Changed send_test(const Parts& parts, const std::string& connection, const std::
     const Moment moment{parts.statements.clock.wall_ms(), parts.node, now.label};
     const connection::Connection webhook = TRY(find_webhook(*now.connections, connection));
     os::Bell bell;
-    Delivery delivery(webhook, test_message(moment), moment.now_ms, bell);
+    Delivery delivery(webhook, test_message(moment), bell);
     while (delivery.result() == nullptr) {
         if (is_stopping) return Error{Errc::shutting_down, "this node is stopping"};
         bell.wait_for(std::chrono::milliseconds(100));

@@ -248,17 +248,19 @@ void Watcher::begin_check() {
 
 void Watcher::finish_deliveries() {
     std::erase_if(sending_, [this](const auto& item) {
-        const Status* const outcome = item.second.delivery->result();
-        const auto at = tracked_.find(item.second.state_name);
-        if (outcome != nullptr && at != tracked_.end()) note_delivery(at->second, item.second.message_id, *outcome);
-        return outcome != nullptr;
+        const Delivery& delivery = *item.second.delivery;
+        if (delivery.result() == nullptr) return false;
+        paused_until_us_[item.first] = now_us_ + delivery.retry_after_ms() * 1000;
+        if (const auto at = tracked_.find(item.second.state_name); at != tracked_.end())
+            note_delivery(at->second, item.second.message_id, *delivery.result(), delivery.is_refused());
+        return true;
     });
+    std::erase_if(paused_until_us_, [this](const auto& item) { return has_come(item.second); });
 }
 
-void Watcher::note_delivery(Tracked& alert, const std::string& message_id, const Status& outcome) {
+void Watcher::note_delivery(Tracked& alert, const std::string& message_id, const Status& outcome, bool is_refused) {
     State& state = alert.state;
-    // A body that is too large will never be accepted, and must not hold up the next one.
-    const bool is_over = outcome || outcome.error().code == Errc::too_large;
+    const bool is_over = outcome || is_refused;  // a refused message must not hold up the next one
     (outcome ? delivered_ : is_over ? dropped_ : failed_).add();
     if (!outcome && (is_over || state.delivery_error.empty())) {
         obs::log(obs::Level::warning, "alert_not_delivered",
@@ -284,15 +286,15 @@ void Watcher::begin_deliveries() {
     }
     for (const auto& [at_us, name] : due) {
         Tracked& alert = tracked_.at(name);
-        if (sending_.contains(alert.state.connection)) continue;
+        if (sending_.contains(alert.state.connection) || paused_until_us_.contains(alert.state.connection)) continue;
         const Message message = alert.state.outbox.front();
         const auto webhook = find_webhook(*reloadable_.connections, alert.state.connection);
         if (!webhook) {
-            note_delivery(alert, message.id, webhook.error());
+            note_delivery(alert, message.id, webhook.error(), false);
             continue;
         }
-        sending_[alert.state.connection] = {
-            name, message.id, std::make_unique<Delivery>(webhook.value(), message, moment_.now_ms, *bell_)};
+        sending_[alert.state.connection] = {name, message.id,
+                                            std::make_unique<Delivery>(webhook.value(), message, *bell_)};
     }
 }
 

@@ -82,7 +82,7 @@ class Watcher {
     void finish_check();
     void begin_check();
     void finish_deliveries();
-    void note_delivery(Tracked& alert, const std::string& message_id, const Status& outcome);
+    void note_delivery(Tracked& alert, const std::string& message_id, const Status& outcome, bool is_refused);
     void begin_deliveries();
     void follow_log(const std::string& name, Tracked& alert);
     void store(const std::string& name, Tracked& alert);
@@ -108,7 +108,8 @@ class Watcher {
     std::set<std::string> dropped_silences_;  // of alerts that are gone; proposed under this leadership
     Health health_;
     std::optional<Check> check_;
-    std::map<std::string, Sending> sending_;  // by connection
+    std::map<std::string, Sending> sending_;               // by connection
+    std::map<std::string, std::int64_t> paused_until_us_;  // by connection, after Retry-After
     std::jthread thread_;
 };
 

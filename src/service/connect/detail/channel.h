@@ -18,6 +18,9 @@
 //   forget  process   numbers of dead letters                         (once they are gone)
 //   settle  process   -                                               (once view.db has all that it has stored)
 //   wait    process   milliseconds at most                            keys of changed rows; or kind `gap`
+//   pass    process   -                                               what the last run has noted of its pass
+//   note    process   that text; which changed keys are written:      -
+//                     "all", or "some" and the first that is left
 //   end     process   Errc as a number ("": success), text            -
 #pragma once
 
@@ -48,6 +51,8 @@ struct Message {
         forget,
         settle,
         wait,
+        pass,
+        note,
         end,
         answer,
         gap,

@@ -30,6 +30,7 @@ void members_of_progress(auto& p, const auto& visit) {
     visit("are_numbers", p.are_numbers), visit("followed", p.followed);
     visit("warning", p.warning), visit("refused_in_a_row", p.refused_in_a_row), visit("skip_revision", p.skip_revision);
     visit("has_begun", p.has_begun), visit("types", p.types), visit("types_revision", p.types_revision);
+    visit("retries", p.retries), visit("added_columns", p.added_columns);
 }
 
 void members_of_slot(auto& s, const auto& visit) {

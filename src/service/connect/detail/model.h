@@ -93,6 +93,9 @@ struct Progress {
     SlotPosition slot;
     std::map<std::string, bool> are_numbers;  // a view's columns without a type, once they were sampled
     std::string warning;                      // of a sink's target, or of a source's columns
+    std::int64_t retries = 0;                 // of HTTP requests
+    // A stream's columns that were added later, by name: position.passed when the sink first had each.
+    std::map<std::string, std::int64_t> added_columns;
     std::int64_t refused_in_a_row = 0;
     std::int64_t skip_revision = 0;  // of the last SKIP that was used, or was not needed
     // The types of a stream's columns, by name, as the sink has written them since the definition's `types_revision`.

@@ -50,6 +50,12 @@ Result<T> await_unless(std::future<T> future, const std::atomic<bool>& gives_up)
 struct Runner::News {
     std::atomic<bool> is_watched{false}, has_events{false}, has_gap{false};
     os::Inbox<std::vector<std::string>> keys{changed_keys_bytes_max};
+    // Owner: the runner's thread.
+    ObjectId relation;
+    std::string pass;                    // as a process has noted it; "": the next run must begin a new one
+    std::vector<std::string> unwritten;  // keys that a process was given, and may not have written
+    std::string first_unwritten;         // it has written those of them that sort before this one
+    bool is_new_run = false;             // so it has not been given `unwritten` yet
 };
 
 Result<os::Child> start_worker() {
@@ -92,6 +98,9 @@ void Runner::keep_running() {
         if (!is_stopped && claim()) {
             const Error failure = run_once();
             parts_.memory->change(std::exchange(held_bytes_, 0), 0);
+            const bool may_continue =
+                news_ && !news_->pass.empty() && !is_interruption(failure.code) && failure.code != Errc::unsupported;
+            if (!may_continue) watch({});
             if (!is_interruption(failure.code) && !is_stopping_) {
                 record_failure(failure);
                 wait_ms = pause_ms_ = std::clamp(pause_ms_ * 2, pause_ms_min, pause_ms_max);
@@ -101,6 +110,7 @@ void Runner::keep_running() {
         for (std::int64_t left_us = 1; left_us > 0 && !is_stopping_; left_us = until_us - parts_.clock.monotonic_us())
             bell_->wait_for(std::chrono::microseconds(left_us));
     }
+    watch({});
 }
 
 Status Runner::claim() {
@@ -110,6 +120,7 @@ Status Runner::claim() {
         progress.state = "running";
         progress.error.clear();
     }
+    if (progress.node != parts_.node) watch({});  // another node has written meanwhile
     progress.epoch = definition_.epoch;
     progress.revision = definition_.revision;
     progress.node = parts_.node;
@@ -131,8 +142,7 @@ void Runner::record_failure(const Error& failure) {
 
 Error Runner::run_once() {
     if (!connection_) return connection::no_connection(definition_.said.connection);
-    const auto news = std::make_shared<News>();
-    if (definition_.said.is_source) return serve(*news, {});
+    if (definition_.said.is_source) return serve(*std::make_unique<News>());
     if (definition_.log != current_log(shard_.logs()))
         return make_error(
             Errc::unsupported,
@@ -143,9 +153,20 @@ Error Runner::run_once() {
     if (definition_.is_keyed && !view)
         return {Errc::not_found, definition_.said.relation + " was dropped. Create it again, or drop this sink"};
     const ObjectId id = definition_.is_keyed ? view->id : ObjectId::from_packed(definition_.relation_id);
-    log::Watch watch;
-    if (definition_.is_keyed) watch.views = {id};
-    watch.told = [news, id, bell = bell_](log::Changes&& changes) {
+    if (!news_ || news_->relation != id) watch(id);
+    news_->is_new_run = true;
+    return serve(*news_);
+}
+
+// Begins a new feed of that relation's changes. Without an id, it only ends the present one.
+void Runner::watch(ObjectId id) {
+    if (std::exchange(news_, nullptr)) parts_.feed.watch(subscriber_, parts_.catalog.home(), {});
+    if (id == ObjectId()) return;
+    news_ = std::make_shared<News>();
+    news_->relation = id;
+    log::Watch wanted;
+    if (definition_.is_keyed) wanted.views = {id};
+    wanted.told = [news = news_, id, bell = bell_](log::Changes&& changes) {
         const std::size_t bytes = changes.bytes();
         for (log::Changes::Rows& rows : changes.views)
             if (rows.too_many || !news->keys.post(std::move(rows.keys), bytes)) news->has_gap = true;
@@ -153,22 +174,18 @@ Error Runner::run_once() {
         if (is_news) news->has_events = true;
         if (!news->is_watched.exchange(true) || is_news) bell->ring();
     };
-    parts_.feed.watch(subscriber_, parts_.catalog.home(), std::move(watch));
-    while (!news->is_watched && !is_stopping_)
+    parts_.feed.watch(subscriber_, parts_.catalog.home(), std::move(wanted));
+    while (!news_->is_watched && !is_stopping_)
         bell_->wait_for(look_at_stop);
-    Error failure = serve(*news, id);
-    parts_.feed.watch(subscriber_, parts_.catalog.home(), {});
-    return failure;
 }
 
-// `watched`: the relation that `news` are of.
-Error Runner::serve(News& news, ObjectId watched) {
+Error Runner::serve(News& news) {
     const os::Child child = TRY(start_worker());
     const Format format = parts_.catalog.snapshot()->format;
     const Channel channel(child.socket(), [&] {
         if (definition_.said.format == "iceberg" && parts_.catalog.snapshot()->format != format) return true;
         const apply::ViewPtr view = parts_.catalog.snapshot()->view(definition_.said.relation);
-        return is_stopping_ || (definition_.is_keyed && (!view || view->id != watched));
+        return is_stopping_ || (definition_.is_keyed && (!view || view->id != news.relation));
     });
     Message reply{Message::Kind::run,
                   {connection_->url, connection_->secret, connection_->options(), encode_definition(definition_),
@@ -212,16 +229,36 @@ Result<Message> Runner::answer(Message& question, News& news) {
             reply.texts.insert(reply.texts.end(), {std::to_string(letter.number), std::string(letter.text)});
     } else if (question.kind == Message::Kind::keep) {
         return keep_letter(question.texts[0], std::move(question.texts[1]), !question.texts[2].empty());
+    } else if (question.kind == Message::Kind::pass) {
+        reply.texts = {news.pass};
+    } else if (question.kind == Message::Kind::note) {
+        news.pass = std::move(question.texts[0]);
+        if (question.texts[1] == "all") news.unwritten.clear();
+        if (question.texts[1] == "some") news.first_unwritten = std::move(question.texts[2]);
     } else {
-        if (!news.has_events) bell_->wait_for(milliseconds(question.number(0)));
-        news.has_events = false;
-        if (news.has_gap.exchange(false)) reply.kind = Message::Kind::gap;
-        std::vector<std::vector<std::string>> lists;
-        news.keys.drain(lists);
-        for (std::vector<std::string>& keys : lists)
-            std::ranges::move(keys, std::back_inserter(reply.texts));
+        return next_news(news, question.number(0));
     }
     return reply;
+}
+
+// A process asks only when it has written the keys that it was given before.
+Message Runner::next_news(News& news, std::int64_t wait_ms) {
+    if (!std::exchange(news.is_new_run, false)) news.unwritten.clear();
+    std::erase_if(news.unwritten, [&news](const std::string& key) { return key < news.first_unwritten; });
+    news.first_unwritten.clear();
+    if (!news.unwritten.empty()) return {Message::Kind::answer, news.unwritten};
+    if (!news.has_events) bell_->wait_for(milliseconds(wait_ms));
+    news.has_events = false;
+    const bool has_gap = news.has_gap.exchange(false);
+    std::vector<std::vector<std::string>> lists;
+    news.keys.drain(lists);
+    if (has_gap) {
+        news.pass.clear();
+        return {Message::Kind::gap};
+    }
+    for (std::vector<std::string>& keys : lists)
+        std::ranges::move(keys, std::back_inserter(news.unwritten));
+    return {Message::Kind::answer, news.unwritten};
 }
 
 Revised& Runner::part(const std::string& name) {

@@ -4,6 +4,8 @@
 //
 // Each save must follow the revision before it, and a claim takes one. So a run that was replaced cannot save, and
 // ends when it tries. All entries are proposed to this node's own shard, which takes them only while it leads.
+//
+// The feed of a view's changed keys outlives a run that fails, so the next run can continue its pass (worker/pass.h).
 #pragma once
 
 #include "connect/connectors.h"
@@ -49,7 +51,9 @@ class Runner {
     void keep_running();
     Status claim();
     Error run_once();
-    Error serve(News& news, ObjectId watched);
+    void watch(ObjectId id);
+    Error serve(News& news);
+    Message next_news(News& news, std::int64_t wait_ms);
     Result<Message> answer(Message& question, News& news);
     Revised& part(const std::string& name);
     std::string next_section(const std::string& name, std::string text);
@@ -71,6 +75,7 @@ class Runner {
     std::int64_t noticed_request_ = 0;  // Owner: the supervisor's thread.
     // Owner: the runner's thread.
     LogIndex run_;
+    std::shared_ptr<News> news_;            // of a sink; null: it has no feed
     std::map<std::string, Revised> state_;  // by part, as this run has read or written them
     std::int64_t pause_ms_ = 0;
     std::size_t held_bytes_ = 0;  // of the memory budget, by the process

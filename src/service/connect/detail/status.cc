@@ -289,6 +289,8 @@ void register_connector_metrics(const Parts& parts) {
             [](const ConnectorStatus& s) { return Sampled(s.progress.position.written); });
         add(of_sources, "refused_total", "Rows that were refused, and that the connector has skipped.",
             [](const ConnectorStatus& s) { return Sampled(s.progress.position.refused); });
+        add(of_sources, "retries_total", "HTTP requests that met a passing error, such as a timeout, 429 or 503.",
+            [](const ConnectorStatus& s) { return Sampled(s.progress.retries); });
         add(of_sources, "lag", "Events, changed rows or files that are waiting.",
             [](const ConnectorStatus& s) { return Sampled(s.lag); });
         add(of_sources, "lag_seconds", "Age of the oldest event that is waiting.", [](const ConnectorStatus& s) {

@@ -11,6 +11,7 @@
 #include <map>
 #include <sys/statvfs.h>
 #include <unistd.h>
+#include <vector>
 
 namespace weir::connect {
 namespace {
@@ -25,8 +26,9 @@ struct RowMark {
 };
 
 struct KeyTally {
-    std::array<std::int64_t, 3> rows{};  // by side
-    std::array<std::uint64_t, 3> sums{};
+    std::array<std::int64_t, 4> rows{};  // by side
+    std::array<std::uint64_t, 4> sums{};
+    std::vector<std::uint64_t> earlier;  // checksums
     std::int64_t time = INT64_MAX;
 };
 
@@ -36,7 +38,10 @@ void judge_key(const std::string& key, const KeyTally& tally, const Comparison::
     out.target_rows += tally.rows[1];
     if (lacking == 0 && tally.sums[0] == tally.sums[1]) return;
     const bool is_old = tally.rows[0] == 0 && rules.may_be_extra && rules.may_be_extra(key);
-    if (tally.rows[2] > 0 || is_old || (lacking > 0 && tally.time < rules.missing_before)) {
+    // Rows that share a key cannot be told apart.
+    const bool is_earlier = lacking == 0 && !tally.earlier.empty() &&
+                            (tally.rows[1] > 1 || std::ranges::count(tally.earlier, tally.sums[1]) > 0);
+    if (tally.rows[2] > 0 || is_old || is_earlier || (lacking > 0 && tally.time < rules.missing_before)) {
         out.unchecked += count;
         return;
     }
@@ -96,6 +101,9 @@ Status Comparison::compare_part(std::FILE* file, std::size_t part, std::size_t p
         tally.rows.at(mark.side) = rules.has_unique_keys ? 1 : tally.rows.at(mark.side) + 1;
         tally.sums.at(mark.side) = (rules.has_unique_keys ? 0 : tally.sums.at(mark.side)) + mark.checksum;
         if (mark.side == 0) tally.time = std::min(tally.time, mark.time);
+        // A row comes before its earlier forms, so those of a row that it replaces go.
+        if (mark.side == 0 && rules.has_unique_keys) tally.earlier.clear();
+        if (static_cast<Side>(mark.side) == Side::earlier) tally.earlier.push_back(mark.checksum);
     }
     if (std::ferror(file) != 0) return failure();
     for (const auto& [name, tally] : tallies)

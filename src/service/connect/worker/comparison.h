@@ -21,7 +21,12 @@ inline constexpr std::size_t differences_listed_max = 100;
 
 class Comparison {
   public:
-    enum class Side : std::uint8_t { relation, target, changing };  // `changing`: this key is not compared
+    enum class Side : std::uint8_t {
+        relation,
+        target,
+        changing,  // this key is not compared
+        earlier,   // what the target may have instead, because the row was written before it got a column
+    };
 
     struct Rules {
         bool has_unique_keys = false;             // a row replaces the one of its key. Otherwise equal rows are counted

@@ -24,6 +24,7 @@ constexpr std::size_t files_at_once = 10'000;
 constexpr std::size_t name_digits = 20, version_digits = 12;
 constexpr int file_lists = 64;
 constexpr std::int64_t retry_ms_max = 3'600'000, busy_ms_max = 15'000;
+constexpr std::int64_t folder_list_every_ms = 1'000, quiet_list_factor = 12;
 constexpr const char* has_changed =
     "the file has changed since it was read, and is not read again. A source with FOLLOW reads what is appended";
 constexpr const char* keeps_changing =
@@ -39,7 +40,11 @@ struct Unread {
 class FileSource {
   public:
     FileSource(Job& job, const FileReaders& readers)
-        : job_(job), progress_(job.progress), readers_(readers), store_(target::file_store(job.connection)) {}
+        : job_(job),
+          progress_(job.progress),
+          readers_(readers),
+          store_(target::file_store(job.connection,
+                                    [&job](const connection::Retry& retry) { return job.pause_request(retry); })) {}
 
     Error run() {
         for (int list = 0; list < file_lists; list++) {
@@ -47,7 +52,7 @@ class FileSource {
             for (std::size_t at = 0; at + name_digits < text.size(); at += name_digits + version_digits)
                 lists_[list][text.substr(at, name_digits)] = text.substr(at + name_digits, version_digits);
         }
-        while (true) {
+        for (std::int64_t active_ms = now_ms(); true;) {
             TRY(look());
             job_.mark_healthy();
             for (const auto& [path, file] : waiting_) {
@@ -56,10 +61,10 @@ class FileSource {
                 TRY(job_.report());
             }
             TRY(job_.report());
-            // Each listing of a bucket costs money.
-            const bool is_bucket = job_.connection.kind == connection::Kind::s3;
-            for (int left = is_bucket ? 5 : 1; left > 0 && waiting_.size() < files_at_once; left--) {
-                TRY(job_.wait(1000));
+            if (!waiting_.empty()) active_ms = now_ms();
+            const std::int64_t next_ms = now_ms() + list_pause_ms(now_ms() - active_ms);
+            while (waiting_.size() < files_at_once && now_ms() < next_ms) {
+                TRY(job_.wait(std::min<std::int64_t>(next_ms - now_ms(), 1000)));
                 TRY(job_.report());
             }
         }
@@ -71,6 +76,13 @@ class FileSource {
     std::int64_t now_ms() { return job_.clock.monotonic_us() / 1000; }
     std::string hash(const std::string& text, std::size_t digits) {
         return os::hex_of(sha256_.of(text)).substr(0, digits);
+    }
+
+    // Each listing of a bucket costs money, so they become rarer while nothing is new.
+    std::int64_t list_pause_ms(std::int64_t quiet_ms) const {
+        if (job_.connection.kind != connection::Kind::s3) return folder_list_every_ms;
+        const std::int64_t every_ms = job_.connection.list_every_ms;
+        return std::clamp(quiet_ms / 4, every_ms, quiet_list_factor * every_ms);
     }
 
     std::size_t remembered() const {
@@ -197,6 +209,7 @@ class FileSource {
             const bool is_only_this = opened.error().code == Errc::not_found || opened.error().code == Errc::forbidden;
             return is_only_this && progress_.file.empty() ? put_off(file, opened.error()) : opened.error();
         }
+        job_.mark_healthy();
         unread_.erase(file.path);
         // Salvaged events have their own count, so that `passed` means the same to version 0.2.
         std::int64_t& salvaged = progress_.until;

@@ -15,6 +15,7 @@ namespace weir::connect {
 namespace {
 
 constexpr std::int64_t report_every_us = 1'000'000;
+constexpr std::int64_t quiet_retry_ms = 1'000;
 constexpr std::size_t refusal_text_bytes_max = 300, shown_bytes_max = 1000;
 constexpr std::string_view warning_prefix = "warning: ";
 
@@ -98,6 +99,12 @@ Status Job::pause(const std::string& why, std::int64_t pause_ms) {
     for (std::int64_t left_us = pause_ms * 1000; left_us > 0; left_us = until_us - clock.monotonic_us())
         nobody.wait_for(std::chrono::microseconds(left_us));
     return {};
+}
+
+bool Job::pause_request(const connection::Retry& retry) {
+    progress.retries++;
+    const bool is_shown = retry.is_asked || retry.spent_ms + retry.pause_ms >= quiet_retry_ms;
+    return pause(is_shown ? retry.why : "", retry.pause_ms).has_value();
 }
 
 std::string Job::shown(const std::string& error) const {

@@ -8,6 +8,7 @@
 #include "connect/detail/model.h"
 #include "connect/worker.h"
 #include "connection/connection.h"
+#include "connection/http_client.h"
 #include "os/clock.h"
 #include "os/disk.h"
 #include "query/catalog_reader.h"
@@ -43,7 +44,8 @@ class Job {
     void mark_healthy();  // the other system has answered well
     // Does not end the run. Unless `why` is empty, the state becomes `retrying`.
     Status pause(const std::string& why, std::int64_t pause_ms);
-    std::string shown(const std::string& error) const;  // without secrets, printable and short
+    bool pause_request(const connection::Retry& retry);  // a connection::OnRetry; a short pause keeps the state
+    std::string shown(const std::string& error) const;   // without secrets, printable and short
     Status refuse(Refusal refusal);
     Status warn(const std::string& key, const std::string& why);  // listed with the refusals, which are kept longer
 

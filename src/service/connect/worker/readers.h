@@ -56,6 +56,7 @@ class ViewReader : public RowReader {
     // Leaves out the rows before the sink's start, and those that KEEP has removed.
     virtual Status read_changed(std::vector<std::string>& keys, std::size_t rows_max, std::size_t bytes_max,
                                 Rows& out) = 0;
+    virtual void skip_to(const std::string& cursor) = 0;  // after seek(): read() goes on behind this row
     // Rows of earlier windows stay in the target although the view lacks them.
     virtual Result<std::int64_t> kept_before_ms() = 0;
 };

@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/utf8.h"
 #include "connect/worker/dead_letters.h"
+#include "connect/worker/pass.h"
 #include "connect/worker/readers.h"
 #include "connect/worker/verifier.h"
 #include "sql/tokens.h"
@@ -53,9 +54,8 @@ class SinkRun {
 
     Error run() {
         Error failure = copy();
-        if (is_single()) TRY(job_.save_progress());  // or the next run would repeat up to a second of events
-        if (const std::int64_t pause_ms = target_ ? target_->retry_after_ms() : 0; pause_ms > 0)
-            TRY(job_.pause(failure.detail + "; it has asked for a pause with Retry-After", pause_ms));
+        // Or the next run would repeat up to a second of events, and not count this run's retries.
+        if (target_) TRY(job_.save_progress());
         return failure;
     }
 
@@ -98,7 +98,8 @@ class SinkRun {
                  .in_force = job_.format,
                  .every_ms = definition.said.every_ms,
                  .max_length = definition.said.max_length,
-                 .ttl_ms = definition.said.ttl_ms};
+                 .ttl_ms = definition.said.ttl_ms,
+                 .on_retry = [this](const connection::Retry& retry) { return pause_request(retry); }};
         target_ = target::make_target(sink_);
         const std::optional<Position> stored = TRY(target_->begin());
         if (traits_.stores_position) progress_.position = stored.value_or(*progress_.start);
@@ -106,8 +107,28 @@ class SinkRun {
         may_lack_tombstones_ = progress_.warning.starts_with(tombstones_warning);
         show_warning();
         started_ms_ = job_.clock.wall_ms();
-        if (traits_.stores_position && !std::exchange(progress_.has_begun, true)) TRY(job_.save_progress());
+        if (traits_.stores_position) {
+            progress_.has_begun = true;
+            note_added_columns();
+            TRY(job_.save_progress());
+        }
         return letters_.load();
+    }
+
+    // Notes from where on the target's events have each new column, for the verifier.
+    void note_added_columns() {
+        std::map<std::string, std::int64_t> before = std::exchange(progress_.added_columns, {});
+        for (const target::Column& column : sink_.relation.columns) {
+            if (column.is_new && !job_.definition.is_keyed)
+                progress_.added_columns.insert(*before.try_emplace(column.name, position_.passed).first);
+        }
+    }
+
+    // After SKIP an error must reach write() at once, which looks for the row that causes it.
+    bool pause_request(const connection::Retry& retry) {
+        if (is_told_to_skip() && !retry.is_asked && !traits_.collects_files) return false;
+        has_met_failure_ = true;
+        return job_.pause_request(retry);
     }
 
     void show_warning() {
@@ -238,52 +259,137 @@ class SinkRun {
     // The target has everything up to position_.
     Status settle() {
         progress_.position = position_;
-        if (!is_snapshot_) job_.mark_healthy();  // a pass may be on its way to the row that ended the last one
         TRY(target_->maintain());
+        // A new pass may be on its way to the row that ended the last one.
+        if (!is_snapshot_ || has_met_failure_) job_.mark_healthy();
         show_warning();
         if (!letters_.has_settled()) return job_.report();
         TRY(job_.save_progress());  // first, or a later resend could use the name of these rows' file
         return letters_.drop_settled();
     }
 
-    // Views and tables. The feed of changed keys begins with this run, and can have gaps, so each of those begins a
-    // pass.
+    // Views and tables. The feed of changed keys can have gaps, and each of those begins a pass.
     Error follow(ViewReader& view) {
-        for (std::uint64_t pass = 1;; pass++) {
-            pass_ = concat(job_.run, '-', pass);
-            is_snapshot_ = true;
-            progress_.refused_in_a_row = 0;
-            const std::int64_t first_letter = letters_.next_number();
-            TRY(view.seek(progress_.start.value_or(Position())));
-            do {
-                const std::size_t bytes_max = TRY(batch_bytes());
-                TRY(view.read(traits_.rows_max, bytes_max, rows_));
-                TRY(write());
-                if (!rows_.rows.empty()) TRY(settle());
-            } while (!rows_.is_last);
-            const std::int64_t kept_before_ms = TRY(view.kept_before_ms());
-            TRY(write_left_letters(first_letter, kept_before_ms));
-            TRY(target_->sweep(pass_, kept_before_ms));
-            is_snapshot_ = false;
-            use_up_skip();
-            for (Message changed; changed.kind != Message::Kind::gap; changed = TRY(next_changes())) {
-                std::vector<std::string>& keys = changed.texts;
-                if (!keys.empty()) idle_ms_ = 0;
-                std::ranges::sort(keys, std::greater());  // they are taken from the back
-                keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
-                do {
-                    if (!keys.empty()) {
-                        const std::size_t bytes_max = TRY(batch_bytes());
-                        TRY(view.read_changed(keys, traits_.rows_max, bytes_max, rows_));
-                        TRY(write());
-                    }
-                    progress_.lag = std::ssize(keys);
-                    TRY(settle());
-                } while (!keys.empty());
-                rows_.clear();
-                TRY(job_.hold(0));
-            }
+        pass_.shape = shape();
+        const std::optional<Pass> last = Pass::parse(TRY(job_.ask({Message::Kind::pass})).text(0));
+        if (last && last->shape == pass_.shape && (!traits_.stores_position || position_.written >= last->written)) {
+            TRY(continue_pass(view, *last));
+            TRY(write_changes(view, TRY(job_.wait(0))));
         }
+        for (std::uint64_t number = 1;; number++) {
+            pass_ = {
+                .name = concat(job_.run, '-', number), .first_letter = letters_.next_number(), .shape = pass_.shape};
+            pass_.cursor = progress_.start->cursor;
+            progress_.refused_in_a_row = 0;
+            TRY(note_changes({}));  // the pass writes them all
+            TRY(view.seek(*progress_.start));
+            TRY(finish_pass(view));
+            TRY(write_changes(view, {}));
+        }
+    }
+
+    std::uint64_t shape() const {
+        std::string text = target_->identity();
+        for (const target::Column& column : sink_.relation.columns)
+            text += concat('\n', static_cast<int>(column.type), column.name);
+        return std::hash<std::string>()(text);
+    }
+
+    // Tells the server how far the pass has come.
+    Status note_pass() {
+        pass_.written = position_.written;
+        TRY(job_.ask({Message::Kind::note, {pass_.text()}}));
+        return {};
+    }
+
+    // Also tells it which of the changed keys are written: all before the last one of `left`.
+    Status note_changes(const std::vector<std::string>& left) {
+        pass_.written = position_.written;
+        TRY(job_.ask(
+            {Message::Kind::note, {pass_.text(), left.empty() ? "all" : "some", left.empty() ? "" : left.back()}}));
+        return {};
+    }
+
+    Status continue_pass(ViewReader& view, const Pass& last) {
+        pass_ = last;
+        has_met_failure_ = true;
+        TRY(view.seek(*progress_.start));
+        if (!pass_.is_swept) {
+            if (traits_.notes_keys) TRY(recall_pass(view));
+            view.skip_to(pass_.cursor);
+            TRY(finish_pass(view));
+        } else if (traits_.stores_position && !traits_.notes_keys) {
+            // A sweep does not move the position, so nothing shows whether a crash of the target has undone it.
+            TRY(target_->sweep(pass_.name, TRY(view.kept_before_ms())));
+        }
+        return {};
+    }
+
+    // Shows the target the rows that earlier runs have written or refused, without writing them.
+    Status recall_pass(ViewReader& view) {
+        for (bool is_done = false; !is_done;) {
+            const std::size_t bytes_max = TRY(batch_bytes());
+            TRY(view.read(traits_.rows_max, bytes_max, rows_));
+            std::size_t count = rows_.rows.size();
+            while (count > 0 && view.cursor_after(count - 1) > pass_.cursor)
+                count--;
+            if (count > 0) TRY(target_->recall(std::span(rows_.rows).first(count)));
+            is_done = rows_.is_last || count < rows_.rows.size();
+        }
+        rows_.clear();
+        for (const auto& [number, letter] : letters_.by_number())
+            if (number >= pass_.first_letter && letter.is_deleted) letters_.add_row(letter, rows_);
+        rows_.point_rows_at_cells();
+        return rows_.rows.empty() ? Status() : target_->recall(rows_.rows);
+    }
+
+    Status finish_pass(ViewReader& view) {
+        is_snapshot_ = is_reading_pass_ = true;
+        do {
+            const std::size_t bytes_max = TRY(batch_bytes());
+            TRY(view.read(traits_.rows_max, bytes_max, rows_));
+            TRY(write());
+            if (!rows_.rows.empty()) TRY(settle());
+        } while (!rows_.is_last);
+        is_reading_pass_ = false;
+        const std::int64_t kept_before_ms = TRY(view.kept_before_ms());
+        TRY(write_left_letters(pass_.first_letter, kept_before_ms));
+        TRY(target_->sweep(pass_.name, kept_before_ms));
+        is_snapshot_ = false;
+        pass_.is_swept = true;
+        use_up_skip();
+        return note_pass();
+    }
+
+    // Writes `changed`, and the changes that follow. Returns at a gap.
+    Status write_changes(ViewReader& view, Message changed) {
+        for (; changed.kind != Message::Kind::gap; changed = TRY(next_changes())) {
+            std::vector<std::string>& keys = changed.texts;
+            if (!keys.empty()) idle_ms_ = 0;
+            std::ranges::sort(keys, std::greater());  // they are taken from the back
+            keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+            do {
+                if (!keys.empty()) {
+                    TRY(read_changed(view, keys));
+                    TRY(write());
+                    TRY(note_changes(keys));
+                }
+                progress_.lag = std::ssize(keys);
+                TRY(settle());
+            } while (!keys.empty());
+            rows_.clear();
+            TRY(job_.hold(0));
+        }
+        return {};
+    }
+
+    // Single rows are read one by one, so that the next run does not repeat those that were accepted.
+    Status read_changed(ViewReader& view, std::vector<std::string>& keys) {
+        const std::size_t bytes_max = TRY(batch_bytes());
+        if (!is_single()) return view.read_changed(keys, traits_.rows_max, bytes_max, rows_);
+        std::vector<std::string> first{std::move(keys.back())};
+        keys.pop_back();
+        return view.read_changed(first, 1, bytes_max, rows_);
     }
 
     Result<Message> next_changes() {
@@ -351,6 +457,10 @@ class SinkRun {
             } else {
                 TRY(skip(batch, written.error()));
             }
+            if (is_reading_pass_) {
+                pass_.cursor = reader_->cursor_after(end - 1);
+                TRY(note_pass());
+            }
             ranges.pop_back();
             waited_ms = 0;
         }
@@ -370,7 +480,6 @@ class SinkRun {
 
     // A row can also make a target fail in a way that looks like an outage. Only SKIP takes it for that.
     bool may_be_of_rows(Errc code) const {
-        if (target_->retry_after_ms() > 0) return false;
         return is_refusal(code) || (is_told_to_skip() && (code == Errc::io || code == Errc::unauthorised));
     }
 
@@ -396,7 +505,7 @@ class SinkRun {
             return wait_before(row, refusal,
                                concat(reason, ". Correct the target, or make the row a dead letter: RESUME SINK ",
                                       sql::quoted_if_needed(sink_.name), " SKIP"));
-        const bool is_repeat = !resent_.empty() || (!pass_.empty() && letters_.has(row));
+        const bool is_repeat = !resent_.empty() || (!pass_.name.empty() && letters_.has(row));
         if (const Status kept = letters_.keep(row, refusal.detail, batch.after.passed); !kept)
             return kept.error().code == Errc::too_large ? wait_before(row, refusal, kept.error().detail) : kept.error();
         TRY(job_.refuse({0, job_.definition.is_keyed ? -1 : row.partition, row.offset,
@@ -431,15 +540,15 @@ class SinkRun {
 
     target::Batch batch_of(std::size_t first, std::size_t end) {
         target::Batch batch{
-            std::span(rows_.rows).subspan(first, end - first), "", position_, pass_, is_snapshot_, rows_.index};
+            std::span(rows_.rows).subspan(first, end - first), "", position_, pass_.name, is_snapshot_, rows_.index};
         batch.after.written += std::ssize(batch.rows);
         if (!resent_.empty()) {
             batch.after.resent = resent_[end - 1];
             batch.id = concat(resend_id(position_.resent), '-', batch.after.resent);
             return batch;
         }
-        if (!pass_.empty()) {
-            batch.id = concat(sink_.origin, '-', sink_.epoch, '-', pass_, '-', ++messages_);
+        if (!pass_.name.empty()) {
+            batch.id = concat(sink_.origin, '-', sink_.epoch, '-', job_.run, '-', ++messages_);
             return batch;
         }
         batch.after.passed = rows_.passed.empty() ? position_.passed + std::ssize(batch.rows) : rows_.passed[end - 1];
@@ -468,7 +577,9 @@ class SinkRun {
     std::int64_t started_ms_ = 0;
     Position position_;                           // after the rows that the target was given
     std::int64_t began_ms_ = 0, arrived_ms_ = 0;  // of the first row that waits for a commit: when read, when stored
-    std::string pass_;                            // "": rows are not keyed
+    Pass pass_;
+    bool is_reading_pass_ = false;  // rows_ are the next ones of the pass
+    bool has_met_failure_ = false;  // and goes on from there
     bool is_snapshot_ = false, may_lack_tombstones_ = false;
     std::uint64_t messages_ = 0;
     std::size_t allowed_bytes_ = 0;  // by the budget of all connectors

@@ -4,7 +4,10 @@
 #include "connect/worker/comparison.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
+#include <set>
+#include <utility>
 
 namespace weir::connect {
 namespace {
@@ -35,9 +38,9 @@ class VerifyRun {
         const target::Position start = TRY(reader->start());
         TRY(reader->seek(start));
         const std::int64_t trimmed = sink_.max_length > 0 ? end.passed - sink_.max_length : 0;
-        reader->stop_at(end.passed);
         bool has_gaps = false;
         for (std::int64_t passed = start.passed; passed < end.passed; passed = rows_.end.passed) {
+            reader->stop_at(next_stop(passed, end.passed));
             TRY(reader->read(verified_rows_max, verified_bytes_max, rows_));
             if (rows_.end.passed == passed) break;
             for (const target::Row& row : rows_.rows)
@@ -48,10 +51,11 @@ class VerifyRun {
             const auto skipped =
                 static_cast<std::size_t>(std::ranges::upper_bound(rows_.passed, trimmed) - rows_.passed.begin());
             const auto kept = std::span<const target::Row>(rows_.rows).subspan(skipped);
-            if (sink_.relation.key.empty())
-                TRY(expect(kept, Side::relation, rows_.arrived_ms));
-            else
-                TRY(expect(target::last_of_each_key(kept), Side::relation, 0));
+            const bool has_key = !sink_.relation.key.empty();
+            const std::vector<target::Row> last =
+                has_key ? target::last_of_each_key(kept) : std::vector(kept.begin(), kept.end());
+            TRY(expect(last, Side::relation, has_key ? 0 : rows_.arrived_ms));
+            TRY(expect_earlier_forms(last, passed));
         }
         // The target may still have the events before the first one: they have expired, or are before the sink's FROM.
         // Likewise those that were removed after the sink had written them.
@@ -59,6 +63,40 @@ class VerifyRun {
             rules_.may_be_extra = [this](std::string_view key) { return is_before_first(key); };
         TRY(scan(INT64_MIN));
         if (sink_.ttl_ms > 0) rules_.missing_before = job_.clock.wall_ms() - sink_.ttl_ms + 1;
+        return {};
+    }
+
+    // Ends a read where a column was added, so that all of its rows were written with the same columns.
+    std::int64_t next_stop(std::int64_t passed, std::int64_t end) const {
+        for (const auto& [name, added] : job_.progress.added_columns)
+            if (added > passed) end = std::min(end, added);
+        return end;
+    }
+
+    // The rows from `passed` on may have been written before the sink had its newest columns. Version 0.3 did not note
+    // when it got one, so such a row may also have them.
+    Status expect_earlier_forms(std::span<const target::Row> rows, std::int64_t passed) {
+        if (!traits_.reads_columns) return {};
+        const std::vector<target::Column>& columns = sink_.relation.columns;
+        const std::map<std::string, std::int64_t>& added = job_.progress.added_columns;
+        std::set<std::pair<std::int64_t, std::size_t>, std::greater<>> newest_first;
+        for (std::size_t c = 0; c < columns.size(); c++) {
+            const std::int64_t since = added.contains(columns[c].name) ? added.at(columns[c].name) : INT64_MAX;
+            if (columns[c].is_new && since > passed) newest_first.emplace(since, c);
+        }
+        if (newest_first.empty()) return {};
+        std::vector<store::Value> cells;
+        for (const target::Row& row : rows)
+            cells.insert(cells.end(), row.values, row.values + columns.size());
+        for (const auto& [since, c] : newest_first) {
+            std::vector<target::Row> forms;
+            for (std::size_t r = 0; r < rows.size(); r++) {
+                store::Value* const values = cells.data() + r * columns.size();
+                if (std::exchange(values[c], {}).type != store::ValueType::null)
+                    forms.emplace_back(rows[r]).values = values;
+            }
+            TRY(expect(forms, Side::earlier, 0));
+        }
         return {};
     }
 
@@ -79,7 +117,9 @@ class VerifyRun {
             std::size_t count = rows_.rows.size();
             while (traits_.collects_files && count > 0 && view->cursor_after(count - 1) > end.cursor)
                 count--;
-            if (count > 0) TRY(expect(std::span(rows_.rows).first(count), Side::relation, rows_.rows[0].time_ms));
+            if (count == 0) continue;
+            TRY(expect(std::span(rows_.rows).first(count), Side::relation, rows_.rows[0].time_ms));
+            if (traits_.collects_files) TRY(expect_earlier_forms(std::span(rows_.rows).first(count), 0));
         } while (!rows_.is_last);
         // Asked last, because KEEP may remove windows meanwhile.
         rules_.missing_before = TRY(view->kept_before_ms());

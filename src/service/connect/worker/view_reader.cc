@@ -75,6 +75,8 @@ class ShardViewReader final : public ViewReader {
         return {};
     }
 
+    void skip_to(const std::string& cursor) override { after_ = from_hex(cursor).value_or(""); }
+
     Status read(std::size_t rows_max, std::size_t bytes_max, Rows& out) override {
         const std::string from = after_;
         TRY(read_page(rows_max, bytes_max, out));

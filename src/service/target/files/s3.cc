@@ -1,12 +1,12 @@
 // An S3 bucket as a file store, with requests signed by AWS Signature Version 4.
+#include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "connection/http_client.h"
 #include "os/clock.h"
 #include "os/digest.h"
-#include "os/hmac.h"
-#include "record/time.h"
+#include "os/md5.h"
 #include "target/file_store.h"
 #include "target/files/descriptor.h"
 #include "target/files/s3_keys.h"
@@ -58,40 +58,57 @@ std::string listed_key(std::string_view item, bool is_encoded) {
     return percent_decoded(key);
 }
 
-std::string s3_region(const connection::Url& url) {
-    return first_of(url.option("region"), "AWS_REGION", "us-east-1");
+// The code `overloaded` stands for an error that passes although its status does not say so.
+Errc s3_error_code(const connection::HttpResponse& response, bool is_if_absent, Errc refused) {
+    const int status = response.status;
+    const std::string code = xml_value(response.body, "Code");
+    if (code == "RequestTimeout" || code == "ConditionalRequestConflict" || code == "OperationAborted")
+        return Errc::overloaded;
+    const bool names_condition = lower_ascii(response.body).find("if-none-match") != std::string::npos;
+    if (is_if_absent && (status == 501 || (status == 400 && (code == "NotImplemented" || names_condition))))
+        return Errc::unsupported;
+    if (status == 412) return is_if_absent ? Errc::already_exists : Errc::not_found;
+    if (status == 404 && code != "NoSuchBucket") return Errc::not_found;
+    return status == 400 || status == 403 ? refused : Errc::io;
 }
 
-bool has_bucket_in_host(const connection::Url& url) {
-    return url.option("endpoint").empty() &&
-           url.hosts.find('.') == std::string::npos;  // a dot would not fit the certificate
+bool has_bucket_in_host(const AwsSettings& settings) {
+    return settings.s3_endpoint().empty() &&
+           settings.bucket().parts.hosts.find('.') == std::string::npos;  // a dot would not fit the certificate
 }
 
-std::string s3_origin(const connection::Url& url, const std::string& region) {
-    std::string endpoint = url.option("endpoint");
-    if (endpoint.ends_with('/')) endpoint.pop_back();
-    if (!endpoint.empty()) return endpoint;
-    return concat("https://", has_bucket_in_host(url) ? url.hosts + '.' : "", "s3.", region, ".amazonaws.com");
+std::string s3_origin(const AwsSettings& settings) {
+    if (std::string endpoint = settings.s3_endpoint(); !endpoint.empty()) return endpoint;
+    return concat("https://", has_bucket_in_host(settings) ? settings.bucket().parts.hosts + '.' : "", "s3.",
+                  settings.region(), ".amazonaws.com");
 }
 
 class S3Store final : public FileStore {
   public:
-    explicit S3Store(const connection::Connection& connection)
-        : bucket_(connection.parts.hosts),
-          prefix_(percent_decoded(connection.parts.path)),
-          region_(s3_region(connection.parts)),
-          origin_(s3_origin(connection.parts, region_)),
-          key_source_(connection, region_),
-          client_(origin_, connection.ca_file) {
+    S3Store(const AwsSettings& settings, const connection::OnRetry& on_retry)
+        : bucket_(settings.bucket().parts.hosts),
+          prefix_(percent_decoded(settings.bucket().parts.path)),
+          region_(settings.region()),
+          origin_(s3_origin(settings)),
+          kms_key_id_(settings.bucket().kms_key_id),
+          key_source_(settings, on_retry),
+          client_(origin_, settings.bucket().ca_file, {settings.bucket().uses_environment, on_retry}) {
         if (!prefix_.ends_with('/')) prefix_ += '/';
         prefix_.erase(0, 1);
-        bucket_path_ = has_bucket_in_host(connection.parts) ? "" : '/' + percent_encoded(bucket_);
+        bucket_path_ = has_bucket_in_host(settings) ? "" : '/' + percent_encoded(bucket_);
     }
 
     Status put(const std::string& path, std::string bytes, Put mode) override {
         connection::HttpRequest request{
             "PUT", target_of(path), {{"content-type", "application/octet-stream"}}, std::move(bytes)};
+        // A bucket with Object Lock takes no file without a checksum. This is the one that all stores know.
+        if (const std::string sum = os::md5(request.body); !sum.empty())
+            request.headers["content-md5"] = to_base64(sum);
         if (mode == Put::if_absent) request.headers["if-none-match"] = "*";
+        if (!kms_key_id_.empty()) {
+            request.headers["x-amz-server-side-encryption"] = "aws:kms";
+            request.headers["x-amz-server-side-encryption-aws-kms-key-id"] = kms_key_id_;
+        }
         return send(std::move(request), path);
     }
 
@@ -140,6 +157,9 @@ class S3Store final : public FileStore {
         connection::HttpRequest request{"GET", target_of(file.path)};
         if (!file.version.empty()) request.headers["if-match"] = file.version;
         request.on_body = [&](std::string_view bytes) { return copy.write(bytes) ? Status() : failure(); };
+        request.on_attempt = [&](const connection::HttpHeaders&) {
+            return ::ftruncate(copy.get(), 0) == 0 && ::lseek(copy.get(), 0, SEEK_SET) == 0 ? Status() : failure();
+        };
         TRY(send(std::move(request), file.path, Errc::forbidden));
         ::lseek(copy.get(), 0, SEEK_SET);
         return copy.release();
@@ -159,60 +179,52 @@ class S3Store final : public FileStore {
             body += bytes;
             return body.size() <= s3_read_bytes_max ? Status() : make_error(Errc::io, uri(path), " is too large");
         };
+        request.on_attempt = [&body](const connection::HttpHeaders&) {
+            body.clear();
+            return Status();
+        };
         TRY(send(std::move(request), path));
         return body;
     }
 
     // `refused`: the code for 400 and 403, as for an object that is archived or is encrypted with another key.
     Status send(connection::HttpRequest request, const std::string& path, Errc refused = Errc::io) {
-        const S3Keys keys = TRY(key_source_.keys(os::RealClock().wall_ms()));
-        sign(request, keys);
-        const std::string method = request.method;
+        const SignedRequest covered{
+            origin_, request.method, request.target, os::hex_of(sha256_.of(request.body)), region_, "s3"};
+        const bool is_if_absent = request.headers.contains("if-none-match");
+        S3Keys keys;
+        request.on_attempt = [&, reset = std::move(request.on_attempt)](connection::HttpHeaders& headers) -> Status {
+            keys = TRY(key_source_.keys(os::RealClock().wall_ms()));
+            sign_request(covered, keys, headers);
+            return reset ? reset(headers) : Status();
+        };
+        const auto explain = [&](const connection::HttpResponse& response) {
+            const std::string code = xml_value(response.body, "Code");
+            return Error{s3_error_code(response, is_if_absent, refused),
+                         concat("S3: ", covered.method, ' ', uri(path), ": ", response.status, ' ', code, ": ",
+                                keys.without_secrets(xml_value(response.body, "Message")), advice_on(response))};
+        };
+        request.explain = explain;
         const connection::HttpResponse response = TRY(client_.send(std::move(request)));
         if (response.is_success()) return {};
-        const std::string code = xml_value(response.body, "Code");
-        Error failure{Errc::io, concat("S3: ", method, ' ', uri(path), ": ", response.status, ' ', code, ": ",
-                                       keys.without_secrets(xml_value(response.body, "Message")))};
-        if (response.status == 400 || response.status == 403) failure.code = refused;
-        if (code == "InvalidObjectState") failure.detail += ". It is archived: restore it";
-        if (response.status == 404 && code != "NoSuchBucket") failure.code = Errc::not_found;
-        if (response.status == 412) failure.code = method == "PUT" ? Errc::already_exists : Errc::not_found;
+        Error failure = explain(response);
+        if (failure.code == Errc::overloaded) failure.code = Errc::io;
         return failure;
     }
 
-    void sign(connection::HttpRequest& request, const S3Keys& keys) {
-        std::string time = record::format_rfc3339(os::RealClock().wall_ms()).substr(0, 19) + 'Z';
-        std::erase_if(time, [](char c) { return c == '-' || c == ':'; });
-        const std::string day = time.substr(0, 8), scope = concat(day, '/', region_, "/s3/aws4_request");
-        const std::string body_hash = os::hex_of(sha256_.of(request.body));
-        request.headers.insert({{"host", origin_.substr(origin_.find("://") + 3)},
-                                {"x-amz-content-sha256", body_hash},
-                                {"x-amz-date", time}});
-        if (!keys.token.empty()) request.headers["x-amz-security-token"] = keys.token;
-        std::string lines, names;
-        for (const auto& [name, value] : request.headers) {
-            lines += name + ':' + value + '\n';
-            names += (names.empty() ? "" : ";") + name;
-        }
-        std::string target = request.target;
-        if (target.find('?') == std::string::npos) target += '?';
-        target[target.find('?')] = '\n';
-        const std::string canonical = request.method + '\n' + target + '\n' + lines + '\n' + names + '\n' + body_hash;
-        const std::string signed_text =
-            concat("AWS4-HMAC-SHA256\n", time, '\n', scope, '\n', os::hex_of(sha256_.of(canonical)));
-        std::string key = "AWS4" + keys.secret;
-        for (const std::string& part : {day, region_, std::string("s3"), std::string("aws4_request"), signed_text}) {
-            const os::Digest digest = os::hmac_sha256(key, part);
-            key.assign(digest.begin(), digest.end());
-        }
-        request.headers["authorization"] = concat("AWS4-HMAC-SHA256 Credential=", keys.id, '/', scope,
-                                                  ", SignedHeaders=", names, ", Signature=", to_hex(key));
+    std::string advice_on(const connection::HttpResponse& response) const {
+        if (xml_value(response.body, "Code") == "InvalidObjectState") return ". It is archived: restore it";
+        const auto header = response.headers.find("x-amz-bucket-region");
+        const std::string region =
+            header != response.headers.end() ? header->second : xml_value(response.body, "Region");
+        if (region.empty() || region == region_ || !is_word_with(region, "-_")) return {};
+        return concat(". The bucket is in ", region, ", not in ", region_, ": put region=", region, " into the url");
     }
 
     const std::string bucket_;
     std::string prefix_;       // "", or ends with a slash
     std::string bucket_path_;  // "": the bucket is part of the host name
-    const std::string region_, origin_;
+    const std::string region_, origin_, kms_key_id_;
     S3KeySource key_source_;
     connection::HttpClient client_;
     os::Sha256 sha256_;
@@ -231,17 +243,17 @@ std::string xml_value(std::string_view xml, const std::string& name) {
     return out;
 }
 
-std::unique_ptr<FileStore> s3_store(const connection::Connection& connection) {
-    return std::make_unique<S3Store>(connection);
+std::unique_ptr<FileStore> s3_store(const connection::Connection& connection, const connection::OnRetry& on_retry) {
+    return std::make_unique<S3Store>(AwsSettings(connection), on_retry);
 }
 
 std::map<std::string, std::string> s3_reader_settings(const connection::Connection& connection) {
-    const connection::Url& url = connection.parts;
-    const std::string region = s3_region(url);
+    const AwsSettings aws(connection);
+    const std::string region = aws.region();
     std::map<std::string, std::string> settings{{"s3.region", region},
                                                 {"client.region", region},
-                                                {"s3.path-style-access", has_bucket_in_host(url) ? "false" : "true"}};
-    if (!url.option("endpoint").empty()) settings["s3.endpoint"] = s3_origin(url, region);
+                                                {"s3.path-style-access", has_bucket_in_host(aws) ? "false" : "true"}};
+    if (!aws.s3_endpoint().empty()) settings["s3.endpoint"] = s3_origin(aws);
     if (!connection.reader_key_id.empty())
         settings.insert(
             {{"s3.access-key-id", connection.reader_key_id}, {"s3.secret-access-key", connection.reader_secret}});

@@ -1,5 +1,6 @@
 #include "target/files/table_metadata.h"
 
+#include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/json.h"
 #include "base/number_text.h"
@@ -13,7 +14,7 @@
 namespace weir::target {
 namespace {
 
-constexpr std::size_t snapshots_kept_min = 50;
+constexpr std::int64_t snapshots_kept_min = 50;
 constexpr std::size_t expired_at_once_max = 8;
 constexpr int day_field_id = 1000;
 
@@ -169,25 +170,57 @@ void TableMetadata::add_snapshot(std::int64_t id, const std::string& list, nlohm
     json_["snapshots"].push_back(std::move(snapshot));
 }
 
-TableMetadata::Expired TableMetadata::expire_snapshots() {
-    const std::size_t kept_min =
-        std::max(snapshots_kept_min, leading_number<std::size_t>(property("history.expire.min-snapshots-to-keep")));
+bool TableMetadata::allows_gc() const {
+    return !same_text(property("gc.enabled"), "false");
+}
+
+// Without an age, a table keeps at least 50 snapshots. With one, the count is as Iceberg has it: 1 unless it is set.
+std::set<std::int64_t> TableMetadata::retained_snapshots(std::int64_t now_ms) const {
+    const auto age_ms = number_from<std::int64_t>(property("history.expire.max-snapshot-age-ms"));
+    const auto count = number_from<std::int64_t>(property("history.expire.min-snapshots-to-keep")).value_or(1);
+    const auto is_young = [now_ms](const Json& snapshot, std::int64_t age_ms_max) {
+        return now_ms - snapshot.at("timestamp-ms").get<std::int64_t>() < age_ms_max;
+    };
+    std::set<std::int64_t> retained;
+    std::map<std::int64_t, const Json*> by_id;
+    std::int64_t from_end = std::ssize(json_.at("snapshots"));
+    for (const Json& snapshot : json_.at("snapshots")) {
+        const std::int64_t id = snapshot.at("snapshot-id");
+        by_id[id] = &snapshot;
+        if (age_ms ? is_young(snapshot, *age_ms) : from_end-- <= snapshots_kept_min) retained.insert(id);
+    }
+    for (const Json& reference : json_.at("refs")) {
+        const bool is_branch = reference.value("type", "") == "branch";
+        const std::int64_t count_min = is_branch ? reference.value("min-snapshots-to-keep", count) : 1;
+        const std::int64_t own_age_ms = reference.value("max-snapshot-age-ms", INT64_MIN);
+        auto at = by_id.find(reference.at("snapshot-id").get<std::int64_t>());
+        for (std::int64_t kept = 0; at != by_id.end() && kept < std::ssize(by_id); kept++) {
+            if (kept > 0 && kept >= count_min && !is_young(*at->second, own_age_ms)) break;
+            retained.insert(at->first);
+            const Json parent = at->second->value("parent-snapshot-id", Json());
+            at = parent.is_null() ? by_id.end() : by_id.find(parent.get<std::int64_t>());
+        }
+    }
+    return retained;
+}
+
+TableMetadata::Expired TableMetadata::expire_snapshots(std::int64_t now_ms) {
+    if (!allows_gc()) return {};
+    const std::set<std::int64_t> retained = retained_snapshots(now_ms);
     Json &snapshots = json_.at("snapshots"), &history = json_.at("snapshot-log");
-    std::set<std::int64_t> named, gone, kept;
-    for (const Json& reference : json_.at("refs"))
-        named.insert(reference.at("snapshot-id").get<std::int64_t>());
+    std::set<std::int64_t> gone, kept;
     Expired expired;
     Json remaining = Json::array();
     std::size_t older_count = 0;  // of those that remain: how many are older than one that is gone
-    for (std::size_t at = 0; at < snapshots.size(); at++) {
-        const std::int64_t id = snapshots[at].at("snapshot-id");
-        if (snapshots.size() - at > kept_min && !named.contains(id) && gone.size() < expired_at_once_max) {
+    for (Json& snapshot : snapshots) {
+        const std::int64_t id = snapshot.at("snapshot-id");
+        if (!retained.contains(id) && gone.size() < expired_at_once_max) {
             gone.insert(id);
-            expired.gone.push_back(snapshots[at].at("manifest-list"));
+            expired.gone.push_back(snapshot.at("manifest-list"));
             older_count = remaining.size();
         } else {
             kept.insert(id);
-            remaining.push_back(std::move(snapshots[at]));
+            remaining.push_back(std::move(snapshot));
         }
     }
     snapshots = std::move(remaining);

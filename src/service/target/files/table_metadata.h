@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -45,11 +46,15 @@ class TableMetadata {
     struct Expired {
         std::vector<std::string> gone, heirs;
     };
-    Expired expire_snapshots();
+    // Obeys the properties gc.enabled and history.expire.*, and what each branch says of its own history.
+    Expired expire_snapshots(std::int64_t now_ms);
+    bool allows_gc() const;  // false: other tables may share its files
+    std::size_t snapshot_count() const { return json_.at("snapshots").size(); }
 
   private:
     const nlohmann::json* find(const char* list, const char* id_member, const nlohmann::json& id) const;
     const nlohmann::json& schema() const;
+    std::set<std::int64_t> retained_snapshots(std::int64_t now_ms) const;
 
     nlohmann::json json_;
 };

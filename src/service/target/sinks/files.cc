@@ -13,7 +13,7 @@ namespace {
 class FilesTarget final : public Target {
   public:
     explicit FilesTarget(const Sink& sink)
-        : sink_(sink), store_(file_store(sink.connection)), files_(sink, fields_of(sink)) {}
+        : sink_(sink), store_(file_store(sink.connection, sink.on_retry)), files_(sink, fields_of(sink)) {}
 
     Status write(const Batch& batch) override { return files_.add(batch.rows); }
     std::size_t held_bytes() const override { return files_.held_bytes(); }
@@ -44,10 +44,16 @@ Result<std::string> test_files(const connection::Connection& connection) {
     TRY(store->list(name, [](const StoredFile&) { return Status(); }));
     if (const Status written = store->put(name, "test"); !written)
         return "files can be listed, but not written, so only sources work (" + written.error().detail + ')';
-    const bool overwrites = store->put(name, "test", FileStore::Put::if_absent).has_value();
-    TRY(store->remove(name));
-    return concat("files can be listed, written and removed",
-                  overwrites ? "; Iceberg is not safe here, because the server ignores If-None-Match" : "");
+    const Status again = store->put(name, "test", FileStore::Put::if_absent);
+    const Status removed = store->remove(name);
+    std::string found = removed ? "files can be listed, written and removed"
+                                : "files can be listed and written, but not removed, which Iceberg needs (" +
+                                      removed.error().detail + ')';
+    if (again) return found + "; Iceberg is not safe here, because the server ignores If-None-Match";
+    if (again.error().code == Errc::already_exists) return found;
+    return concat(found, "; Iceberg is not safe here, because ",
+                  connection.kind == connection::Kind::s3 ? "the server refuses If-None-Match" : "links cannot be made",
+                  " (", again.error().detail, ')');
 }
 
 }  // namespace weir::target

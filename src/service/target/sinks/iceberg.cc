@@ -17,6 +17,7 @@
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "base/text.h"
 #include "base/wire.h"
 #include "os/clock.h"
 #include "record/inflate.h"
@@ -30,6 +31,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cstdlib>
 #include <set>
 #include <utility>
 
@@ -43,10 +45,12 @@ constexpr std::size_t metadata_bytes_max = 64 * limits::mib;
 constexpr std::int64_t commit_us_max = 60'000'000;
 constexpr int commit_attempts_max = 10;
 constexpr std::int64_t round_commits = 60, round_ms_max = 3'600'000;  // between two rounds of merges
+constexpr std::size_t many_snapshots = 1'000;                         // then the sink warns
 constexpr std::size_t merge_memory_bytes_max = 96 * limits::mib;
 
 constexpr const char* expired_files_property = "weir.expired-files";  // no longer needed from this version on
 constexpr const char* merge_property = "weir.merge-files";            // "false": another program compacts
+constexpr const char* round_property = "weir.merged-at-ms";           // when the last round of merges ended
 constexpr const char* position_member = "weir.position";              // of a snapshot's summary
 
 // The files vN.metadata.json of a table. Other programs may compress theirs.
@@ -124,16 +128,20 @@ class IcebergTarget final : public Target {
   public:
     explicit IcebergTarget(const Sink& sink)
         : sink_(sink),
-          store_(file_store(sink.connection)),
+          store_(file_store(sink.connection, sink.on_retry)),
           folder_(sink.target + "/metadata/"),
           versions_(*store_, folder_),
           table_(TableMetadata::of_new_table(store_->uri(sink.target))) {}
 
     Result<std::optional<Position>> begin() override {
-        TRY(guarded([this] { return open_table(); }));
+        TRY(guarded([this]() -> Status {
+            TRY(open_table());
+            // A restart must not put off the next round.
+            round_ms_ = number_from<std::int64_t>(table_.property(round_property)).value_or(table_.updated_ms());
+            return check_store();
+        }));
         files_ = std::make_unique<DataFiles>(sink_, fields_);
         if (sink_.in_force >= Format::v4) files_->mix_days();
-        round_us_ = clock_.monotonic_us();
         return stored_position(position_);
     }
 
@@ -159,21 +167,25 @@ class IcebergTarget final : public Target {
         if (is_void_) return superseded();
         if (sink_.in_force < Format::v4) return {};
         if (round_sequence_ == 0) {
-            if (clock_.monotonic_us() - round_us_ < std::min(sink_.every_ms * round_commits, round_ms_max) * 1000)
+            if (std::abs(clock_.wall_ms() - round_ms_) < std::min(sink_.every_ms * round_commits, round_ms_max))
                 return {};
             round_sequence_ = table_.next_sequence();
-            warning_.clear();
+            merge_warning_.clear();
         }
         bool has_merged = false;
         const Status merged = guarded([&] { return merge_files(has_merged); });
-        if (!merged) warning_ = "small files were not merged: " + merged.error().detail;
+        if (!merged) merge_warning_ = "small files were not merged: " + merged.error().detail;
         if (merged && has_merged) return {};
         round_sequence_ = 0;
-        round_us_ = clock_.monotonic_us();
+        round_ms_ = clock_.wall_ms();
         return is_void_ ? merged : Status();
     }
 
-    std::string warning() const override { return warning_; }
+    std::string warning() const override {
+        std::vector<std::string> all{store_warning_, snapshots_warning_, merge_warning_};
+        std::erase(all, "");
+        return join_with(all, "; ");
+    }
 
     Status describe(std::span<const Row> rows, const OnContent& on_row) override {
         DataFiles files(sink_, fields_);
@@ -267,6 +279,18 @@ class IcebergTarget final : public Target {
         return table_is_busy();
     }
 
+    // The hint has just been written, so a store that obeys If-None-Match does not take it again.
+    Status check_store() {
+        if (sink_.connection.kind != connection::Kind::s3) return {};
+        const Status again = store_->put(versions_.hint_path(), std::to_string(version_), FileStore::Put::if_absent);
+        if (!again && again.error().code == Errc::already_exists) return {};
+        if (!again && again.error().code != Errc::unsupported) return again.error();
+        store_warning_ = concat("the store ", again ? "ignores" : "refuses",
+                                " If-None-Match, so a commit can overwrite another one after a failover, or if another "
+                                "program writes to the table. Use another store, or FORMAT PARQUET");
+        return {};
+    }
+
     // The text is compared too: on a local disk, Hadoop's commit can replace one that came just before it.
     Result<bool> is_current() {
         checked_us_ = clock_.elapsed_us();
@@ -306,7 +330,6 @@ class IcebergTarget final : public Target {
                               on_row);
     }
 
-    // Old events lack the columns that were added later.
     OnPlainRow shower(std::int64_t from_ms, const OnContent& on_row) const {
         return [this, from_ms, &on_row](std::span<const parquet::PlainValue> values) -> Status {
             const Relation& relation = sink_.relation;
@@ -314,8 +337,7 @@ class IcebergTarget final : public Target {
             if (from_ms != INT64_MIN && plain_time_ms(fields_[time], values[time].value_or("")) < from_ms) return {};
             std::string key, content;
             for (std::size_t c = 0; c < values.size(); c++)
-                if (const auto& value = values[c]; value && (c >= own || !relation.columns[c].is_new))
-                    WireWriter(content += std::to_string(c)).bytes(*value);
+                if (const auto& value = values[c]) WireWriter(content += std::to_string(c)).bytes(*value);
             for (const std::size_t c : relation.key)
                 key += (key.empty() ? "" : ", ") + key_text(fields_[c], values[c]);
             if (relation.key.empty())
@@ -421,6 +443,7 @@ class IcebergTarget final : public Target {
                             clock_.wall_ms());
         table_.set_property(position_property(), position);
         table_.set_property(run_property(), std::to_string(sink_.run));
+        table_.set_property(round_property, std::to_string(round_ms_));
         TRY(expire_snapshots());
         if (!TRY(publish())) return false;
         position_ = std::move(position);
@@ -510,7 +533,11 @@ class IcebergTarget final : public Target {
 
     // Notes the metadata files that only the expired snapshots had.
     Status expire_snapshots() {
-        const TableMetadata::Expired expired = table_.expire_snapshots();
+        const TableMetadata::Expired expired = table_.expire_snapshots(clock_.wall_ms());
+        snapshots_warning_ = table_.snapshot_count() <= many_snapshots
+                                 ? ""
+                                 : "the table has over 1,000 snapshots, which each commit writes again. Check its "
+                                   "properties gc.enabled and history.expire.*, or raise EVERY";
         if (expired.gone.empty()) return {};
         std::set<std::string> unused(expired.gone.begin(), expired.gone.end());
         for (const std::string& list : expired.gone) {
@@ -537,12 +564,23 @@ class IcebergTarget final : public Target {
         std::string text = table_.text(clock_.wall_ms());
         if (clock_.elapsed_us() - checked_us_ > commit_us_max)
             return Error{Errc::io, "an Iceberg commit took over a minute"};
-        const Status created = store_->put(versions_.path(version_ + 1), text, FileStore::Put::if_absent);
-        if (!created && created.error().code == Errc::already_exists) return false;
-        TRY(Status(created));
+        if (!TRY(create_version(text))) return false;
         text_ = std::move(text);
         version_++;
         TRY(write_hint());
+        return true;
+    }
+
+    // Returns false if somebody else has created it.
+    Result<bool> create_version(const std::string& text) {
+        const std::string path = versions_.path(version_ + 1);
+        const Status created = store_->put(path, text, FileStore::Put::if_absent);
+        if (created) return true;
+        // The response to an earlier attempt may have been lost.
+        if (created.error().code == Errc::already_exists) return TRY(read_version(version_ + 1)) == text;
+        if (created.error().code != Errc::unsupported) return created.error();
+        if (TRY(read_version(version_ + 1))) return false;
+        TRY(store_->put(path, text));  // check_store() warns of this
         return true;
     }
 
@@ -555,7 +593,7 @@ class IcebergTarget final : public Target {
                 const TableMetadata next(*text);
                 next_removal_ms_ = next.updated_ms() + metadata_kept_ms;
                 if (clock_.wall_ms() < next_removal_ms_) break;
-                const std::string files = next.property(expired_files_property);
+                const std::string files = table_.allows_gc() ? next.property(expired_files_property) : "";
                 for (const Json& uri : Json::parse(files.empty() ? "[]" : files)) {
                     if (path_of(uri).starts_with(folder_ + "replaced-")) TRY(remove_replaced_files(uri));
                     TRY(store_->remove(path_of(uri)));
@@ -584,9 +622,9 @@ class IcebergTarget final : public Target {
     std::string position_;
     bool is_void_ = false;                             // follow_others() has failed, so this run must end
     std::int64_t round_sequence_ = 0;                  // the first of this round of merges; 0: there is none
-    std::int64_t round_us_ = 0;                        // when the last one ended
+    std::int64_t round_ms_ = 0;                        // when the last one ended
     std::pair<std::int64_t, std::int32_t> merged_at_;  // a version and a day with nothing to merge
-    std::string warning_;
+    std::string store_warning_, snapshots_warning_, merge_warning_;
 };
 
 }  // namespace

@@ -236,6 +236,7 @@ class MongoTarget final : public Target {
 
     Status sweep(const std::string& pass, std::int64_t kept_before_ms) override {
         kept_before_ms_ = kept_before_ms;
+        swept_pass_ = pass;
         Bson change = command(has_marks() ? "update" : "delete", sink_.target);
         change.array(has_marks() ? "updates" : "deletes").object("").object("q");
         change.object("_weir.pass").text("$ne", pass).end();
@@ -254,6 +255,7 @@ class MongoTarget final : public Target {
         remove.array("deletes").object("").integer("limit", 0).object("q").boolean("_weir.deleted", true);
         add_not_newer(remove).end().end();
         remove.object("").integer("limit", 0).object("q").object("_weir.run").integer("$ne", run_).end();
+        remove.object("_weir.pass").text("$ne", swept_pass_).end();  // an earlier run may have begun it
         remove.object("_weir.window").integer("$gte", kept_before_ms_).end();
         return send(add_not_newer(remove));
     }
@@ -294,17 +296,11 @@ class MongoTarget final : public Target {
   private:
     bool has_key() const { return sink_.relation.kind == Relation::Kind::keyed || !sink_.relation.key.empty(); }
 
-    // A column that was added later gives its member another type from then on, so that is left out.
     Status show(nlohmann::json& documents, const OnContent& on_row) const {
         const std::string own = sink_.id + '-' + sink_.origin + '-';
         for (nlohmann::json& document : documents) {
             if (!document.is_object()) return Mongo::failure("the reply cannot be read");
             document.erase("_weir");
-            for (const Column& column : sink_.relation.columns) {
-                const bool is_typed = column.type == Type::timestamp || column.subtype == record::Subtype::decimal;
-                if (column.is_new && is_typed && column.path && !column.path->empty())
-                    document.erase(column.path->front().name);
-            }
             std::string key = json_text(document["_id"]);
             if (!has_key() && key.compare(1, own.size(), own) == 0) {
                 key = key.substr(1 + own.size(), key.size() - 2 - own.size());
@@ -519,6 +515,7 @@ class MongoTarget final : public Target {
     std::int64_t checked_us_ = INT64_MIN / 2;
     std::int64_t marks_until_us_ = 0;  // 0: no older run can write
     std::int64_t kept_before_ms_ = INT64_MAX;
+    std::string swept_pass_;
     bool is_time_series_ = false;
     // So many of the next events may be in the collection. At first, that is the last batch of the run before.
     std::size_t rows_in_doubt_ = Traits().rows_max;

@@ -153,9 +153,7 @@ class PostgresTarget final : public Target {
 
     Status sweep(const std::string& /*pass*/, std::int64_t kept_before_ms) override {
         Status swept = transaction(position_, [&]() -> Status {
-            TRY(database_.run(concat("CREATE TEMP TABLE weir_seen ON COMMIT DROP AS SELECT ", listed(key_), " FROM ",
-                                     table_, " LIMIT 0")));
-            TRY(database_.run("COPY pg_temp.weir_seen FROM STDIN"));
+            TRY(begin_copy_of_keys());
             TRY(seen_.send_and_clear(database_));
             const std::string text =
                 concat("DELETE FROM ", table_, " t WHERE NOT EXISTS (SELECT FROM pg_temp.weir_seen r WHERE ",
@@ -165,6 +163,28 @@ class PostgresTarget final : public Target {
         if (swept || swept.error().code == Errc::conflict) return swept;
         return make_error(Errc::io, swept.error().detail,
                           ", while the sink deleted rows that the view or table does not have");
+    }
+
+    std::string identity() const override { return identity_; }
+
+    // A key that its column cannot hold is not in the table, and would fail the sweep. Such keys are found by halving.
+    Status recall(std::span<const Row> rows) override {
+        for (std::vector parts{rows}; !parts.empty();) {
+            const std::span<const Row> part = parts.back();
+            parts.pop_back();
+            const Status fits = read_only([&]() -> Status {
+                TRY(begin_copy_of_keys());
+                database_.send(key_lines(part, true));
+                return database_.end_copy();
+            });
+            if (fits)
+                TRY(note_seen(part, true));
+            else if (fits.error().code != Errc::invalid_argument)
+                return Error{Errc::io, fits.error().detail};
+            else if (part.size() > 1)
+                parts.insert(parts.end(), {part.subspan(part.size() / 2), part.first(part.size() / 2)});
+        }
+        return {};
     }
 
     // PostgreSQL converts the rows itself, in a temporary table with the same types.
@@ -243,16 +263,16 @@ class PostgresTarget final : public Target {
     }
 
     // A query for each row's key and checksum, without its table. It leaves out the columns that a default may have
-    // filled, and those that the table got after some of its events.
+    // filled. A row without a key is named by its columns, except those that the table got after some of its events.
     std::string select_contents() const {
         Fields compared = fields_;
-        std::erase_if(compared, [this](const Field& field) {
-            return field.fills_missing || (!is_keyed_ && columns_[field.column].is_new);
-        });
-        const std::string row = "ROW(" + listed(compared) + ")::text", checksum = "hashtextextended(" + row + ", 0)";
+        std::erase_if(compared, [](const Field& field) { return field.fills_missing; });
+        const std::string checksum = "hashtextextended(ROW(" + listed(compared) + ")::text, 0)";
+        std::erase_if(compared, [this](const Field& field) { return columns_[field.column].is_new; });
+        const std::string row = "ROW(" + listed(compared) + ")::text";
         std::string key = listed(key_, key_.size() == 1 ? "%::text" : "ROW(%)::text", " || ':' || ");
         if (has_places()) key = "_partition::text || ':' || _offset::text";
-        if (key.empty()) key = concat("left(", row, ", 80) || ' #' || ", checksum);
+        if (key.empty()) key = concat("left(", row, ", 80) || ' #' || hashtextextended(", row, ", 0)");
         return concat("SELECT ", key, ", ", checksum, " FROM ");
     }
 
@@ -294,6 +314,8 @@ class PostgresTarget final : public Target {
         TRY(match_columns());
         if (is_keyed_ || is_upsert()) TRY(find_key());
         if (is_keyed_) TRY(take_table(is_first_run && !sink_.overwrites));
+        const char* const storage = "SELECT oid, relfilenode FROM pg_class WHERE oid = to_regclass($1)";
+        if (is_keyed_) identity_ = join_with(TRY(database_.run(storage, {table_})), " ") + listed(fields_);
         // COPY knows no policies, and cannot write through a view.
         if (!is_keyed_) {
             const char* const query =
@@ -540,11 +562,21 @@ class PostgresTarget final : public Target {
         return Error{Errc::io, found.error().detail};
     }
 
-    Status note_seen(std::span<const Row> rows, bool also_deleted) {
+    Status begin_copy_of_keys() {
+        TRY(database_.run(concat("CREATE TEMP TABLE weir_seen ON COMMIT DROP AS SELECT ", listed(key_), " FROM ",
+                                 table_, " LIMIT 0")));
+        return database_.execute("COPY pg_temp.weir_seen FROM STDIN");
+    }
+
+    std::string key_lines(std::span<const Row> rows, bool also_deleted) {
         std::string text;
         for (const Row& row : rows)
             if (also_deleted || !row.is_deleted) append_copy_line(text, row, key_);
-        const Status noted = seen_.add(sink_.scratch_dir, text);
+        return text;
+    }
+
+    Status note_seen(std::span<const Row> rows, bool also_deleted) {
+        const Status noted = seen_.add(sink_.scratch_dir, key_lines(rows, also_deleted));
         return noted ? noted : Error{Errc::conflict, noted.error().detail};  // the pass cannot go on
     }
 
@@ -552,6 +584,7 @@ class PostgresTarget final : public Target {
     const bool is_keyed_;
     std::vector<Column> columns_;  // the relation's, then those that this target adds
     std::string table_, positions_;
+    std::string identity_;     // changes with DROP TABLE, TRUNCATE and the columns that get values
     std::string application_;  // the name of this run's transactions
     PostgresClient database_;
     std::string position_;  // as the database has it

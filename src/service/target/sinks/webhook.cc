@@ -12,7 +12,7 @@ namespace {
 
 class WebhookTarget final : public Target {
   public:
-    explicit WebhookTarget(const Sink& sink) : sink_(sink), sender_(sink.connection) {}
+    explicit WebhookTarget(const Sink& sink) : sink_(sink), sender_(sink.connection, sink.on_retry) {}
 
     Status write(const Batch& batch) override {
         if (batch.rows.empty()) return {};
@@ -31,6 +31,7 @@ class WebhookTarget final : public Target {
         // empty batch is accepted.
         const Status probed = send({batch.id + "-probe", "[]"});
         if (probed) return sent;
+        if (probed.error().code == Errc::overloaded) return probed.error();
         if (probed.error().code != Errc::invalid_argument) return Error{Errc::io, probed.error().detail};
         return make_error(Errc::forbidden, sent.error().detail, "; it also refuses an empty batch");
     }
@@ -46,12 +47,10 @@ class WebhookTarget final : public Target {
         return is_refused ? Status() : sent;  // a receiver that takes no empty batch does not sweep
     }
 
-    std::int64_t retry_after_ms() const override { return sender_.retry_after_ms(); }
-
   private:
     Status send(connection::WebhookMessage message) {
         message.headers["weir-sink"] = sink_.name;
-        return sender_.send(std::move(message), os::RealClock().wall_ms());
+        return sender_.send(std::move(message));
     }
 
     const Sink& sink_;
@@ -66,7 +65,7 @@ std::unique_ptr<Target> webhook_target(const Sink& sink) {
 
 Result<std::string> test_webhook(const connection::Connection& connection) {
     const std::string id = concat("test-", os::random_u64());
-    const Status sent = connection::WebhookSender(connection).send({id, "[]"}, os::RealClock().wall_ms());
+    const Status sent = connection::WebhookSender(connection).send({id, "[]"});
     if (!sent && sent.error().code == Errc::invalid_argument && !connection.batches)
         return "the receiver answers, but takes no empty batch (" + sent.error().detail + ')';
     TRY(Status(sent));
