@@ -64,8 +64,7 @@ public class Paused {
             .to("counts", Produced.with(Serdes.String(), Serdes.Long()));
         Map<String, Object> settings = Map.of("bootstrap.servers", address, "application.id", "paused", "client.id", name,
             "state.dir", "state-" + name, "processing.guarantee", "exactly_once_v2", "statestore.cache.max.bytes", 0,
-            "session.timeout.ms", 6000, "heartbeat.interval.ms", 1000, "transaction.timeout.ms", 240_000,
-            "request.timeout.ms", 240_000);
+            "session.timeout.ms", 6000, "heartbeat.interval.ms", 1000, "transaction.timeout.ms", 240_000);
         return new KafkaStreams(plan.build(), new StreamsConfig(settings), clients);
     }
 

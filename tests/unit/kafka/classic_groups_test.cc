@@ -107,7 +107,7 @@ TEST_CASE("coordinator: an empty group waits after each new member, and a group 
     CHECK(c.generation == 2);
 }
 
-TEST_CASE("coordinator: a member is current until it goes or the generation ends, and asking does not keep it") {
+TEST_CASE("coordinator: a member is current until another can have its partitions, and asking does not keep it") {
     GroupBench bench;
     TestMember a, b;
     bench.form(a, b);
@@ -119,7 +119,16 @@ TEST_CASE("coordinator: a member is current until it goes or the generation ends
     CHECK(!bench.coordinator->is_current(b.claim()));
     CHECK(bench.coordinator->is_current(first));
     bench.join(a);
+    CHECK(bench.coordinator->is_current(first));  // the leader has not assigned anything yet
+    CHECK(bench.coordinator->is_current(b.claim()));
+    bench.sync(a);
+    bench.commit();
     CHECK(!bench.coordinator->is_current(first));
+    TestMember c;
+    bench.join(c);
+    bench.join(a);
+    CHECK(bench.state() == GroupState::completing);
+    CHECK(!bench.coordinator->is_current(b.claim()));
 }
 
 TEST_CASE("coordinator: new members cannot delay the first rebalance beyond its timeout") {

@@ -45,7 +45,9 @@ void ClassicGroups::restore(log::GroupGeneration last) {
              last.generation, last.protocol_type,
              last.protocol,   last.leader};
     group.is_stored = true;
+    group.assigned_generation = last.generation;
     for (log::GroupMember& one : last.members) {
+        group.assignees.insert(one.id);
         Member& member = group.members[one.id];
         member.protocols = {{last.protocol, std::exchange(one.metadata, {})}};
         member.stored = std::move(one);
@@ -127,6 +129,7 @@ void ClassicGroups::replace_member(Group& group, const std::string& old_id, Join
     const std::string old_leader = group.leader;
     request.member.assignment = group.members.at(old_id).stored.assignment;
     remove_member(group, old_id, Code::fenced_instance_id);
+    group.assignees.erase(old_id);
     if (old_leader == old_id) group.leader = id;
     Member& member = group.members[id];
     member = {std::move(request.member), std::move(request.protocols), clock_.monotonic_us()};
@@ -275,6 +278,10 @@ void ClassicGroups::on_assignments_stored(const std::string& name, std::int32_t 
     }
     if (code != Code::none) return begin_rebalance(group);
     group.state = GroupState::stable;
+    group.assigned_generation = group.generation;
+    group.assignees.clear();
+    for (const auto& [id, member] : group.members)
+        group.assignees.insert(id);
 }
 
 // ---- staying and leaving
@@ -309,8 +316,12 @@ Code ClassicGroups::check_commit(const MemberClaim& claim) {
 
 bool ClassicGroups::is_current(const MemberClaim& claim) const {
     const auto present = groups_.find(claim.group);
-    return present != groups_.end() && present->second.generation == claim.generation &&
-           present->second.members.contains(claim.id);
+    if (present == groups_.end()) return false;
+    const Group& group = present->second;
+    if (group.generation == claim.generation && group.members.contains(claim.id)) return true;
+    // The assignor of Kafka Streams asks for the ends of changelogs, and the whole group would wait with it.
+    return group.state == GroupState::completing && group.assigned_generation == claim.generation &&
+           group.assignees.contains(claim.id);
 }
 
 Code ClassicGroups::leave(const MemberClaim& claim) {

@@ -19,6 +19,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -76,6 +77,9 @@ class ClassicGroups {
         bool is_storing = false;                           // the leader's sync
         bool is_stored = false;                            // the log has the group, so it tells when that ends
         std::size_t bytes = 0;
+        // The last generation that got its assignments, and those of its members that no static one has replaced.
+        std::int32_t assigned_generation = -1;
+        std::set<std::string> assignees = {};
     };
 
     struct Found {

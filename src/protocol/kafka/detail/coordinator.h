@@ -39,8 +39,8 @@ class Coordinator {
 
     Code check_commit(const MemberClaim& claim, const std::vector<log::GroupOffset>& offsets);
     Code check_fetch(const MemberClaim& claim) const;
-    // Whether the member is still in its group with this generation or epoch, so that no other can have taken its
-    // partitions. Asking does not keep the member alive.
+    // Whether no other member can have taken this one's partitions: it is still in its group with this generation or
+    // epoch, or the leader is only computing the next assignment. Asking does not keep the member alive.
     bool is_current(const MemberClaim& claim) const;
 
     void on_tick();
