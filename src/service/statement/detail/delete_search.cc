@@ -200,6 +200,13 @@ Status DeleteSearch::check_meaning(const record::Stream& flow, const ColumnOrigi
         is_whole = false;
         if (names(column.name)) others += (others.empty() ? "" : ", ") + column.name;
     }
+    // A flow that lacks these parts of the record would read them as members of its payload, and match nothing.
+    for (const char* part : {"_key", "_value", "_headers", "_append_time"}) {
+        if (origins.has_root_events || flow.schema.column("payload") < 0 || !names(part)) continue;
+        return make_error(Errc::invalid_argument, "it has no ", part, " of ", deletion_.name, ". DELETE FROM ",
+                          sql::quoted_if_needed(flow.name), " by its own columns",
+                          flow.is_from_topic ? ", such as key_bytes" : "");
+    }
     const auto bind = [&](const std::string& table) { return select("SELECT 1" + from(table), " LIMIT 0", {}); };
     const std::string name = sql::quoted_name(flow.name);
     Status bound = is_whole ? Status() : bind(concat("(SELECT ", faithful, " FROM ", name, ")"));
