@@ -128,7 +128,7 @@ def test_released_clean_data_open_with_the_same_answers():
     opens(RELEASED, "clean", "0:81")
     opens(WITH_CLUSTERS, "clean", "0:87")
     opens(WITH_FLOWS, "clean", "0:98")
-    opens(WITH_DELETIONS, "clean", "0:0")
+    opens(WITH_DELETIONS, "clean", "0:98")
 
 
 def test_released_killed_data_open_with_the_same_answers():
@@ -136,7 +136,7 @@ def test_released_killed_data_open_with_the_same_answers():
     opens(RELEASED, "killed", "0:81")
     opens(WITH_CLUSTERS, "killed", "0:87", "answers.killed.json.gz")
     opens(WITH_FLOWS, "killed", "0:97", "answers.killed.json.gz")
-    opens(WITH_DELETIONS, "killed", "0:0", "answers.killed.json.gz")
+    opens(WITH_DELETIONS, "killed", "0:97", "answers.killed.json.gz")
 
 
 def restores(release, keyed_at):
@@ -169,13 +169,13 @@ def starts_as_a_cluster(release, keyed_at):
 def test_released_backup_is_restored_with_the_same_answers():
     restores(WITH_CLUSTERS, "0:92")
     restores(WITH_FLOWS, "0:101")
-    restores(WITH_DELETIONS, "0:0")
+    restores(WITH_DELETIONS, "0:102")
 
 
 def test_released_cluster_starts_with_the_same_answers():
     starts_as_a_cluster(WITH_CLUSTERS, "0:92")
     starts_as_a_cluster(WITH_FLOWS, "0:101")
-    starts_as_a_cluster(WITH_DELETIONS, "0:0")
+    starts_as_a_cluster(WITH_DELETIONS, "0:102")
 
 
 def test_released_commands_and_flags_are_still_known():
