@@ -50,7 +50,8 @@ class LastOfKeys {
     std::size_t bytes_ = 0;
 };
 
-// Holds each batch back until the next one comes, because gaps may extend it.
+// Holds each batch back until the next one comes, because gaps may extend it. Once the disk has no room, it gives back
+// what it took and only counts, so that the caller learns how much room to wait for.
 class RewrittenFile {
   public:
     RewrittenFile(os::Disk& disk, os::File& file, const std::string& dir, const RewriteOptions& options)
@@ -77,21 +78,27 @@ class RewrittenFile {
     // Returns the index.
     Result<std::string> finish() {
         TRY(release(0));
-        TRY(file_.sync());
         close_index_range(range_, bytes_, index_);
+        if (!fits_) return make_error(Errc::disk_full, "the disk has no room to rewrite a segment of ", dir_);
+        TRY(file_.sync());
         return std::move(index_);
     }
     std::uint64_t bytes() const { return bytes_; }
+    std::uint64_t missing_room() const { return fits_ ? 0 : bytes_ + index_.size(); }
 
   private:
     Status release(std::size_t written_bytes_min) {
         if (extended_to_ > 0) record::extend_batch(held_, std::exchange(extended_to_, 0));
         unwritten_ += held_;
         if (unwritten_.size() < written_bytes_min) return {};
-        if (TRY(disk_.free_bytes(dir_)) < options_.free_bytes_min + unwritten_.size())
-            return make_error(Errc::disk_full, "the disk has no room to rewrite a segment of ", dir_);
-        TRY(detail::write_bytes(file_, bytes_ - unwritten_.size(), unwritten_));
-        file_.write_behind(bytes_ - unwritten_.size(), unwritten_.size());
+        if (fits_ && TRY(disk_.free_bytes(dir_)) < options_.free_bytes_min + unwritten_.size()) {
+            fits_ = false;
+            TRY(file_.truncate(0));
+        }
+        if (fits_) {
+            TRY(detail::write_bytes(file_, bytes_ - unwritten_.size(), unwritten_));
+            file_.write_behind(bytes_ - unwritten_.size(), unwritten_.size());
+        }
         unwritten_.clear();
         return {};
     }
@@ -103,6 +110,7 @@ class RewrittenFile {
     std::string held_, unwritten_, index_;
     std::int64_t held_from_ = 0, extended_to_ = 0;
     std::uint64_t bytes_ = 0;  // with those that are not written yet
+    bool fits_ = true;
     OpenIndexRange range_;
 };
 
@@ -285,7 +293,7 @@ bool Rewrite::loses_records(std::size_t segment) const {
 }
 
 // The segments from `first` up to `end` become one. Records below the log's start go as well.
-Result<SegmentState> Rewrite::write(os::Disk& disk, std::size_t first, std::size_t end, const GoOn& go_on) const {
+Result<SegmentState> Rewrite::write(os::Disk& disk, std::size_t first, std::size_t end, const GoOn& go_on) {
     SegmentState made;
     made.base_offset = state_.segments[first].base_offset;
     made.end_offset = state_.end_of(end - 1);
@@ -312,7 +320,9 @@ Result<SegmentState> Rewrite::write(os::Disk& disk, std::size_t first, std::size
     };
     for (std::size_t segment = first; segment < end; segment++)
         TRY(read(disk, segment, go_on, copy));
-    const std::string index = TRY(out.finish());
+    Result<std::string> finished = out.finish();
+    if (!finished) room_wanted_ = out.missing_room();
+    const std::string index = TRY(std::move(finished));
     made.log_bytes = out.bytes();
     made.index_bytes = index.size();
     const auto index_file = TRY(disk.open(index_path(dir_, made.name()), os::OpenMode::create));

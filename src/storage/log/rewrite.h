@@ -46,6 +46,8 @@ class Rewrite {
     Result<std::vector<SegmentState>> step(os::Disk& disk, const GoOn& go_on);
     bool is_done() const { return next_ == end_; }
     const Removal& removal() const { return removal_; }  // all in one: the last number, and the first index
+    // The size of the segment that did not fit above RewriteOptions::free_bytes_min. 0: no step has failed for that.
+    std::uint64_t room_wanted() const { return room_wanted_; }
 
   private:
     using OnBatch = std::function<Status(const record::BatchView&)>;
@@ -53,7 +55,7 @@ class Rewrite {
     Status find_outdated(os::Disk& disk, const GoOn& go_on);
     bool is_removed(std::int64_t from, std::int64_t to) const;  // any of these offsets
     bool loses_records(std::size_t segment) const;
-    Result<SegmentState> write(os::Disk& disk, std::size_t first, std::size_t end, const GoOn& go_on) const;
+    Result<SegmentState> write(os::Disk& disk, std::size_t first, std::size_t end, const GoOn& go_on);
 
     const std::string dir_;
     const PartitionState state_;
@@ -62,6 +64,7 @@ class Rewrite {
     std::size_t next_ = 0, end_ = 0;          // of state_.segments
     std::vector<std::size_t> first_records_;  // of a compaction: by segment, its place in outdated_; then the end
     std::vector<bool> outdated_;              // by record
+    std::uint64_t room_wanted_ = 0;
 };
 
 struct PartitionFiles {

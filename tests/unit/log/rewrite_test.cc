@@ -265,6 +265,24 @@ TEST_CASE("rewrite: a reader that began before it gets each record that is left 
     }
 }
 
+TEST_CASE("rewrite: a segment that does not fit tells how much room it needs, and that is enough") {
+    RewrittenPartition p(1);
+    for (int i = 0; i < 40; i++)
+        p.append(60);
+    p.add({0, LogIndex(1), {{1, 2}}});
+    p.switch_from({});
+    const log::RewriteOptions options{.step_bytes = 1, .free_bytes_min = 10'000};
+    const std::uint64_t used = p.disk.used_bytes();
+    p.disk.set_capacity(used + options.free_bytes_min + 10);
+    log::Rewrite tight(p.dir, p.partition->state(), options);
+    CHECK(tight.step(p.disk, never_stop).error().code == Errc::disk_full);
+    CHECK(p.disk.used_bytes() == used);
+    p.disk.set_capacity(used + options.free_bytes_min + tight.room_wanted());
+    const auto made = log::Rewrite(p.dir, p.partition->state(), options).step(p.disk, never_stop);
+    REQUIRE(made);
+    CHECK(made.value().at(0).log_bytes + made.value().at(0).index_bytes == tight.room_wanted());
+}
+
 TEST_CASE("rewrite: a damaged segment and a full disk leave the files as they were") {
     for (const Errc code : {Errc::corrupt, Errc::disk_full}) {
         RewrittenPartition p(1);
