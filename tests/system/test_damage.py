@@ -120,12 +120,18 @@ def test_damage_in_a_cluster_heals():
         assert cluster.same_rows(TOTALS) == totals
         assert not any("copy_installed" in node.output() for node in cluster.nodes)
 
-        # A read finds it in the last segment, which only a copy heals.
+        # A read finds it in the last segment, which is healed in place.
         n2.stop()
         flip(segments(n2.dir)[-1])
         cluster.start()
         cluster.make_leader(n2)
         assert n2.sql_answer(TOTALS)[0] == 500
+        wait_for(lambda: n2.sql_answer(TOTALS)[0] == 200, "the segment is healed", PATIENCE)
+        assert cluster.same_rows(TOTALS) == totals and "copy_installed" not in n2.output()
+
+        # Only a copy heals a journal.
+        flip(glob.glob(n2.dir + "/shards/0/streams/*/journal/*.jnl")[0])
+        assert n2.cli("node", "scrub").returncode == 0
         n2.wait_for_output("copy_installed")
         cluster.wait_until_whole()
 

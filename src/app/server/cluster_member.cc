@@ -28,6 +28,7 @@ constexpr int look_up_again_after_ms = 500;
 constexpr std::chrono::milliseconds copy_piece_max{30'000};
 constexpr std::chrono::milliseconds heal_piece_max{10'000};
 constexpr std::chrono::milliseconds first_entry_max{30'000};
+constexpr std::int64_t sender_patience_us = 10'000'000;
 constexpr std::uint64_t wal_keep_disk_share = 8;
 
 Error stopped_early() {
@@ -221,7 +222,14 @@ Status ClusterMember::enter(const Starting& starting) {
     const std::optional<LogIndex> log_start = needs_copy ? TRY(own_log_start()) : LogIndex();
     LogIndex at_least = needs_copy ? std::max(log_start.value_or(LogIndex()), starting.after->at_least) : LogIndex();
     std::string failed_sender, told;
+    const bool can_serve = needs_copy && log_start && starting.after->kind == Interruption::Kind::healing;
+    const std::int64_t began_us = agreed_clock().monotonic_us();
     for (;;) {  // until the process is asked to stop
+        // The others may need its vote, and its intact files for their own damage.
+        if (can_serve && (!failed_sender.empty() || agreed_clock().monotonic_us() - began_us > sender_patience_us)) {
+            obs::log(obs::Level::warning, "copy_put_off", {{"why", told}});
+            return disk_.remove_tree(shard::incoming_dir(settings_.data_dir));
+        }
         const cluster::ShardSet::Layout layout = shards_->layout();
         const ShardId shard = cluster::shard_to_join(hello_, layout.shards);
         peers_->set_shard(shard, !identity_.cluster_id.empty());
@@ -410,11 +418,10 @@ void ClusterMember::set_up(shard::LocalShardOptions& options, bool may_repair) {
         .senders = [this] { return senders(); },
         .needs_copy =
             [this](const std::string& why) {
-                // It goes on with the data that it has until a node without damage can send a copy.
-                const std::vector<cluster::SeenNode> others = peers_->seen();
-                const cluster::SeenNode* sender = cluster::choose_sender(others, address(), {});
-                if (sender != nullptr && sender->report.scrub.damaged_files == 0)
-                    interrupt(Interruption::Kind::behind, why);
+                const shard::LocalShard* shard = shard_;
+                if (shard != nullptr &&
+                    cluster::may_leave_for_copy(address(), peers_->seen(), shard->raft().view()->latest))
+                    interrupt(Interruption::Kind::healing, why);
             }};
     if (!may_repair) options.replication->damaged = nullptr;
 }

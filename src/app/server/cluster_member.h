@@ -32,7 +32,8 @@ namespace weir::server {
 
 // Why a node of a cluster cannot go on with the data that it has.
 struct Interruption {
-    enum class Kind : std::uint8_t { behind, damaged, removed };  // removed: no copy helps
+    // removed: no copy helps. healing: it can serve with its damage, and does so again if it gets no copy.
+    enum class Kind : std::uint8_t { behind, damaged, removed, healing };
     Kind kind = Kind::behind;
     std::string why;
     LogIndex at_least = {};     // that the copy must reach

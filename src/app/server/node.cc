@@ -225,7 +225,11 @@ std::vector<cluster::ShardState> Node::shard_states() const {
 
 connect::Parts Node::connector_parts() {
     const auto connections = [this] { return settings_.now()->settings.connections; };
-    return {*catalog_, feed_, *metrics_, *disk_, clock(), connections, self_.name, sink_memory_};
+    const auto last_removal = [this](ObjectId relation) {
+        const apply::LastRemoval last = shard_->last_removal(relation);
+        return std::pair(last.index, last.is_waiting);
+    };
+    return {*catalog_, feed_, *metrics_, *disk_, clock(), connections, self_.name, sink_memory_, last_removal};
 }
 
 void Node::make_metrics(const Opening& opening) {

@@ -333,6 +333,8 @@ Status Applier::apply_retain(const log::Retain& retain) {
             }
         }
         if (offset <= log.start_offset()) return;
+        for (const log::SegmentState& segment : log.state().segments)
+            if (segment.base_offset < offset) purge_->note_expired(segment.last_append_ms);
         unlink_later(log.advance_start(offset), false);
         stream.touched_partitions.insert(p);
         drop_late_rows(stream, p, log.start_offset());
@@ -371,8 +373,15 @@ void Applier::drop_late_rows(const Stream& stream, PartitionNo partition, std::i
                    (!is_of_one || row.window_start_ms == input);
         });
         if (!view->stateful()) continue;
-        exec_later(concat("DELETE FROM ", store::quote_name(late_table(view->id)), " WHERE partition = ", partition,
-                          " AND \"offset\" < ", start_offset, is_of_one ? concat(" AND input = ", input) : ""));
+        const std::string removal =
+            concat("DELETE FROM ", store::quote_name(late_table(view->id)), " WHERE partition = ", partition,
+                   " AND \"offset\" < ", start_offset, is_of_one ? concat(" AND input = ", input) : "");
+        write_later([this, removal](store::Database& database) -> Status {
+            TRY(database.exec(removal));
+            const auto count = TRY(database.prepare("SELECT changes()"));
+            if (TRY(count->step()) && count->column(0).integer > 0) purge_->note_removed();  // they had events' bytes
+            return {};
+        });
     }
 }
 

@@ -96,7 +96,9 @@ struct ApplyOptions {
     // Fewer new ids of a stream wait in its record until there are more: a run is a file, and of thousands of streams
     // most have few.
     std::size_t run_ids_min = 170;
-    std::size_t log_files_max = 4'096;  // written since the last checkpoint and open; more are synced between two
+    std::size_t log_files_max = 4'096;     // written since the last checkpoint and open; more are synced between two
+    std::uint64_t disk_reserve_bytes = 0;  // less free: the doors refuse events, so no rewrite may bring that about
+    bool erases_leftovers = false;         // purge.h. False: each DELETE rewrites all stores, and nothing else does
 };
 
 struct ApplyCounters {  // read by metrics
@@ -105,6 +107,7 @@ struct ApplyCounters {  // read by metrics
     std::atomic<std::uint64_t> late{0}, checkpoint_us{0}, checkpoint_index{0};
     std::atomic<std::uint64_t> deletions{0}, erased_index{0};  // purge.h
     std::atomic<const char*> erasing{""};                      // its next step; "": it has none
+    std::atomic<std::uint64_t> erasing_room{0};                // the free bytes that this step waits for; 0: none
     // Events by outcome since recovery ended, whichever node received them.
     std::atomic<std::uint64_t> stored{0}, duplicate{0}, dead_lettered{0}, refused{0};
     std::atomic<std::uint64_t> rewritten_index{0}, rewritten_segments{0}, removed_records{0}, rewrites_waiting{0};
@@ -112,6 +115,13 @@ struct ApplyCounters {  // read by metrics
 
 // Rewrites some segments (detail/rewrites.h). It must be called once, and stops early if `may_go_on` says no.
 using RewriteStep = std::function<void(os::Disk&, const std::function<bool()>& may_go_on)>;
+
+// The last entry of a DELETE that took events or rows out of a stream, table or view.
+struct LastRemoval {
+    LogIndex index;           // 0: there was none since the start
+    bool is_waiting = false;  // this node's readers still find them
+    bool operator==(const LastRemoval&) const = default;
+};
 
 class FieldSampler;
 
@@ -140,8 +150,9 @@ class Applier {
         std::function<void(const log::Relayed&, LogIndex, const Status&)> relayed = {};
         std::function<void(Term)> term_began = {};
         std::function<void(RewriteStep&&)> rewrite = {};  // runs it on another thread; null: apply does
-        // Asked until the write-ahead log has no file left that it had at the first call for this deletion.
-        std::function<bool(LogIndex deletion)> clear_log = {};
+        // Asked until the write-ahead log has no file left that it had at the first call with this index.
+        // `is_urgent`: even if nodes that are away will need a copy for it.
+        std::function<bool(LogIndex, bool is_urgent)> clear_log = {};
     };
 
     // Opens the shard at its checkpoint. Errors: corrupt (says what and what to do), io, disk_full.
@@ -170,6 +181,15 @@ class Applier {
         next_repair_us_ = 0;
     }
     void run_repaired(RepairDone&& done);
+    // A scrub found the run with this number damaged. True: the stream does without it now; else ask again later.
+    bool mend_run(ObjectId stream, std::uint64_t number);
+    // For healing segments (shard/heal.h). A partition that is gone has none. Errors: as apply().
+    Result<log::PartitionState> partition_state(ObjectId stream, PartitionNo partition);
+    // Moves rewritten segments of another node from `dir` into the places of older ones, and tries a rewrite that has
+    // failed again. Errors: building (ask again), conflict (they end elsewhere than this node's), disk_full, io.
+    Status adopt_healed(ObjectId stream, PartitionNo partition, const std::string& dir,
+                        const std::vector<log::SegmentState>& segments);
+    LastRemoval last_removal(ObjectId relation) const;  // any thread
     // What the leader should propose at this append time. Costs a look at each stream.
     std::vector<log::Compact> due_compactions(std::int64_t now_ms) const;
     // No segment, index or column file of this node has what a Remove up to this index took out. Any thread.

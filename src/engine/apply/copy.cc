@@ -46,6 +46,8 @@ Status lay_out_copy(const CopyOrder& order, const std::string& shard_dir, const 
     if (order.has_rows) TRY(write_rows());
     TRY(disk.make_dir(order.dir + "/state"));
     TRY(os::copy_file(disk, shard_dir + state_file, order.dir + state_file));  // only checkpoints write to it
+    const std::string leftovers = concat('/', leftovers_file);
+    if (TRY(disk.exists(shard_dir + leftovers))) TRY(disk.open(order.dir + leftovers, os::OpenMode::create));
     const std::string from = shard_dir + "/streams/", to = order.dir + "/streams/";
     TRY(disk.make_dir(order.dir + "/streams"));
     for (const std::string& path : TRY(files_below(disk, from))) {

@@ -17,6 +17,9 @@
 
 namespace weir::apply {
 
+// An empty file in the shard's folder, while its stores hold bytes of what is gone (purge.h). A copy takes it along.
+constexpr std::string_view leftovers_file = "purge.due";
+
 struct CopyPoint {  // the last entry that a copy contains
     LogIndex index;
     Term term;

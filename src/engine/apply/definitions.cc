@@ -3,6 +3,7 @@
 #include "apply/detail/state.h"
 #include "apply/field_sampler.h"
 #include "apply/flows/build.h"
+#include "apply/purge.h"
 #include "apply/registry.h"
 #include "apply/tables.h"
 #include "base/limits.h"
@@ -464,6 +465,7 @@ Status Applier::drop_view(ObjectId id) {
         tell_view(*view.replaces);
     }
     flows_->remove(view);
+    purge_->note_removed();
     std::erase_if(late_, [&](const auto& row) { return row.view == &view; });
     removed_.push_back({object_key('v', id), std::nullopt});
     removed_.push_back({object_key('o', id), std::nullopt, true});  // its state
@@ -516,6 +518,7 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
     std::erase(touched_, &stream);
     recent_ids_ -= stream.recent_count() + stream.expired.entries.size();
     unlink_later({stream.dir}, true);
+    purge_->note_removed();
     tell_gone(id, stream.def->name);
     definition_bytes_ -= it->second->def->statement.size();
     streams_.erase(it);

@@ -1,5 +1,6 @@
 #include "apply/purge.h"
 
+#include "apply/detail/rewrites.h"
 #include "apply/detail/state.h"
 #include "apply/kinds/kinds.h"
 #include "apply/tables.h"
@@ -16,6 +17,7 @@ namespace {
 constexpr std::size_t deletion_name_digits = 20;  // so that names sort as indexes do
 constexpr std::int64_t room_retry_us = 10'000'000;
 constexpr std::int64_t old_files_grace_us = 1'000'000;  // for consumers and sinks that have just listed them
+constexpr std::int64_t purge_quiet_us = 15'000'000, purge_busy_us = 3'600'000'000;
 
 }  // namespace
 
@@ -40,6 +42,24 @@ void Applier::Purge::recover() {
     const auto marker = os::read_file(self_.disk_, marker_path(), limits::kib);
     const std::uint64_t erased = marker ? leading_number<std::uint64_t>(marker.value()) : 0;
     self_.counters_.erased_index = std::min(erased, wanted_.value);
+    if (!self_.options_.erases_leftovers) return;
+    if (const auto has_leftovers = self_.disk_.exists(leftovers_path());
+        !has_leftovers || has_leftovers.value() || erased < wanted_.value)
+        note_removed();
+}
+
+void Applier::Purge::note(Leftovers more) {
+    if (!self_.options_.erases_leftovers) return;
+    // Before a checkpoint has the entry, because no start applies it again after that.
+    if (!left_.any() && !in_round_.any() && self_.disk_.open(leftovers_path(), os::OpenMode::create))
+        (void)self_.disk_.sync_dir(self_.options_.dir);
+    if (!left_.any()) left_since_us_ = self_.clock_.monotonic_us();
+    left_ = {left_.in_stores || more.in_stores, left_.in_log || more.in_log};
+}
+
+// With a long RETAIN, an earlier round has usually removed them from the log.
+void Applier::Purge::note_expired(std::int64_t append_ms) {
+    if (append_ms >= log_from_ms_) note({.in_log = true});
 }
 
 Status Applier::Purge::add(log::ObjectPut record, std::int64_t append_ms) {
@@ -50,6 +70,7 @@ Status Applier::Purge::add(log::ObjectPut record, std::int64_t append_ms) {
     record.name.insert(0, deletion_name_digits - record.name.size(), '0');
     TRY(self_.change_objects(self_.objects_.put(record, append_ms)));
     wanted_ = self_.applied_;
+    if (leading_number<std::uint64_t>(record.body[3]) > 0) note_removed();
     if (!self_.writes_rows()) return {};
     self_.counters_.deletions++;
     const ObjectId stream = ObjectId::from_packed(leading_number<std::uint64_t>(record.body[4]));
@@ -73,24 +94,37 @@ void Applier::Purge::go_to(Step step) {
                                       "remove the old write-ahead log, once all running nodes have it",
                                       "wait for a backup, copy or scrub that still has old files"};
     step_ = step;
-    self_.counters_.erasing = texts.at(static_cast<std::size_t>(step));
+    self_.counters_.erasing = is_deletion_ ? texts.at(static_cast<std::size_t>(step)) : "";
+    self_.counters_.erasing_room = 0;
 }
 
-void Applier::Purge::wait_for_room(Step step) {
-    step_ = step;
+void Applier::Purge::wait_for_room(Step step, std::uint64_t bytes) {
+    go_to(step);
     retry_us_ = self_.clock_.monotonic_us() + room_retry_us;
-    self_.counters_.erasing = "wait for disk space: it needs the size of data.mdb, then three times that of view.db";
+    self_.counters_.erasing_room = is_deletion_ ? bytes + self_.options_.disk_reserve_bytes : 0;
+}
+
+std::uint64_t Applier::Purge::state_bytes() const {
+    const auto file = self_.disk_.open(self_.options_.dir + "/state/data.mdb", os::OpenMode::read);
+    const Result<std::uint64_t> bytes = file ? file.value()->size() : file.error();
+    return bytes ? bytes.value() : 0;
 }
 
 bool Applier::Purge::take_state_turn() {
     if (step_ != Step::state || self_.clock_.monotonic_us() < retry_us_) return false;
+    const auto free_bytes = self_.disk_.free_bytes(self_.options_.dir);
+    if (const std::uint64_t bytes = state_bytes();
+        free_bytes && free_bytes.value() < bytes + self_.options_.disk_reserve_bytes) {
+        wait_for_room(Step::state, bytes);
+        return false;
+    }
     go_to(Step::checkpoint);
     return true;
 }
 
 void Applier::Purge::checkpoint_done(bool has_rewritten_state) {
     if (step_ != Step::checkpoint) return;
-    has_rewritten_state ? go_to(Step::rows) : wait_for_room(Step::state);
+    has_rewritten_state ? go_to(Step::rows) : wait_for_room(Step::state, state_bytes());
 }
 
 // They are hard links to segments, and copies of the stores (shard/copy_server.h).
@@ -113,42 +147,84 @@ void Applier::Purge::remove_old_column_files() {
     }
 }
 
-Result<bool> Applier::Purge::step(std::int64_t now_us) {
-    while (now_us >= retry_us_ && TRY(take_step(now_us))) {  // ends: the last step leads to none
+bool Applier::Purge::is_due(std::int64_t now_us) {
+    if (const std::uint64_t records = self_.counters_.records; std::exchange(records_, records) != records)
+        last_events_us_ = now_us;
+    if (!left_.any() || self_.paused_) return false;
+    return now_us - std::max(left_since_us_, last_events_us_) >= purge_quiet_us ||
+           now_us - left_since_us_ >= purge_busy_us;
+}
+
+// It takes over what an unfinished round has left.
+void Applier::Purge::begin_round(bool is_deletion) {
+    if (!self_.options_.erases_leftovers) left_ = {true, true};
+    in_round_ = {in_round_.in_stores || left_.in_stores, in_round_.in_log || left_.in_log};
+    left_ = {};
+    is_deletion_ = is_deletion;
+    round_ = is_deletion ? wanted_ : self_.applied_;
+    retry_us_ = 0;
+    self_.want_checkpoint();
+    go_to(Step::segments);
+}
+
+Status Applier::Purge::end_round() {
+    if (is_deletion_) {
+        TRY(os::replace_file(self_.disk_, marker_path(), concat(round_.value, '\n')));
+        self_.counters_.erased_index = round_.value;
     }
-    return step_ != Step::none;
+    if (self_.options_.erases_leftovers && !left_.any()) (void)self_.disk_.remove(leftovers_path());
+    is_deletion_ = false;
+    go_to(Step::none);
+    return {};
+}
+
+Result<bool> Applier::Purge::step(std::int64_t now_us) {
+    for (bool goes_on = true; goes_on;) {  // ends: the last step leads to none
+        const bool is_wanted = wanted_.value > self_.counters_.erased_index;
+        // A node that is away can hold a round at the log for days, and the stores must not wait for that.
+        const bool may_clean = is_due(now_us) && (step_ == Step::none || step_ == Step::log);
+        if (!is_deletion_ && step_ != Step::checkpoint && (is_wanted || may_clean)) begin_round(is_wanted);
+        goes_on = now_us >= retry_us_ && TRY(take_step(now_us));
+    }
+    return is_deletion_;
+}
+
+Result<bool> Applier::Purge::rewrite_rows() {
+    TRY(self_.commit_rows(false));
+    const std::uint64_t free_bytes = TRY(self_.disk_.free_bytes(self_.options_.dir));
+    const Status done = self_.database_->rewrite(free_bytes - std::min(free_bytes, self_.options_.disk_reserve_bytes));
+    if (done) return true;
+    if (done.error().code == Errc::corrupt) return done.error();
+    if (is_deletion_) obs::log(obs::Level::warning, "deletion_waits", {{"error", done.error().detail}});
+    const auto size =
+        TRY(self_.database_->prepare("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size"));
+    TRY(size->step());
+    wait_for_room(Step::rows, 3 * static_cast<std::uint64_t>(size->column(0).integer));
+    return false;
 }
 
 Result<bool> Applier::Purge::take_step(std::int64_t now_us) {
     switch (step_) {
         case Step::none:
-            if (wanted_.value <= self_.counters_.erased_index) return false;
-            round_ = wanted_;
-            self_.want_checkpoint();
-            break;
+        case Step::checkpoint:
+            return false;
         case Step::segments:
+            self_.counters_.erasing_room = is_deletion_ ? self_.rewrites_->room_wanted() : 0;
             if (self_.rewritten() < round_) return false;
-            break;
+            go_to(in_round_.in_stores ? Step::state : Step::old_files);
+            return true;
         case Step::state:
             self_.checkpoint_wanted_ = self_.changed_beside_log_ = true;
             return false;
-        case Step::checkpoint:
-            return false;
-        case Step::rows: {
-            TRY(self_.commit_rows(false));
-            const std::uint64_t free_bytes = TRY(self_.disk_.free_bytes(self_.options_.dir));
-            const Status done = self_.database_->rewrite(free_bytes - std::min(free_bytes, limits::disk_reserve_bytes));
-            if (done) break;
-            if (done.error().code == Errc::corrupt) return done.error();
-            obs::log(obs::Level::warning, "deletion_waits", {{"error", done.error().detail}});
-            wait_for_room(Step::rows);
-            return false;
-        }
+        case Step::rows:
+            if (!TRY(rewrite_rows())) return false;
+            break;
         case Step::rows_log: {
             if (self_.in_transaction_) TRY(self_.commit_rows(false));
             const bool is_empty = TRY(self_.database_->checkpoint_truncate());
-            self_.hold_readers(!is_empty);
+            if (is_deletion_) self_.hold_readers(!is_empty);
             if (!is_empty) return false;
+            in_round_.in_stores = false;
             // No query has an older snapshot, so none needs the files that RETAIN and DROP have left.
             for (Unlink& file : self_.unlinks_)
                 if (file.after <= round_) file.due_us = std::min(file.due_us, now_us + old_files_grace_us);
@@ -157,16 +233,18 @@ Result<bool> Applier::Purge::take_step(std::int64_t now_us) {
         case Step::old_files:
             if (!self_.unlinks_.empty() && self_.unlinks_.front().after <= round_) return false;
             remove_old_column_files();
-            copies_ = copies_under_way();
+            copies_ = is_deletion_ ? copies_under_way() : std::vector<std::string>();
+            cleared_at_ = self_.applied_;
+            if (in_round_.in_log) log_from_ms_ = self_.last_append_ms_;
             break;
         case Step::log:
-            if (self_.outputs_.clear_log && !self_.outputs_.clear_log(round_)) return false;
+            if (in_round_.in_log && self_.outputs_.clear_log && !self_.outputs_.clear_log(cleared_at_, is_deletion_))
+                return false;
+            in_round_.in_log = false;
             break;
         case Step::copies:
             if (std::ranges::find_first_of(copies_, copies_under_way()) != copies_.end()) return false;
-            TRY(os::replace_file(self_.disk_, marker_path(), concat(round_.value, '\n')));
-            self_.counters_.erased_index = round_.value;
-            go_to(Step::none);
+            TRY(end_round());
             return true;
     }
     go_to(static_cast<Step>(static_cast<int>(step_) + 1));

@@ -1,10 +1,14 @@
-// Removes the bytes of what was deleted from this node's files. Private to the room. Owner: the apply thread.
+// Removes the bytes of what was deleted, dropped or has expired from this node's files. Private to the room.
 //
-// Stores keep old bytes in free pages and reused files. Nobody looks for those: after each DELETE every store is
-// written anew, one after the other. Deletions that come meanwhile share the next round.
+// Stores keep old bytes in free pages and reused files. Nobody looks for those: a round writes each store that may have
+// some anew, one after the other. A DELETE begins a round at once, and deletions that come meanwhile share the next.
+// Any other round waits for a pause in the events, or for an hour, and holds up neither readers nor absent nodes.
 //
-// The file `erased` in the shard's folder has the index of the last deletion that is done. No copy takes it along, so a
-// node that gets a copy or is restored does one round, as does one that stopped in the middle of a round.
+// Two files in the shard's folder outlast a restart. `erased` has the index of the last deletion that is done. No copy
+// takes it along, so a node that gets a copy or is restored does one round, as does one that stopped in the middle of
+// a round. The other (leftovers_file in copy.h) exists while any store has old bytes.
+//
+// Owner: the apply thread.
 #pragma once
 
 #include "apply/applier.h"
@@ -22,7 +26,11 @@ class Applier::Purge {
     void recover();  // after the catalog objects
     // Applies the last entry of a DELETE. Errors end the process.
     Status add(log::ObjectPut record, std::int64_t append_ms);
-    // Goes on as far as it can. True: there is more to do. Errors end the process.
+    // Something has gone that view.db, the state store and the write-ahead log may still hold.
+    void note_removed() { note({.in_stores = true, .in_log = true}); }
+    // Events have left their segments. The newest may have been appended at this time.
+    void note_expired(std::int64_t append_ms);
+    // Goes on as far as it can. True: a DELETE waits for more. Errors end the process.
     Result<bool> step(std::int64_t now_us);
 
     bool take_state_turn();  // whether the checkpoint that begins is to rewrite the state store
@@ -30,19 +38,36 @@ class Applier::Purge {
 
   private:
     enum class Step : std::uint8_t { none, segments, state, checkpoint, rows, rows_log, old_files, log, copies };
+    struct Leftovers {
+        bool in_stores = false, in_log = false;
+        bool any() const { return in_stores || in_log; }
+    };
 
+    void note(Leftovers more);
+    bool is_due(std::int64_t now_us);
+    void begin_round(bool is_deletion);
+    Status end_round();
     void go_to(Step step);
-    void wait_for_room(Step step);
+    void wait_for_room(Step step, std::uint64_t bytes);
     Result<bool> take_step(std::int64_t now_us);  // false: it has to wait
+    Result<bool> rewrite_rows();
+    std::uint64_t state_bytes() const;
     void remove_old_column_files();
     std::vector<std::string> copies_under_way() const;
     std::string marker_path() const { return self_.options_.dir + "/erased"; }
+    std::string leftovers_path() const { return concat(self_.options_.dir, '/', leftovers_file); }
 
     Applier& self_;
-    LogIndex wanted_, round_;  // the last deletion, and the one that this round is for
+    LogIndex wanted_;  // the last deletion
+    // What no round has taken on yet, and what the present one has not removed yet.
+    Leftovers left_, in_round_;
+    LogIndex round_, cleared_at_;  // the entries that the present round is for, and at which it clears the log
+    bool is_deletion_ = false;     // the present round is for one
     Step step_ = Step::none;
-    std::int64_t retry_us_ = 0;
-    std::vector<std::string> copies_;  // that hold old files
+    std::int64_t retry_us_ = 0, left_since_us_ = 0, last_events_us_ = 0;
+    std::uint64_t records_ = 0;             // applied up to last_events_us_
+    std::int64_t log_from_ms_ = INT64_MIN;  // a round clears the log of everything that was appended before
+    std::vector<std::string> copies_;       // that hold old files
 };
 
 }  // namespace weir::apply

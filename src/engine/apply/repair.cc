@@ -15,6 +15,7 @@
 
 #include <algorithm>
 #include <map>
+#include <span>
 #include <utility>
 
 namespace weir::apply {
@@ -96,7 +97,28 @@ class RunMaker {
     std::vector<dedup::RunPtr> parts_;
 };
 
-Status read_ids(os::Disk& disk, const RepairJob& job, PartitionNo partition, const Offsets& events, RunMaker& out,
+// The ranges of ids that the intact pages of a run do not cover. Without pages, that is all ids.
+class IdGaps {
+  public:
+    // Each page of the run in order, as dedup::salvage_run() gives them.
+    void add_page(std::span<const dedup::RunEntry> page) {
+        if (!page.empty() && is_open_) covered_.push_back({page.front().id, {}});
+        if (!page.empty()) covered_.back().second = page.back().id;
+        is_open_ = page.empty();
+    }
+    bool has(const record::Fingerprint& id) const {
+        const auto range = std::ranges::partition_point(covered_, [&id](const auto& one) { return one.second < id; });
+        return range == covered_.end() || id < range->first;
+    }
+
+  private:
+    std::vector<std::pair<record::Fingerprint, record::Fingerprint>> covered_;  // the first and the last id
+    bool is_open_ = true;                                                       // the last page was missing
+};
+
+using OnId = std::function<Status(const dedup::RunEntry&)>;
+
+Status read_ids(os::Disk& disk, const RepairJob& job, PartitionNo partition, const Offsets& events, const OnId& on_id,
                 const std::function<bool()>& may_go_on) {
     const record::Schema& schema = job.stream->schema;
     std::vector<bool> wanted(schema.columns.size());
@@ -127,23 +149,41 @@ Status read_ids(os::Disk& disk, const RepairJob& job, PartitionNo partition, con
                 if (record::typed_key(schema, columns, 0, typed))
                     id = record::event_fingerprint(job.fingerprint_key, schema, typed, record.value);
             }
-            if (id.has_key()) TRY(out.add({id, dedup::Place::of(partition, record.offset)}));
+            if (id.has_key()) TRY(on_id({id, dedup::Place::of(partition, record.offset)}));
         }
     }
     return {};
 }
 
 Result<std::vector<dedup::RunPtr>> make_again(os::Disk& disk, const RepairJob& job, std::uint64_t& next_run,
-                                              const std::function<bool()>& may_go_on) {
+                                              std::uint64_t& unread_ids, const std::function<bool()>& may_go_on) {
     std::vector<dedup::RunPtr> runs;
-    TRY(disk.make_dirs(stream_dir(job.shard_dir, job.stream->id) + "/dedup"));
+    const std::string dir = stream_dir(job.shard_dir, job.stream->id) + "/dedup";
+    TRY(disk.make_dirs(dir));
+    IdGaps gaps;
+    RunMaker own(disk, job, job.lost.bucket, next_run);
+    if (job.lacks_events) {
+        unread_ids = job.lost.count;
+        record::Fingerprint last;  // a merged run may have an id twice
+        TRY(dedup::salvage_run(disk, dedup::run_path(dir, job.lost.number), job.lost,
+                               [&](std::span<const dedup::RunEntry> page) -> Status {
+                                   gaps.add_page(page);
+                                   unread_ids -= page.size();
+                                   for (const dedup::RunEntry& entry : page)
+                                       if (std::exchange(last, entry.id) < entry.id) TRY(own.add(entry));
+                                   return {};
+                               }));
+    }
     for (const auto& [bucket, partitions] : TRY(events_by_bucket(disk, job))) {
-        RunMaker run(disk, job, bucket, next_run);
+        RunMaker earlier(disk, job, bucket, next_run);
+        RunMaker& run = bucket == job.lost.bucket ? own : earlier;
+        const OnId add = [&](const dedup::RunEntry& entry) { return gaps.has(entry.id) ? run.add(entry) : Status(); };
         for (std::size_t p = 0; p < partitions.size(); p++)
             if (partitions[p].from < partitions[p].to)
-                TRY(read_ids(disk, job, static_cast<PartitionNo>(p), partitions[p], run, may_go_on));
-        if (auto made = TRY(run.finish())) runs.push_back(std::move(made));
+                TRY(read_ids(disk, job, static_cast<PartitionNo>(p), partitions[p], add, may_go_on));
+        if (auto made = TRY(earlier.finish())) runs.push_back(std::move(made));
     }
+    if (auto made = TRY(own.finish())) runs.push_back(std::move(made));
     return runs;
 }
 
@@ -151,8 +191,9 @@ Result<std::vector<dedup::RunPtr>> make_again(os::Disk& disk, const RepairJob& j
 
 RepairDone repair_run(os::Disk& disk, const RepairJob& job, const std::function<bool()>& may_go_on) {
     RepairDone done{job.stream->id, job.lost, job.stream->schema.dedup_within_ms, job.next_run, {}, {}};
+    done.lacks_events = job.lacks_events;
     std::uint64_t next_run = job.next_run;
-    auto runs = make_again(disk, job, next_run, may_go_on);
+    auto runs = make_again(disk, job, next_run, done.unread_ids, may_go_on);
     if (runs) {
         done.runs = std::move(runs).value();
         return done;
@@ -187,10 +228,6 @@ Status Applier::begin_repair() {
             const std::int64_t oldest_bucket = lost.bucket - std::int64_t{stream->buckets_behind};
             const std::int64_t first_bucket = std::max(oldest_bucket, stream->expired_bucket + 1);
             TRY(flush_logs());
-            if (dedup::bucket_of(stream->cut_by_max_ms, within_ms) >= first_bucket) {
-                give_up_run(*stream, lost, "MAX, a deletion or compaction has removed events whose ids it may hold");
-                continue;
-            }
             // What has expired of it is of use to look-ups alone.
             if (first_bucket > oldest_bucket)
                 forget_past_runs(*stream, first_bucket * dedup::bucket_width_ms(within_ms) - 1);
@@ -199,6 +236,7 @@ Status Applier::begin_repair() {
             RepairJob job{
                 options_.dir, stream->def,  options_.fingerprint_key, stream->read_bounds(), stream->journal->state(),
                 lost,         first_bucket, stream->next_run};
+            job.lacks_events = dedup::bucket_of(stream->cut_by_max_ms, within_ms) >= first_bucket;
             stream->next_run += repair_numbers;
             repairing_ = true;
             next_repair_us_ = 0;
@@ -219,6 +257,24 @@ void Applier::give_up_run(Stream& stream, const dedup::RunState& lost, const std
               {"why", why},
               {"what", "requests whose ids it may hold get a 503 until WITHIN is over"},
               {"try", "restore the data directory from a backup, or send to another stream"}});
+}
+
+bool Applier::mend_run(ObjectId stream, std::uint64_t number) {
+    const auto found = streams_.find(stream);
+    if (found == streams_.end()) return true;
+    if (paused_ || checkpoint_running_) return false;  // that has its own lists of runs
+    Stream& owner = *found->second;
+    for (const dedup::RunPtr& run : owner.runs) {
+        if (run->state().number != number) continue;
+        run->mark_damaged();
+        want_repair();
+        return false;
+    }
+    const auto past = std::ranges::find(owner.past_runs, number, &dedup::RunState::number);
+    if (past == owner.past_runs.end()) return true;
+    forget_past_runs(owner, past->bucket);
+    tell_known_ids(owner);
+    return true;
 }
 
 void Applier::run_repaired(RepairDone&& done) {
@@ -256,11 +312,19 @@ void Applier::adopt_repaired() {
         ids += run->state().count;
     obs::log(obs::Level::info, "dedup_run_mended",
              {{"stream", stream.def->name}, {"file", (*old)->path()}, {"ids", std::to_string(ids)}});
+    if (done.unread_ids > 0) {
+        obs::log(obs::Level::warning, "dedup_ids_lost",
+                 {{"stream", stream.def->name},
+                  {"at_most", std::to_string(done.unread_ids)},
+                  {"what",
+                   "ids in the damaged part are lost if MAX, a DELETE or compaction has removed their events. "
+                   "If such an event is sent again, it is stored again"}});
+    }
     // Its neighbours of the bucket hold the same ids, of which one copy is enough.
-    const bool is_same_width = done.within_ms == stream.def->schema.dedup_within_ms;
+    const bool has_all = !done.lacks_events && done.within_ms == stream.def->schema.dedup_within_ms;
     const auto replaced = std::stable_partition(stream.runs.begin(), stream.runs.end(), [&](const auto& run) {
         const dedup::RunState& state = run->state();
-        const bool is_neighbour = is_same_width && state.bucket == done.lost.bucket && state.number < done.first_run;
+        const bool is_neighbour = has_all && state.bucket == done.lost.bucket && state.number < done.first_run;
         return state.number != done.lost.number && !is_neighbour;
     });
     replaced_runs_.insert(replaced_runs_.end(), replaced, stream.runs.end());

@@ -4,8 +4,10 @@
 // (replica/admission.h), and all else goes on. So it may take its time, on a thread of its own: it reads what was
 // appended in the run's bucket of time, a sixteenth of WITHIN. Other runs may hold some of these ids as well, which
 // harms nobody; so how many ids a run held tells nothing about the log. Those of the same bucket are replaced, too.
-// What RETAIN took of that time is older than WITHIN, and so are ids that are not made again for it. Where MAX took
-// some, their ids are nowhere else: the old run stays until its bucket expires.
+// What RETAIN took of that time is older than WITHIN, and so are ids that are not made again for it.
+//
+// Where MAX, a DELETE or compaction took events, their ids are only in runs. Then the neighbours stay, the intact pages
+// are kept, and the events fill the gaps between those. An id is lost only if both its page and its event are.
 #pragma once
 
 #include "base/ids.h"
@@ -34,6 +36,7 @@ struct RepairJob {
     std::int64_t first_bucket = 0;  // its ids are of this one to its own; more than one where WITHIN may have changed
     std::uint64_t next_run = 1;     // numbers from here on are free
     std::size_t ids_at_once = 500'000;  // in memory
+    bool lacks_events = false;          // whose ids it may hold
 };
 // How many numbers a job may use.
 constexpr std::uint64_t repair_numbers = 1'000'000;
@@ -45,6 +48,8 @@ struct RepairDone {
     std::uint64_t first_run = 0;  // runs with lower numbers were there when it began
     Status status;
     std::vector<dedup::RunPtr> runs;  // one a bucket; none where `status` is an error
+    bool lacks_events = false;        // as in the job
+    std::uint64_t unread_ids = 0;     // then: how many were in damaged pages
 };
 
 // `may_go_on` is asked now and then. Errors: corrupt (the log), not_found (retention took a file meanwhile), disk_full,

@@ -1,6 +1,7 @@
 #include "apply/detail/rewrites.h"
 
 #include "apply/flows/flows.h"
+#include "apply/purge.h"
 #include "apply/tables.h"
 #include "obs/log.h"
 #include "sql/topic.h"
@@ -21,6 +22,7 @@ constexpr std::uint64_t merged_bytes_max = 8 * limits::mib;
 constexpr std::uint64_t ripe_segment_bytes = 256 * limits::kib, ripe_journal_bytes = 16 * limits::kib;
 constexpr std::uint64_t replaced_bytes_kept = 16 * limits::mib;  // more start a checkpoint
 constexpr std::int64_t rewrite_again_us = 10'000'000, readers_look_us = 100'000;
+constexpr std::int64_t measure_again_us = 600'000'000;  // retention may have taken what did not fit
 
 // Neighbours below the offset `below` become one while they are small. RETAIN cuts whole segments, so none may cover
 // more time than `options` allow.
@@ -55,6 +57,10 @@ bool is_worth_thinning(const log::JournalState& journal) {
     const LogIndex thinned(journal.files.empty() ? 0 : journal.files.front().generation);
     const std::uint64_t fresh = journal_bytes(journal, thinned, journal.sealed_through);
     return fresh > 0 && fresh >= journal_bytes(journal, LogIndex(0), thinned) / 2;
+}
+
+bool has_removes(const log::RewriteState& state) {
+    return !std::ranges::all_of(state.waiting, &log::Removal::is_compaction);
 }
 
 // Their names begin with <from>-<to> (query/scan/column_file.h).
@@ -104,6 +110,7 @@ struct Applier::Rewrites::Job {
     log::JournalState journal;
     std::vector<log::PartitionFiles> partitions;
     Status status;
+    bool is_tight = false;     // the disk has room for one segment at a time
     bool has_stepped = false;  // and that was not adopted yet
     std::atomic<bool> is_running{false}, is_dropped{false};
 };
@@ -179,6 +186,7 @@ Result<Applier::Stream*> Applier::Rewrites::stream_to_change(ObjectId id) const 
 }
 
 Status Applier::Rewrites::remove(const log::Remove& remove, std::int64_t append_ms) {
+    self_.purge_->note_removed();  // without offsets, it only says that something has left the stores
     Stream& stream = *TRY(stream_to_change(remove.stream));
     log::PartitionLog* const partition = find({remove.stream, remove.partition});
     std::int64_t end = 0;
@@ -190,6 +198,7 @@ Status Applier::Rewrites::remove(const log::Remove& remove, std::int64_t append_
     if (partition == nullptr || end <= partition->start_offset()) return {};
     TRY(partition->seal());
     add(stream, remove.partition, {0, self_.applied_, remove.offsets}, append_ms);
+    if (remove.partition != dead_letter_partition) note_removal(remove.stream);
     return {};
 }
 
@@ -255,7 +264,8 @@ void Applier::Rewrites::add(Stream& stream, PartitionNo partition, log::Removal 
     state.waiting.push_back(std::move(removal));
     // As with MAX, their ids are still needed, and can no longer be rebuilt from them.
     if (partition != dead_letter_partition) stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, append_ms);
-    due_.try_emplace({stream.def->id, partition}, 0);
+    self_.purge_->note_expired(state.stated.empty() ? append_ms : state.stated.back().last_append_ms);
+    due_.try_emplace({stream.def->id, partition});
     show({stream.def->id, partition});
 }
 
@@ -284,17 +294,38 @@ void Applier::Rewrites::recover() {
         for (PartitionNo p = dead_letter_partition; p < std::ssize(stream->partitions); p++) {
             const log::RewriteState& state = stream->partition(p).rewrites();
             if (state.sealed_below > 0) show({id, p});
-            if (!state.waiting.empty()) due_.try_emplace({id, p}, 0);
+            if (!state.waiting.empty()) due_.try_emplace({id, p});
+            if (p != dead_letter_partition && has_removes(state)) note_removal(id);
         }
     }
 }
 
-void Applier::Rewrites::begin(const Place& place) {
+std::uint64_t Applier::Rewrites::free_bytes() const {
+    const auto bytes = self_.disk_.free_bytes(self_.options_.dir);
+    return bytes ? bytes.value() : UINT64_MAX;
+}
+
+// A rewrite must not make the doors refuse events. Where they do already, it may be what frees space.
+std::uint64_t Applier::Rewrites::free_bytes_min() const {
+    const ApplyOptions& of = self_.options_;
+    return free_bytes() < of.disk_reserve_bytes ? of.disk_min_bytes : of.disk_reserve_bytes + of.disk_min_bytes / 4;
+}
+
+std::uint64_t Applier::Rewrites::room_wanted() const {
+    std::uint64_t bytes = 0;
+    for (const auto& [place, due] : due_)
+        bytes = std::max(bytes, due.room_wanted);
+    return bytes == 0 ? 0 : bytes + self_.options_.disk_reserve_bytes + self_.options_.disk_min_bytes / 4;
+}
+
+void Applier::Rewrites::begin(const Place& place, std::uint64_t free_bytes_left) {
     const ApplyOptions& of = self_.options_;
     log::RewriteOptions options{of.partition.index_interval, std::max(of.dedup_memory / 4, limits::mib),
                                 of.fingerprint_key};
-    options.free_bytes_min = of.disk_min_bytes;
+    options.free_bytes_min = free_bytes_left;
     job_ = std::make_shared<Job>();
+    job_->is_tight = std::exchange(due_[place], {}).room_wanted > 0;
+    if (job_->is_tight) options.step_bytes = 1;
     job_->place = last_ = place;
     job_->rewrite =
         std::make_unique<log::Rewrite>(partition_dir(of.dir, place.first, place.second), find(place)->state(), options);
@@ -350,9 +381,10 @@ void Applier::Rewrites::look_at_readers() {
 void Applier::Rewrites::begin_next() {
     const std::int64_t now_us = self_.clock_.monotonic_us();
     std::optional<std::tuple<bool, bool, Place>> best;
-    for (const auto& [place, from_us] : due_) {
+    for (const auto& [place, due] : due_) {
         const std::vector<log::Removal>& waiting = find(place)->rewrites().waiting;
-        if (now_us < from_us || waiting.back().index > self_.visible()) continue;
+        const bool has_its_room = due.room_wanted > 0 && free_bytes() >= free_bytes_min() + due.room_wanted;
+        if ((now_us < due.from_us && !has_its_room) || waiting.back().index > self_.visible()) continue;
         const LogIndex last =
             std::prev(std::ranges::find_if_not(waiting.begin() + 1, waiting.end(), &log::Removal::is_compaction))
                 ->index;
@@ -361,7 +393,7 @@ void Applier::Rewrites::begin_next() {
         const std::tuple rank(std::ranges::all_of(waiting, &log::Removal::is_compaction), place <= last_, place);
         if (!best || rank < *best) best = rank;
     }
-    if (best) begin(std::get<Place>(*best));
+    if (best) begin(std::get<Place>(*best), free_bytes_min());
 }
 
 // What the job's last step has made. Errors: those of that step.
@@ -373,25 +405,75 @@ Status Applier::Rewrites::adopt() {
     if (partition == nullptr || !job->status || job->rewrite->is_done()) job_.reset();
     if (partition == nullptr) return {};  // its folder goes as a whole
     const log::Removal& removal = job->rewrite->removal();
-    Replaced replaced{{}, partition->bytes(), next_checkpoint(), removal.is_compaction() ? LogIndex(0) : removal.index};
-    const std::int64_t removed_before = partition->state().removed();
-    for (const log::SegmentState& segment : job->made) {
-        for (std::string& path : partition->adopt(segment))
-            replaced.paths.push_back(std::move(path));
-        replaced.bytes += segment.log_bytes;
-    }
-    replaced.bytes -= partition->bytes();
-    replaced_.push_back(std::move(replaced));
-    self_.counters_.rewritten_segments += job->made.size();
-    self_.counters_.removed_records +=
-        static_cast<std::uint64_t>(std::max<std::int64_t>(partition->state().removed() - removed_before, 0));
+    replace(job->place, job->made, removal.is_compaction() ? LogIndex(0) : removal.index);
     if (job->status && job->rewrite->is_done())
         std::erase_if(partition->rewrites().waiting,
                       [&removal](const log::Removal& one) { return one.number <= removal.number; });
     if (!job_ && removal.is_compaction()) to_thin_[job->place.first].compactions++;
-    show(job->place);
-    self_.changed_beside_log_ = true;
     return job->status;
+}
+
+void Applier::Rewrites::replace(const Place& place, const std::vector<log::SegmentState>& segments,
+                                LogIndex removed_at) {
+    log::PartitionLog& partition = *find(place);
+    Replaced replaced{{}, partition.bytes(), next_checkpoint(), removed_at};
+    const std::int64_t removed_before = partition.state().removed();
+    for (const log::SegmentState& segment : segments) {
+        for (std::string& path : partition.adopt(segment))
+            replaced.paths.push_back(std::move(path));
+        replaced.bytes += segment.log_bytes;
+    }
+    replaced.bytes -= partition.bytes();
+    replaced_.push_back(std::move(replaced));
+    self_.counters_.rewritten_segments += segments.size();
+    self_.counters_.removed_records +=
+        static_cast<std::uint64_t>(std::max<std::int64_t>(partition.state().removed() - removed_before, 0));
+    show(place);
+    self_.changed_beside_log_ = true;
+}
+
+Result<log::PartitionState> Applier::Rewrites::partition_state(ObjectId stream, PartitionNo partition) const {
+    TRY(self_.flush_logs());
+    const log::PartitionLog* const found = find({stream, partition});
+    return found == nullptr ? log::PartitionState() : found->state();
+}
+
+// The removals keep waiting. Their rewrites pass over a segment whose generation shows that it has had them.
+Status Applier::Rewrites::adopt_healed(ObjectId stream, PartitionNo partition, const std::string& dir,
+                                       std::vector<log::SegmentState> segments) {
+    const Place place{stream, partition};
+    if (find(place) == nullptr) return {};
+    if (const auto due = due_.find(place); due != due_.end() && due->second.room_wanted == 0) due->second = {};
+    if (segments.empty()) return {};
+    const log::PartitionState& state = find(place)->state();
+    const std::vector<log::Removal>& waiting = state.rewrites.waiting;
+    // Readers must know of the gaps first.
+    if (self_.paused_ || (job_ && job_->place == place) || (!waiting.empty() && waiting.back().index > self_.visible()))
+        return Error{Errc::building, "the partition is being rewritten"};
+    for (log::SegmentState& segment : segments) {
+        const auto first =
+            std::ranges::lower_bound(state.segments, segment.base_offset, {}, &log::SegmentState::base_offset);
+        const auto end =
+            std::ranges::lower_bound(state.segments, segment.end_offset, {}, &log::SegmentState::base_offset);
+        const auto is_older = [&segment](const log::SegmentState& own) { return own.generation < segment.generation; };
+        if (first == end || (first != state.segments.begin() && first->base_offset != segment.base_offset) ||
+            (end == state.segments.end() ? state.end_offset : end->base_offset) != segment.end_offset ||
+            segment.end_offset > state.rewrites.sealed_below || !std::all_of(first, end, is_older))
+            return Error{Errc::conflict, "the other node's segments end elsewhere"};
+        segment.first_append_ms = first->first_append_ms;
+        segment.last_append_ms = end[-1].last_append_ms;
+    }
+    const std::string own_dir = partition_dir(self_.options_.dir, stream, partition);
+    for (const log::SegmentState& segment : segments) {
+        TRY(self_.disk_.rename(log::index_path(dir, segment.name()), log::index_path(own_dir, segment.name())));
+        TRY(self_.disk_.rename(log::segment_path(dir, segment.name()), log::segment_path(own_dir, segment.name())));
+    }
+    TRY(self_.disk_.sync_dir(own_dir));
+    const std::string columns = columns_dir(self_.options_.dir, stream, partition);
+    if (!remove_column_files(self_.disk_, columns, segments)) TRY(self_.disk_.remove_tree(columns));
+    replace(place, segments, waiting.empty() ? LogIndex(0) : waiting.front().index);
+    self_.checkpoint_wanted_ = true;
+    return {};
 }
 
 Status Applier::Rewrites::adopt_thinned() {
@@ -428,22 +510,26 @@ void Applier::Rewrites::unlink_replaced() {
     }
 }
 
+void Applier::Rewrites::on_failure(const Job& job, const Error& error) {
+    const std::uint64_t room = job.rewrite ? job.rewrite->room_wanted() : 0;
+    due_[job.place] = {self_.clock_.monotonic_us() + (room > 0 ? measure_again_us : rewrite_again_us), room};
+    const std::string until =
+        room > 0 ? concat(room_wanted() / limits::mib + 1, " MiB of the disk are free") : "a later try succeeds";
+    obs::log(obs::Level::error, "rewrite_failed",
+             {{"stream", self_.streams_.at(job.place.first)->def->name},
+              {"error", error.detail},
+              {"what", "deleted and compacted events stay on this node until " + until}});
+    if (error.code == Errc::corrupt || error.code == Errc::not_found) self_.disk_.report_damage(error);
+}
+
 void Applier::Rewrites::settle() {
     unlink_replaced();
     if (job_ && find(job_->place) == nullptr) job_->is_dropped = true;
     // At a stop the last checkpoint may be made already. The next start removes the new files.
     const bool may_work = !self_.paused_ && !(job_ && job_->is_running);
     if (may_work && job_) {
-        const Place place = job_->place;
-        if (const Status adopted = adopt(); !adopted) {
-            obs::log(obs::Level::error, "rewrite_failed",
-                     {{"stream", self_.streams_.at(place.first)->def->name},
-                      {"error", adopted.error().detail},
-                      {"what", "deleted and compacted events stay on this node until a later try succeeds"}});
-            if (adopted.error().code == Errc::corrupt || adopted.error().code == Errc::not_found)
-                self_.disk_.report_damage(adopted.error());
-            due_[place] = self_.clock_.monotonic_us() + rewrite_again_us;
-        }
+        const std::shared_ptr<Job> job = job_;
+        if (const Status adopted = adopt(); !adopted) on_failure(*job, adopted.error());
     }
     std::erase_if(due_, [this](const auto& one) {
         return find(one.first) == nullptr || find(one.first)->rewrites().waiting.empty();
@@ -454,8 +540,9 @@ void Applier::Rewrites::settle() {
         replaced_bytes += one.bytes;
         is_awaited = is_awaited || one.removed_at != LogIndex(0);
     }
-    const bool has_room = replaced_bytes < log::RewriteOptions().step_bytes;
-    if ((is_awaited || replaced_bytes >= replaced_bytes_kept) && self_.changed_beside_log_)
+    const bool is_tight = job_ && job_->is_tight;
+    const bool has_room = replaced_bytes < (is_tight ? 1 : log::RewriteOptions().step_bytes);
+    if ((is_awaited || !has_room || replaced_bytes >= replaced_bytes_kept) && self_.changed_beside_log_)
         self_.checkpoint_wanted_ = true;
     if (may_work && has_room && !job_) begin_thinning();
     if (may_work && has_room && !job_) begin_next();
@@ -472,7 +559,7 @@ void Applier::Rewrites::settle() {
 
 void Applier::Rewrites::publish() {
     std::uint64_t through = self_.applied_.value, waiting = 0;
-    for (const auto& [place, from_us] : due_) {
+    for (const auto& [place, due] : due_) {
         for (const log::Removal& removal : find(place)->rewrites().waiting) {
             through = std::min(through, removal.index.value - 1);
             waiting++;
@@ -482,6 +569,35 @@ void Applier::Rewrites::publish() {
         if (one.removed_at != LogIndex(0)) through = std::min(through, one.removed_at.value - 1);
     self_.counters_.rewritten_index = through;
     self_.counters_.rewrites_waiting = waiting;
+    publish_removals();
+}
+
+void Applier::Rewrites::note_removal(ObjectId relation) {
+    auto all = std::make_shared<LastRemovals>(*last_removals_.get());
+    std::erase_if(*all, [this](const auto& one) {
+        return !self_.streams_.contains(one.first) && !self_.views_.contains(one.first);
+    });
+    (*all)[relation] = {self_.applied_, true};
+    last_removals_.set(std::move(all));
+    has_waiting_removals_ = true;
+}
+
+void Applier::Rewrites::publish_removals() {
+    if (!std::exchange(has_waiting_removals_, false)) return;
+    auto all = std::make_shared<LastRemovals>(*last_removals_.get());
+    for (auto& [relation, last] : *all) {
+        last.is_waiting = last.index > self_.visible();
+        for (auto at = due_.lower_bound({relation, 0}); at != due_.end() && at->first.first == relation; ++at)
+            last.is_waiting = last.is_waiting || has_removes(find(at->first)->rewrites());
+        has_waiting_removals_ = has_waiting_removals_ || last.is_waiting;
+    }
+    last_removals_.set(std::move(all));
+}
+
+LastRemoval Applier::Rewrites::last_removal(ObjectId relation) const {
+    const auto all = last_removals_.get();
+    const auto found = all->find(relation);
+    return found == all->end() ? LastRemoval() : found->second;
 }
 
 bool Applier::Rewrites::hold_up(const View& view) {
@@ -501,13 +617,26 @@ Status Applier::Rewrites::finish_for(const View& view) {
     for (const Stream* stream : view.sources()) {
         for (PartitionNo p = 0; p < std::ssize(stream->partitions); p++) {
             while (!find({stream->def->id, p})->rewrites().waiting.empty()) {
-                if (!job_) begin({stream->def->id, p});
+                if (!job_) begin({stream->def->id, p}, self_.options_.disk_min_bytes);
                 job_->step(self_.disk_, [] { return true; });
                 TRY(adopt());
             }
         }
     }
     return {};
+}
+
+Result<log::PartitionState> Applier::partition_state(ObjectId stream, PartitionNo partition) {
+    return rewrites_->partition_state(stream, partition);
+}
+
+Status Applier::adopt_healed(ObjectId stream, PartitionNo partition, const std::string& dir,
+                             const std::vector<log::SegmentState>& segments) {
+    return rewrites_->adopt_healed(stream, partition, dir, segments);
+}
+
+LastRemoval Applier::last_removal(ObjectId relation) const {
+    return rewrites_->last_removal(relation);
 }
 
 std::vector<log::Compact> Applier::due_compactions(std::int64_t now_ms) const {

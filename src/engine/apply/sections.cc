@@ -188,7 +188,10 @@ class Applier::Sections {
         return answer_or_stop(self_.put_object(put, append_ms_));
     }
 
-    Status operator()(const log::ObjectDrop& drop) { return change_objects(self_.objects_.drop(drop)); }
+    Status operator()(const log::ObjectDrop& drop) {
+        if (drop.kind == "sink_dead_letter") self_.purge_->note_removed();  // it has the bytes of a row
+        return change_objects(self_.objects_.drop(drop));
+    }
 
     Status operator()(const log::GroupGeneration& generation) {
         return change_groups(generation.term, [&] { return self_.consumer_groups_.put(generation, append_ms_); });

@@ -3,6 +3,7 @@
 #include "apply/applier.h"
 #include "apply/detail/state.h"
 #include "apply/flows/flows.h"
+#include "apply/purge.h"
 #include "apply/tables.h"
 
 #include <algorithm>
@@ -38,6 +39,7 @@ Status Applier::trim(const log::Trim& trim, std::int64_t append_ms) {
     TRY(flush_logs());
     // As with MAX, their ids are still needed, and can no longer be rebuilt from them.
     stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, append_ms);
+    purge_->note_expired(append_ms);
     unlink_later(partition.advance_start(offset), false);
     unlink_later(stream.trim_journal(append_ms), false);
     stream.touched_partitions.insert(trim.partition);
@@ -58,7 +60,9 @@ Status Applier::trim_staging(std::int64_t append_ms, bool at_once) {
         if (segments.empty()) continue;
         const bool is_young = append_ms - segments.front().first_append_ms < lane_kept_ms;
         if (!at_once && log::log_bytes_of(segments) < lane_bytes_min && is_young) continue;
-        unlink_later(lane.advance_start(staging().first_needed(p).value_or(lane.end_offset())), false);
+        const std::int64_t start = staging().first_needed(p).value_or(lane.end_offset());
+        if (start > lane.start_offset()) purge_->note_expired(segments.back().last_append_ms);
+        unlink_later(lane.advance_start(start), false);
         stream.touched_partitions.insert(p);
     }
     unlink_later(stream.trim_journal(append_ms), false);

@@ -132,6 +132,20 @@ const SeenNode* choose_sender(const std::vector<SeenNode>& others, const std::st
     return best;
 }
 
+bool may_leave_for_copy(const std::string& address, const std::vector<SeenNode>& others,
+                        const consensus::Membership& members) {
+    const SeenNode* sender = choose_sender(others, address, {});
+    if (sender == nullptr || sender->report.scrub.damaged_files > 0) return false;
+    const auto is_voter = [&members](const std::string& one) {
+        return std::ranges::count(members.voters, one, &consensus::Membership::Member::address) > 0;
+    };
+    const auto stays = [&](const SeenNode& node) {
+        return is_serving(node) && is_voter(member_address(node.name, node.directory_id)) &&
+               (node.report.scrub.damaged_files == 0 || node.name > member_name(address));
+    };
+    return !is_voter(address) || std::ranges::count_if(others, stays) > std::ssize(members.voters) / 2;
+}
+
 bool all_need_copies(const std::vector<SeenNode>& others) {
     return std::ranges::all_of(
         others, [](const SeenNode& node) { return node.is_reachable && node.report.phase == Report::Phase::copying; });
@@ -265,8 +279,9 @@ consensus::NodeId ClusterView::successor() const {
 }
 
 replica::message::KeepLog ClusterView::log_to_keep() const {
-    replica::message::KeepLog keep{node(self)->report.wal_keep, {}, LogIndex(UINT64_MAX)};
+    replica::message::KeepLog keep{node(self)->report.wal_keep, {}, LogIndex(UINT64_MAX), LogIndex(UINT64_MAX)};
     for (const SeenNode& one : nodes) {
+        if (one.name != self) keep.all_have = std::min(keep.all_have, one.report.committed);
         if (one.name != self && one.is_reachable && one.report.phase == Report::Phase::serving &&
             !one.report.is_disk_full)
             keep.peers_have = std::min(keep.peers_have, one.report.committed);

@@ -35,6 +35,11 @@ struct SeenNode {
 // neither leads nor is `avoid`. Null: there is none.
 const SeenNode* choose_sender(const std::vector<SeenNode>& others, const std::string& address, std::string_view avoid);
 
+// Whether the member `address`, which has damage but can serve, should stop for a copy now. It needs a sender without
+// damage, and a majority must stay. Nodes with damage go in the order of their names, so that no two go at once.
+bool may_leave_for_copy(const std::string& address, const std::vector<SeenNode>& others,
+                        const consensus::Membership& members);
+
 // Whether all of `others` are waiting for a copy, so that none will ever send one.
 bool all_need_copies(const std::vector<SeenNode>& others);
 

@@ -85,7 +85,7 @@ Status Flusher::remove_old_files() {
         clearing_ = wanted;
     }
     if (!TRY(wal_->leave_files(clearing_sequence_))) {
-        if (outputs_.log_is_unwanted) outputs_.log_is_unwanted();
+        if (outputs_.log_is_unwanted) outputs_.log_is_unwanted(is_clearing_urgent_);
         return {};
     }
     TRY(disk_.sync_dir(data_dir_ + "/wal"));

@@ -42,7 +42,7 @@ class Flusher {
         // A file of the log is damaged: a checkpoint must cover it, and none of it may be kept. Repeated until then.
         std::function<void()> log_is_damaged = {};
         // The same for clear_log(), but peers may still get what they lack.
-        std::function<void()> log_is_unwanted = {};
+        std::function<void(bool is_urgent)> log_is_unwanted = {};
     };
     // `wal` is <data_dir>/wal.
     Flusher(std::unique_ptr<log::Wal> wal, os::Disk& disk, std::string data_dir, std::uint64_t disk_reserve_bytes,
@@ -60,10 +60,11 @@ class Flusher {
     void check_log(log::WalDamage found = {}) { (void)checks_.post(std::move(found), 1); }
     bool is_checking_log() const { return checks_.bytes() > 0; }
     std::string log_damage() const { return damage_.get()->what; }  // "": none. Any thread
-    // Any thread: removes every file that the log has now, for the deletion at this index. Ask until it says true.
-    bool clear_log(LogIndex deletion) {
-        clear_wanted_ = deletion.value;
-        return cleared_ >= deletion.value;
+    // Any thread: removes every file that the log has now, for the purge at this index. Ask until it says true.
+    bool clear_log(LogIndex purge, bool is_urgent) {
+        is_clearing_urgent_ = is_urgent;
+        clear_wanted_ = purge.value;
+        return cleared_ >= purge.value;
     }
     const FlusherCounters& counters() const { return counters_; }
 
@@ -83,7 +84,8 @@ class Flusher {
     std::deque<FlushJob> jobs_;
     std::atomic<std::uint64_t> disk_space_wanted_{0};
     std::atomic<std::uint64_t> clear_wanted_{0}, cleared_{0};
-    std::uint64_t clearing_ = 0, clearing_sequence_ = 0;  // the deletion at hand, and the newest file that it removes
+    std::atomic<bool> is_clearing_urgent_{false};
+    std::uint64_t clearing_ = 0, clearing_sequence_ = 0;  // the purge at hand, and the newest file that it removes
     std::int64_t next_watch_us_ = 0;
     std::uint64_t bytes_since_watch_ = 0;
     std::int64_t next_full_check_us_ = 0;

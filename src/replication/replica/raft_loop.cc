@@ -422,6 +422,7 @@ void RaftLoop::on_message(RaftMessage&& any) {
             self.options_.keep_bytes = m.bytes;
             self.keep_from_ = m.from;
             self.peers_have_ = m.peers_have;
+            self.all_have_ = m.all_have;
         }
         void operator()(message::ListUncommitted&& m) const {
             std::vector<log::RecoveredEntry> entries;
@@ -435,6 +436,7 @@ void RaftLoop::on_message(RaftMessage&& any) {
             LogIndex to = self.in_flight_.empty() ? self.committed() : self.in_flight_.back().index;
             if (m.spares_running_peers)
                 to = std::min({to, self.peers_have_, self.keep_from_.value == 0 ? to : self.keep_from_});
+            if (m.spares_absent_peers) to = std::min(to, self.all_have_);
             self.dropped_up_to_ = std::max(self.dropped_up_to_, to);
             if (self.options_.keep_bytes > 0) self.cut_log({});
         }

@@ -96,10 +96,12 @@ struct KeepLog {               // for peers that come back
     std::uint64_t bytes = 1;   // in the place of Options::keep_bytes; above 0
     LogIndex from;             // and everything after this, for a node that gets a copy; 0: there is none
     LogIndex peers_have = {};  // the least that a running peer knows as committed
+    LogIndex all_have = {};    // the same of all peers, as they last said
 };
 // The log is damaged, or has deleted events: nothing that it has now is kept for peers.
 struct DropKept {
     bool spares_running_peers = false;  // they would need a copy for the last few entries
+    bool spares_absent_peers = false;   // as well as the running ones
 };
 struct GiveUp {};      // no majority is in reach: clients that wait for an entry are told that its outcome is unknown
 struct Checkpointed {  // apply: everything up to here is in the checkpoint
@@ -240,7 +242,7 @@ class RaftLoop {
     std::uint64_t view_due_ms_ = 0;
     consensus::NodeId self_ = 1;
     LogIndex last_at_start_, readable_from_;
-    LogIndex keep_from_, peers_have_, dropped_up_to_;
+    LogIndex keep_from_, peers_have_, all_have_, dropped_up_to_;
     LogIndex checkpointed_;  // by apply; the log goes back to start_.checkpoint_index
     std::uint64_t leadership_id_ = 0;
     std::atomic<std::uint64_t> committed_{0}, term_{0}, leader_{0};

@@ -177,7 +177,7 @@ std::string CopyRequest::encode() const {
 Result<CopyRequest> CopyRequest::decode(std::string_view bytes) {
     WireReader in(bytes);
     CopyRequest request{static_cast<Kind>(in.u8()), std::string(in.bytes()), LogIndex(in.u64()), in.u32(), in.u64()};
-    if (!in.ok() || !in.at_end() || request.kind < Kind::open || request.kind > Kind::read_segment ||
+    if (!in.ok() || !in.at_end() || request.kind < Kind::open || request.kind > Kind::find_segment ||
         request.name.size() > copy_name_bytes_max)
         return Error{Errc::invalid_argument, "this is not a request of `weir backup create`, or of another version"};
     return request;
@@ -247,6 +247,8 @@ Status install_copy(os::Disk& disk, const std::string& data_dir, ShardId shard, 
     const std::set<std::string> folders = TRY(make_folders(disk, to, *manifest));
     for (const CopyManifest::File& file : manifest->files)
         if (file.path != log_rest_file) TRY(disk.link(from + "/files/" + file.path, to + '/' + file.path));
+    // The node's own log may have events that were dropped or expired while it was away.
+    if (own.last_index().value > 0) TRY(disk.open(concat(to, '/', apply::leftovers_file), os::OpenMode::create));
     for (const std::string& folder : folders)
         TRY(disk.sync_dir(folder));
 

@@ -57,7 +57,9 @@ struct CopyRequest {
         read,      // answer: up to copy_piece_bytes of a file
         close,
         open_with_log,  // as open, and with the entries that the sender does not know to be committed
-        read_segment,   // no copy: up to copy_piece_bytes of the sealed segment with the path `name`, inflated
+        // These need no copy (heal.h).
+        read_segment,  // of the segment with the path `name`, inflated: `file` bytes, or copy_piece_bytes if that is 0
+        find_segment,  // answer: the name and size of the segment that has `offset`, in the folder `name`
     };
     Kind kind = Kind::open;
     std::string name;  // of this copy, chosen by the receiver

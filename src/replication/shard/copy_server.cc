@@ -1,7 +1,7 @@
 #include "shard/copy_server.h"
 
-#include "log/segment_file.h"
 #include "obs/log.h"
+#include "shard/heal.h"
 #include "shard/new_log.h"
 
 #include <algorithm>
@@ -25,7 +25,8 @@ Status CopyServer::clear() {
 }
 
 Result<std::string> CopyServer::answer(const CopyRequest& request) {
-    if (request.kind == CopyRequest::Kind::read_segment) return read_segment(request);
+    if (request.kind == CopyRequest::Kind::read_segment || request.kind == CopyRequest::Kind::find_segment)
+        return answer_healer(disk_, shard_dir(options_.data_dir, options_.shard), request);
     const auto copy = std::ranges::find(copies_, request.name, &Copy::name);
     if (copy != copies_.end()) copy->asked_us = clock_.monotonic_us();
     if (request.kind == CopyRequest::Kind::open || request.kind == CopyRequest::Kind::open_with_log)
@@ -39,16 +40,6 @@ Result<std::string> CopyServer::answer(const CopyRequest& request) {
     }
     if (!copy->manifest || !*copy->manifest) return Error{Errc::invalid_argument, "the copy is not ready"};
     return read_piece(disk_, dir_of(copy->number), copy->manifest->value(), request);
-}
-
-// The receiver checks the content, because it knows what the segment must hold.
-Result<std::string> CopyServer::read_segment(const CopyRequest& request) {
-    if (!apply::is_shard_path(request.name) || !request.name.starts_with("streams/") || !request.name.ends_with(".log"))
-        return Error{Errc::invalid_argument, "this is not the name of a segment"};
-    const auto file = TRY(log::open_segment(disk_, shard_dir(options_.data_dir, options_.shard) + '/' + request.name));
-    std::string piece(copy_piece_bytes, '\0');
-    piece.resize(TRY(file->read_aside(request.offset, piece)));
-    return piece;
 }
 
 // The error names the shard's own file, not its link in the copy.

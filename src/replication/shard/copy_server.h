@@ -67,7 +67,6 @@ class CopyServer {
 
     Result<std::string> open(Copies::iterator copy, const CopyRequest& request);
     Result<CopyManifest> list_files(Copy& copy, apply::CopyPoint point, std::vector<log::RecoveredEntry> rest);
-    Result<std::string> read_segment(const CopyRequest& request);
     Error refuse_damaged(Error error, const Copy& copy) const;
     Status sum_piece(Copy& copy);
     void remove(Copies::iterator copy);

@@ -43,8 +43,9 @@ struct LeaderBegins {  // this node leads from the entry behind `after` on
     LogIndex after;
     std::uint64_t leadership_id = 0;
 };
+using ApplyWork = std::function<void(apply::Applier&)>;
 using ApplyMessage = std::variant<log::Committed, apply::CheckpointDone, WantCheckpoint, WantMend, PauseBuilds,
-                                  LeaderBegins, apply::RepairDone, log::Watch, apply::CopyOrder>;
+                                  LeaderBegins, apply::RepairDone, log::Watch, apply::CopyOrder, ApplyWork>;
 
 // An entry up to this is written and synced by the admission thread itself: nothing else could be proposed meanwhile
 // (replica/admission.cc), and waking the flusher takes as long as a fast disk. Larger ones overlap with what comes in.
@@ -188,6 +189,7 @@ class Shard final : public LocalShard {
     void scrub(ScrubAsk why) override { scrubber_->ask(why); }
     void suspect(const Error& error) override { scrubber_->suspect(error); }
     ScrubState scrub_state() const override;
+    apply::LastRemoval last_removal(ObjectId relation) const override { return applier_->last_removal(relation); }
     void ask_for_copy(std::string_view request, const std::function<void(Result<std::string>)>& answer) override;
     void watch(log::Watch&& watch) override { (void)apply_inbox_.post(ApplyMessage(std::move(watch))); }
     std::string data_dir() const override { return dir_; }
@@ -380,7 +382,10 @@ Status Shard::open(obs::Metrics& metrics,
             .fatal = [](const Error& error) { end_process("write-ahead log", error); },
             .before_format = options_.before_format,
             .log_is_damaged = [drop_log] { drop_log(false); },
-            .log_is_unwanted = [drop_log] { drop_log(true); }});
+            .log_is_unwanted =
+                [this, drop_log](bool is_urgent) {
+                    is_urgent ? drop_log(true) : tell(replica::message::DropKept{true, /*spares_absent_peers=*/true});
+                }});
 
     apply::ApplyOptions apply;
     apply.shard = options_.shard;
@@ -399,6 +404,8 @@ Status Shard::open(obs::Metrics& metrics,
     }
     apply.wal_checkpoint = wal_checkpoint;
     apply.disk_min_bytes = disk_min_bytes();
+    apply.disk_reserve_bytes = options_.disk_reserve_bytes;
+    apply.erases_leftovers = true;
     apply.database.wait_for_disk_space = [this] { return commit_waits("a commit of SQLite found no room"); };
     apply.checkpoint_every_us = options_.checkpoint_every_us;
     apply.sqlite_log_bytes_max = options_.sqlite_log_bytes_max;
@@ -510,7 +517,7 @@ apply::Applier::Outputs Shard::applier_outputs(
             apply_inbox_.interrupt();
         });
     };
-    out.clear_log = [this](LogIndex deletion) { return flusher_->clear_log(deletion); };
+    out.clear_log = [this](LogIndex purge, bool is_urgent) { return flusher_->clear_log(purge, is_urgent); };
     out.repair_run = [this](apply::RepairJob&& job) {
         repair_thread_ = os::start_thread("weir-repair", [this, job = std::move(job)] {
             wake_apply(apply::repair_run(disk_, job, [this] { return !finish_; }));
@@ -556,6 +563,7 @@ Scrubber::Shard Shard::scrubbed_shard() {
         .dir = dir_,
         .can_read = [this] { return recovered_ && visible().value > 0; },
         .order_copy = [this](apply::CopyOrder&& order) { wake_apply(std::move(order)); },
+        .on_apply_thread = [this](ApplyWork work) { wake_apply(std::move(work)); },
         .trim =
             [this](const log::Trim& trim, const std::function<void(Status)>& done) {
                 if (const Status allowed = require_format(format_, Format::v3, "giving up events"); !allowed)
@@ -694,6 +702,9 @@ ScrubState Shard::scrub_state() const {
     state.healed_files += flusher_->counters().healed_files;
     state.erased = applier_->counters().erased_index;
     state.erasing = applier_->counters().erasing.load();
+    if (const std::uint64_t room = applier_->counters().erasing_room; room > 0)
+        state.erasing =
+            concat("wait for disk space: it needs ", room / limits::mib + 1, " MiB free to ", state.erasing);
     return state;
 }
 
@@ -786,6 +797,8 @@ Status Shard::run_apply() {
                 applier_->run_repaired(std::move(*repaired));
             } else if (auto* order = std::get_if<apply::CopyOrder>(&message)) {
                 applier_->want_copy(std::move(*order));
+            } else if (const auto* work = std::get_if<ApplyWork>(&message)) {
+                (*work)(*applier_);
             } else if (std::holds_alternative<WantMend>(message)) {
                 applier_->want_repair();
             } else if (std::holds_alternative<PauseBuilds>(message)) {

@@ -106,6 +106,7 @@ class LocalShard : public shard::Handle {
     virtual std::int64_t last_append_ms() const = 0;        // of what it shows; 0: nothing was appended
     virtual std::string trouble() const = 0;                // why another node should lead if one can; "": none
     virtual log::History history() const = 0;
+    virtual apply::LastRemoval last_removal(ObjectId relation) const = 0;
     // See Scrubber.
     virtual void scrub(ScrubAsk why) = 0;
     virtual void suspect(const Error& error) = 0;

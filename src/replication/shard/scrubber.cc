@@ -5,6 +5,7 @@
 #include "obs/log.h"
 #include "os/priority.h"
 #include "os/thread.h"
+#include "shard/heal.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -36,10 +37,11 @@ bool names_file(const std::string& error, const apply::StoredFile& file) {
 }
 
 // For what another thread answers unless the shard stops.
-Status await_status(const std::function<void(std::function<void(Status)>)>& begin, const std::atomic<bool>& stops) {
-    const auto done = std::make_shared<std::promise<Status>>();
+template <class T = void>
+Result<T> await_result(const auto& begin, const std::atomic<bool>& stops) {
+    const auto done = std::make_shared<std::promise<Result<T>>>();
     auto future = done->get_future();
-    begin([done](Status status) { done->set_value(std::move(status)); });
+    begin([done](Result<T> result) { done->set_value(std::move(result)); });
     while (future.wait_for(scrub_look) != std::future_status::ready)
         if (stops) return scrub_cancelled();
     return future.get();
@@ -198,7 +200,7 @@ Status Scrubber::lay_out(bool has_rows) {
         };
         shard_.order_copy({&disk_, scratch_dir_, LogIndex(1), laid_out, has_rows});
     };
-    return await_status(order, is_stopping_);
+    return await_result(order, is_stopping_);
 }
 
 // Files that are missing go to `found`. Later ones may be missing because retention has removed them.
@@ -283,49 +285,56 @@ bool Scrubber::heal(const Damage& damage) {
         const auto plain = disk_.exists(path), compressed = disk_.exists(concat(path, log::compressed_suffix));
         if (plain && compressed && !plain.value() && !compressed.value()) return true;  // it has expired
     }
-    if (!shard_.senders) return false;
-    if (damage.file && damage.file->kind == StoredKind::segment && damage.file->is_sealed) {
-        bool copy_may_help = false;
-        for (const AskSender& sender : shard_.senders()) {
-            const Status fetched = fetch(*damage.file, sender);
-            (void)disk_.remove_tree(scratch_dir_);
-            if (fetched) {
-                obs::log(obs::Level::warning, "file_healed", {{"file", shard_.dir + '/' + damage.file->path}});
-                state_.healed_files++;
-                return true;
-            }
-            // It has an older version, or its segments end elsewhere.
-            const Errc why = fetched.error().code;
-            copy_may_help = copy_may_help || why == Errc::invalid_argument || why == Errc::not_found;
-        }
-        if (!copy_may_help) return false;
+    if (damage.file && damage.file->kind == StoredKind::run) {
+        const auto is_mended = ask_applier<bool>(
+            [run = *damage.file](apply::Applier& applier) { return applier.mend_run(run.stream, run.run.number); });
+        if (is_mended && is_mended.value()) return true;
     }
-    shard_.needs_copy(damage.what);
+    if (!shard_.senders) return false;
+    if (damage.file && damage.file->kind == StoredKind::segment) {
+        const Status healed = heal_from_others(*damage.file);
+        if (!is_stopping_) (void)disk_.remove_tree(scratch_dir_);
+        if (healed) {
+            obs::log(obs::Level::warning, "file_healed", {{"file", shard_.dir + '/' + damage.file->path}});
+            state_.healed_files++;
+            return true;
+        }
+        const Errc why = healed.error().code;
+        if (why == Errc::building || why == Errc::disk_full || why == Errc::cancelled) return false;
+    }
+    // The others must know of this damage first, or two nodes could leave at once.
+    if (clock_.monotonic_us() - damaged_since_us_ >= heal_again.count() * 1000) shard_.needs_copy(damage.what);
     return false;
 }
 
-// The plain form is read where both exist, so the rename alone heals. The compactor compresses it again.
-Status Scrubber::fetch(const apply::StoredFile& segment, const AskSender& sender) {
-    const std::string fetched = scratch_dir_ + '/' + segment.path, own = shard_.dir + '/' + segment.path;
-    if (TRY(disk_.free_bytes(shard_.dir)) < segment.bytes + scrub_free_bytes_min)
-        return make_error(Errc::disk_full, "the disk has no room for ", own);
-    TRY(disk_.make_dirs(os::parent_of(fetched)));
-    const auto file = TRY(disk_.open(fetched, os::OpenMode::create_new));
-    for (std::uint64_t at = 0; at < segment.bytes;) {
-        if (is_stopping_) return scrub_cancelled();
-        const std::string piece = TRY(sender({CopyRequest::Kind::read_segment, segment.path, {}, 0, at}));
-        if (piece.size() != std::min<std::uint64_t>(segment.bytes - at, copy_piece_bytes))
-            return make_error(Errc::not_found, "the sender's ", segment.path, " has another size");
-        const std::string_view pieces[] = {piece};
-        TRY(file->write_at(at, pieces));
-        at += piece.size();
+// `work` may still run after the scrub has stopped waiting for it.
+template <class T>
+Result<T> Scrubber::ask_applier(std::function<Result<T>(apply::Applier&)> work) {
+    const auto begin = [&](const auto& done) {
+        shard_.on_apply_thread([work, done](apply::Applier& applier) { done(work(applier)); });
+    };
+    return await_result<T>(begin, is_stopping_);
+}
+
+Status Scrubber::heal_from_others(const apply::StoredFile& segment) {
+    const ObjectId stream = segment.stream;
+    const PartitionNo partition = segment.partition;
+    Healing healing{shard_.dir, scratch_dir_, scrub_free_bytes_min, {}, {}, {}};
+    for (AskSender& sender : shard_.senders()) {
+        healing.senders.emplace_back([this, ask = std::move(sender)](const CopyRequest& request) {
+            return is_stopping_ ? scrub_cancelled() : ask(request);
+        });
     }
-    TRY(file->sync());
-    TRY(apply::check_stored_file(disk_, scratch_dir_, segment));
-    TRY(disk_.rename(fetched, own));
-    TRY(disk_.sync_dir(os::parent_of(own)));
-    (void)disk_.remove(concat(own, log::compressed_suffix));
-    return {};
+    healing.state = [&] {
+        return ask_applier<log::PartitionState>(
+            [=](apply::Applier& applier) { return applier.partition_state(stream, partition); });
+    };
+    healing.adopt = [&](const std::vector<log::SegmentState>& segments) {
+        return ask_applier<void>([stream, partition, segments, dir = scratch_dir_](apply::Applier& applier) {
+            return applier.adopt_healed(stream, partition, dir, segments);
+        });
+    };
+    return heal_segment(disk_, healing, segment);
 }
 
 // In a rewritten segment, blanks would also fill the gaps.
@@ -351,7 +360,7 @@ void Scrubber::give_up() {
             continue;
         }
         const log::Trim trim{one.file->stream, one.file->partition, one.offsets.to};
-        const Status trimmed = await_status([&](auto done) { shard_.trim(trim, std::move(done)); }, is_stopping_);
+        const Status trimmed = await_result([&](auto done) { shard_.trim(trim, std::move(done)); }, is_stopping_);
         obs::log(obs::Level::warning, trimmed ? "events_given_up" : "scrub_failed",
                  {{"what", one.what}, {"error", trimmed ? "" : trimmed.error().detail}});
         if (trimmed) is_asked_ = true;
@@ -364,12 +373,15 @@ void Scrubber::publish() {
     for (const Damage& one : damage_)
         paths.push_back(one.file ? one.file->path : "");
     std::ranges::sort(paths);
+    if (state_.damaged_files == 0) damaged_since_us_ = clock_.monotonic_us();
     state_.damaged_files = static_cast<std::uint32_t>(std::unique(paths.begin(), paths.end()) - paths.begin());
     state_.damage.clear();
     if (!damage_.empty()) {
         const Damage& first = damage_.front();
         state_.damage = first.what + ". ";
-        if (shard_.senders)
+        if (first.file && first.file->kind == StoredKind::run)
+            state_.damage += "Its ids are being rebuilt from the events";
+        else if (shard_.senders)
             state_.damage += "It heals as soon as another node can send intact data";
         else if (first.file && first.file->kind == StoredKind::segment && can_blank(*first.file))
             state_.damage += "Restore a backup, or run `weir node scrub --give-up`, which leaves those events empty";

@@ -5,7 +5,8 @@
 // stands still. The store lists all other files, which are then read in place at a limited rate. On a nearly full
 // disk view.db is left out.
 //
-//   a sealed segment   is fetched from another node, checked, and renamed into place
+//   a segment          gets its damaged batches from the other nodes (heal.h)
+//   dedup ids          are rebuilt from the events (apply/repair.h)
 //   an index           is written again from its segment
 //   the log            is replaced by a checkpoint (replica/flusher.h)
 //   anything else      needs a copy of the whole shard
@@ -15,6 +16,7 @@
 // Owner: the thread weir-scrub. Public methods are thread-safe.
 #pragma once
 
+#include "apply/applier.h"
 #include "apply/copy.h"
 #include "apply/stored_files.h"
 #include "base/clock.h"
@@ -42,6 +44,7 @@ class Scrubber {
         std::string dir;
         std::function<bool()> can_read;
         std::function<void(apply::CopyOrder&&)> order_copy;
+        std::function<void(std::function<void(apply::Applier&)>)> on_apply_thread;
         std::function<void(const log::Trim&, std::function<void(Status)>)> trim;
         std::function<Status(const apply::Pace&)> check_node_files;  // those outside `dir`; it heals them too
         // Both null on a single node. See Replication.
@@ -75,7 +78,9 @@ class Scrubber {
     Status pace(std::uint64_t bytes);
     Damage describe(const apply::StoredFile& file, const Error& error);
     bool heal(const Damage& damage);
-    Status fetch(const apply::StoredFile& segment, const AskSender& sender);
+    Status heal_from_others(const apply::StoredFile& segment);
+    template <class T>
+    Result<T> ask_applier(std::function<Result<T>(apply::Applier&)> work);
     void give_up();
     bool can_blank(const apply::StoredFile& segment) const;
     void publish();
@@ -97,7 +102,7 @@ class Scrubber {
     std::vector<apply::StoredFile> journals_;  // as of the last scrub
     std::set<std::string> not_blanked_;        // paths of segments where that failed
     std::string missing_;                      // the last read that found no segment, and when it was first seen
-    std::int64_t missing_since_us_ = 0;
+    std::int64_t missing_since_us_ = 0, damaged_since_us_ = 0;
     std::int64_t due_ms_ = 0;
     bool is_routine_ = false;  // nobody waits for the scrub at hand
     std::int64_t paced_until_us_ = 0;

@@ -25,6 +25,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::connect {
@@ -39,6 +40,8 @@ struct Parts {
     std::function<std::shared_ptr<const connection::Connections>()> connections;  // as the settings have them now
     std::string node;                                                             // this one's name
     std::shared_ptr<MemoryBudget> memory;
+    // The last entry of a DELETE from a relation, and whether this node's readers still find what it removes.
+    std::function<std::pair<LogIndex, bool>(ObjectId relation)> last_removal = {};
 };
 
 // sys.sinks, sys.sources, sys.connections, and the tables of their errors, dead letters and verifications.

@@ -451,6 +451,9 @@ const std::string& Run::path() const {
 bool Run::is_damaged() const {
     return file_->is_damaged.load(std::memory_order_relaxed);
 }
+void Run::mark_damaged() const {
+    file_->is_damaged.store(true, std::memory_order_relaxed);
+}
 std::weak_ptr<const void> Run::use() const {
     return file_->disk != nullptr ? file_ : nullptr;
 }
@@ -474,6 +477,25 @@ std::uint64_t Run::page_count() const {
 }
 Status Run::read_pages(std::uint64_t page, std::uint64_t count, std::vector<RunEntry>& out) const {
     return file_->noted(file_->read_block(page, count, out));
+}
+
+Status salvage_run(os::Disk& disk, const std::string& path, const RunState& state,
+                   const std::function<Status(std::span<const RunEntry>)>& on_page) {
+    const auto file = disk.open(path, os::OpenMode::read);
+    if (!file) return is_damage(file.error()) ? on_page({}) : file.error();
+    std::vector<RunEntry> entries;
+    for (std::uint64_t number = 0; number * page_entries_max < state.count; number++) {
+        Page page;
+        const auto got = file.value()->read_at(number * sizeof page, {reinterpret_cast<char*>(&page), sizeof page});
+        if (!got && !is_damage(got.error())) return got.error();
+        const bool is_intact = got && got.value() == sizeof page && page.crc == page.computed_crc(number) &&
+                               page.count <= page_entries_max;
+        entries.clear();
+        for (std::size_t k = 0; is_intact && k < page.count; k++)
+            entries.push_back({{page.entries[k].hi, page.entries[k].lo}, {page.entries[k].place}});
+        TRY(on_page(entries));
+    }
+    return {};
 }
 
 void Run::narrow_filter(std::size_t width) const {

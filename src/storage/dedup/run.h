@@ -21,6 +21,7 @@
 #include "record/fingerprint.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -103,6 +104,7 @@ class Run {
     const std::string& path() const;
     // Whether a read, of whatever thread, has met damage: the run is to be made again from the events (apply/repair.h).
     bool is_damaged() const;
+    void mark_damaged() const;  // for a check that has read the file by itself
     // Expires when nobody reads the file through this run any more: it must not be unlinked before.
     std::weak_ptr<const void> use() const;
     std::size_t filter_width() const;  // as in FilterView; for any thread
@@ -137,6 +139,10 @@ RunPtr lost_run(std::string path, const RunState& state, Error why);
 // Run::open() with so many words of each line of the filter, or a lost_run() where the file is damaged or missing.
 // Errors: io.
 Result<RunPtr> open_or_lose(os::Disk& disk, const std::string& path, const RunState& state, std::size_t width);
+// Reads what is left of a damaged run, by the checksums of its pages alone. `on_page` gets the entries of each page in
+// order, and none for a page that is damaged or missing. Errors: io, and those of `on_page`.
+Status salvage_run(os::Disk& disk, const std::string& path, const RunState& state,
+                   const std::function<Status(std::span<const RunEntry>)>& on_page);
 // Whether a read failed for what stands on the disk, or no longer does: another try would find the same.
 bool is_damage(const Error& error);
 

@@ -316,7 +316,29 @@ TEST_CASE("what RETAIN took is older than WITHIN: the ids of what is left of its
         CHECK(RepairBench::found(runs, 0, offset) == 1);
 }
 
-TEST_CASE("ids whose events MAX has taken are nowhere else: their run is not made again without them") {
+TEST_CASE("a run whose events a DELETE has thinned loses only the deleted ids of its damaged page") {
+    RepairBench b;
+    b.add_events(0, 0, 600);
+    b.checkpoint();
+    REQUIRE(b.add({log::Remove{b.id, 0, {{0, 300}}}}));
+    for (int i = 0; i < 3; i++)
+        b.checkpoint();
+    const std::string path = stream_dir(b.shard(), b.id) + "/dedup/run1.dd";
+    std::vector<dedup::RunEntry> page;
+    REQUIRE(b.adopted.back().runs.at(0)->read_pages(1, 1, page));
+    const std::string_view damage[] = {"damage"};
+    REQUIRE(b.disk->open(path, os::OpenMode::write).value()->write_at(5'000, damage));
+    CHECK_FALSE(b.applier->mend_run(b.id, 1));
+    b.repair();
+    for (std::int64_t offset = 0; offset < 600; offset++) {
+        const bool was_in_page =
+            std::ranges::any_of(page, [offset](const dedup::RunEntry& one) { return one.place.offset() == offset; });
+        CHECK(RepairBench::found(b.adopted.back().runs, 0, offset) == (offset < 300 && was_in_page ? 0 : 1));
+    }
+    CHECK(b.applier->mend_run(b.id, 1));
+}
+
+TEST_CASE("a lost run whose events MAX has taken in part is made again from those that are left") {
     RepairBench b;
     b.add_events(0, 0, 300);
     b.add_events(0, 300, 300);
@@ -327,9 +349,14 @@ TEST_CASE("ids whose events MAX has taken are nowhere else: their run is not mad
     b.lose("run1.dd");
     b.reopen_and_replay();
     b.settle();
-    CHECK(b.repairs.empty());
     REQUIRE(b.recovered.at(0).runs.size() == 1);
     CHECK(b.recovered[0].runs[0]->is_damaged());
+    b.repair();
+    const std::int64_t start = b.applier->partition_state(b.id, 0).value().start_offset;
+    REQUIRE(start > 0);
+    CHECK(RepairBench::found(b.adopted.back().runs, 0, start - 1) == 0);
+    CHECK(RepairBench::found(b.adopted.back().runs, 0, start) == 1);
+    b.checkpoint();
     // With its bucket it goes, and look-ups of older events do without.
     const std::int64_t bucket = dedup::bucket_of(b.append_ms, repaired_within_ms);
     b.append_ms += 2 * repaired_within_ms;

@@ -251,6 +251,33 @@ TEST_CASE("view: `node rm` leaves three voters and a majority that is up, and pr
     CHECK(after(Command::Kind::remove, "n2"));
 }
 
+TEST_CASE("a node with damage leaves for a copy only if a majority stays, and never with another one") {
+    std::vector<SeenNode> all = healthy_view().nodes;
+    const auto leaves = [&all](std::size_t self) {
+        std::vector<SeenNode> others = all;
+        others.erase(others.begin() + static_cast<std::ptrdiff_t>(self));
+        return may_leave_for_copy(member_address(all[self].name, all[self].directory_id), others,
+                                  healthy_view().members);
+    };
+    const auto damage = [&all](std::size_t node) {
+        all[node].report.scrub.damaged_files = 1;
+        all[node].report.trouble = shard::damage_problem;
+    };
+    damage(1);
+    CHECK(leaves(1));
+    damage(0);
+    CHECK((leaves(0) && !leaves(1)));
+    all[0].report.phase = Report::Phase::copying;
+    CHECK(!leaves(1));
+    all[0] = healthy_view().nodes[0];
+    all[2].is_reachable = false;
+    CHECK(!leaves(1));
+    all[2].is_reachable = true;
+    damage(0);
+    damage(2);
+    CHECK((!leaves(0) && !leaves(1) && !leaves(2)));
+}
+
 TEST_CASE("choose_sender: a follower that knows the receiver and is up to date, else whoever can") {
     std::vector<SeenNode> others = healthy_view().nodes;
     others.pop_back();

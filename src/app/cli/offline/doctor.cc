@@ -468,14 +468,13 @@ std::vector<DoctorCheck> Doctor::examine() {
         // Whether the server can rebuild ids also depends on WITHIN and on when it starts (apply/repair.cc).
         const bool cut_by_max = stream.cut_by_max_ms != INT64_MIN;
         note("dedup runs of " + name,
-             cut_by_max ? "leave that file: MAX has removed events, so the server may not be able to rebuild its ids. "
-                          "With the file, only requests that need the damaged part get a 503 until WITHIN is over. "
-                          "Without it, every request with a new id would"
+             cut_by_max ? "leave that file: MAX has removed events, or a DELETE or compaction has. The server keeps "
+                          "its intact pages, and rebuilds the other ids from the events that are left"
                         : "leave that file: the server rebuilds its ids from the stream's events when a request needs "
                           "the damaged part",
              check_runs(id, stream),
-             cut_by_max ? "restore that file from a backup: MAX has removed events, so the server may not be able to "
-                          "rebuild its ids. Requests with new ids would then get a 503 until WITHIN is over"
+             cut_by_max ? "restore that file from a backup: MAX has removed events, or a DELETE or compaction has. The "
+                          "server cannot rebuild their ids, so it would store such an event again if it is resent"
                         : "start a server: it rebuilds those ids from the stream's events");
     }
     note("database", restore, check_database());

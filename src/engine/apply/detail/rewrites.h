@@ -35,7 +35,15 @@ class Applier::Rewrites {
     void recover();                                               // before reads begin
     void settle();                                                // adopts, unlinks and begins what is due
     bool take_news() { return std::exchange(has_news_, false); }  // rows have changed, perhaps without an entry
-    bool is_busy() const { return !due_.empty() || job_ != nullptr; }
+    bool is_busy() const { return !due_.empty() || job_ != nullptr || has_waiting_removals_; }
+    std::uint64_t room_wanted() const;  // the free bytes that a rewrite waits for; 0: none does
+
+    // See the methods of Applier with these names.
+    Result<log::PartitionState> partition_state(ObjectId stream, PartitionNo partition) const;
+    Status adopt_healed(ObjectId stream, PartitionNo partition, const std::string& dir,
+                        std::vector<log::SegmentState> segments);
+    LastRemoval last_removal(ObjectId relation) const;
+    void note_removal(ObjectId relation);  // the present entry is one
 
     static bool hold_up(const View& view);  // rewrites wait in a stream that it reads
     // Does those here and now, for the entry "view live". Errors: as log::Rewrite::step().
@@ -58,24 +66,35 @@ class Applier::Rewrites {
     Compaction compaction_of(const Stream& stream, std::int64_t now_ms) const;
     void add(Stream& stream, PartitionNo partition, log::Removal removal, std::int64_t append_ms);
     void show(const Place& place);
-    void begin(const Place& place);
+    std::uint64_t free_bytes() const;
+    std::uint64_t free_bytes_min() const;
+    void begin(const Place& place, std::uint64_t free_bytes_left);
     void begin_next();
     void begin_thinning();
     void look_at_readers();
     Status adopt();
+    void replace(const Place& place, const std::vector<log::SegmentState>& segments, LogIndex removed_at);
     Status adopt_thinned();
+    void on_failure(const Job& job, const Error& error);
     std::uint64_t next_checkpoint() const { return self_.counters_.checkpoints + (self_.checkpoint_running_ ? 2 : 1); }
     void unlink_replaced();
     void publish();
+    void publish_removals();
 
     Applier& self_;
-    std::map<Place, std::int64_t> due_;  // partitions with removals that wait, and from when on they may be tried
+    struct Due {
+        std::int64_t from_us = 0;       // it is tried again from then on, or earlier when it has its room
+        std::uint64_t room_wanted = 0;  // see log::Rewrite
+    };
+    std::map<Place, Due> due_;  // partitions with removals that wait
+    using LastRemovals = std::map<ObjectId, LastRemoval>;
+    os::Snapshot<LastRemovals> last_removals_{std::make_shared<LastRemovals>()};
     struct Thinning {
         std::int64_t from_us = 0;
         std::size_t compactions = 0;  // done since the last one
     };
     std::map<ObjectId, Thinning> to_thin_;
-    bool has_news_ = false;
+    bool has_news_ = false, has_waiting_removals_ = false;
     Place last_;
     LogIndex read_from_;  // no query has an older snapshot
     struct Awaited {      // it will be this index once so many frames of SQLite's log are in the database

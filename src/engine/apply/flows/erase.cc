@@ -3,8 +3,10 @@
 // The log never has the condition. A query evaluates it over the flow's rows, and the entry names their keys by keyed
 // hashes. Some state has no row, such as an open window with EMIT FINAL. So an entry before the query lists the keys of
 // the state in view.db, where the query finds them.
+#include "apply/detail/rewrites.h"
 #include "apply/field_sampler.h"
 #include "apply/flows/flows.h"
+#include "apply/purge.h"
 #include "apply/row_version.h"
 #include "apply/tables.h"
 #include "record/fingerprint.h"
@@ -15,6 +17,8 @@ namespace weir::apply {
 
 Status Applier::Flows::erase(View& view, const log::Erase& erase) {
     if (erase.step == log::Erase::Step::list_keys) return self_.writes_rows() ? list_keys(view) : Status();
+    self_.purge_->note_removed();
+    if (erase.step == log::Erase::Step::rows) self_.rewrites_->note_removal(view.id);
     const stream::IsErased is_erased = [&](std::string_view key) {
         return std::ranges::binary_search(erase.keys, record::fingerprint(self_.options_.fingerprint_key, key));
     };

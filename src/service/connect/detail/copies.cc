@@ -3,6 +3,7 @@
 #include "connect/connectors.h"
 #include "connect/detail/dead_letter.h"
 #include "connect/detail/model.h"
+#include "log/entry.h"
 
 #include <algorithm>
 #include <functional>
@@ -48,6 +49,9 @@ Status erase_copies(catalog::Catalog& catalog, const Definition& connector, cons
         has_changed = true;
     }
     if (!has_changed) return {};
+    // Without an entry that removes something, the nodes would not rewrite their stores.
+    const log::Remove nothing{ObjectId::from_packed(connector.relation_id), 0, {}};
+    (void)catalog.home().propose({log::encode_section(nothing), [](LogIndex, const Status&) {}});
     // Its process has all of that in memory. A new revision starts a new one.
     const Revised present = find_object(*catalog.snapshot()->objects, definition_kind, connector.said.name);
     if (present.id != connector.id) return {};

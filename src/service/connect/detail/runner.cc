@@ -179,10 +179,28 @@ void Runner::watch(ObjectId id) {
         bell_->wait_for(look_at_stop);
 }
 
+// A new run of a view's sink writes all rows again. It passes deletions on, so it needs one only for rows that wait.
+bool Runner::may_hold_rows() {
+    return !definition_.is_keyed || target::traits_of(connection_->kind, definition_.file_format()).collects_files ||
+           decode_progress(part(progress_part).text).state != "running";
+}
+
 Error Runner::serve(News& news) {
+    const auto last_removal = [&] {
+        return parts_.last_removal && !definition_.said.is_source ? parts_.last_removal(news.relation)
+                                                                  : std::pair(LogIndex(), false);
+    };
+    // A sink writes nothing that a DELETE has named. So a run waits until that is gone, and ends with the next DELETE.
+    std::pair<LogIndex, bool> removal = last_removal();
+    for (; removal.second; removal = last_removal()) {
+        if (is_stopping_) return runner_stopped();
+        bell_->wait_for(look_at_stop);
+    }
     const os::Child child = TRY(start_worker());
     const Format format = parts_.catalog.snapshot()->format;
     const Channel channel(child.socket(), [&] {
+        if (const LogIndex last = last_removal().first; std::exchange(removal.first, last) != last && may_hold_rows())
+            return true;
         if (definition_.said.format == "iceberg" && parts_.catalog.snapshot()->format != format) return true;
         const apply::ViewPtr view = parts_.catalog.snapshot()->view(definition_.said.relation);
         return is_stopping_ || (definition_.is_keyed && (!view || view->id != news.relation));

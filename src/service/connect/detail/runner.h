@@ -54,6 +54,7 @@ class Runner {
     void watch(ObjectId id);
     Error serve(News& news);
     Message next_news(News& news, std::int64_t wait_ms);
+    bool may_hold_rows();
     Result<Message> answer(Message& question, News& news);
     Revised& part(const std::string& name);
     std::string next_section(const std::string& name, std::string text);

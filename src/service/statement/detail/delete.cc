@@ -157,9 +157,10 @@ class Deletion {
         if (!relation.primary_key.empty() && !relation.view) TRY(search_.find_changes(relation, doomed));
         if (all_->flow(relation.name) != nullptr && !follows_only(relation.name) && !statement_.is_explained)
             TRY(search_state(relation, doomed));
-        if (doomed.count == 0) doomed.note = search_.mask_hint(relation.schema);
+        doomed.note = TRY(search_.mask_note(relation, doomed.count == 0));
         if (doomed.count > 0 && keeps_first_events(relation.name))
             doomed.note = "older events do not take the places of these rows. For that, create the view again";
+        if (const apply::ViewPtr flow = all_->flow(relation.name)) search_.note_counted_values(*flow, doomed);
         const std::size_t at = parts_.size();
         parts_.push_back({std::move(doomed), is_row_view(relation.name)});
         if (!relation.view) {
@@ -181,6 +182,28 @@ class Deletion {
         }
     }
 
+    static void add_letters_of(const Doomed& events, const ConnectorCopies& sink, std::vector<std::int64_t>& letters) {
+        for (const ConnectorCopies::Letter& letter : sink.letters) {
+            if (std::ranges::count(letters, letter.number) == 0 &&
+                std::ranges::binary_search(events.offsets, std::pair(letter.partition, letter.offset)))
+                letters.push_back(letter.number);
+        }
+    }
+
+    // Those that sinks have made since the search. After the entries of the DELETE, no sink has its rows any more.
+    Status erase_new_letters(const Doomed& of) {
+        const record::StreamPtr relation = all_->source(of.name);
+        if (!run_.context.connectors_of || relation == nullptr || relation->id != of.id || !(of.count > 0)) return {};
+        for (const ConnectorCopies& sink : run_.context.connectors_of(of.id)) {
+            if (sink.is_source) continue;
+            auto found = search_.find_letters(*relation, sink);
+            std::vector<std::int64_t> letters = found ? std::move(found).value() : std::vector<std::int64_t>();
+            if (!relation->is_table()) add_letters_of(of, sink, letters);
+            TRY(sink.erase(letters, search_.quoted_values(), !letters.empty()));
+        }
+        return {};
+    }
+
     Status search_connectors(const record::Stream& relation, std::size_t part) {
         if (!run_.context.connectors_of) return {};
         for (ConnectorCopies& connector : run_.context.connectors_of(relation.id)) {
@@ -188,11 +211,7 @@ class Deletion {
             auto found = search_.find_letters(relation, connector);
             if (!found && !is_unfit(found.error())) return found.error();
             std::vector<std::int64_t> letters = found ? found.value() : std::vector<std::int64_t>();
-            for (const ConnectorCopies::Letter& letter : connector.letters) {
-                if (!relation.is_table() && std::ranges::count(letters, letter.number) == 0 &&
-                    std::ranges::binary_search(of.offsets, std::pair(letter.partition, letter.offset)))
-                    letters.push_back(letter.number);
-            }
+            if (!relation.is_table()) add_letters_of(of, connector, letters);
             // The names of sinks and sources are for keys without a scope.
             Doomed doomed{run_.caller.streams.is_limited() ? "" : connector.name,
                           connector.is_source ? "source" : "sink"};
@@ -241,6 +260,7 @@ class Deletion {
             }
             Doomed doomed{flow->name, apply::flow_kind_name(flow->kind), flow->id};
             doomed.note = follows_only(flow->name) ? "it follows what it reads" : "not reached: " + why;
+            if (!follows_only(flow->name)) search_.note_counted_values(*flow, doomed);
             parts_.push_back({std::move(doomed)});
         }
         if (hidden > 0) add_note("", "flow", concat("not reached: ", hidden, " that this key does not see"));
@@ -361,6 +381,7 @@ class Deletion {
                 TRY(log_entry(log::Erase{part.doomed.id, log::Erase::Step::hidden_events}));
         TRY(log_entry(log::Erase{log::staging_stream, log::Erase::Step::hidden_events}));
         for (Part& part : parts_) {
+            TRY(erase_new_letters(part.doomed));
             // Only for the answer, so the statement may be out of time by now.
             const auto left = part.is_row_view ? search_.count(part.doomed.name) : Result<std::int64_t>(0);
             if (left && left.value() > 0) {

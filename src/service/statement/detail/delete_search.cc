@@ -6,6 +6,7 @@
 #include "sql/tokens.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace weir::statement {
 namespace {
@@ -14,6 +15,7 @@ using Values = std::vector<store::Value>;
 
 constexpr std::size_t quoted_value_bytes_min = 3;  // shorter texts are part of almost any message
 constexpr std::size_t quoted_values_max = 1'000;
+constexpr std::size_t sought_texts_max = 20;  // in dead letters that the condition does not name
 
 std::string member_of_raw(const std::string& path) {
     return "iif(json_valid(raw), raw, NULL) ->> " + sql::quote_string(path);
@@ -31,19 +33,28 @@ DeleteSearch::DeleteSearch(const Run& run, const sql::DeleteRows& deletion, cons
     request_.rows_max = deleted_rows_max;
     request_.stays_here = true;
     request_.on_read = nullptr;
+    bool follows_arrow = false;
     for (sql::Token token = sql::next_token(deletion.condition, 0); token.kind != sql::TokenKind::end;
          token = sql::next_token(deletion.condition, token.end())) {
         const bool is_qualifier = sql::next_token(deletion.condition, token.end()).is(".") &&
                                   same_text(sql::token_value(token), deletion.name);
         if (token.is_name() && !is_qualifier) names_.insert(lower_ascii(sql::token_value(token)));
+        if (token.is_name() && same_text(sql::token_value(token), "mask_hash")) hashes_++;
+        // The text after an arrow is a path, not a value.
+        const bool is_path = std::exchange(follows_arrow, token.text.starts_with("->"));
         if (token.kind != sql::TokenKind::string) continue;
+        if (is_path) {
+            paths_.insert(sql::token_value(token));
+            continue;
+        }
         // Without the wildcards of LIKE and GLOB.
         const std::string text = sql::token_value(token);
         const std::size_t first = std::min(text.find_first_not_of("%*"), text.size());
-        values_.insert(text.substr(first, text.find_last_not_of("%*") + 1 - first));
+        texts_.push_back(text.substr(first, text.find_last_not_of("%*") + 1 - first));
     }
     for (const query::OwnedValue& parameter : request_.parameters)
-        values_.insert(parameter.text);
+        texts_.push_back(parameter.text);
+    values_.insert(texts_.begin(), texts_.end());
     // A condition that was translated from PostgreSQL's dialect has the two words wherever it reads a member.
     std::erase_if(values_, [](const std::string& value) {
         return value.size() < quoted_value_bytes_min || value == "true" || value == "false";
@@ -96,14 +107,55 @@ bool DeleteSearch::names(std::string_view column) const {
     return names_.contains(lower_ascii(column));
 }
 
-std::string DeleteSearch::mask_hint(const record::Schema& schema) const {
-    for (const record::Column& column : schema.columns) {
-        const auto mask = std::ranges::find(schema.masks, column.path, &record::Mask::path);
-        if (mask != schema.masks.end() && mask->kind == record::Mask::Kind::hash && names(column.name) &&
-            !names("mask_hash"))
-            return column.name + " is stored as a hash: compare it with mask_hash('...')";
+// By its column, or as a member: `payload ->> 'email'`.
+bool DeleteSearch::reads(const record::Mask& mask, const record::Schema& schema) const {
+    const auto column = std::ranges::find(schema.columns, mask.path, &record::Column::path);
+    const std::string member = mask.path_text.substr(mask.path_text.rfind('.') + 1);
+    return (column != schema.columns.end() && names(column->name)) || names(member) || paths_.contains(member) ||
+           paths_.contains(mask.path_text) || values_.contains(mask.path_text);
+}
+
+// SET MASK leaves stored events as they are, so a stream that was altered may have a value in both forms.
+Result<std::string> DeleteSearch::mask_note(const record::Stream& stream, bool found_none) {
+    constexpr std::string_view use_both = ". Compare with both: IN ('...', mask_hash('...'))";
+    const auto is_hash = [&](const record::Mask& mask) {
+        return mask.kind == record::Mask::Kind::hash && reads(mask, stream.schema);
+    };
+    const auto mask = std::ranges::find_if(stream.schema.masks, is_hash);
+    if (mask != stream.schema.masks.end() && hashes_ == 0) {
+        const auto column = std::ranges::find(stream.schema.columns, mask->path, &record::Column::path);
+        const std::string name = column == stream.schema.columns.end() ? mask->path_text : column->name;
+        return found_none ? name + " is stored as a hash: compare it with mask_hash('...')"
+                          : concat("not reached: events in which ", name, " is stored as a hash", use_both);
     }
-    return {};
+    const auto is_repeated = [this](const std::string& text) { return std::ranges::count(texts_, text) > 1; };
+    if (stream.version == 1 || texts_.empty() || (hashes_ > 0 && std::ranges::any_of(texts_, is_repeated)))
+        return std::string();
+    bool has_changed = false;
+    TRY(look(concat("SELECT 1 FROM sys.changes WHERE stream = ", sql::quote_string(stream.name),
+                    " AND statement LIKE '%ALTER%SET%MASK%'"),
+             [&has_changed](const Values&) { has_changed = true; }));
+    if (!has_changed) return std::string();
+    return concat("not reached: events ",
+                  hashes_ > 0 ? "that were stored without the hash" : "that an earlier MASK may have hashed", use_both);
+}
+
+void DeleteSearch::note_counted_values(const apply::ViewDefinition& flow, Doomed& doomed) const {
+    bool keeps_values = false, follows_bracket = false;
+    int depth = 0;  // within an aggregate over DISTINCT
+    for (sql::Token token = sql::next_token(flow.statement, 0); token.kind != sql::TokenKind::end;
+         token = sql::next_token(flow.statement, token.end())) {
+        const std::string text = token.kind == sql::TokenKind::string ? "" : sql::token_value(token);
+        if (depth > 0) depth += (text == "(" ? 1 : 0) - (text == ")" ? 1 : 0);
+        if (depth == 0 && follows_bracket && same_text(text, "DISTINCT")) depth = 1;
+        keeps_values = keeps_values || (depth > 0 && (!doomed.count || (token.is_name() && names(text))));
+        follows_bracket = text == "(";
+    }
+    if (!keeps_values) return;
+    append_all(
+        doomed.note, doomed.note.empty() ? "not reached: " : ". Also not reached: ",
+        "the values that count(DISTINCT ...) remembers for the groups that stay. Delete those groups, or replace "
+        "the view");
 }
 
 // Every relation has the name that the condition may use for its columns.
@@ -243,12 +295,8 @@ std::string DeleteSearch::columns_from_json(const record::Stream& relation) cons
 
 Status DeleteSearch::find_dead_letters(const record::Stream& stream, Doomed& doomed) {
     const std::string letters = " FROM " + sql::quoted_name(doomed.name);
-    std::int64_t all = 0, parsed = 0;
-    TRY(look("SELECT count(*), count(*) FILTER (WHERE json_valid(raw) OR length(raw) = 0)" + letters,
-             [&](const Values& row) {
-                 all = row[0].integer;
-                 parsed = row[1].integer;
-             }));
+    std::int64_t all = 0;
+    TRY(look("SELECT count(*)" + letters, [&all](const Values& row) { all = row[0].integer; }));
     if (all == 0) return {};
     Status found = Error{Errc::invalid_argument, "the condition is about offsets"};
     if (!names_places()) {
@@ -259,9 +307,28 @@ Status DeleteSearch::find_dead_letters(const record::Stream& stream, Doomed& doo
     }
     if (!found && !is_unfit(found.error())) return found;
     if (found) doomed.count = std::ssize(doomed.offsets);
-    if (found && parsed == all) return {};
-    doomed.note = concat("not reached: ", found ? concat(all - parsed, " that are not JSON") : found.error().detail,
-                         ". Use DELETE FROM ", sql::quoted_if_needed(doomed.name), " WHERE raw LIKE '%...%'");
+    // A CSV row that does not fit its header is kept as an array, and a rejected event may have a value anywhere.
+    std::string is_suspect = "NOT _is_object";
+    for (std::size_t at = 0; at < std::min(texts_.size(), sought_texts_max); at++)
+        if (values_.contains(texts_[at]))
+            is_suspect += concat(" OR instr(raw, ", sql::quote_string(texts_[at]), ") > 0");
+    std::int64_t unread = 0, quoting = 0;
+    const auto count = [&](const Values& row) {
+        if (!std::ranges::binary_search(doomed.offsets, std::pair(dead_letter_partition, row[0].integer)))
+            (row[1].integer != 0 ? quoting : unread)++;
+    };
+    if (found) {
+        TRY(look(concat("SELECT id, _is_object FROM (SELECT id, raw, iif(json_valid(raw), json_type(raw), '') = "
+                        "'object' AS _is_object",
+                        letters, " WHERE length(raw) > 0) WHERE ", is_suspect),
+                 count));
+    }
+    if (found && unread + quoting == 0) return {};
+    const std::string left = concat(unread > 0 ? concat(unread, " that are not JSON objects") : "",
+                                    unread > 0 && quoting > 0 ? ", and " : "",
+                                    quoting > 0 ? concat(quoting, " with a text of the condition elsewhere") : "");
+    doomed.note = concat("not reached: ", found ? left : found.error().detail, ". Use DELETE FROM ",
+                         sql::quoted_if_needed(doomed.name), " WHERE raw LIKE '%...%'");
     return {};
 }
 

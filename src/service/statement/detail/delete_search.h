@@ -80,13 +80,16 @@ class DeleteSearch {
 
     // The condition is about places, which mean other events in another stream.
     bool names_places() const { return names("_partition") || names("_offset"); }
-    // Why the condition may have found nothing; empty: it reads no column that the stream masks.
-    std::string mask_hint(const record::Schema& schema) const;
+    // Which events the condition may miss, because the stream has a value in clear or as a hash. Empty: none.
+    Result<std::string> mask_note(const record::Stream& stream, bool found_none);
+    // Adds to the note if the state of `flow` may keep values of what goes, outside the groups that go.
+    void note_counted_values(const apply::ViewDefinition& flow, Doomed& doomed) const;
     // Texts of the condition, and error messages of the dead letters that were found.
     std::vector<std::string> quoted_values() const { return {values_.begin(), values_.end()}; }
 
   private:
     bool names(std::string_view column) const;
+    bool reads(const record::Mask& mask, const record::Schema& schema) const;
     std::string from(const std::string& table) const;
     std::string columns_from_json(const record::Stream& relation) const;
     Status look(const std::string& text, const EachRow::OnRow& on_row);  // a query without the condition
@@ -100,7 +103,9 @@ class DeleteSearch {
     const query::QueryLog::Running& listed_;
     Request request_;
     std::optional<std::vector<std::string>> warnings_;
-    std::set<std::string> names_, values_;  // the names in lower case
+    std::set<std::string> names_, paths_, values_;  // the names in lower case
+    std::vector<std::string> texts_;                // of the condition alone
+    std::size_t hashes_ = 0;                        // its calls of mask_hash()
 };
 
 }  // namespace weir::statement
