@@ -2,53 +2,17 @@
 
 #include "base/check.h"
 #include "log/detail/folder.h"
+#include "log/detail/outdated_records.h"
 #include "log/segment_file.h"
 
 #include <algorithm>
 #include <memory>
 #include <optional>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 
 namespace weir::log {
 namespace {
-
-// Where the last record of each key is, for the keys whose hashes lie in a range. The range shrinks until they fit.
-class LastOfKeys {
-  public:
-    LastOfKeys(std::uint64_t least, std::uint64_t greatest, const RewriteOptions& options)
-        : least_(least), greatest_(greatest), options_(options) {}
-    std::uint64_t greatest() const { return greatest_; }
-
-    // Marks the key's record before this one in `outdated`.
-    void add(std::string_view key, std::size_t record, std::vector<bool>& outdated) {
-        const std::uint64_t hash = record::fingerprint(options_.hash_key, key).hi;
-        if (hash < least_ || hash > greatest_) return;
-        for (auto [at, end] = last_.equal_range(hash); at != end; ++at) {
-            if (at->second.first != key) continue;
-            outdated[std::exchange(at->second.second, record)] = true;
-            return;
-        }
-        last_.emplace(hash, std::pair(std::string(key), record));
-        bytes_ += entry_bytes + key.size();
-        while (bytes_ > options_.key_bytes_max && last_.size() > 1 && least_ < greatest_) {
-            greatest_ = least_ + (greatest_ - least_) / 2;
-            std::erase_if(last_, [this](const auto& entry) {
-                if (entry.first > greatest_) bytes_ -= entry_bytes + entry.second.first.size();
-                return entry.first > greatest_;
-            });
-        }
-    }
-
-  private:
-    static constexpr std::size_t entry_bytes = 96;
-    const std::uint64_t least_;
-    std::uint64_t greatest_;
-    const RewriteOptions& options_;
-    std::unordered_multimap<std::uint64_t, std::pair<std::string, std::size_t>> last_;
-    std::size_t bytes_ = 0;
-};
 
 // Holds each batch back until the next one comes, because gaps may extend it. Once the disk has no room, it gives back
 // what it took and only counts, so that the caller learns how much room to wait for.
@@ -254,29 +218,23 @@ Status Rewrite::read(os::Disk& disk, std::size_t segment, const GoOn& go_on, con
     return {};
 }
 
-// Each pass takes the next range of hashes, as wide as the last one ended up.
 Status Rewrite::find_outdated(os::Disk& disk, const GoOn& go_on) {
-    for (std::uint64_t least = 0, width = UINT64_MAX;;) {
-        LastOfKeys keys(least, least + std::min(width, UINT64_MAX - least), options_);
-        std::size_t number = 0;
-        first_records_ = {0};
-        for (std::size_t segment = 0; segment < end_; segment++) {
-            TRY(read(disk, segment, go_on, [&](const record::BatchView& batch) -> Status {
-                auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
-                for (record::Record one; TRY(records.next(one)); number++) {
-                    if (number == outdated_.size()) outdated_.push_back(false);
-                    if (!one.has_key || one.offset >= removal_.compacted_below) continue;
-                    keys.add(one.key, number, outdated_);
-                    if (!one.has_value && one.offset < removal_.tombstones_below) outdated_[number] = true;
-                }
-                return {};
-            }));
-            first_records_.push_back(number);
-        }
-        if (keys.greatest() == UINT64_MAX) return {};
-        width = keys.greatest() - least;
-        least = keys.greatest() + 1;
+    const std::int64_t offsets = end_ == 0 ? 0 : state_.end_of(end_ - 1) - state_.segments[0].base_offset;
+    detail::OutdatedRecords keys(disk, dir_, options_, static_cast<std::size_t>(offsets), outdated_);
+    first_records_ = {0};
+    for (std::size_t segment = 0; segment < end_; segment++) {
+        TRY(read(disk, segment, go_on, [&](const record::BatchView& batch) -> Status {
+            auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
+            for (record::Record one; TRY(records.next(one));) {
+                const bool is_compacted = one.has_key && one.offset < removal_.compacted_below;
+                outdated_.push_back(is_compacted && !one.has_value && one.offset < removal_.tombstones_below);
+                if (is_compacted) TRY(keys.add(one.key, outdated_.size() - 1));
+            }
+            return {};
+        }));
+        first_records_.push_back(outdated_.size());
     }
+    return keys.finish(go_on);
 }
 
 bool Rewrite::is_removed(std::int64_t from, std::int64_t to) const {
@@ -335,7 +293,12 @@ Result<SegmentState> Rewrite::write(os::Disk& disk, std::size_t first, std::size
 }
 
 Result<std::vector<SegmentState>> Rewrite::step(os::Disk& disk, const GoOn& go_on) {
-    if (removal_.is_compaction() && first_records_.empty()) TRY(find_outdated(disk, go_on));
+    if (removal_.is_compaction() && first_records_.empty()) {
+        Status found = find_outdated(disk, go_on);
+        if (!found && found.error().code == Errc::disk_full)
+            room_wanted_ = outdated_.size() * detail::OutdatedRecords::record_bytes;
+        TRY(std::move(found));
+    }
     const auto stated_of = [this](std::size_t segment) {
         return std::ranges::upper_bound(state_.rewrites.stated, state_.segments[segment].base_offset, {},
                                         &SegmentState::base_offset);

@@ -27,7 +27,7 @@ namespace weir::log {
 
 struct RewriteOptions {
     std::uint32_t index_interval = PartitionOptions().index_interval;
-    std::size_t key_bytes_max = 32 * limits::mib;  // in memory. More keys take more passes over the partition
+    std::size_t key_bytes_max = 32 * limits::mib;  // in memory. More keys are sorted in a scratch file
     record::FingerprintKey hash_key = {};
     std::uint64_t step_bytes = 256 * limits::mib;  // a step ends once it has replaced so much
     std::uint64_t free_bytes_min = 0;              // that it leaves on the disk
@@ -41,12 +41,13 @@ class Rewrite {
     Rewrite(std::string dir, PartitionState state, RewriteOptions options);
 
     // Writes the next segments, durably. They ascend, so a tombstone never goes before the older versions of its key.
-    // Beside its keys, a compaction takes a bit of memory for each record.
+    // Beside its keys, a compaction takes a bit of memory for each record. It reads the partition at most twice.
     // Errors, after which this object is of no use: corrupt, not_found, disk_full, io, and those of `go_on`.
     Result<std::vector<SegmentState>> step(os::Disk& disk, const GoOn& go_on);
     bool is_done() const { return next_ == end_; }
     const Removal& removal() const { return removal_; }  // all in one: the last number, and the first index
-    // The size of the segment that did not fit above RewriteOptions::free_bytes_min. 0: no step has failed for that.
+    // The size of the segment, or of the sorted keys, that did not fit above RewriteOptions::free_bytes_min. 0: no step
+    // has failed for that.
     std::uint64_t room_wanted() const { return room_wanted_; }
 
   private:

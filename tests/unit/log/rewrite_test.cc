@@ -30,12 +30,22 @@ Status never_stop() {
     return {};
 }
 
+// Counts how often each file is opened for reading.
+struct CountingDisk : os::SimDisk {
+    using SimDisk::SimDisk;
+    std::map<std::string, int> reads;
+    Result<std::unique_ptr<os::File>> open(const std::string& path, os::OpenMode mode) override {
+        if (mode == os::OpenMode::read) reads[path]++;
+        return SimDisk::open(path, mode);
+    }
+};
+
 // A partition with its journal, and the records that it must have once nothing waits.
 struct RewrittenPartition {
     const std::string dir = "/data/p0", journal_dir = "/data/journal";
     const log::PartitionOptions options{.segment_bytes = 700, .index_interval = 200};
     Prng chance;
-    os::SimDisk disk;
+    CountingDisk disk;
     std::unique_ptr<log::PartitionLog> partition = test::ok(log::PartitionLog::open(disk, dir, {}, options));
     std::unique_ptr<log::Journal> journal = test::ok(log::Journal::open(disk, journal_dir, {}));
     std::string saved, saved_journal;
@@ -239,6 +249,54 @@ TEST_CASE("rewrite: whatever the order of removals, trims, rewrites and power cu
         p.check_records();
         p.check_journal();
         p.check_files();
+    }
+}
+
+TEST_CASE("rewrite: a compaction reads each segment at most twice, however few of its keys fit in memory") {
+    for (const std::size_t key_bytes_max : {std::size_t{1}, std::size_t{1000}, limits::mib}) {
+        INFO("bytes " << key_bytes_max);
+        RewrittenPartition p(key_bytes_max);
+        for (int i = 0; i < 300; i++)
+            p.append(600);
+        p.compact(false);
+        p.switch_from({});
+        const log::PartitionState before = p.partition->state();
+        p.disk.reads.clear();
+        log::Rewrite work(p.dir, before, {.index_interval = 200, .key_bytes_max = key_bytes_max});
+        const std::vector<log::SegmentState> made = test::ok(work.step(p.disk, never_stop));
+        REQUIRE(work.is_done());
+        CHECK(p.disk.reads.at(log::segment_path(p.dir, before.segments[0].name())) == 2);
+        for (const auto& [path, count] : p.disk.reads)
+            CHECK(count <= 2);
+        for (const log::SegmentState& segment : made)
+            p.switch_from(p.partition->adopt(segment));
+        p.check_records();
+        p.check_files();
+    }
+}
+
+TEST_CASE("rewrite: a compaction whose keys cannot be sorted on the disk changes nothing") {
+    for (const bool is_full : {true, false}) {
+        RewrittenPartition p(1);
+        for (int i = 0; i < 100; i++)
+            p.append(600);
+        p.compact(false);
+        p.switch_from({});
+        const std::string scratch = p.dir + "/being-rewritten";
+        if (is_full) p.disk.set_capacity(p.disk.used_bytes() + 2000);
+        bool is_damaged = false;
+        const auto damage = [&] {
+            if (!is_full && test::ok(p.disk.exists(scratch)) && !std::exchange(is_damaged, true))
+                p.disk.flip_bit(scratch, 3);
+            return Status();
+        };
+        const auto made = log::Rewrite(p.dir, p.partition->state(), {.key_bytes_max = 1000}).step(p.disk, damage);
+        REQUIRE(!made);
+        CHECK(made.error().code == (is_full ? Errc::disk_full : Errc::io));
+        p.check_files();
+        p.disk.set_capacity(UINT64_MAX);
+        p.finish();
+        p.check_records();
     }
 }
 
