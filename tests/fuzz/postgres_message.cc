@@ -25,6 +25,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         auto command = parse_command(one);
         const std::int64_t position = command ? command.value().text_position : command.error().position;
         require(position <= static_cast<std::int64_t>(one.size()));
+        if (command) (void)weir::pgsql::syntax_error(command.value().text, command.value().is_translated);
         rest.remove_prefix(one.size());
     }
     for (const auto& value : message.value().values)

@@ -96,6 +96,10 @@ def test_postgres_changes_insert_takes_postgresql_values() -> None:
             ("A", None, None, [1, 2], 1200.5)]
         assert session.execute("INSERT INTO b SELECT * FROM public.s WHERE t LIKE 'A%'").rowcount == 1
         assert "123456789012345678.91" in server.sql("SELECT _value FROM b")[0][0]  # it was a copy
+        session.execute("CREATE STREAM spans (long INTERVAL)")
+        for mark, value in ("%b", datetime.timedelta(hours=26)), ("%t", "1 day 02:00:00"):
+            session.execute(f"INSERT INTO spans VALUES ({mark})", [value])
+        assert server.sql("SELECT long FROM spans") == [[93_600_000]] * 2
         for setting, want in ("off", [25, 16, 701]), ("on", [25, 25, 25]):
             session.execute(f"SET weir.text_parameters = {setting}")
             session.pgconn.prepare(b"", b"INSERT INTO s (t, ok, price) VALUES ($1, $2, $3)")
@@ -182,7 +186,7 @@ def test_postgres_changes_a_script_is_checked_before_it_drops() -> None:
                     ("SELECT * FORM s", "42601"), ("CREATE VIEW v AS SELECT * FORM s", "42601"),
                     ("INSERT INTO s VALUES (1,)", "42601"), ("UPDATE s SET n = 1", "0A000"),
                     ("TABLE absent", "42P01"), ("SELECT m FROM s", "42703"), ("INSERT INTO s (m) VALUES (1)", "42703"),
-                    ("ALTER STREAM absent RENAME TO orders", "42P01"),
+                    ("DELETE FROM s WHERE m = 1", "42703"), ("ALTER STREAM absent RENAME TO orders", "42P01"),
                     ("CREATE VIEW v AS SELECT * FROM absent", "42P01"), ("DROP SINK nothing", "42P01"),
                     ("CREATE MATERIALIZED VIEW v AS SELECT n, count(*) FROM absent GROUP BY n", "42P01"),
                     ("DROP STREAM s; INSERT INTO s VALUES (1)", "42P01")):

@@ -85,6 +85,8 @@ def test_statements_delete_refuses_only_a_likely_typo() -> None:
         assert "did you mean user?" in warnings_of(server, "DELETE FROM logs WHERE usr = 'ann'")
         assert "sys.fields" in warnings_of(server, "DELETE FROM logs WHERE unheard_of IS NULL AND user = 'cy'")
         assert server.sql("DELETE FROM logs WHERE payload ->> '$.usr' IS NULL AND user = 'bob'")[0][2] == 1
+        # Those have emptied the sample of members.
+        assert "did you mean user?" in refusal(server, "DELETE FROM logs WHERE usr IS NULL", 400)
         assert server.sql("SELECT user FROM logs") == [["ann"]]
         # The sample has only some of a large request's events.
         server.post("logs", "\n".join(json.dumps({"usr" if n == 2_777 else "user": "x"}) for n in range(3_000)))

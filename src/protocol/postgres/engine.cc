@@ -135,9 +135,8 @@ Checked<std::vector<std::string>> run_request(const statement::Context& context,
         if (error.code == Errc::cancelled && job.is_cancelled) return cancelled_by_client();
         if (error.code == Errc::deadline) return Problem{"57014", out_of_time().message + ": " + error.detail};
         if (!is_translated) return problem_of(error);
-        const bool is_refusal = error.code == Errc::invalid_argument;
-        return Problem{std::string(is_refusal ? pgsql::state_of_refusal(error.detail) : state_of(error.code)),
-                       error.detail};
+        if (error.code != Errc::invalid_argument) return Problem{problem_of(error).state, error.detail};
+        return Problem{std::string(pgsql::state_of_refusal(error.detail)), error.detail};
     }
     query::QuerySummary& summary = outcome.summary.value();
     sink.rows = summary.rows;

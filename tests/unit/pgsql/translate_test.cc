@@ -8,14 +8,15 @@
 namespace weir::pgsql {
 namespace {
 
-Translation translated(const std::string& text, const std::vector<Parameter>& parameters = {}) {
+Translation translated(const std::string& text, const std::vector<Parameter>& parameters = {},
+                       decltype(&translate) how = translate) {
     std::vector<Relation> relations;
     for (const auto& [column, type] :
          {std::pair("n", "INTEGER"), {"price", "REAL"}, {"userName", "TEXT"}, {"at", "TIMESTAMP"}, {"doc", "JSON"}})
         add_column(relations, "orders", "stream", column, type);
     const Session session{
         .user = "ann", .database = "weir", .relations = [&relations] { return std::span<const Relation>(relations); }};
-    return translate(text, session, parameters);
+    return how(text, session, parameters);
 }
 
 std::string type_text(Type type) {
@@ -107,6 +108,41 @@ TEST_CASE("every beginning of a query is translated or refused") {
     for (std::size_t size = 0; size < text.size(); ++size) {
         const Translation got = translated(text.substr(0, size));
         CHECK(got.sql.empty() == got.error.has_value());
+    }
+}
+
+TEST_CASE("INSERT and DELETE are printed as our own statements") {
+    const auto f = [](const char* text, const char* want) {
+        const Translation got = translated(text, {}, translate_change);
+        CHECK((got.error ? got.error->state + "@" + std::to_string(got.error->position) : got.sql) == want);
+    };
+    f(R"(delete from "public"."orders" o where o.username like 'a%' cascade;)",
+      R"(DELETE FROM "orders" WHERE ("orders"."userName" GLOB 'a*') CASCADE)");
+    f("EXPLAIN DELETE FROM orders WHERE orders.n = '5'", R"(EXPLAIN DELETE FROM "orders" WHERE ("orders"."n" = 5))");
+    f("DELETE FROM orders", "42601@0");
+    f("DELETE FROM orders WHERE true LIMIT 1", "42601@0");
+    f("DELETE FROM orders, orders b WHERE true", "42601@0");
+    f("DELETE FROM orders WHERE m = 1", "42703@25");
+    f("DELETE FROM pg_class WHERE true", "42P01@12");
+    f("INSERT INTO public.orders (n, at) VALUES (-1, '2026-01-01 10:00'), ('x', TIMESTAMPTZ '2026-01-01 10:00')",
+      R"(INSERT INTO "orders" (n,at) VALUES (-1,'2026-01-01 10:00'),('x','2026-01-01T10:00:00.000Z'))");
+    f("INSERT INTO orders SELECT * FROM public.orders WHERE n > 1",
+      R"(INSERT INTO "orders" SELECT * FROM "orders" WHERE ("orders"."n" > 1))");
+    f("INSERT INTO nothing VALUES (1)", "42P01@12");
+    CHECK(translated("INSERT INTO orders (at, n) VALUES ($2, $1)", {}, translate_change).parameters ==
+          std::vector{Type::int8, Type::timestamptz});
+}
+
+TEST_CASE("every beginning of an INSERT or DELETE is translated or refused") {
+    for (const std::string text :
+         {"INSERT INTO public.orders AS o (n, at) VALUES ($1, now()), (2, 'epoch');",
+          "INSERT INTO orders (SELECT n FROM orders ORDER BY 1)",
+          "EXPLAIN DELETE FROM ONLY orders AS o WHERE n IN (SELECT n FROM orders) CASCADE;;"}) {
+        CHECK(!translated(text, {}, translate_change).error);
+        for (std::size_t size = 0; size < text.size(); ++size) {
+            const Translation got = translated(text.substr(0, size), {}, translate_change);
+            CHECK(got.sql.empty() == got.error.has_value());
+        }
     }
 }
 

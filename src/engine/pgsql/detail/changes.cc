@@ -84,6 +84,7 @@ bool is_only_values(const syntax::Query& query) {
 // Whether the text may be a value of the type that no column reads, whatever its FORMAT is.
 bool is_spelling_of_postgres(std::string_view text, Type type) {
     if (type == Type::boolean) return true;
+    if (type == Type::interval) return text.find_first_of(" :") != std::string_view::npos;
     if (type == Type::bytea) return text.starts_with("\\x");
     const std::string_view last = text.substr(text.rfind(' ') + 1);
     if (!is_moment(type) || last.empty()) return false;
@@ -196,7 +197,8 @@ std::string Translator::assigned_constant(const Value& value, Type to) {
     }
     if (category == 'D') return assigned(made(value.sql, value.type), to);
     // As text, a decimal keeps all of its digits.
-    if (category == 'T' || category == 'J' || (value.type == Type::numeric && value.parameter != 0))
+    if ((category == 'T' && to != Type::interval) || category == 'J' ||
+        (value.type == Type::numeric && value.parameter != 0))
         return syntax::quote_string(text);
     return category == 'N' && number_from<std::int64_t>(text) ? text : value.sql;
 }

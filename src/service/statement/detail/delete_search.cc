@@ -2,6 +2,7 @@
 
 #include "apply/tables.h"
 #include "base/ascii.h"
+#include "base/text.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
 
@@ -19,6 +20,11 @@ constexpr std::size_t sought_texts_max = 20;  // in dead letters that the condit
 
 std::string member_of_raw(const std::string& path) {
     return "iif(json_valid(raw), raw, NULL) ->> " + sql::quote_string(path);
+}
+
+// How the warning begins that a query gives for a member which is not in the sample.
+std::string warning_about(const sql::Member& member) {
+    return concat(member.name, " is no column of ", member.stream, ",");
 }
 
 }  // namespace
@@ -69,9 +75,34 @@ Status DeleteSearch::look(const std::string& text, const EachRow::OnRow& on_row)
     return {};
 }
 
-// The warning rests on a sample, so all events are searched for the member before the statement is refused.
+// The sample behind the warning lacks rare members, and each DELETE empties it, so this asks the events.
+Result<std::string> DeleteSearch::name_in_place_of(const sql::Member& member, const sql::TableShape& shape) {
+    const std::string stream = sql::quoted_name(member.stream);
+    bool is_found = false;
+    // A dot is a step of the path, or it was part of a quoted name.
+    TRY(look(
+        concat("SELECT 1 FROM ", stream, " WHERE payload -> ", sql::quote_string("$." + member.name),
+               " IS NOT NULL OR payload -> ", sql::quote_string("$.\"" + member.name + '"'), " IS NOT NULL LIMIT 1"),
+        [&is_found](const Values&) { is_found = true; }));
+    if (is_found) return std::string();
+    std::vector<std::string> known;
+    for (const auto& column : shape.columns)
+        known.push_back(column.first);
+    TRY(look(concat("SELECT DISTINCT substr(j.fullkey, 3) FROM (SELECT payload FROM ", stream,
+                    " LIMIT 10000) AS e, json_tree(e.payload) AS j WHERE j.fullkey NOT LIKE '%]%' AND j.fullkey <> '$' "
+                    "LIMIT 10000"),
+             [&known](const Values& row) { std::erase(known.emplace_back(row[0].text), '"'); }));
+    for (const std::string& warning : warnings()) {
+        constexpr std::string_view proposal = "; did you mean ";
+        const std::size_t at = warning.find(proposal);
+        if (at != std::string::npos && warning.starts_with(warning_about(member)))
+            return warning.substr(at + proposal.size(), warning.size() - at - proposal.size() - 1);
+    }
+    const std::string* in_other_case = sql::find_named(known, member.name);
+    return in_other_case != nullptr ? *in_other_case : nearest(member.name, known);
+}
+
 Status DeleteSearch::check_members() {
-    constexpr std::string_view proposal = "; did you mean ";
     const auto visible = catalog::within(run_.context.catalog.snapshot(), run_.caller.streams);
     sql::TableShape shape;
     const auto find = [&](std::string_view name) -> const sql::TableShape* {
@@ -82,23 +113,15 @@ Status DeleteSearch::check_members() {
     const auto query =
         sql::rewrite_query("SELECT 1" + from(sql::quoted_name(deletion_.name)) + deletion_.condition, find);
     for (const sql::Member& member : query ? query.value().members : std::vector<sql::Member>()) {
-        for (const std::string& warning : warnings()) {
-            const std::size_t proposed = warning.find(proposal);
-            if (!warning.starts_with(concat(member.name, " is no column of ", member.stream, ",")) ||
-                proposed == std::string::npos)
-                continue;
-            // A dot is a step of the path, or it was part of a quoted name.
-            const std::string path = sql::quote_string("$." + member.name);
-            bool is_found = false;
-            TRY(look(concat("SELECT 1 FROM ", sql::quoted_name(member.stream), " WHERE payload -> ", path,
-                            " IS NOT NULL OR payload -> ", sql::quote_string("$.\"" + member.name + '"'),
-                            " IS NOT NULL LIMIT 1"),
-                     [&is_found](const Values&) { is_found = true; }));
-            if (is_found) continue;
-            return make_error(Errc::invalid_argument, member.name, " is no column of ", member.stream,
-                              ", and no event has that member", warning.substr(proposed),
-                              " Nothing was deleted. If the name is right, write payload ->> ", path);
-        }
+        const auto is_about_it = [&member](const std::string& one) { return one.starts_with(warning_about(member)); };
+        const sql::TableShape* its = find(member.stream);
+        if (its == nullptr || std::ranges::none_of(warnings(), is_about_it)) continue;
+        const std::string meant = TRY(name_in_place_of(member, *its));
+        if (meant.empty()) continue;
+        return make_error(Errc::invalid_argument, member.name, " is no column of ", member.stream,
+                          ", and no event has that member; did you mean ", meant,
+                          "? Nothing was deleted. If the name is right, write payload ->> ",
+                          sql::quote_string("$." + member.name));
     }
     return {};
 }

@@ -3,6 +3,7 @@
 
 #include "apply/definitions.h"
 #include "record/fingerprint.h"
+#include "sql/rewrite.h"
 #include "statement/detail/run.h"
 
 #include <cstdint>
@@ -92,6 +93,8 @@ class DeleteSearch {
     bool reads(const record::Mask& mask, const record::Schema& schema) const;
     std::string from(const std::string& table) const;
     std::string columns_from_json(const record::Stream& relation) const;
+    // The similar name that was probably meant. Empty: an event has the member, or no name is similar.
+    Result<std::string> name_in_place_of(const sql::Member& member, const sql::TableShape& shape);
     Status look(const std::string& text, const EachRow::OnRow& on_row);  // a query without the condition
     Status select(const std::string& before, const std::string& after, const EachRow::OnRow& on_row,
                   const query::TableRows* table = nullptr);
