@@ -206,6 +206,35 @@ def test_keys_a_limited_key_learns_nothing_of_hidden_flows_on_its_streams() -> N
         assert status == 409 and "secret" not in answer, answer
 
 
+def test_keys_no_system_table_shows_the_sql_of_a_view_over_something_hidden() -> None:
+    with Server(env=keys_variable()) as server:
+        ops, shop = Client(server, "ops"), Client(server, "shop_admin")
+        for table in "shop_items", "shop_prices", "secret_rates":
+            ops.sql(f"CREATE TABLE {table} (id TEXT PRIMARY KEY, n INTEGER)")
+        view = "CREATE OR REPLACE MATERIALIZED VIEW {} AS SELECT i.id, i.n AS {} FROM shop_items i {} o ON o.id = i.id"
+        for statement in [
+                view.format("shop_b", "secret_n", "JOIN secret_rates"),
+                view.format("shop_c", "secret_n", "JOIN (SELECT id FROM secret_rates)"),
+                view.format("shop_long", "secret_n", f"/* {'x' * 5000} */ JOIN secret_rates"),
+                view.format("shop_gone", "secret_n", "JOIN secret_rates"), "DROP VIEW shop_gone",
+                view.format("shop_own", "secret_n", "JOIN shop_b"),
+                view.format("shop_own", "own_n", "JOIN shop_prices"),
+                "CREATE MATERIALIZED VIEW shop_e AS SELECT i.id FROM shop_items i, secret_rates r WHERE r.id = i.id",
+                "DELETE FROM shop_items WHERE id IN (SELECT id FROM secret_rates)",
+                "CREATE MATERIALIZED VIEW shop_d AS SELECT count(*) AS secret_count FROM shop_b",
+                "CREATE VIEW shop_plain AS SELECT secret_n FROM shop_b",
+                "CREATE VIEW shop_open AS SELECT own_n FROM shop_own"]:
+            ops.sql(statement)
+            wait_for(lambda: ops.sql("SELECT DISTINCT state FROM sys.views") == [["live"]], "the views are built", 60)
+        for table, in shop.sql("SELECT name FROM sys.tables"):
+            status, answer = shop.attempt(f"SELECT * FROM {table}")
+            assert status in (200, 403) and "secret_" not in answer, (table, answer)
+        assert "secret_" not in str(shop.get("/v1/streams/shop_items"))
+        assert [name for name, in shop.sql("SELECT object FROM sys.changes WHERE stream = 'shop_items'")] == [
+            "shop_items", "shop_gone", "shop_own"]
+        assert shop.sql("SELECT name FROM sys.plain_views") == [["shop_open"]]
+
+
 def test_keys_made_by_the_command_and_narrowed_by_a_reload():
     def create(*words):
         return subprocess.run([harness.WEIR, "key", "create", *words], capture_output=True, text=True, timeout=60)

@@ -5,6 +5,7 @@ import hashlib
 import http.server
 import json
 import os
+import shutil
 import subprocess
 import tempfile
 import threading
@@ -205,6 +206,32 @@ def test_a_restored_backup_with_stored_keys_does_not_fall_open():
         refused = subprocess.run([harness.WEIR, "serve", "--data", f"{folder}/keyed", "--http", "127.0.0.1:0"],
                                  capture_output=True, text=True, timeout=120)
         assert refused.returncode != 0 and "has stored API keys" in refused.stderr, refused.stderr
+
+
+def test_a_restore_ends_logins_and_names_the_stored_keys():
+    with tempfile.TemporaryDirectory() as folder, Server(env=KEYS) as server:
+        def backup(*words):
+            env = dict(os.environ, WEIR_SERVER=f"http://127.0.0.1:{server.port}", WEIR_API_KEY="ops")
+            return subprocess.run([harness.WEIR, "backup", *words], env=env, capture_output=True, text=True,
+                                  timeout=120, check=True).stderr
+
+        key = add_key(server, "team?role=reader")
+        add_key(server, "till?role=sender")
+        rows(server, "ops", "CREATE STREAM shop (id TEXT)")
+        logins = [log_in(server, key), log_in(server, "ops")]
+        backup("create", folder + "/b")
+        assert key_command(server, "rm", "team").returncode == 0
+        server.stop()
+        shutil.rmtree(server.data + "/d")
+        said = backup("restore", folder + "/b", "--data", server.data + "/d")
+        assert "stored API keys: team, till." in said and "logins in the backup have ended" in said, said
+        assert server.cli("doctor", "--data", server.data + "/d").returncode == 0
+        for _ in range(2):
+            server.start()
+            assert [status_for(server, one) for one in (*logins, bearer(key))] == [401, 401, 200]
+            assert status_for(server, log_in(server, "ops")) == 200
+            assert rows(server, "ops", "SELECT count(*) FROM shop") == [[0]]
+            server.kill()
 
 
 def test_a_key_with_a_removed_name_does_not_see_its_queries():

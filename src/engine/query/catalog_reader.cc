@@ -386,12 +386,20 @@ Result<OwnedRows> CatalogReader::plain_views_in_scope(const std::string& select)
     std::map<std::string, bool> is_seen;  // by the view's name in lower case
     for (const OwnedRow& row : rows)
         is_seen[lower_ascii(row[0].text)] = false;
+    // A table that is not here may be in another shard. One that is here can be hidden although the scope has its name.
+    const auto sees_table = [&](std::string_view table) {
+        if (find(table) != nullptr) return true;
+        if (!scope_.has(table)) return false;
+        const sql::StreamScope limited = std::exchange(scope_, {});
+        const auto present = look_up(table);
+        scope_ = limited;
+        return present && !present.value();
+    };
     const auto sees_all = [&](std::string_view reads) {
         for (std::size_t at = 0; at < reads.size();) {
             const std::string_view table = reads.substr(at, reads.find(' ', at) - at);
             const auto view = is_seen.find(lower_ascii(table));
-            // A table that is not here may be in another shard.
-            if (view != is_seen.end() ? !view->second : find(table) == nullptr && !scope_.has(table)) return false;
+            if (view != is_seen.end() ? !view->second : !sees_table(table)) return false;
             at += table.size() + 1;
         }
         return true;

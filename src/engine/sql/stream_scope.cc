@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 namespace weir::sql {
 namespace {
@@ -19,6 +20,20 @@ bool matches_stream(std::string_view pattern, std::string_view name) {
     if (!pattern.ends_with('*')) return same_word(pattern, name);
     pattern.remove_suffix(1);
     return same_word(pattern, name.substr(0, pattern.size()));
+}
+
+// Whether a change that is recorded for a view, present or dropped, tells only of relations that the key sees.
+bool may_show_change_of_view(std::string_view statement, bool is_visible, const StreamScope::Sees& sees) {
+    const Token first = next_token(statement, 0);
+    if (first.is_word("drop")) return true;
+    if (!first.is_word("create")) return is_visible;
+    // A record is cut at the last whole character within 4 KiB, and the rest may have named more sources.
+    if (statement.size() >= 4096 - 3) return false;
+    const Result<Statement> parsed = parse(statement);
+    const auto* view = parsed ? std::get_if<CreateView>(&parsed.value()) : nullptr;
+    if (view == nullptr) return false;
+    const auto is_seen = [&sees](const Join& join) { return join.kind == Join::Kind::each || sees(join.name); };
+    return sees(view->stream) && std::ranges::all_of(view->joins, is_seen);
 }
 
 }  // namespace
@@ -51,14 +66,18 @@ std::optional<std::string> StreamScope::shown_change(std::string_view stream, st
     if (object == stream && statement.starts_with("-- the new fields")) return std::nullopt;  // names a flow that joins
     const bool is_visible = object == stream || sees(object);  // otherwise it was dropped, or joins something hidden
     if (!is_visible && !has(object)) return std::nullopt;
+    if (object != stream && !may_show_change_of_view(statement, is_visible, sees)) return std::nullopt;
+    const bool is_delete = next_token(statement, 0).is_word("delete");
     std::string shown;
     std::size_t copied = 0;
     for (Token token = next_token(statement, 0); token.kind != TokenKind::end;) {
         const Token next = next_token(statement, token.end()), third = next_token(statement, next.end());
-        if (token.is_word("join")) {
+        const bool reads_more = token.is_word("select") || (token.is_word("in") && next.is_name());
+        if (is_delete && reads_more) return std::nullopt;
+        if (object == stream && token.is_word("join")) {
             // An earlier definition of a visible flow may have joined something else.
             const bool is_table = next.is_name() && !next.is_word("lateral") && !third.is("(");
-            if (!is_visible || (is_table && !has(token_value(next)))) return std::nullopt;
+            if (is_table && !sees(token_value(next))) return std::nullopt;
         }
         if (token.is_word("shard") && next.is_word("of") && third.is_name() && !sees(token_value(third))) {
             shown += statement.substr(copied, token.position - copied);

@@ -82,8 +82,15 @@ Status write_log_rest(os::Disk& disk, const std::string& wal_dir, const std::vec
     return {};
 }
 
+Status read_rest_commands(os::Disk& disk, const std::string& dir,
+                          const std::function<Status(std::string_view entry)>& take) {
+    return read_log_rest(disk, concat(dir, '/', log_rest_file), [&take](const RestEntry& entry) {
+        return entry.type == consensus::EntryType::command ? take(entry.payload) : Status();
+    });
+}
+
 Result<LogIndex> install_backup(os::Disk& disk, const std::string& data_dir, CopyManifest manifest,
-                                std::uint64_t incarnation, std::uint32_t log_number) {
+                                std::uint64_t incarnation, std::uint32_t log_number, std::string_view first_entry) {
     const std::string rest = concat(incoming_dir(data_dir), "/files/", log_rest_file);
     LogIndex end = manifest.point.index;
     Term last_term = manifest.point.term;
@@ -98,8 +105,8 @@ Result<LogIndex> install_backup(os::Disk& disk, const std::string& data_dir, Cop
     manifest.members = alone;
     const auto continue_log = [&](log::Wal& wal) -> Status {
         LogIndex index = manifest.point.index;
-        TRY(wal.append_start(manifest.shard, {incarnation, Term(last_term.value + new_log_leap), 0, alone.encode(),
-                                              index, manifest.point.term}));
+        const Term term(last_term.value + new_log_leap);
+        TRY(wal.append_start(manifest.shard, {incarnation, term, 0, alone.encode(), index, manifest.point.term}));
         TRY(read_log_rest(disk, rest, [&](const RestEntry& entry) {
             index.value++;
             if (entry.type == consensus::EntryType::command)
@@ -107,6 +114,9 @@ Result<LogIndex> install_backup(os::Disk& disk, const std::string& data_dir, Cop
             return append_to_log(wal, manifest.shard, index, entry.term, consensus::EntryType::barrier,
                                  {});  // no old membership
         }));
+        if (!first_entry.empty())
+            TRY(append_to_log(wal, manifest.shard, LogIndex(end.value + 1), term, consensus::EntryType::command,
+                              first_entry));
         return wal.sync();
     };
     TRY(mark_complete(disk, incoming_dir(data_dir), manifest));

@@ -8,7 +8,9 @@
 #include "shard/copy.h"
 
 #include <cstdint>
+#include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace weir::shard {
@@ -21,10 +23,15 @@ std::uint32_t log_number_of(std::uint64_t random);
 Status write_log_rest(os::Disk& disk, const std::string& wal_dir, const std::vector<log::RecoveredEntry>& entries,
                       const std::string& dir);
 
+// Calls `take` with each command of the file log.rest in `dir`, if there is one. Errors: corrupt, io, those of `take`.
+Status read_rest_commands(os::Disk& disk, const std::string& dir,
+                          const std::function<Status(std::string_view entry)>& take);
+
 // Makes a single node of the backup in incoming_dir(), with the entries of its log.rest. `data_dir` has no log yet.
-// `log_number` 0: the log keeps its number. Returns its last index. Errors: corrupt, disk_full, io.
+// `log_number` 0: the log keeps its number. `first_entry`, unless it is empty, is the first command of the new log.
+// Returns the last index of the backup. Errors: corrupt, disk_full, io.
 Result<LogIndex> install_backup(os::Disk& disk, const std::string& data_dir, CopyManifest manifest,
-                                std::uint64_t incarnation, std::uint32_t log_number);
+                                std::uint64_t incarnation, std::uint32_t log_number, std::string_view first_entry);
 
 // What the write-ahead log of a stopped node ends with.
 struct LogEnd {

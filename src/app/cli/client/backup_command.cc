@@ -7,6 +7,7 @@
 #include "cli/client/node_command.h"
 #include "cli/command.h"
 #include "cli/offline/offline.h"
+#include "log/entry.h"
 #include "login/stored.h"
 #include "os/clock.h"
 #include "os/progress.h"
@@ -23,10 +24,12 @@
 #include <cstdio>
 #include <filesystem>
 #include <optional>
+#include <set>
 #include <sstream>
 #include <string_view>
 #include <system_error>
 #include <utility>
+#include <variant>
 #include <vector>
 
 namespace weir::cli {
@@ -159,13 +162,58 @@ Result<shard::CopyManifest> verify_backup(const Console& console, const std::str
     return manifest;
 }
 
-// So that the restored node does not serve everybody if its settings have no key.
-Status note_keys_of_backup(os::Disk& disk, const std::string& dir, const std::string& data_dir) {
-    apply::SideCopy side = TRY(apply::SideCopy::make(disk, dir + "/files"));
-    const auto state = TRY(stream::open_lmdb(TRY(side.state("state")), state_map_bytes));
-    for (const auto& [name, object] : TRY(apply::read_objects(*state)))
-        if (name.first == login::key_kind) return os::replace_file(disk, server::stored_keys_file(data_dir), "");
-    return {};
+// The names of the keys and logins that a backup has.
+struct BackupAccess {
+    std::set<std::string> keys, logins;
+    std::int64_t last_append_ms = 0;
+
+    void set(const std::string& kind, const std::string& name, bool is_present) {
+        if (kind != login::key_kind && kind != login::login_kind) return;
+        std::set<std::string>& names = kind == login::key_kind ? keys : logins;
+        if (is_present)
+            names.insert(name);
+        else
+            names.erase(name);
+    }
+};
+
+Result<BackupAccess> read_backup_access(os::Disk& disk, const std::string& dir, const shard::CopyManifest& backup) {
+    BackupAccess access;
+    access.last_append_ms = backup.point.append_time_ms;
+    if (backup.point.format >= Format::v4) {
+        apply::SideCopy side = TRY(apply::SideCopy::make(disk, dir + "/files"));
+        const auto state = TRY(stream::open_lmdb(TRY(side.state("state")), state_map_bytes));
+        for (const auto& [name, object] : TRY(apply::read_objects(*state)))
+            access.set(name.first, name.second, true);
+    }
+    TRY(shard::read_rest_commands(disk, dir + "/files", [&access](std::string_view bytes) -> Status {
+        const log::Entry entry = TRY(log::decode_entry(bytes));
+        access.last_append_ms = std::max(access.last_append_ms, entry.append_time_ms);
+        for (const log::Section& section : entry.sections) {
+            if (const auto* put = std::get_if<log::ObjectPut>(&section)) access.set(put->kind, put->name, true);
+            if (const auto* drop = std::get_if<log::ObjectDrop>(&section)) access.set(drop->kind, drop->name, false);
+        }
+        return {};
+    }));
+    return access;
+}
+
+// Returns the log entry that ends all logins, because any of them may have ended since the backup. "": there is none.
+std::string entry_ending_logins(const BackupAccess& access) {
+    if (access.logins.empty()) return {};
+    std::string entry = log::encode_entry_head(access.last_append_ms, static_cast<std::uint32_t>(access.logins.size()));
+    for (const std::string& name : access.logins)
+        entry += log::encode_section(log::ObjectDrop{std::string(login::login_kind), name});
+    return entry;
+}
+
+void tell_backup_access(const Console& console, const BackupAccess& access) {
+    if (!access.logins.empty()) console.say("The logins in the backup have ended, so users must log in again.");
+    if (access.keys.empty()) return;
+    console.say("warning: the backup has these stored API keys: ",
+                printable(join_with({access.keys.begin(), access.keys.end()}, ", ")),
+                ". A key that was removed after the backup works again: remove it with `weir key rm` before clients "
+                "can reach the server");
 }
 
 // Until the folder `incoming` is gone, no server starts on the directory, and this can be run again.
@@ -192,11 +240,14 @@ Result<shard::CopyManifest> restore_backup(const Console& console, const std::st
         return shard::read_piece(*disk, dir + "/files", backup, request);
     };
     shard::CopyManifest manifest = TRY(fetch_copy(console, *disk, shard::incoming_dir(data_dir), read));
-    if (backup.point.format >= Format::v4) TRY(note_keys_of_backup(*disk, dir, data_dir));
+    const BackupAccess access = TRY(read_backup_access(*disk, dir, backup));
+    // So that the restored node does not serve everybody if its settings have no key.
+    if (!access.keys.empty()) TRY(os::replace_file(*disk, server::stored_keys_file(data_dir), ""));
     TRY(disk->remove_tree(data_dir + "/wal"));
     const std::uint32_t log_number = format >= Format::v3 ? shard::log_number_of(os::random_u64()) : 0;
-    manifest.point.index =
-        TRY(shard::install_backup(*disk, data_dir, manifest, server::incarnation_of(identity), log_number));
+    manifest.point.index = TRY(shard::install_backup(*disk, data_dir, manifest, server::incarnation_of(identity),
+                                                     log_number, entry_ending_logins(access)));
+    tell_backup_access(console, access);
     return manifest;
 }
 
