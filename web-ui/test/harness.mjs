@@ -36,7 +36,7 @@ export class Node {
     let said = "";
     node.url = await new Promise((resolve, reject) => {
       const hear = (text) => {
-        said += text;
+        node.log = said += text;
         const found = /http:\/\/127\.0\.0\.1:(\d+)/.exec(said);
         if (found && /ready in/.test(said)) resolve(found[0]);
       };

@@ -103,7 +103,7 @@ test("a wrong state, nonce, audience, issuer, expiry, signature or group is refu
   for (const [wrong, why] of [[{ state: "x" }, /state/], [{ nonce: "x" }, /nonce/], [{ aud: "x" }, /audience/], [{ iss: "x" }, /issuer/], [{ exp: 1 }, /expired/], [{ signer: newPair() }, /signature/], [{ groups: ["x"] }, /no group/]]) {
     const answer = await attempt(wrong);
     assert.match(answer.text, why);
-    assert.equal(answer.headers.get("Set-Cookie"), null);
+    assert.doesNotMatch(answer.headers.get("Set-Cookie") ?? "", /weir_login/);
   }
   assert.equal((await attempt({})).status, 303);
 });

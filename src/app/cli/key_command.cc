@@ -39,15 +39,21 @@ Result<Exit> run_key_add(const Asking& ask, const NewKey& key) {
 
 Exit run_key_list(const Asking& ask) {
     const char* columns =
-        ask.format == OutputFormat::table ? "name, role, streams, origin, state, expires_at, user_name" : "*";
+        ask.format == OutputFormat::table ? "name, role, streams, origin, state, expires_at, user_name, made_by" : "*";
     return run_select(ask, concat("SELECT ", columns, " FROM sys.keys ORDER BY name"));
 }
 
 Result<Exit> run_key_remove(const Asking& ask, const std::string& name) {
     const Client::Outcome answer = ask.client.remove("/v1/keys/" + percent_encoded(name));
     if (!answer.ok()) return report(ask.console, answer.problem);
-    const std::string warning = string_of(member(TRY(parse_json(answer.answer.body)), "warning"));
+    const Json removed = TRY(parse_json(answer.answer.body));
+    const std::string warning = string_of(member(removed, "warning"));
     if (!warning.empty()) ask.console.say("removed, but " + printable(warning));
+    std::vector<std::string> made;
+    for (const Json& key : member(removed, "keys_made"))
+        made.push_back(string_of(key));
+    if (!made.empty())
+        ask.console.say(printable(name), " added these keys, which stay until you remove them: ", printable(join_with(made, ", ")));
     return Exit::ok;
 }
 

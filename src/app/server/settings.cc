@@ -253,6 +253,11 @@ class Loader {
                 people_bytes(static_cast<double>(settings.memory_bytes + large_requests_bytes))));
         settle_keys();
         if (const Status good = settle_oidc(settings); !good) add("auth.oidc: " + good.error().detail);
+        if (const std::string& ca_file = settings.door.oidc.ca_file; !ca_file.empty()) {
+            if (const auto trust = tls::Context::client(ca_file); !trust)
+                loaded_.warnings.push_back(concat(place_of("auth.oidc.ca_file"), ": ", printable(trust.error().detail),
+                                                  "; single sign-on will not work"));
+        }
         settle_tls();
         settle_listener();
         settle_kafka();

@@ -39,28 +39,30 @@ Freed<EVP_PKEY> public_key(const char* type, OSSL_PARAM_BLD& values) {
     return {key, EVP_PKEY_free};
 }
 
-bool verifies(EVP_PKEY& key, bool is_pss, std::string_view message, std::string_view signature) {
+bool verifies(EVP_PKEY& key, Hash hash, bool is_pss, std::string_view message, std::string_view signature) {
     const Freed<EVP_MD_CTX> context(EVP_MD_CTX_new(), EVP_MD_CTX_free);
     EVP_PKEY_CTX* options = nullptr;
-    const bool is_good = context && EVP_DigestVerifyInit(context.get(), &options, EVP_sha256(), nullptr, &key) == 1 &&
-                         (!is_pss || EVP_PKEY_CTX_set_rsa_padding(options, RSA_PKCS1_PSS_PADDING) == 1) &&
-                         EVP_DigestVerify(context.get(), octets_of(signature), signature.size(), octets_of(message),
-                                          message.size()) == 1;
+    const bool is_good =
+        context &&
+        EVP_DigestVerifyInit_ex(context.get(), &options, hash_name(hash), nullptr, nullptr, &key, nullptr) == 1 &&
+        (!is_pss || EVP_PKEY_CTX_set_rsa_padding(options, RSA_PKCS1_PSS_PADDING) == 1) &&
+        EVP_DigestVerify(context.get(), octets_of(signature), signature.size(), octets_of(message), message.size()) ==
+            1;
     ERR_clear_error();  // or this thread's next TLS call would find it
     return is_good;
 }
 
 }  // namespace
 
-bool is_signed_by_rsa(std::string_view modulus, std::string_view exponent, bool is_pss, std::string_view message,
-                      std::string_view signature) {
+bool is_signed_by_rsa(std::string_view modulus, std::string_view exponent, Hash hash, bool is_pss,
+                      std::string_view message, std::string_view signature) {
     const Freed<BIGNUM> n = big_number(modulus), e = big_number(exponent);
     const Freed<OSSL_PARAM_BLD> values(OSSL_PARAM_BLD_new(), OSSL_PARAM_BLD_free);
     if (!n || !e || !values || BN_num_bits(n.get()) < 2048 || BN_num_bits(e.get()) < 2) return false;
     OSSL_PARAM_BLD_push_BN(values.get(), OSSL_PKEY_PARAM_RSA_N, n.get());
     OSSL_PARAM_BLD_push_BN(values.get(), OSSL_PKEY_PARAM_RSA_E, e.get());
     const Freed<EVP_PKEY> key = public_key("RSA", *values);
-    return key && verifies(*key, is_pss, message, signature);
+    return key && verifies(*key, hash, is_pss, message, signature);
 }
 
 bool is_signed_by_p256(std::string_view x, std::string_view y, std::string_view message, std::string_view signature) {
@@ -78,7 +80,7 @@ bool is_signed_by_p256(std::string_view x, std::string_view y, std::string_view 
     std::array<unsigned char, 2 * size + 8> der{};
     unsigned char* end = der.data();
     const int length = i2d_ECDSA_SIG(pair.get(), &end);
-    return length > 0 && verifies(*key, false, message,
+    return length > 0 && verifies(*key, Hash::sha256, false, message,
                                   {reinterpret_cast<const char*>(der.data()), static_cast<std::size_t>(length)});
 }
 

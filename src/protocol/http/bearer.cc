@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/encodings.h"
+#include "http/detail/browser.h"
 #include "http/detail/media_type.h"
 #include "record/json.h"
 
@@ -50,7 +51,10 @@ std::optional<Problem> identify(auth::Authenticator& keys, const RequestHead& he
     if (head.authorizations == 0) {
         if (const Status loaded = keys.check_loaded(); !loaded && !head.cookie.empty())
             return problem_of(loaded.error());
-        keys.note(auth::Failure::missing, caller, route);
+        // The page learns from this answer that it must ask for a login, so nobody has failed yet.
+        const bool is_page = head.has_page_mark || same_text(head.sec_fetch_site, "same-origin");
+        if (!is_page || !cookies_named(head.cookie, login_cookie).empty())
+            keys.note(auth::Failure::missing, caller, route);
         return unauthorised(
             "this server wants an API key: send Authorization: Bearer KEY (weir: --api-key-file or WEIR_API_KEY)", "");
     }

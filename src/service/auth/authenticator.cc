@@ -12,7 +12,7 @@ namespace {
 constexpr std::int64_t log_every_us = 1'000'000;
 
 // In the order of Failure.
-constexpr std::array failure_names{"missing", "malformed", "wrong_key", "role"};
+constexpr std::array failure_names{"missing", "malformed", "wrong_key", "role", "sign_on"};
 
 std::string limit_text(const Caller& caller) {
     return concat("; this key (", caller.name, ") is limited to the streams ", caller.streams.text(", "));
@@ -130,18 +130,38 @@ const ApiKey* Authenticator::find(std::string_view secret) {
 void Authenticator::note(Failure reason, const Caller& caller, std::string_view what) {
     failures_[static_cast<std::size_t>(reason)].add();
     activity_.note_refusal(caller, what, failure_names[static_cast<std::size_t>(reason)]);
-    const std::int64_t now = clock_.monotonic_us();
-    std::int64_t due = next_line_us_.load();
-    if (now < due || !next_line_us_.compare_exchange_strong(due, now + log_every_us)) {
-        unlogged_.fetch_add(1);
-        return;
-    }
+    const auto unlogged = key_lines_.take(clock_.monotonic_us());
+    if (!unlogged) return;
     obs::log(obs::Level::warning, "auth_failed",
              {{"reason", failure_names[static_cast<std::size_t>(reason)]},
               {"key", caller.name},
               {"for", std::string(what)},
               {"peer", caller.peer},
-              {"not_logged_before", std::to_string(unlogged_.exchange(0))}});
+              {"not_logged_before", std::to_string(*unlogged)}});
+}
+
+void Authenticator::note_sign_on(const Caller& caller, std::string_view user, std::string_view why) {
+    constexpr auto reason = static_cast<std::size_t>(Failure::sign_on);
+    failures_[reason].add();
+    // A stranger can choose parts of `why`, and must not write into the audit trail.
+    activity_.note_refusal(caller, "single sign-on", caller.name.empty() ? failure_names[reason] : why);
+    const auto unlogged = sign_on_lines_.take(clock_.monotonic_us());
+    if (!unlogged) return;
+    obs::log(obs::Level::warning, "sign_on_failed",
+             {{"user", std::string(user)},
+              {"caller", caller.name},
+              {"why", std::string(why)},
+              {"peer", caller.peer},
+              {"not_logged_before", std::to_string(*unlogged)}});
+}
+
+std::optional<std::uint64_t> Authenticator::LogPace::take(std::int64_t now_us) {
+    std::int64_t paid_us = paid_until_us_.load();
+    while (paid_us - now_us <= (burst_ - 1) * log_every_us)
+        if (paid_until_us_.compare_exchange_weak(paid_us, std::max(paid_us, now_us) + log_every_us))
+            return unlogged_.exchange(0);
+    unlogged_.fetch_add(1);
+    return std::nullopt;
 }
 
 bool is_still_valid(const std::string& name, const std::vector<ApiKey>& before, const std::vector<ApiKey>& now) {

@@ -25,7 +25,7 @@ namespace weir::auth {
 inline constexpr std::size_t key_bytes_max = 1024;
 
 // Why an attempt failed, as the metric labels it.
-enum class Failure : std::uint8_t { missing, malformed, wrong_key, role };
+enum class Failure : std::uint8_t { missing, malformed, wrong_key, role, sign_on };
 
 struct Caller {
     std::string peer;  // address and port of the connection
@@ -61,6 +61,9 @@ class Authenticator {
     Status check_loaded() const;                    // errors: recovering
     // For failures that only the protocol can see: no secret, or one in the wrong form.
     void note(Failure reason, const Caller& caller, std::string_view what);
+    // Counts, audits and logs a failed single sign-on. `caller.name` and `user` are empty unless the provider has
+    // confirmed them. Its log lines have a limit of their own, so that other failures do not hide them.
+    void note_sign_on(const Caller& caller, std::string_view user, std::string_view why);
 
     // Errors of these five: forbidden.
     Status check_role(const Caller& caller, Role needed, std::string_view what);
@@ -73,6 +76,19 @@ class Authenticator {
     Status check_group(const Caller& caller, std::string_view group, std::string_view what);  // errors: forbidden
 
   private:
+    // Allows one line of the log a second, after a first `burst` of them.
+    class LogPace {
+      public:
+        explicit LogPace(std::int64_t burst) : burst_(burst) {}
+        // Returns how many lines were left out since the last one. nullopt: leave this one out as well.
+        std::optional<std::uint64_t> take(std::int64_t now_us);
+
+      private:
+        const std::int64_t burst_;
+        std::atomic<std::int64_t> paid_until_us_{0};
+        std::atomic<std::uint64_t> unlogged_{0};
+    };
+
     const ApiKey* find(std::string_view secret);
 
     std::vector<ApiKey> keys_;
@@ -82,9 +98,8 @@ class Authenticator {
     const std::unique_ptr<Activity> own_activity_;
     Activity& activity_;
     os::Sha256 sha256_;
-    std::array<obs::Counter, 4> failures_;  // by Failure
-    std::atomic<std::int64_t> next_line_us_{0};
-    std::atomic<std::uint64_t> unlogged_{0};
+    std::array<obs::Counter, 5> failures_;  // by Failure
+    LogPace key_lines_{1}, sign_on_lines_{20};
 };
 
 // Whether a connection that came in under `before` with the key `name` may stay under `now`. It may not if its key is

@@ -20,6 +20,7 @@ constexpr auto catch_up_patience = 1500ms, fetch_patience = 2000ms, spread_patie
 constexpr std::size_t digest_digits = 64;
 constexpr std::size_t logins_of_caller_max = 50;  // so that one caller cannot use up all
 constexpr std::size_t swept_max = 8;              // expired logins that a new one deletes
+constexpr std::size_t ended_at_once_max = 32;      // so that weir-keys soon looks at its wishes again
 
 Format lowest_format(const Parts& parts) {
     Format format = parts.catalog.snapshot()->format;
@@ -79,11 +80,12 @@ void Keyring::run() {
         });
         const bool is_ready = parts_.catalog.home().ready();
         const Status loaded =
-            is_last ? Error{Errc::shutting_down, "this node is shutting down"} : load(!wishes.empty() || !is_loaded_);
+            is_last ? Error{Errc::shutting_down, "this node is shutting down"} : load(!wishes.empty() || !is_loaded_ || !ended_.empty());
         publish(false);
         if (is_loaded_ || (is_ready && !is_in_first_shard())) has_started_ = true;
         for (const Wish& one : wishes)
             one.done(loaded ? Result<std::string>(std::string()) : loaded.error());
+        if (loaded) drop_ended_logins();
         wishes_.wait_for(!has_started_                        ? first_look_every
                          : is_in_first_shard() || !is_loaded_ ? look_every
                                                               : fetch_every);
@@ -123,10 +125,23 @@ void Keyring::publish(bool is_forced) {
     const auto stored = stored_.get();
     const std::int64_t now_ms = parts_.clock.wall_ms();
     const bool awaited = parts_.activity.awaits_keys();
-    if (!is_forced && stored == published_ && now_ms < now()->until_ms && !(awaited && is_loaded_)) return;
+    has_new_settings_ = has_new_settings_ || is_forced;
+    const bool is_due = is_loaded_ && (awaited || has_new_settings_);
+    if (!is_forced && !is_due && stored == published_ && now_ms < now()->until_ms) return;
     const Trusted trusted = parts_.settings();
     needs_keys_ = !trusted.keys.empty();
-    auto next = std::make_shared<const InForce>(in_force(trusted, *stored, now_ms));
+    Stored living = *stored;
+    std::erase_if(living, [this](const apply::NamedObject& one) {
+        return one.first.first == login_kind && ended_.contains(one.first.second);
+    });
+    auto next = std::make_shared<const InForce>(in_force(trusted, living, now_ms));
+    // Only now, because a login that appears later may come from a node whose settings are newer than ours.
+    if (is_loaded_ && std::exchange(has_new_settings_, false)) {
+        for (const auto& [id, object] : living) {
+            const auto token = id.first == login_kind ? os::parse_digest(id.second) : std::nullopt;
+            if (token && auth::find_login(next->logins, *token) == nullptr) ended_.insert(id.second);
+        }
+    }
     const auto is_off = [](const Listed& row) { return row.state.starts_with("off"); };
     const auto before = now();
     if (std::ranges::count_if(next->listed, is_off) > std::ranges::count_if(before->listed, is_off)) {
@@ -138,6 +153,37 @@ void Keyring::publish(bool is_forced) {
     in_force_.set(next);
     parts_.activity.set_awaits_keys(needs_keys_ && !is_loaded_);
     parts_.on_change(*next);
+}
+
+// A login leaves `ended_` only when this node has loaded a catalog without it.
+void Keyring::drop_ended_logins() {
+    if (ended_.empty()) return;
+    std::set<std::string> left;
+    const auto stored = stored_.get();
+    for (const auto& [id, object] : *stored)
+        if (id.first == login_kind && ended_.contains(id.second)) left.insert(id.second);
+    ended_ = std::move(left);
+    std::size_t dropped = 0;
+    for (const std::string& name : ended_)
+        if (++dropped > ended_at_once_max || !drop_login(name)) return;
+}
+
+Status Keyring::drop_login(const std::string& name) {
+    const Status dropped = change(Step::drop, login_kind, name);
+    return dropped || dropped.error().code == Errc::not_found ? Status() : dropped;
+}
+
+// Returns how many there were.
+Result<std::size_t> Keyring::drop_logins_of(const std::string& caller) {
+    TRY(wish(false));
+    std::size_t count = 0;
+    const auto stored = stored_.get();
+    for (const auto& [id, object] : *stored) {
+        if (id.first != login_kind || StoredLogin::of(object->body).caller != caller) continue;
+        TRY(drop_login(id.second));
+        ++count;
+    }
+    return count;
 }
 
 Status Keyring::wish(bool is_reload) {
@@ -230,24 +276,21 @@ Result<std::string> Keyring::add_key(const auth::Caller& by, auth::ApiKey key, s
     if (std::ranges::count(trusted.keys, key.name, &auth::ApiKey::name) > 0) return taken;
     std::string secret = os::random_secret();
     key.sha256 = os::Sha256().of(secret);
-    if (const Status put = change(Step::put, key_kind, key.name, key_body(key, expires_at_ms)); !put)
+    apply::ObjectBody body = key_body(key, expires_at_ms, by.name, lowest_format(parts_));
+    if (const Status put = change(Step::put, key_kind, key.name, std::move(body)); !put)
         return put.error().code == Errc::conflict ? taken : put.error();
     spread();
     return secret;
 }
 
-Result<std::vector<std::string>> Keyring::remove_key(const std::string& name) {
+Result<Keyring::Removed> Keyring::remove_key(const std::string& name) {
+    Removed removed;
+    const auto present = now();
+    for (const Listed& one : present->listed)
+        if (!name.empty() && one.made_by == name && one.key.name != name) removed.keys_made.push_back(one.key.name);
     if (name.starts_with(oidc_prefix)) {
-        TRY(wish(false));
-        bool is_known = false;
-        const auto stored = stored_.get();
-        for (const auto& [id, object] : *stored) {
-            if (id.first != login_kind || StoredLogin::of(object->body).caller != name) continue;
-            const Status dropped = change(Step::drop, login_kind, id.second);
-            if (!dropped && dropped.error().code != Errc::not_found) return dropped.error();
-            is_known = true;
-        }
-        if (!is_known) return make_error(Errc::not_found, name, " is not logged in");
+        if (TRY(drop_logins_of(name)) == 0 && removed.keys_made.empty())
+            return make_error(Errc::not_found, name, " is not logged in");
     } else if (const Status dropped = change(Step::drop, key_kind, name); !dropped) {
         if (dropped.error().code != Errc::not_found ||
             std::ranges::count(parts_.settings().keys, name, &auth::ApiKey::name) == 0)
@@ -255,7 +298,8 @@ Result<std::vector<std::string>> Keyring::remove_key(const std::string& name) {
         return make_error(Errc::conflict, "key ", name,
                           " is in the settings: remove it there on every node, then run `weir config reload`");
     }
-    return spread();
+    removed.behind = spread();
+    return removed;
 }
 
 Result<std::string> Keyring::log_in(StoredLogin login) {
@@ -266,7 +310,8 @@ Result<std::string> Keyring::log_in(StoredLogin login) {
     for (const auto& [id, object] : *stored) {
         if (id.first != login_kind) continue;
         const StoredLogin other = StoredLogin::of(object->body);
-        if (other.expires_at_ms <= now_ms && old.size() < swept_max)
+        const bool has_old_rights = other.caller == login.caller && other.basis != login.basis;
+        if (has_old_rights || (other.expires_at_ms <= now_ms && old.size() < swept_max))
             old.push_back(id.second);
         else if (other.caller == login.caller)
             own.emplace_back(other.expires_at_ms, id.second);
@@ -275,8 +320,7 @@ Result<std::string> Keyring::log_in(StoredLogin login) {
     for (std::size_t i = 0; i + logins_of_caller_max <= own.size(); ++i)
         old.push_back(own[i].second);
     for (const std::string& name : old)
-        if (const Status gone = change(Step::drop, login_kind, name); !gone && gone.error().code != Errc::not_found)
-            return gone.error();
+        TRY(drop_login(name));
     std::string token = os::random_secret();
     login.expires_at_ms = now_ms + login_ms;
     TRY(change(Step::put, login_kind, os::hex_of(os::Sha256().of(token)), login.body()));
@@ -284,9 +328,13 @@ Result<std::string> Keyring::log_in(StoredLogin login) {
     return token;
 }
 
+Status Keyring::end_logins(const std::string& caller) {
+    if (TRY(drop_logins_of(caller)) > 0) spread();
+    return {};
+}
+
 Status Keyring::log_out(const os::Digest& token) {
-    const Status dropped = change(Step::drop, login_kind, os::hex_of(token));
-    if (!dropped && dropped.error().code != Errc::not_found) return dropped.error();
+    TRY(drop_login(os::hex_of(token)));
     spread();
     return {};
 }

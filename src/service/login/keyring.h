@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -49,13 +50,19 @@ class Keyring {
     bool has_started() const { return has_started_; }  // the doors have the stored keys, or shard 0 did not answer
     void reload() { (void)wish(true); }                // the settings have changed; on_change has run when it returns
 
-    // Errors of all four: those of Catalog::put_object(); not_leader, if shard 0 does not answer.
+    // Errors of all five: those of Catalog::put_object(); not_leader, if shard 0 does not answer.
     // Returns the secret. `expires_at_ms` 0: never. Errors: already_exists, conflict, forbidden.
     Result<std::string> add_key(const auth::Caller& by, auth::ApiKey key, std::int64_t expires_at_ms);
-    // Also takes `oidc:` and a subject, and ends that user's logins. Returns the nodes that may not know yet.
-    // Errors: not_found, conflict (it is in the settings).
-    Result<std::vector<std::string>> remove_key(const std::string& name);
-    Result<std::string> log_in(StoredLogin login);  // sets its expiry, and returns the token
+    struct Removed {
+        std::vector<std::string> behind;     // the nodes that may not know yet
+        std::vector<std::string> keys_made;  // the stored keys that it has added. They stay, since senders may use them
+    };
+    // Also takes `oidc:` and a subject, and ends that user's logins. Errors: not_found, conflict (it is in the
+    // settings).
+    Result<Removed> remove_key(const std::string& name);
+    // Sets its expiry, and returns the token. The caller's logins with other rights end.
+    Result<std::string> log_in(StoredLogin login);
+    Status end_logins(const std::string& caller);
     Status log_out(const os::Digest& token);
 
   private:
@@ -68,6 +75,9 @@ class Keyring {
     void run();
     Status load(bool catches_up);
     void publish(bool is_forced);
+    void drop_ended_logins();
+    Status drop_login(const std::string& name);
+    Result<std::size_t> drop_logins_of(const std::string& caller);
     Status wish(bool is_reload);
     Status change(Step step, std::string_view kind, const std::string& name, apply::ObjectBody body = {});
     Result<std::string> answer(std::string_view call);
@@ -79,6 +89,8 @@ class Keyring {
     std::atomic<bool> has_started_{false};
     // Of weir-keys.
     bool is_loaded_ = false, needs_keys_ = false;
+    bool has_new_settings_ = true;  // the stored logins have not been compared with them
+    std::set<std::string> ended_;   // logins that never count again, and are still stored
     std::shared_ptr<const Stored> published_;
     std::string fetched_digest_;
     os::Inbox<Wish> wishes_{0};  // one for each thread of the cluster that waits

@@ -24,16 +24,23 @@ struct Attempt {
     std::string derived(const char* purpose) const { return os::hex_of(os::Sha256().of(purpose + secret)); }
 };
 
-// Where the browser goes to sign in. Errors: io (the provider does not answer, or not as the standard says).
-Result<std::string> authorization_url(const auth::Provider& provider, const Attempt& attempt);
+// Where the browser goes to sign in. `asks_again`: the provider must not reuse the session that the browser has there.
+// Errors: io (the provider does not answer, or not as the standard says).
+Result<std::string> authorization_url(const auth::Provider& provider, const Attempt& attempt, bool asks_again);
+// Where the browser goes to end its session at the provider; "": the provider has no such page. Errors: io.
+Result<std::string> logout_url(const auth::Provider& provider);
 
+// A user whom the provider has confirmed.
 struct SignedIn {
-    StoredLogin login;
-    auth::ApiKey group;
+    std::string caller, user;
+    Result<auth::ApiKey> group;  // errors: forbidden, which says why the user gets no role
 };
-// Errors: also unauthorised (the code or the token is wrong), forbidden (the user is in none of the groups).
+// Errors: also unauthorised (the code or the token is wrong).
 Result<SignedIn> redeem(const auth::Provider& provider, const Attempt& attempt, std::string_view code,
                         std::int64_t now_ms);
+
+// The error for an OAuth error response (RFC 6749, 4.1.2.1 and 5.2). Its code is unauthorised.
+Error provider_refusal(std::string_view error, std::string_view description);
 
 // Whether secrets may be sent there: https, or http to this machine.
 bool is_safe_url(std::string_view url);

@@ -1,6 +1,8 @@
 #include "login/stored.h"
 
 #include "base/ascii.h"
+#include "base/json.h"
+#include "base/json_text.h"
 #include "base/message.h"
 #include "base/number_text.h"
 
@@ -12,6 +14,13 @@
 
 namespace weir::login {
 namespace {
+
+// Returns a text from the member `details` of a stored key, or "".
+std::string key_detail(const apply::ObjectBody& body, const char* name) {
+    const Json details = json_or_null<Json>(body[7]);
+    const auto found = details.find(name);
+    return found != details.end() && found->is_string() ? found->get<std::string>() : std::string();
+}
 
 // nullopt: this version does not understand it, so it gives no rights.
 std::optional<auth::ApiKey> key_of(const std::string& name, const apply::ObjectBody& body) {
@@ -36,6 +45,7 @@ void add_stored_keys(const Trusted& trusted, const Stored& stored, std::int64_t 
         const auto key = name.first == key_kind ? key_of(name.second, object->body) : std::nullopt;
         if (!key) continue;
         Listed row{.key = *key, .origin = "catalog", .created_at_ms = object->created_at_ms};
+        row.made_by = key_detail(object->body, "made_by");
         row.expires_at_ms = leading_number<std::int64_t>(object->body[6]);
         if (row.expires_at_ms != 0 && row.expires_at_ms <= now_ms)
             row.state = "expired";
@@ -106,9 +116,10 @@ std::string encode(const Stored& stored) {
     std::string bytes;
     MessageWriter out(bytes);
     for (const auto& [name, object] : stored) {
-        out(name.first, name.second, object->created_at_ms, static_cast<std::uint8_t>(object->body.size()));
-        for (const std::string& member : object->body)
-            out(member);
+        const std::size_t count = apply::stored_members(*apply::find_catalog_kind(name.first), object->body);
+        out(name.first, name.second, object->created_at_ms, static_cast<std::uint8_t>(count));
+        for (std::size_t i = 0; i < count; ++i)
+            out(object->body[i]);
     }
     return bytes;
 }
@@ -122,21 +133,23 @@ Result<Stored> decode(std::string_view bytes) {
         object.body.resize(in.u8());
         std::ranges::generate(object.body, [&in] { return in.bytes(); });
         if (!in.ok() || (name.first != key_kind && name.first != login_kind) ||
-            apply::find_catalog_kind(name.first)->members.size() != object.body.size())
+            apply::find_catalog_kind(name.first)->members.size() < object.body.size())
             return Error{Errc::corrupt, "another node has sent keys that this version cannot read"};
+        object.body.resize(apply::find_catalog_kind(name.first)->members.size());
         stored.emplace_back(std::move(name), std::make_shared<const apply::CatalogObject>(std::move(object)));
     }
     return stored;
 }
 
-apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms) {
+apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms, std::string_view made_by, Format format) {
     return {os::hex_of(key.sha256),
             auth::role_name(key.role),
             key.streams.text(","),
             key.groups.text(","),
             std::to_string(key.limit.events_per_second),
             std::to_string(key.limit.bytes_per_second),
-            std::to_string(expires_at_ms)};
+            std::to_string(expires_at_ms),
+            format >= Format::v5 ? json_object({{"made_by", made_by}}) : ""};
 }
 
 Result<sql::StreamScope> scope_of(std::string_view text) {

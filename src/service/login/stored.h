@@ -2,6 +2,7 @@
 //
 // A login stores no rights, only a digest of where they come from: a key with its secret, or a provider's group, each
 // with its role and scope. It counts while a key or group with that digest exists, so its rights can never grow.
+// The keyring drops a login that has stopped counting, so it stays ended if those rights come back.
 #pragma once
 
 #include "apply/catalog_kind.h"
@@ -33,6 +34,7 @@ struct Listed {
     std::string user = {};
     std::int64_t created_at_ms = 0, expires_at_ms = 0;  // 0: none
     std::int64_t logins = 0;
+    std::string made_by = {};  // the caller who added a stored key; "": not known
 };
 
 struct InForce {
@@ -47,7 +49,9 @@ Stored stored_in(const apply::ObjectMap& objects);
 std::string encode(const Stored& stored);
 Result<Stored> decode(std::string_view bytes);  // errors: corrupt
 
-apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms);
+// It leaves out what `format` cannot store.
+apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms, std::string_view made_by = {},
+                           Format format = format_newest);
 // Errors: invalid_argument. `text`: patterns with commas between them.
 Result<sql::StreamScope> scope_of(std::string_view text);
 

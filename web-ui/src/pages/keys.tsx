@@ -9,7 +9,7 @@ import { Dialog } from "../ui/dialog.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { Status, Time } from "../ui/values.tsx";
 
-interface Key { name: string; role: string; streams: string | null; origin: string; state: string; user_name: string | null; expires_at: string | null }
+interface Key { name: string; role: string; streams: string | null; origin: string; state: string; user_name: string | null; expires_at: string | null; made_by: string | null }
 
 const listing = "SELECT * FROM sys.keys ORDER BY name";
 const pathOf = (name: string) => `/v1/keys/${encodeURIComponent(name)}`;
@@ -19,6 +19,7 @@ export default function Keys() {
   const list = useResource((signal) => rows<Key>(listing, { signal }), 10_000);
   const adding = useSignal(false);
   const removing = useSignal("");
+  const made = list.data.value?.filter((key) => key.made_by === removing.value).map((key) => key.name) ?? [];
   const remove = async () => {
     const { name, warning } = parse(await text(pathOf(removing.value), { method: "DELETE" })) as { name: string; warning?: string };
     say(warning ? `Removed ${name}, but ${warning}` : `Removed ${name}`);
@@ -42,7 +43,7 @@ export default function Keys() {
                 <div class="panel-head">
                   <h2>{key.user_name ?? key.name}</h2>
                   <span>{key.role} of {key.streams?.replaceAll(",", ", ") ?? "all streams"}</span>
-                  <span class="dim">{origins[key.origin]}{key.expires_at && <>, until <Time at={key.expires_at} /></>}</span>
+                  <span class="dim">{origins[key.origin]}{key.made_by && `, added by ${key.made_by}`}{key.expires_at && <>, until <Time at={key.expires_at} /></>}</span>
                   {key.state !== "active" && <Status tone="warn">{key.state}</Status>}
                   <span class="spring" />
                   {key.origin !== "settings" && <button type="button" class="button quiet small" aria-label={`Remove ${key.name}`} onClick={() => (removing.value = key.name)}>Remove</button>}
@@ -56,6 +57,7 @@ export default function Keys() {
       {removing.value && (
         <Danger title={`Remove ${removing.value}?`} text={`weir key rm ${removing.value}`} verb="Remove it" close={() => (removing.value = "")} run={remove}>
           <p>Its logins and open connections end on all nodes. A user of single sign-on can log in again while the provider allows it.</p>
+          {made.length > 0 && <p>It added these keys, which stay until you remove them: {made.join(", ")}.</p>}
         </Danger>
       )}
     </>

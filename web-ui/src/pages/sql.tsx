@@ -17,7 +17,7 @@ import { Editor, type EditorHandle } from "../sql/editor.tsx";
 import { download, type Format } from "../sql/export.ts";
 import { Grid } from "../sql/grid.tsx";
 import { dangerOf, hasDelete, onlyReads, quoted, type Statement, statementAt, unitsOf } from "../sql/lex.ts";
-import { forget, past, remember } from "../sql/past.ts";
+import { draft, forget, past, remember } from "../sql/past.ts";
 import { cancel, type Result, result, run } from "../sql/run.ts";
 import { SaveDialog } from "../sql/saved.tsx";
 import { isDrawable, shapeOf } from "../sql/shape.ts";
@@ -33,7 +33,6 @@ const linkMax = 6000; // characters of a statement in the address; a server take
 const rowChoices = ["1000", "10000", "100000"];
 const readerRows = 10_000; // what a reader's key may ask for
 const timeChoices: [string, number][] = [["10 s", 10_000], ["1 m", 60_000], ["10 m", 600_000]];
-const draft = "weir.sql.draft"; // what was typed last, of this tab
 
 // What a key may is known only once it got more than a reader does.
 const mayTakeAll = (r: Result) => !(apiKey.value || me.value) || r.rows.length > readerRows;

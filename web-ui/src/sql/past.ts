@@ -1,5 +1,6 @@
 // The statements that were run in this browser, newest first; they leave it never.
-import { signal } from "@preact/signals";
+import { effect, signal } from "@preact/signals";
+import { me } from "../me.ts";
 
 export interface Past {
   sql: string;
@@ -9,6 +10,8 @@ export interface Past {
 }
 
 const name = "weir.sql.past";
+const ownerName = "weir.sql.owner";
+export const draft = "weir.sql.draft"; // what was typed last, of this tab
 const most = 100;
 const mostChars = 200_000;
 
@@ -39,3 +42,28 @@ export function remember(one: Past) {
 }
 
 export const forget = () => store([]);
+
+// Removes all SQL that this browser has kept, because it can hold values that the next user must not see.
+export function forgetUser() {
+  forget();
+  try {
+    sessionStorage.removeItem(draft);
+  } catch {
+    // Without storage there is no draft.
+  }
+}
+
+// A login can also end without a logout, and another tab can log somebody else in.
+effect(() => {
+  const caller = me.value?.name;
+  if (!caller) return;
+  try {
+    const [ofBrowser, ofTab] = [localStorage, sessionStorage].map((storage) => (storage.getItem(ownerName) ?? caller) === caller);
+    if (!ofTab) sessionStorage.removeItem(draft);
+    if (!ofBrowser) forget();
+    else if (!ofTab) past.value = load();
+    for (const storage of [localStorage, sessionStorage]) storage.setItem(ownerName, caller);
+  } catch {
+    // Without storage nothing outlasts the page.
+  }
+});

@@ -6,6 +6,7 @@ import { parse } from "../json.ts";
 import { me } from "../me.ts";
 import { base, path } from "../router.tsx";
 import { say } from "../say.ts";
+import { forgetUser } from "../sql/past.ts";
 import { Icon } from "./icons.tsx";
 
 // If the server cannot store a login now, the key stays in this tab.
@@ -27,7 +28,8 @@ export async function logOut() {
     return say(`You are still logged in: ${(e as Error).message}`);
   }
   setApiKey("");
-  location.reload();
+  forgetUser();
+  location.replace(location.pathname); // the rest of the address can hold SQL or a filter
 }
 
 export function Account() {
@@ -40,8 +42,8 @@ export function Account() {
 export function SingleSignOn() {
   const isOffered = useSignal(false);
   const failed = useSignal("");
-  const read = async (response: Response) => parse(await response.text()) as { single_sign_on?: boolean; url?: string; detail?: string };
-  useEffect(() => void fetch(`${base}/login`).then(read).then((ways) => (isOffered.value = ways.single_sign_on === true), () => undefined), []);
+  const providerLogout = useSignal("");
+  const read = async (response: Response) => parse(await response.text()) as { single_sign_on?: boolean; signed_out?: boolean; url?: string; detail?: string };
   const begin = async () => {
     const asked = new URLSearchParams({ base, to: path.value + location.search });
     const answer = await fetch(`${base}/sso?${asked}`, { method: "POST" }).then(read).catch(() => undefined);
@@ -49,10 +51,20 @@ export function SingleSignOn() {
     setApiKey("");
     location.assign(answer.url);
   };
+  const offer = async () => {
+    const ways = await fetch(`${base}/login`).then(read);
+    isOffered.value = ways.single_sign_on === true;
+    if (location.hash === "#sign-on") { // the link on the page of a failed login
+      history.replaceState(history.state, "", location.pathname + location.search);
+      if (isOffered.value) await begin();
+    } else if (ways.signed_out) providerLogout.value = (await fetch(`${base}/sso`, { method: "DELETE" }).then(read)).url ?? "";
+  };
+  useEffect(() => void offer().catch(() => undefined), []);
   if (!isOffered.value) return null;
   return (
     <>
       <button type="button" class="button" onClick={begin}>Log in with single sign-on</button>
+      {providerLogout.value && <a href={providerLogout.value}>Also log out at the provider</a>}
       {failed.value && <p class="status err" role="alert">{failed.value}</p>}
     </>
   );

@@ -15,7 +15,9 @@ CatalogKinds key_kinds() {
                          {.name = "groups", .bytes_max = 16 * limits::kib},
                          {.name = "events_per_second", .bytes_max = 20},
                          {.name = "bytes_per_second", .bytes_max = 20},
-                         {.name = "expires_at", .bytes_max = 20}},
+                         {.name = "expires_at", .bytes_max = 20},
+                         // A JSON object, because a kind has at most eight members.
+                         {.name = "details", .bytes_max = 2 * limits::kib, .is_json = true, .since = Format::v5}},
              .count_max = 1'000,
              .bytes_max = limits::mib,
              .may_follow = [](const ObjectBody* present, const ObjectBody&) { return present == nullptr; }},

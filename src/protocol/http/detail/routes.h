@@ -126,7 +126,7 @@ Handler handle_add_shard, handle_remove_shard;
 Handler handle_groups, handle_group, handle_reset_group, handle_drop_group;
 Handler handle_reload, handle_test_connection;
 Handler handle_add_key, handle_remove_key;
-Handler handle_login_ways, handle_log_in, handle_log_out, handle_begin_sso, handle_finish_sso;
+Handler handle_login_ways, handle_log_in, handle_log_out, handle_begin_sso, handle_finish_sso, handle_leave_sso;
 Handler handle_registry, handle_iceberg;
 Handler handle_metrics, handle_history;
 
@@ -246,6 +246,7 @@ inline constexpr auto routes = std::to_array<Route>({
     {RouteId::logout, "logout", "DELETE", "/login", Permission::open, Scope::filtered, Place::pool, handle_log_out},
     {RouteId::sso, "sso", "POST", "/sso", Permission::open, Scope::filtered, Place::pool, handle_begin_sso},
     {RouteId::sso, "sso", "GET", "/sso", Permission::open, Scope::filtered, Place::pool, handle_finish_sso},
+    {RouteId::sso, "sso", "DELETE", "/sso", Permission::open, Scope::filtered, Place::pool, handle_leave_sso},
     foreign_route(RouteId::otlp, "otlp", "POST", "/v1/logs"),
     foreign_route(RouteId::otlp, "otlp", "POST", "/v1/traces"),
     foreign_route(RouteId::otlp, "otlp", "POST", "/v1/metrics"),

@@ -64,9 +64,12 @@ Result<Answer> handle_add_key(const RouteContext& context, const Call& call, con
 
 Result<Answer> handle_remove_key(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     login::Keyring& keyring = *TRY(keyring_for(context, call));
-    const std::string behind = join_with(TRY(keyring.remove_key(call.parameter)), ", ");
+    const login::Keyring::Removed removed = TRY(keyring.remove_key(call.parameter));
+    const std::string behind = join_with(removed.behind, ", "), made = json_strings(removed.keys_made);
     const std::string warning = behind + " did not confirm, and may accept the key until back in the cluster";
-    return json_answer({{"name", call.parameter}, JsonMember("warning", warning).only_if(!behind.empty())});
+    return json_answer({{"name", call.parameter},
+                        JsonMember("warning", warning).only_if(!behind.empty()),
+                        JsonMember("keys_made", RawJson{made}).only_if(!removed.keys_made.empty())});
 }
 
 }  // namespace weir::http
