@@ -115,7 +115,8 @@ class Wire:
         return self.receive(types)
 
     def log_in(self, user: str, password: str) -> Any:
-        assert self.ask(SASL_HANDSHAKE, 1, pack("S", "PLAIN"), "h[S]") == [0, [["PLAIN"]]]
+        code, offered = self.ask(SASL_HANDSHAKE, 1, pack("S", "PLAIN"), "h[S]")
+        assert code == 0 and offered in ([["PLAIN"]], [["PLAIN"], ["SCRAM-SHA-256"], ["SCRAM-SHA-512"]]), offered
         return self.ask(SASL_AUTHENTICATE, 0, pack("B", f"\0{user}\0{password}"), "hSB")[0]
 
     def metadata(self, *topics: str, create: bool = False) -> dict[str, Any]:

@@ -144,7 +144,7 @@ def test_kafka_keys_have_their_roles_and_scopes_and_are_revoked() -> None:
             stranger.send(kafka.METADATA, 1, pack("A", None))
             assert stranger.is_closed_by_server()
             assert impostor.log_in("ops", "TILL") == 58 and impostor.is_closed_by_server()
-            assert old.ask(kafka.SASL_HANDSHAKE, 0, pack("S", "SCRAM-SHA-256"), "h[S]")[0] == 33
+            assert old.ask(kafka.SASL_HANDSHAKE, 0, pack("S", "GSSAPI"), "h[S]")[0] == 33
             assert old.ask(kafka.SASL_HANDSHAKE, 0, pack("S", "PLAIN"), "h[S]")[0] == 0
             old.socket.sendall(pack("B", "\0ops\0OPS"))
             assert old.input.read(4) == bytes(4) and old.metadata()["codes"] == {}

@@ -79,6 +79,7 @@ Json schema_of(const server::SettingRecord& record) {
             schema["type"] = "array";
             schema["items"] = json_or_null<Json>(R"({"type": "object", "additionalProperties": false, "properties": {
                 "name": {"type": "string"}, "role": {"enum": []}, "sha256": {"type": "string"},
+                "scram": {"type": "string"},
                 "events_per_second": {"type": "integer"}, "bytes_per_second": {"type": ["integer", "string"]},
                 "groups": {"type": "array", "items": {"type": "string"}, "minItems": 1},
                 "streams": {"type": "array", "items": {"type": "string"}, "minItems": 1}},

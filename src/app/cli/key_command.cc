@@ -1,6 +1,7 @@
 #include "cli/key_command.h"
 
 #include "auth/api_key.h"
+#include "auth/scram.h"
 #include "base/encodings.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
@@ -8,6 +9,7 @@
 #include "os/digest.h"
 #include "server/setting_values.h"
 
+#include <cstdio>
 #include <utility>
 #include <vector>
 
@@ -53,8 +55,20 @@ Result<Exit> run_key_remove(const Asking& ask, const std::string& name) {
     for (const Json& key : member(removed, "keys_made"))
         made.push_back(string_of(key));
     if (!made.empty())
-        ask.console.say(printable(name), " added these keys, which stay until you remove them: ", printable(join_with(made, ", ")));
+        ask.console.say(printable(name),
+                        " added these keys, which stay until you remove them: ", printable(join_with(made, ", ")));
     return Exit::ok;
+}
+
+Result<Exit> run_key_scram(const Call& call) {
+    std::string secret(auth::key_bytes_max + 3, '\0');  // a line end, and one byte too many
+    secret.resize(std::fread(secret.data(), 1, secret.size(), stdin));
+    if (secret.ends_with('\n')) secret.pop_back();
+    if (secret.ends_with('\r')) secret.pop_back();
+    const Result<std::string> verifier = auth::make_scram_verifier(secret);
+    os::wipe(secret);
+    if (!verifier) return make_error(Errc::invalid_argument, "standard input: ", verifier.error().detail);
+    return print_lines(call.console, verifier.value());
 }
 
 }  // namespace
@@ -90,7 +104,7 @@ Result<Exit> run_key_create(const Console& console, const std::string& name, con
 
 void declare_key(Command& weir) {
     Command& key = weir.add("key", "add, list and remove API keys");
-    key.help = {"add NAME --role ROLE | ls | rm NAME | create NAME --role ROLE",
+    key.help = {"add NAME --role ROLE | ls | rm NAME | create NAME --role ROLE | scram",
                 "  weir key create ops --role admin\n"
                 "  weir key add shop --role reader --streams 'shop_*' --expires 90d\n"
                 "  weir key rm shop\n",
@@ -101,6 +115,7 @@ void declare_key(Command& weir) {
     key.add("ls", "list the keys").with_output().asks(run_key_list);
     Command& remove = key.add("rm", "remove a stored key, and end its connections", Effect::destroy);
     Command& create = key.add("create", "create a key and print its line for the configuration file");
+    key.add("scram", "print the SCRAM verifier of the key on standard input").action = run_key_scram;
     for (Command* part : {&add, &remove, &create})
         part->required("NAME", &said.name, "who or what uses it; appears in logs");
     for (Command* part : {&add, &create}) {

@@ -1,5 +1,5 @@
-// `weir key add|ls|rm` manage the keys that a cluster stores. `weir key create` asks no server: its key is for the
-// settings.
+// `weir key add|ls|rm` manage the keys that a cluster stores. `weir key create` and `weir key scram` ask no server:
+// what they print is for the settings.
 #pragma once
 
 #include "base/result.h"

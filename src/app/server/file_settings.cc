@@ -58,13 +58,13 @@ Result<KeyInput> key_of(const ConfigFile& file, const FileItem& item) {
             key.rates.emplace_back(field.key, field.value.text);
             continue;
         }
-        if (field.key != "name" && field.key != "role" && field.key != "sha256") {
-            const std::vector<std::string> names{"streams", "groups", "events_per_second", "bytes_per_second", "name",
-                                                 "role",    "sha256"};
+        if (field.key != "name" && field.key != "role" && field.key != "sha256" && field.key != "scram") {
+            const std::vector<std::string> names{
+                "streams", "groups", "events_per_second", "bytes_per_second", "name", "role", "sha256", "scram"};
             return mistake(
                 file, field.value.line,
                 concat("unknown key auth.keys.", printable(field.key), did_you_mean(nearest(field.key, names)),
-                       " (an API key has name, role, sha256 and optionally streams, groups, events_per_second "
+                       " (an API key has name, role, sha256 and optionally scram, streams, groups, events_per_second "
                        "and bytes_per_second)"));
         }
         if (field.value.kind != FileKind::text)
@@ -74,6 +74,7 @@ Result<KeyInput> key_of(const ConfigFile& file, const FileItem& item) {
         if (field.key == "name") key.name = field.value.text;
         if (field.key == "role") key.role = field.value.text;
         if (field.key == "sha256") key.sha256 = field.value.text;
+        if (field.key == "scram") key.scram = field.value.text;
     }
     return key;
 }

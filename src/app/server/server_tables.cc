@@ -66,7 +66,8 @@ query::ServerTable keys_table(std::function<std::shared_ptr<const login::InForce
                             text_or_null(key.streams.text(",")), text_or_null(key.groups.text(",")),
                             unless_zero(key.limit.events_per_second), unless_zero(key.limit.bytes_per_second),
                             text_value(one.origin), text_value(one.state), text_or_null(one.user),
-                            unless_zero(one.created_at_ms), unless_zero(one.expires_at_ms), number_value(one.logins), text_or_null(one.made_by)});
+                            unless_zero(one.created_at_ms), unless_zero(one.expires_at_ms), number_value(one.logins),
+                            text_or_null(one.made_by), number_value(key.scram.empty() ? 0 : 1)});
         }
         return rows;
     };
@@ -75,7 +76,7 @@ query::ServerTable keys_table(std::function<std::shared_ptr<const login::InForce
             query::typed_columns(
                 "name TEXT, role TEXT, streams TEXT, groups TEXT, events_per_second INTEGER, bytes_per_second INTEGER, "
                 "origin TEXT, state TEXT, user_name TEXT, created_at TIMESTAMP, expires_at TIMESTAMP, logins INTEGER, "
-"made_by TEXT"),
+                "made_by TEXT, scram BOOLEAN"),
             rows_now,
             {},
             true};

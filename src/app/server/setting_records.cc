@@ -1,4 +1,5 @@
 // The table of settings: names, bounds, words, and what a good value becomes.
+#include "auth/scram.h"
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/number_text.h"
@@ -165,6 +166,11 @@ Status apply_postgres_timeout(const SettingInput& input, Settings& settings) {
     return {};
 }
 
+Status apply_postgres_auth(const SettingInput& input, Settings& settings) {
+    settings.postgres.uses_scram = input.text == "scram";
+    return allowed_if(settings.postgres.uses_scram || input.text == "password");
+}
+
 Status apply_kafka_advertise(const SettingInput& input, Settings& settings) {
     settings.kafka.advertise.reset();
     if (input.text.empty()) return {};
@@ -296,7 +302,9 @@ Status apply_keys(const SettingInput& input, Settings& settings) {
         for (const auto& [name, value] : key.rates)
             if (const Status good = read_rate(name, value, limit); !good)
                 return wrong("has a wrong rate limit: " + good.error().detail);
-        keys.push_back({key.name, *digest, *role, scope.value(), groups.value(), limit});
+        if (const Status good = key.scram ? auth::check_scram_verifier(*key.scram, *digest) : Status(); !good)
+            return wrong("has a wrong scram: " + good.error().detail);
+        keys.push_back({key.name, *digest, *role, scope.value(), groups.value(), limit, key.scram.value_or("")});
     }
     settings.auth_keys = std::move(keys);
     return {};
@@ -471,6 +479,9 @@ constexpr std::array records{
                   [](const Settings& s) { return s.postgres.address ? s.postgres.address->text() : "off"; }},
     switch_record<&Settings::postgres, &postgres::Listener::uses_tls>(
         "postgres", "tls", "", "true", "require TLS on the PostgreSQL port if [tls] has a certificate"),
+    SettingRecord{"postgres", "auth", SettingType::choice, "", "", "password",
+                  "how PostgreSQL clients prove their API key", "password or scram", apply_postgres_auth,
+                  [](const Settings& s) { return std::string(s.postgres.uses_scram ? "scram" : "password"); }},
     SettingRecord{"postgres", "timeout", SettingType::text, "", "", "1m",
                   "time limit of a statement on the PostgreSQL port", "a duration from 100ms to 1d",
                   apply_postgres_timeout,

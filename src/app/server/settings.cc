@@ -73,12 +73,15 @@ SettingInput input_from_text(const SettingRecord& record, std::string_view text)
         KeyInput& key = input.keys.back();
         std::vector<std::string> patterns;
         for (std::string& word : parse_list(streams)) {
-            if (const std::size_t equals = word.find('='); equals != std::string::npos)
+            constexpr std::string_view scram = "scram=";
+            if (word.starts_with(scram))
+                key.scram = word.substr(scram.size());
+            else if (const std::size_t equals = word.find('='); equals != std::string::npos)
                 key.rates.emplace_back(word.substr(0, equals), word.substr(equals + 1));
             else
                 patterns.push_back(std::move(word));
         }
-        if (key.rates.empty() || !patterns.empty()) key.streams = std::move(patterns);
+        if ((key.rates.empty() && !key.scram) || !patterns.empty()) key.streams = std::move(patterns);
     }
     return input;
 }
@@ -347,10 +350,10 @@ class Loader {
         const postgres::Listener& port = loaded_.settings.postgres;
         const bool has_certificate = !loaded_.settings.tls_cert_file.empty();
         const char* missing = !has_certificate ? "tls.cert_file and tls.key_file" : port.uses_tls ? "" : "postgres.tls";
-        if (port.address) settle_port("postgres.listen", *port.address, missing, "stream");
+        if (port.address) settle_port("postgres.listen", *port.address, port.uses_scram ? "" : missing, "stream");
     }
 
-    // `missing`: the settings that would switch TLS on; empty: it is on.
+    // `missing`: the settings that would switch TLS on; empty: no key travels in the clear.
     void settle_port(const char* key, const os::HostPort& address, const std::string& missing, const char* noun) {
         const Settings& settings = loaded_.settings;
         if (os::is_loopback(address.host)) return;

@@ -107,6 +107,7 @@ struct KeyInput {
     std::optional<std::vector<std::string>> streams{};         // absent: all
     std::optional<std::vector<std::string>> groups{};          // absent: the same patterns as `streams`
     std::vector<std::pair<std::string, std::string>> rates{};  // name and value
+    std::optional<std::string> scram{};
 };
 // A value as it came, by the record's type.
 struct SettingInput {

@@ -23,6 +23,33 @@ Checked<> set_options(std::string_view options, Variables& variables) {
     return {};
 }
 
+constexpr std::string_view login_port_name = "PostgreSQL", scram_mechanism = "SCRAM-SHA-256";
+
+enum class AuthenticationStep : std::uint8_t { password = 3, sasl = 10, sasl_continue = 11, sasl_final = 12 };
+
+void put_authentication(std::string& out, AuthenticationStep step, std::string_view rest = {}) {
+    std::string body;
+    put32(body, static_cast<std::int64_t>(step));
+    put_message(out, 'R', body.append(rest));
+}
+
+// The same text whatever is wrong, so that it tells nobody that a password is some other user's key.
+Problem wrong_password(const Login& login) {
+    return {"28P01", "password authentication failed for user \"" + login.user +
+                         "\": the user is an API key's name, and the password is the key"};
+}
+
+Problem login_problem(const Login& login, const Error& error) {
+    if (error.code == Errc::recovering) return {"57P03", error.detail};
+    return error.code == Errc::invalid_argument ? Problem{"08P01", error.detail} : wrong_password(login);
+}
+
+Checked<> check_may_query(auth::Authenticator& keys, const auth::Caller& caller) {
+    if (const Status may = keys.check_role(caller, auth::Role::reader, login_port_name); !may)
+        return Problem{"42501", may.error().detail};
+    return {};
+}
+
 }  // namespace
 
 Checked<Login> read_login(const Startup& startup, std::string& out) {
@@ -51,22 +78,50 @@ Checked<Login> read_login(const Startup& startup, std::string& out) {
     return login;
 }
 
+void ask_for_password(std::string& out) {
+    put_authentication(out, AuthenticationStep::password);
+}
+
+void ask_for_scram(Login& login, std::uint64_t seed, std::string& out) {
+    login.scram.emplace(os::Hash::sha256, login_port_name, seed, login.user);
+    put_authentication(out, AuthenticationStep::sasl, std::string(scram_mechanism).append(2, '\0'));
+}
+
+Checked<std::optional<auth::Caller>> read_password(auth::Authenticator& keys, Login& login, std::string_view message,
+                                                   const std::string& peer, std::string& out) {
+    constexpr std::size_t head_bytes = 5;
+    if (!message.starts_with('p') || message.size() < head_bytes) return Problem{"08P01", "expected a password"};
+    if (!login.scram) return std::optional(TRY(identify(keys, login, TRY(parse_message(message)).text, peer)));
+    std::string_view token = message.substr(head_bytes);
+    if (!login.scram->has_begun()) {
+        Reader in(token);
+        const std::string_view mechanism = in.text();
+        token = in.value().value_or("");
+        if (!in.ok() || !in.at_end() || mechanism != scram_mechanism)
+            return Problem{"08P01", "expected the first message of SCRAM-SHA-256"};
+    }
+    auth::Caller caller;
+    caller.peer = peer;
+    const Result<std::string> answer = login.scram->answer(keys, token, caller);
+    if (!answer) return login_problem(login, answer.error());
+    const bool is_done = login.scram->is_done();
+    if (is_done) TRY(check_may_query(keys, caller));
+    put_authentication(out, is_done ? AuthenticationStep::sasl_final : AuthenticationStep::sasl_continue,
+                       answer.value());
+    return is_done ? std::optional(std::move(caller)) : std::nullopt;
+}
+
 Checked<auth::Caller> identify(auth::Authenticator& keys, const Login& login, std::string_view password,
                                std::string peer) {
-    constexpr std::string_view what = "PostgreSQL";
-    // The same text in both cases, so that it tells nobody that a password is some other user's key.
-    Problem wrong{"28P01", "password authentication failed for user \"" + login.user +
-                               "\": the user is an API key's name, and the password is the key"};
     auth::Caller caller;
     caller.peer = std::move(peer);
-    if (const Status known = keys.identify(password, what, caller); !known)
-        return known.error().code == Errc::recovering ? Problem{"57P03", known.error().detail} : wrong;
+    if (const Status known = keys.identify(password, login_port_name, caller); !known)
+        return login_problem(login, known.error());
     if (keys.has_keys() && caller.name != login.user) {
-        keys.note(auth::Failure::wrong_key, caller, what);
-        return wrong;
+        keys.note(auth::Failure::wrong_key, caller, login_port_name);
+        return wrong_password(login);
     }
-    if (const Status may = keys.check_role(caller, auth::Role::reader, what); !may)
-        return Problem{"42501", may.error().detail};
+    TRY(check_may_query(keys, caller));
     return caller;
 }
 

@@ -1,6 +1,7 @@
 #include "postgres/server.h"
 
 #include "auth/activity.h"
+#include "catalog/catalog.h"
 #include "net/loop.h"
 #include "os/clock.h"
 #include "os/snapshot.h"
@@ -55,6 +56,7 @@ class Port final : public Server, private net::Protocol {
         : options_(std::move(options)),
           requires_tls_(options_.listener.uses_tls && options_.certificate != nullptr),
           clock_(statements.clock),
+          catalog_(statements.catalog),
           auth_(options_.keys, metrics, clock_, &statements.auth.activity()),
           space_{disk, options_.spool_folder, {options_.listener.spool_bytes}, {options_.files_max / 5}},
           commons_{clock_, space_, options_.listener.timeout_ms},
@@ -216,9 +218,11 @@ class Port final : public Server, private net::Protocol {
                 TRY(on_startup(client, TRY(parse_startup(bytes))));
                 continue;
             }
-            const Message message = TRY(parse_message(bytes));
-            if (message.type != 'p') return Problem{"08P01", "expected a password"};
-            TRY(begin_session(client, *client.login, message.text));
+            std::string out;
+            auto caller = TRY(read_password(auth_, *client.login, bytes, peer_of(client), out));
+            if (!out.empty()) client.connection->write(out);
+            if (!caller) continue;
+            begin_session(client, *client.login, std::move(*caller));
             client.login.reset();
         }
         return {};
@@ -243,16 +247,22 @@ class Port final : public Server, private net::Protocol {
                                "this server requires TLS; connect with sslmode=verify-full or sslmode=require"};
             std::string out;
             Login login = TRY(read_login(startup, out));
-            if (auth_.has_keys()) put_message(out, 'R', std::string_view("\0\0\0\3", 4));  // send the password as it is
+            if (auth_.has_keys() && options_.listener.uses_scram)
+                ask_for_scram(login, catalog_.home().fingerprint_key().seed, out);
+            else if (auth_.has_keys())
+                ask_for_password(out);
             connection.write(out);
-            if (!auth_.has_keys()) return begin_session(client, login, {});
-            client.login = std::move(login);
+            if (auth_.has_keys())
+                client.login = std::move(login);
+            else
+                begin_session(client, login, TRY(identify(auth_, login, {}, peer_of(client))));
         }
         return {};
     }
 
-    Checked<> begin_session(Client& client, const Login& login, std::string_view password) {
-        auth::Caller caller = TRY(identify(auth_, login, password, client.connection->peer().host_port().text()));
+    static std::string peer_of(const Client& client) { return client.connection->peer().host_port().text(); }
+
+    void begin_session(Client& client, const Login& login, auth::Caller caller) {
         client.session =
             std::make_unique<Session>(commons_, std::move(caller), login.database, client.pid, login.variables);
         std::string& out = client.session->output;
@@ -265,7 +275,6 @@ class Port final : public Server, private net::Protocol {
         client.application = client.session->application();
         has_changed_ = true;
         client.connection->write_owned(std::exchange(out, {}));
-        return {};
     }
 
     void cancel(const Startup& request) {
@@ -354,6 +363,7 @@ class Port final : public Server, private net::Protocol {
     Options options_;
     const bool requires_tls_;
     Clock& clock_;
+    catalog::Catalog& catalog_;
     auth::Authenticator auth_;
     SpoolSpace space_;
     Commons commons_;

@@ -33,6 +33,7 @@ struct ApiKey {
     sql::StreamScope streams = {};
     sql::StreamScope groups = {};  // the consumer groups that it may use
     RateLimit limit = {};
+    std::string scram = {};  // its verifier (scram.h); "": it cannot log in with SCRAM
     bool operator==(const ApiKey&) const = default;
 };
 

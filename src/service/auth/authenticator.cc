@@ -60,6 +60,11 @@ Status Authenticator::identify(std::string_view secret, std::string_view what, C
     return Error{Errc::unauthorised, "this server does not know the API key"};
 }
 
+const ApiKey* Authenticator::key_named(std::string_view name) const {
+    const auto found = std::ranges::find(keys_, name, &ApiKey::name);
+    return found == keys_.end() ? nullptr : &*found;
+}
+
 void Authenticator::admit(const ApiKey& key, Caller& caller) {
     caller.name = key.name;
     caller.role = key.role;
@@ -127,7 +132,7 @@ const ApiKey* Authenticator::find(std::string_view secret) {
     return found;
 }
 
-void Authenticator::note(Failure reason, const Caller& caller, std::string_view what) {
+void Authenticator::note(Failure reason, const Caller& caller, std::string_view what, std::string_view why) {
     failures_[static_cast<std::size_t>(reason)].add();
     activity_.note_refusal(caller, what, failure_names[static_cast<std::size_t>(reason)]);
     const auto unlogged = key_lines_.take(clock_.monotonic_us());
@@ -135,7 +140,7 @@ void Authenticator::note(Failure reason, const Caller& caller, std::string_view 
     obs::log(obs::Level::warning, "auth_failed",
              {{"reason", failure_names[static_cast<std::size_t>(reason)]},
               {"key", caller.name},
-              {"for", std::string(what)},
+              {"for", why.empty() ? std::string(what) : concat(what, ": ", why)},
               {"peer", caller.peer},
               {"not_logged_before", std::to_string(*unlogged)}});
 }
@@ -170,6 +175,7 @@ bool is_still_valid(const std::string& name, const std::vector<ApiKey>& before, 
     if (key == now.end() || old == before.end()) return now.empty();
     ApiKey same = *old;
     same.limit = key->limit;
+    same.scram = key->scram;
     return same == *key;
 }
 

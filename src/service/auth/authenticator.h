@@ -1,7 +1,7 @@
 // Finds the API key that a client presents, and checks its role and scope. How a secret travels is the protocol's
 // business. Failures are counted, audited, and logged at most once a second, with the peer and never with the secret.
 //
-// Owner: each server has its own. change() and identify() are for its loop; the checks are for any thread.
+// Owner: each server has its own. change(), identify() and key_named() are for its loop; the checks are for any thread.
 #pragma once
 
 #include "auth/api_key.h"
@@ -54,13 +54,15 @@ class Authenticator {
     void change(std::vector<ApiKey> keys);
     Activity& activity() const { return activity_; }
     bool has_keys() const { return !keys_.empty(); }
+    const ApiKey* key_named(std::string_view name) const;  // null: there is none. Valid until change()
     // Sets the name, role and scope of `caller`. Without keys everybody is an admin. Takes as long for a wrong secret
     // as for a right one. Errors: unauthorised; recovering (it may be a stored key, and those are not loaded).
     Status identify(std::string_view secret, std::string_view what, Caller& caller);
     void admit(const ApiKey& key, Caller& caller);  // the same, for a login that the protocol has found
     Status check_loaded() const;                    // errors: recovering
     // For failures that only the protocol can see: no secret, or one in the wrong form.
-    void note(Failure reason, const Caller& caller, std::string_view what);
+    // `why` is only for the log.
+    void note(Failure reason, const Caller& caller, std::string_view what, std::string_view why = {});
     // Counts, audits and logs a failed single sign-on. `caller.name` and `user` are empty unless the provider has
     // confirmed them. Its log lines have a limit of their own, so that other failures do not hide them.
     void note_sign_on(const Caller& caller, std::string_view user, std::string_view why);

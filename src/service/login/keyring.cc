@@ -2,6 +2,7 @@
 //   its answer:   of a fetch that differs, the new digest and all objects; otherwise empty
 #include "login/keyring.h"
 
+#include "auth/scram.h"
 #include "obs/log.h"
 #include "os/thread.h"
 
@@ -20,7 +21,7 @@ constexpr auto catch_up_patience = 1500ms, fetch_patience = 2000ms, spread_patie
 constexpr std::size_t digest_digits = 64;
 constexpr std::size_t logins_of_caller_max = 50;  // so that one caller cannot use up all
 constexpr std::size_t swept_max = 8;              // expired logins that a new one deletes
-constexpr std::size_t ended_at_once_max = 32;      // so that weir-keys soon looks at its wishes again
+constexpr std::size_t ended_at_once_max = 32;     // so that weir-keys soon looks at its wishes again
 
 Format lowest_format(const Parts& parts) {
     Format format = parts.catalog.snapshot()->format;
@@ -79,8 +80,8 @@ void Keyring::run() {
             return one.is_reload;
         });
         const bool is_ready = parts_.catalog.home().ready();
-        const Status loaded =
-            is_last ? Error{Errc::shutting_down, "this node is shutting down"} : load(!wishes.empty() || !is_loaded_ || !ended_.empty());
+        const Status loaded = is_last ? Error{Errc::shutting_down, "this node is shutting down"}
+                                      : load(!wishes.empty() || !is_loaded_ || !ended_.empty());
         publish(false);
         if (is_loaded_ || (is_ready && !is_in_first_shard())) has_started_ = true;
         for (const Wish& one : wishes)
@@ -276,6 +277,7 @@ Result<std::string> Keyring::add_key(const auth::Caller& by, auth::ApiKey key, s
     if (std::ranges::count(trusted.keys, key.name, &auth::ApiKey::name) > 0) return taken;
     std::string secret = os::random_secret();
     key.sha256 = os::Sha256().of(secret);
+    key.scram = TRY(auth::make_scram_verifier(secret));
     apply::ObjectBody body = key_body(key, expires_at_ms, by.name, lowest_format(parts_));
     if (const Status put = change(Step::put, key_kind, key.name, std::move(body)); !put)
         return put.error().code == Errc::conflict ? taken : put.error();

@@ -31,7 +31,7 @@ std::optional<auth::ApiKey> key_of(const std::string& name, const apply::ObjectB
     if (!digest || !role || !streams || !groups) return std::nullopt;
     const auth::RateLimit limit{static_cast<std::uint64_t>(leading_number<std::int64_t>(body[4])),
                                 static_cast<std::uint64_t>(leading_number<std::int64_t>(body[5]))};
-    return auth::ApiKey{name, *digest, *role, streams.value(), groups.value(), limit};
+    return auth::ApiKey{name, *digest, *role, streams.value(), groups.value(), limit, key_detail(body, "scram")};
 }
 
 std::string digest_of_rights(const std::string& origin, const auth::ApiKey& key) {
@@ -141,7 +141,8 @@ Result<Stored> decode(std::string_view bytes) {
     return stored;
 }
 
-apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms, std::string_view made_by, Format format) {
+apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms, std::string_view made_by,
+                           Format format) {
     return {os::hex_of(key.sha256),
             auth::role_name(key.role),
             key.streams.text(","),
@@ -149,7 +150,7 @@ apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms, 
             std::to_string(key.limit.events_per_second),
             std::to_string(key.limit.bytes_per_second),
             std::to_string(expires_at_ms),
-            format >= Format::v5 ? json_object({{"made_by", made_by}}) : ""};
+            format >= Format::v5 ? json_object({{"made_by", made_by}, {"scram", key.scram}}) : ""};
 }
 
 Result<sql::StreamScope> scope_of(std::string_view text) {

@@ -42,6 +42,20 @@ TEST_CASE("a stored key counts until it expires, and only beside an unlimited ad
     REQUIRE(!decode(encode(stored).substr(0, 30)));
 }
 
+TEST_CASE("a stored key has its maker and its verifier from format 5 on") {
+    auth::ApiKey shop = key_named("shop", auth::Role::reader);
+    shop.scram = "verifier";
+    const auto listed = [&shop](Format format, std::size_t members_sent) {
+        const apply::ObjectBody body = key_body(shop, 0, "oidc:\"7\"", format);
+        CHECK(apply::stored_members(*apply::find_catalog_kind(key_kind), body) == members_sent);
+        return in_force({}, decode(encode({object_of(key_kind, "shop", body)})).value(), 0).listed.at(0);
+    };
+    CHECK(listed(Format::v5, 8).made_by == "oidc:\"7\"");
+    CHECK(listed(Format::v5, 8).key == shop);
+    CHECK(listed(Format::v4, 7).made_by.empty());
+    CHECK(listed(Format::v4, 7).key.scram.empty());
+}
+
 TEST_CASE("a login ends at its time, and when its key changes") {
     const auth::ApiKey key = key_named("shop", auth::Role::reader, "shop_*");
     const Stored stored{login_of({basis_of(key), "shop", "", 100})};

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "auth/authenticator.h"
+#include "auth/scram.h"
 #include "intake/ledger.h"
 #include "kafka/detail/survey.h"
 #include "kafka/requests.h"
@@ -15,6 +16,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -49,14 +51,15 @@ struct Login {
         bare_token  // after SaslHandshake 0: the next frame is the token, without a header
     };
     Step next = Step::none;
+    std::optional<auth::ScramExchange> scram;  // nullopt: the mechanism is PLAIN
     bool is_done = false;
     std::shared_ptr<const Client> client;
 };
 
-// SASL PLAIN (RFC 4616) with API keys: the user is the key's name, and the password is the key. `token`: authorisation
-// id, NUL, user, NUL, password. A server without keys takes any user and password.
-// Errors: unauthorised; the connection must end then.
-Status log_in(auth::Authenticator& authenticator, Login& login, std::string_view token);
+// Takes the client's next SASL token, and returns the server's. The user is an API key's name, and the password is the
+// key. A server without keys takes any user and password.
+// Errors: unauthorised, invalid_argument, recovering; the connection must end then.
+Result<std::string> log_in(auth::Authenticator& authenticator, Login& login, std::string_view token);
 
 struct FoundTopic {
     Code code = Code::none;

@@ -267,12 +267,15 @@ void Connections::begin(Peer& peer) {
     peer.waiting.pop_front();
     if (peer.login->next == Login::Step::bare_token) {
         hold(peer, 0, frame.size());
-        if (!log_in(broker_->auth, *peer.login, frame)) return peer.connection.close();
-        return peer.connection.write(bytes_of(be32(0)));
+        const Result<std::string> token = log_in(broker_->auth, *peer.login, frame);
+        if (!token) return peer.connection.close();
+        return peer.connection.write(
+            concat(bytes_of(be32(static_cast<std::int32_t>(token.value().size()))), token.value()));
     }
     if (!peer.login->is_done && !is_part_of_login(key_of_frame(frame))) {
         broker_->auth.note(auth::Failure::missing, peer.login->client->caller, "Kafka");
-        return close(peer, Cause::login, "this server has API keys: use SASL PLAIN, with a key's name and the key");
+        return close(peer, Cause::login,
+                     "this server has API keys: use SASL PLAIN or SCRAM, with a key's name and the key");
     }
     const auto deliver = [this, id = peer.connection.id(),
                           number = peer.first_running + peer.running.size()](Response response) {
