@@ -56,6 +56,7 @@ TEST_CASE("print, whole") {
           "kafka.group_heartbeat_interval = \"5s\"\n"
           "postgres.listen = \"off\"\n"
           "postgres.tls = true\n"
+          "postgres.auth = \"password\"\n"
           "postgres.timeout = \"1m\"\n"
           "postgres.spool_bytes = \"1GiB\"\n"
           "cluster.nodes = []\n"

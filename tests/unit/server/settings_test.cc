@@ -383,7 +383,7 @@ TEST_CASE("a key that is wrong is told by its line and name, never by its digest
          "w.toml:4: auth.keys: " + words + "; the key b is the same key as a");
     says("{nam=\"a\", role=\"admin\", sha256=\"$A\"}",
          "w.toml:3: unknown key auth.keys.nam; did you mean name? (an API key has name, role, sha256 and optionally "
-         "streams, groups, events_per_second and bytes_per_second)");
+         "scram, streams, groups, events_per_second and bytes_per_second)");
     says("{name=\"a\", role=7, sha256=\"$A\"}", "w.toml:3: auth.keys.role: expected a string, not an integer");
     says("\"$A\"", "w.toml:3: auth.keys: expected { name = \"...\", role = \"...\", sha256 = \"...\" }, not a string");
     CHECK(mistakes({}, {}, std::string("auth.keys = \"") + digest_a + '"') ==
