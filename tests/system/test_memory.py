@@ -1,8 +1,10 @@
 """[limits] memory: many large bodies at once are stored or refused, and the server stays below its number."""
 import concurrent.futures
+import contextlib
 import gzip
 import json
 import random
+import select
 import socket
 import threading
 
@@ -60,6 +62,40 @@ def check_stays_within(bodies, headers, events):
 
 def test_memory_bodies_of_sixty_megabytes_at_once_are_stored_or_answered_503():
     check_stays_within([small_events(i, 490_000) for i in range(8)], {}, 490_000)
+
+
+def test_memory_an_upload_that_is_refused_gets_its_answer_however_long_it_goes_on():
+    head = b"POST /v1/streams/t/events HTTP/1.1\r\nHost: localhost\r\nContent-Length: 59000000\r\n\r\n"
+    with Server() as server, contextlib.ExitStack() as stack:
+        def begin():
+            client = stack.enter_context(socket.create_connection(("127.0.0.1", server.port), timeout=60))
+            client.sendall(head)
+            return client
+        server.sql(STREAM_SQL)
+        clients = [begin() for _ in range(8)]
+        part = b" " * 1_000_000
+        for _ in range(58):
+            for client in clients:
+                client.sendall(part)
+            if len(select.select(clients, [], [], 0)[0]) >= 6:
+                break
+        refused = select.select(clients, [], [], 0)[0]
+        assert len(refused) >= 6
+        # A refused client that sends nothing more is closed after some seconds. The others must outlast it.
+        silent = refused.pop()
+        silent_port = "%04X" % silent.getsockname()[1]
+
+        def is_silent_one_closed():
+            for client in refused:
+                client.sendall(b" " * 1000)
+            with open("/proc/net/tcp") as table:
+                rows = [line.split() for line in table]
+            return not any(row[2].endswith(":" + silent_port) and row[9] != "0" for row in rows)
+        wait_for(is_silent_one_closed, "the silent client is closed", 60)
+        for client in refused:
+            client.sendall(part * 10)
+            answer = client.makefile("rb").read().lower()
+            assert answer.startswith(b"http/1.1 503") and b"retry-after:" in answer, answer
 
 
 def test_memory_events_of_ten_megabytes_at_once_are_stored_or_answered_503():

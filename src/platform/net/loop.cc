@@ -26,6 +26,7 @@ namespace {
 
 constexpr std::int64_t opening_us_max = 10'000'000;  // for the PROXY header and the TLS handshake together
 constexpr std::int64_t closing_us_max = 2'000'000;
+constexpr std::int64_t upload_silence_us_max = 10'000'000, upload_us_max = 300'000'000;  // see awaits_uploads
 constexpr unsigned keepalive_s = 60;  // clients may be silent for days, so only this finds those that have vanished
 constexpr int datagrams_a_turn = 32;
 
@@ -179,7 +180,8 @@ class UvConnection final : public Connection {
     Shared& shared_;
     Port& port_;
     const std::uint64_t id_;
-    std::int64_t since_us_;  // of the connection, of start_tls(), or of its closing
+    std::int64_t since_us_;                     // of the connection, of start_tls(), or of its closing
+    std::optional<std::int64_t> discarded_us_;  // when input last came during the closing
     State state_ = State::accepted;
     uv_tcp_t tcp_{};
     os::SocketAddress peer_;
@@ -308,6 +310,7 @@ void UvConnection::on_read(const char* data, ssize_t size) {
     const std::string_view bytes(data, static_cast<std::size_t>(size));
     if (state_ == State::proxy_header) return on_header_bytes(bytes);
     if (state_ == State::handshake) return on_handshake_bytes(bytes);
+    if (state_ == State::closing && port_.options.awaits_uploads) discarded_us_ = shared_.clock.monotonic_us();
     if (!is_open()) return;
     if (!tls_) return shared_.protocol.on_bytes(*this, bytes);
     tls_->feed(bytes);
@@ -464,8 +467,11 @@ void UvConnection::on_written(int status) {
 
 void UvConnection::on_tick() {
     if (is_open()) return;
-    const std::int64_t waited_us = shared_.clock.monotonic_us() - since_us_;
-    if (state_ == State::closing) return waited_us > closing_us_max ? close() : flush();
+    const std::int64_t now_us = shared_.clock.monotonic_us(), waited_us = now_us - since_us_;
+    if (state_ == State::closing) {
+        const bool is_uploading = discarded_us_ && now_us - *discarded_us_ <= upload_silence_us_max;
+        return waited_us > (is_uploading ? upload_us_max : closing_us_max) ? close() : flush();
+    }
     if (waited_us <= opening_us_max) return;
     if (state_ == State::handshake) refuse(Refusal::tls, late_handshake);
     if (state_ == State::proxy_header) refuse(Refusal::protocol, "no PROXY protocol header within 10 s");

@@ -62,8 +62,8 @@ class Connection {
     // call of the protocol. Otherwise `bytes` wait without a copy.
     virtual Sent send(std::string&& bytes) = 0;
     virtual void end_output() = 0;  // asks the client to close, and goes on reading
-    // Sends what is queued and closes, within 2 s. Input is discarded until then, so that no reset overtakes the
-    // output.
+    // Sends what is queued and closes, within 2 s unless the port awaits_uploads. Input is discarded until then, so
+    // that no reset overtakes the output.
     virtual void finish() = 0;
     // For a protocol that begins TLS itself, on a plain connection of a loop with a certificate. Sends `consent` in
     // plain text. The connection is then not open until the handshake is complete, which on_progress() tells; on_open()
@@ -135,6 +135,9 @@ struct PortOptions {
     // Finds vanished clients by output that stays unacknowledged so long. 0: by TCP's keepalive.
     unsigned unacknowledged_ms_max = 0;
     bool lingers_in_drain = false;  // else a stop cuts finish() short once the socket has no input
+    // For clients that send a whole request before they read. finish() then waits while input keeps coming, with gaps
+    // of up to 10 s and for up to 5 minutes. A client that expects no response must get its error sooner than that.
+    bool awaits_uploads = false;
 };
 
 class Loop {

@@ -104,9 +104,10 @@ Result<std::unique_ptr<Loop>> Loop::open(const ServerOptions& options, ServerPar
     self.address_ = bound.address.text();
     // on_accept() has the limit of connections, because guests count too.
     self.net_ = TRY(net::Loop::open({SIZE_MAX, options.rules.tls, tick_ms}, self, parts.clock));
-    self.net_->serve(
-        std::move(bound),
-        {.uses_tls = options.rules.tls != nullptr, .unacknowledged_ms_max = vanished_ms_max, .lingers_in_drain = true});
+    self.net_->serve(std::move(bound), {.uses_tls = options.rules.tls != nullptr,
+                                        .unacknowledged_ms_max = vanished_ms_max,
+                                        .lingers_in_drain = true,
+                                        .awaits_uploads = true});
     self.net_->watch(self.mailbox_->fd(), [&self] { self.on_mail(); });
     self.net_->watch(self.intake_.descriptor(), [&self] { self.on_receipts(); });
     return loop;
@@ -290,7 +291,7 @@ void Loop::linger(Connection& c) {
     c.head_bytes = 0;
     hold(c);
     if (c.half_closed || c.guest != nullptr) return close(c);
-    // finish() allows 2 s, and a slow reader may have longer for what waits.
+    // finish() allows a silent client 2 s, and a slow reader may have longer for what waits.
     c.unsent_bytes == 0 ? c.link->finish() : c.set_reading(true);
 }
 

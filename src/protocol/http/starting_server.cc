@@ -29,7 +29,7 @@ class StartingProtocol final : public StartingServer, private net::Protocol {
         net::Bound bound = TRY(net::bind_port(TRY(os::parse_host_port(address)), false));
         socket_ = net::Socket(::fcntl(bound.tcp.descriptor(), F_DUPFD_CLOEXEC, 0));
         loop_ = TRY(net::Loop::open({visitors_max, certificate}, *this, clock_));
-        loop_->serve(std::move(bound), {.uses_tls = certificate != nullptr});
+        loop_->serve(std::move(bound), {.uses_tls = certificate != nullptr, .awaits_uploads = true});
         thread_ = os::start_thread("weir-starting", [this] { loop_->run(); });
         return {};
     }

@@ -33,7 +33,7 @@ struct HandClock final : Clock {
 };
 
 // Greets a client with its address, and sends back what it sends. "TLS?" asks for TLS, and "much" for two
-// large sends, after which it finishes.
+// large sends, after which it finishes. "bye" makes it finish at once.
 class Echo final : public Protocol {
   public:
     explicit Echo(PortOptions port = {}, tls::ContextPtr certificate = nullptr) {
@@ -55,6 +55,14 @@ class Echo final : public Protocol {
         return all.empty() ? "(nothing)" : all.front();
     }
 
+    // Moves the clock on, and returns when the loop has acted on that.
+    void pass_seconds(std::int64_t seconds) {
+        await_ticks();
+        clock.us += seconds * 1'000'000;
+        await_ticks();
+    }
+
+    std::atomic<int> closed{0};
     HandClock clock;
     std::atomic<std::size_t> read_bytes{read_bytes_max};
     os::HostPort address;
@@ -69,6 +77,7 @@ class Echo final : public Protocol {
                 queued_ += connection.send(std::string(much_bytes, letter)) == Sent::queued ? 1 : 0;
             return;
         }
+        if (bytes == "bye") return connection.finish();
         if (bytes != "TLS?") return connection.write(bytes);
         if (!connection.start_tls("S")) connection.write("too early ");
     }
@@ -79,13 +88,21 @@ class Echo final : public Protocol {
     void on_end(Connection& connection, bool /*is_cut*/) override { connection.finish(); }
     void on_progress(Connection& connection) override { connection.set_reading(connection.unsent_bytes() == 0); }
     void on_refused(Connection&, Refusal, const std::string& why) override { notes_.post(std::string(why)); }
-    void on_closed(Connection&) override {}
+    void on_closed(Connection&) override { ++closed; }
+    void on_tick() override { ticks_.post(1); }
     void on_datagram(std::size_t, std::string_view bytes, const os::SocketAddress&) override {
         notes_.post(std::string(bytes));
     }
     void on_drain() override {}
 
+    void await_ticks() {
+        ticks_.drain();
+        for (std::size_t count = 0; count < 3; count += ticks_.drain().size())
+            ticks_.wait_for(std::chrono::seconds(20));
+    }
+
     os::Inbox<std::string> notes_{0};
+    os::Inbox<int> ticks_{0};
     int queued_ = 0;
 };
 
@@ -162,6 +179,25 @@ TEST_CASE("Sends that have to wait keep their order, and each is reported") {
     peer.send("much");
     const bool is_whole = peer.rest() == std::string(much_bytes, 'a') + std::string(much_bytes, 'b');
     CHECK(is_whole);
+}
+
+TEST_CASE("A client that is still uploading keeps its finished connection, within limits") {
+    const auto seconds_kept = [](bool awaits_uploads, std::int64_t gap_s, std::int64_t first_gap_s) {
+        Echo echo({.awaits_uploads = awaits_uploads});
+        const Peer peer(echo.address);
+        peer.send("bye");
+        CHECK(peer.rest() == "127.0.0.1 ");
+        echo.pass_seconds(first_gap_s);
+        for (int gaps = 0; echo.closed == 0 && gaps < 2; gaps++) {
+            peer.send("more");
+            echo.pass_seconds(gap_s);
+        }
+        return echo.closed == 0 ? -1 : echo.clock.us / 1'000'000;
+    };
+    CHECK(seconds_kept(true, 9, 1) == -1);
+    CHECK(seconds_kept(true, 11, 1) == 12);
+    CHECK(seconds_kept(true, 9, 3) == 3);
+    CHECK(seconds_kept(false, 9, 1) == 10);
 }
 
 TEST_CASE("No other program can bind a UDP port that is served") {

@@ -6,8 +6,8 @@
 //   handshake -> idle                                                  (HTTPS only)
 //   idle -> head -> body | discarding -> busy -> sending -> idle        (sending: the answer waits for the socket)
 //                         body -> upgraded                              (a WebSocket: frames both ways, until its end)
-//     any -> lingering -> closed       the last answer is out; what the client still sends is thrown away for a
-//                                      moment, so that a reset does not take the answer with it
+//     any -> lingering -> closed       the last answer is out; what the client still sends is thrown away until
+//                                      it stops, so that a reset does not take the answer with it
 //
 // Owner: the loop's thread; open(), address() and stop() are for the main thread.
 #pragma once
