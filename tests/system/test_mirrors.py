@@ -1,5 +1,6 @@
 """A PostgreSQL source against a real PostgreSQL. Cases that need no restart share one, and run side by side."""
 import concurrent.futures
+import contextlib
 import json
 import os
 import shutil
@@ -283,6 +284,209 @@ def test_mirrors_keep_every_row_and_value():
     with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
         side_by_side(postgres, server, lost_slots, stream_misses_nothing, rejected_rows, new_columns, values_of_types,
                      keys_and_truncate, stream_of_changes, unchanged_values, no_key, partitions, migrations)
+
+
+def is_unpublished(t, slot):
+    becomes(lambda: t.there(f"SELECT 1 FROM pg_publication WHERE pubname = '{slot}'"), [], "the publication")
+    t.there("UPDATE @ SET v = v + 1; DELETE FROM @ WHERE id = 1")
+
+
+def loses_its_key(t):
+    t.there("CREATE TABLE @ (id int CONSTRAINT @_key PRIMARY KEY, v int); INSERT INTO @ VALUES (1, 0), (2, 0)")
+    t.begin()
+    slot, = t.source("slot")
+    for pauses in False, True:
+        if pauses:
+            t.pause()
+        t.there("ALTER TABLE @ DROP CONSTRAINT @_key")
+        is_unpublished(t, slot)
+        t.is_in("stopped", "has no key", "dropped its publication", "FROM BEGINNING")
+        t.there("ALTER TABLE @ ADD CONSTRAINT @_key PRIMARY KEY (id)")
+        t.here("RESUME SOURCE @")
+        t.is_in("stopped", "FROM BEGINNING")
+        t.here("RESUME SOURCE @ FROM BEGINNING")
+        t.is_in("running")
+        t.agrees()
+    t.there("ALTER TABLE @ RENAME TO @_old")
+    t.is_in("retrying", "has no table")
+    t.there("ALTER TABLE @_old REPLICA IDENTITY NOTHING; CREATE VIEW @ AS TABLE @_old")
+    is_unpublished(t, slot)
+
+
+def gains_a_partition_without_a_key(t):
+    t.there("CREATE TABLE @ (id int, v int) PARTITION BY RANGE (id); ALTER TABLE @ REPLICA IDENTITY FULL")
+    t.here("CREATE STREAM @ " + CHANGES)
+    t.begin()
+    t.there("CREATE TABLE @_a PARTITION OF @ DEFAULT; INSERT INTO @ VALUES (1, 0)")
+    is_unpublished(t, *t.source("slot"))
+    t.is_in("stopped", "_a has no key")
+
+
+def generated_columns(t):
+    """Only PostgreSQL 18 and later refuse these UPDATEs, and have virtual columns."""
+    t.there("CREATE TABLE @ (id int PRIMARY KEY, twice int GENERATED ALWAYS AS (v * 2) STORED, v int);"
+            "ALTER TABLE @ REPLICA IDENTITY FULL; INSERT INTO @ (id, v) VALUES (1, 0), (2, 0), (3, 0)")
+    t.here("CREATE TABLE @ (id INTEGER PRIMARY KEY, twice INTEGER, v INTEGER)")
+    t.begin()
+    t.there("UPDATE @ SET v = 1; DELETE FROM @ WHERE id = 3")
+    t.agrees("SELECT id, v FROM @ ORDER BY id")
+    assert t.source("written") == [3 + 4] and t.here("SELECT count(twice) FROM @") == [[0]]
+    if int(t.there("SHOW server_version_num")[0]) < 180000:
+        return
+    slot = t.pause()
+    t.there(f"ALTER PUBLICATION {slot} SET (publish_generated_columns = none)")  # as version 0.3 made it
+    becomes(lambda: t.there(f"SELECT pubgencols FROM pg_publication WHERE pubname = '{slot}'"), ["s"], "the option")
+    t.there("ALTER TABLE @ ADD COLUMN thrice int GENERATED ALWAYS AS (v * 3) VIRTUAL")
+    is_unpublished(t, slot)
+    t.is_in("stopped", "virtual column thrice")
+    t.is_refused("virtual column thrice", statement="RESUME SOURCE @ FROM BEGINNING")
+
+
+def is_copied_after(t, migration):
+    """Returns whether the source writes row 1 again, which no migration changes by a statement."""
+    def written():
+        return t.here('SELECT count(*) FROM "@ (changes)" WHERE id = 1')[0][0]
+
+    def confirms():
+        end, = t.there("SELECT pg_current_wal_lsn()")
+        becomes(lambda: t.there(f"SELECT confirmed_flush_lsn >= '{end}' FROM pg_replication_slots "
+                                f"WHERE slot_name = '{slot}'"), ["t"], "the slot")
+    before, (slot,) = written(), t.source("slot")
+    t.there(migration)
+    for _ in range(2):  # an idle source confirms only when it has inspected the table
+        t.there("SELECT pg_logical_emit_message(true, 'test', '')")
+        confirms()
+    t.is_in("running")
+    t.agrees("SELECT id, v FROM @ ORDER BY id")
+    return written() > before
+
+
+def harmless_migrations(t):
+    t.there("CREATE TYPE @_state AS ENUM ('new'); CREATE TABLE @ (id int PRIMARY KEY, v varchar(5), s @_state);"
+            "INSERT INTO @ VALUES (1, 'a')")
+    t.begin()
+    assert not is_copied_after(t, "ALTER TABLE @ ALTER v SET DEFAULT 'b', ALTER v SET NOT NULL;"
+                                  "ALTER TABLE @ ALTER v TYPE varchar(9);"
+                                  "GRANT SELECT (v) ON @ TO PUBLIC; ALTER TYPE @_state ADD VALUE 'old' BEFORE 'new';"
+                                  "INSERT INTO @ VALUES (2)")
+    assert not is_copied_after(t, "CLUSTER @ USING @_pkey")
+    assert is_copied_after(t, "ALTER TABLE @ ALTER v TYPE varchar(9) USING upper(v)")
+
+
+def new_partitions(t):
+    t.there("CREATE TABLE @ (id int PRIMARY KEY, v text DEFAULT 'x') PARTITION BY LIST (id);"
+            "CREATE TABLE @_1 PARTITION OF @ FOR VALUES IN (1); INSERT INTO @ VALUES (1)")
+    t.begin()
+    attach = "CREATE TABLE @_{0} (LIKE @ INCLUDING ALL); {1}; ALTER TABLE @ ATTACH PARTITION @_{0} FOR VALUES IN ({0})"
+    assert not is_copied_after(t, "CREATE TABLE @_2 PARTITION OF @ FOR VALUES IN (2); INSERT INTO @ VALUES (2);" +
+                               attach.format(3, ""))
+    assert is_copied_after(t, attach.format(4, "INSERT INTO @_4 VALUES (4)"))
+    assert is_copied_after(t, "ALTER TABLE @ DETACH PARTITION @_2; UPDATE @_2 SET v = 'y';"
+                              "ALTER TABLE @ ATTACH PARTITION @_2 FOR VALUES IN (2)")
+
+
+def masked_key(t):
+    def agrees():
+        want = t.postgres.table(f"SELECT email, n, length(doc) FROM {t.name} ORDER BY n")
+        hashed = [[t.here(f"SELECT mask_hash('{email}')")[0][0], *rest] for email, *rest in want]
+        becomes(lambda: t.here("SELECT email, n, length(doc) FROM @ ORDER BY n"), hashed, "the mirror")
+    t.there("CREATE TABLE @ (email text PRIMARY KEY, n int, doc text);"
+            f"INSERT INTO @ SELECT 'user' || i, i, {LARGE} FROM generate_series(1, 4) i")
+    t.here("CREATE TABLE @ (email TEXT PRIMARY KEY, n INTEGER, doc TEXT) MASK ('$.email' AS HASH)")
+    t.begin()
+    t.there("UPDATE @ SET n = 5 WHERE n = 1; UPDATE @ SET email = 'other' WHERE n = 2; DELETE FROM @ WHERE n = 3")
+    agrees()
+    t.pause()
+    t.there("DELETE FROM @ WHERE n = 4")
+    t.here("RESUME SOURCE @ FROM BEGINNING")
+    t.is_in("running")
+    agrees()
+
+
+@contextlib.contextmanager
+def open_transaction(t, statements):
+    with subprocess.Popen(t.postgres.psql(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as session:
+        print(f"BEGIN; {statements.replace('@', t.name)}; SELECT 'done';", file=session.stdin, flush=True)
+        assert session.stdout.readline() == "done\n"
+        yield
+        print("COMMIT;", file=session.stdin)
+
+
+def from_now(t):
+    t.there("CREATE TABLE @ (id int PRIMARY KEY); INSERT INTO @ VALUES (0)")
+    t.here("CREATE STREAM @ " + CHANGES)
+    t.here("CREATE SOURCE @ FROM pg('@') INTO @ FROM NOW")
+    assert t.source("state") == ["running"]
+    t.there("INSERT INTO @ VALUES (1)")
+    t.has_events(("c", None, {"id": 1}))
+
+
+def waits_for_no_lock(t):
+    t.there("CREATE TABLE @ (id int PRIMARY KEY, v int); INSERT INTO @ VALUES (1, 0)")
+    with open_transaction(t, "LOCK @ IN SHARE UPDATE EXCLUSIVE MODE"):
+        t.here("CREATE SOURCE @ FROM pg('@') INTO @")
+        t.is_in("retrying", "lock timeout")
+    t.is_in("running")
+    t.agrees()
+
+
+def copy_is_older_than_changes(t):
+    t.there("CREATE TABLE @ (id int PRIMARY KEY, v int); INSERT INTO @ VALUES (1, 0)")
+    t.here("CREATE STREAM @ " + CHANGES)
+    with open_transaction(t, "INSERT INTO @ VALUES (2, 0)"):
+        t.here("CREATE SOURCE @ FROM pg('@') INTO @")
+        becomes(lambda: t.there("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'transactionid'"), ["1"],
+                "the snapshot waits")
+        waiting_ms, = t.there("SELECT floor(extract(epoch FROM now()) * 1000)::bigint")
+    t.is_in("running")
+    assert t.here(f"SELECT count(*) FROM @ WHERE op = 'r' AND _value ->> 'ts_ms' < {waiting_ms}") == [[2]]
+
+
+def test_mirrors_never_make_the_applications_statements_fail():
+    with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
+        side_by_side(postgres, server, loses_its_key, gains_a_partition_without_a_key, generated_columns,
+                     waits_for_no_lock)
+
+
+def test_mirrors_copy_again_only_if_they_must_and_then_keep_their_rows():
+    with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
+        side_by_side(postgres, server, harmless_migrations, new_partitions, masked_key, from_now)
+        side_by_side(postgres, server, copy_is_older_than_changes)
+
+
+def test_mirrors_follow_a_promoted_standby_only_if_it_has_all_commits():
+    with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
+        t, data = Case(postgres, server, "t"), os.path.join(postgres.folder, "data")
+
+        def fail_over(lost_statements):
+            """The standby is a copy of the files, so it has the slot, as a synchronised one has."""
+            t.pause()
+            postgres.run("pg_ctl", "stop")
+            subprocess.run(["cp", "-a", data, data + ".standby"], check=True)
+            if lost_statements:
+                postgres.start()
+                t.here("RESUME SOURCE @")
+                t.there(lost_statements)
+                t.agrees()
+                t.pause()
+                postgres.crash()
+            shutil.rmtree(data)
+            os.rename(data + ".standby", data)
+            open(os.path.join(data, "standby.signal"), "w").close()
+            postgres.start()
+            postgres.run("pg_ctl", "promote")
+            t.there("SELECT pg_switch_wal(); INSERT INTO @ SELECT max(id) + 1 FROM @")
+            t.here("RESUME SOURCE @")
+        t.there("CREATE TABLE @ (id int PRIMARY KEY, v int); INSERT INTO @ VALUES (1)")
+        t.begin()
+        fail_over("")
+        t.agrees()
+        assert t.source("state, written") == ["running", 2]
+        fail_over("INSERT INTO @ VALUES (100)")
+        t.is_in("stopped", "failed over", "timeline 3", "FROM BEGINNING")
+        t.here("RESUME SOURCE @ FROM BEGINNING")
+        t.is_in("running")
+        t.agrees()
 
 
 def test_mirrors_are_placed_as_tables_are_whichever_node_is_asked():

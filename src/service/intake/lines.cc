@@ -134,6 +134,13 @@ Result<std::optional<replica::IngestRequest>> decode_copied_batch(const Parts& p
     return decode_here(parts, stream, work, std::move(batch));
 }
 
+Result<std::string> masked_event(const record::Schema& schema, std::uint64_t secret, std::string_view event) {
+    if (schema.masks.empty()) return std::string(event);
+    std::string line = TRY(Masker(schema, secret, true).body(record::BodyShape::ndjson, event));
+    if (line.ends_with('\n')) line.pop_back();
+    return line;
+}
+
 replica::IngestOutcome insert(const Parts& parts, const record::StreamPtr& stream, std::string body,
                               std::span<const PartitionNo> partitions, bool is_dry_run) {
     replica::IngestOutcome all;

@@ -7,6 +7,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 
 namespace weir::intake {
 
@@ -17,6 +18,9 @@ Result<std::optional<replica::IngestRequest>> decode_lines(const Parts& parts, c
 // does not apply, and a time that is too far ahead counts as it does over HTTP.
 Result<std::optional<replica::IngestRequest>> decode_copied_batch(const Parts& parts, const record::StreamPtr& stream,
                                                                   std::int32_t partition, std::string batch);
+
+// Returns the JSON object `event` as a stream with `schema` stores it. Errors: too_large.
+Result<std::string> masked_event(const record::Schema& schema, std::uint64_t secret, std::string_view event);
 
 // For INSERT: stores NDJSON, or a batch of another stream's records, and blocks until that is committed. `partitions`
 // has the partition that each record had there, and is empty for NDJSON. Only the leader takes a batch. A dry run of

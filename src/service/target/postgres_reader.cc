@@ -19,12 +19,51 @@ constexpr const char* reader_settings =
     "SET extra_float_digits = 3; SET row_security = off; SET statement_timeout = 0; SET jit = off; "
     "SET idle_in_transaction_session_timeout = 0; SET application_name = ";
 
+constexpr int failover_slots_since = 170'000, generated_columns_since = 180'000;
+// From version 18 on, the UPDATEs of a table with REPLICA IDENTITY FULL fail unless these columns are published.
+constexpr const char* publish_generated = "publish_generated_columns = stored";
+
 // The table $1, or its partitions. pg_partition_tree() would wait for their locks.
 constexpr const char* with_leaves = R"sql(
 WITH RECURSIVE tree(id) AS (
   SELECT $1::oid UNION ALL
   SELECT inhrelid FROM tree JOIN pg_inherits ON inhparent = id JOIN pg_class c ON c.oid = inhrelid WHERE relispartition),
 leaves AS (SELECT c.* FROM tree JOIN pg_class c ON c.oid = id WHERE relkind <> 'p') )sql";
+
+// Finds one whose UPDATEs PostgreSQL refuses while it is published, and the virtual column if that is the reason.
+constexpr const char* select_harmed_leaf = R"sql(
+SELECT l.oid::regclass, attname FROM leaves l
+LEFT JOIN pg_attribute ON relreplident = 'f' AND attrelid = l.oid AND attgenerated = 'v' AND NOT attisdropped
+WHERE attname IS NOT NULL OR relreplident <> 'f' AND NOT EXISTS (
+  SELECT FROM pg_index WHERE indrelid = l.oid AND indimmediate AND indisvalid AND
+    CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END) LIMIT 1)sql";
+
+// The row of pg_inherits is written again when a partition is detached and attached. age() is negative for old ones.
+constexpr const char* select_partitions = R"sql(
+WITH RECURSIVE tree(id, attachments, age) AS (
+  SELECT $1::oid, '', 0 UNION ALL
+  SELECT inhrelid, concat(attachments, ' ', i.xmin), age(i.xmin) FROM tree JOIN pg_inherits i ON inhparent = id)
+SELECT concat(id, ' ', relfilenode, attachments) FROM tree JOIN pg_class ON oid = id WHERE relkind <> 'p'
+ORDER BY age < 0, age)sql";
+
+// Finds the partition $1 of the table $2 if it was never truncated, and is still empty or was created as a partition.
+// ATTACH PARTITION updates the catalog's row of each column, so none then has the xmin and cmin of a system column's.
+constexpr const char* select_attached_empty = R"sql(
+SELECT 1 FROM pg_class WHERE oid = $1::oid AND relfilenode = oid AND (NOT EXISTS (
+  SELECT FROM pg_partition_ancestors($1::oid) WHERE relid <> $2::oid AND NOT EXISTS (
+    SELECT FROM pg_attribute a JOIN pg_attribute s USING (attrelid) WHERE attrelid = relid AND s.attname = 'ctid'
+      AND a.attnum > 0 AND NOT a.attisdropped AND a.xmin = s.xmin AND a.cmin = s.cmin)) OR pg_relation_size(oid) = 0))sql";
+
+constexpr const char* select_enum_labels = R"sql(
+WITH RECURSIVE types(id) AS (
+  SELECT atttypid FROM pg_attribute WHERE attrelid = $1 UNION
+  SELECT CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END FROM types JOIN pg_type ON oid = id)
+SELECT concat(e.oid, ' ', enumlabel) FROM types JOIN pg_enum e ON enumtypid = id ORDER BY e.oid DESC)sql";
+
+// Older versions lack pubgencols.
+constexpr const char* select_publication = R"sql(
+SELECT prrelid, to_jsonb(p) ->> 'pubgencols' = 'n'
+FROM pg_publication p JOIN pg_publication_rel ON prpubid = p.oid WHERE pubname = $1)sql";
 
 // A partition must log the key of its table $1, whose REPLICA IDENTITY is $2.
 constexpr const char* select_unsafe_leaves = R"sql(
@@ -62,6 +101,12 @@ SELECT to_jsonb(s) ->> 'wal_status' IS DISTINCT FROM 'lost' AND to_jsonb(s) ->> 
   (SELECT min(prrelid::bigint) FROM pg_publication p JOIN pg_publication_rel ON prpubid = p.oid WHERE pubname = $1)
 FROM pg_replication_slots s WHERE slot_name = $1)sql";
 
+std::string lacks_replicated_key(const std::string& table) {
+    return table +
+           " has no key that PostgreSQL replicates, so publishing it would make its UPDATEs fail. Add a primary key, "
+           "or set its REPLICA IDENTITY to an index or to FULL";
+}
+
 // For SQL. Each part of `target` keeps its letter case, with or without double quotes.
 std::string source_table_name(std::string_view target) {
     std::string schema, part;
@@ -98,17 +143,34 @@ Result<std::unique_ptr<PostgresReader>> PostgresReader::open(const connection::C
 Result<std::unique_ptr<PostgresClient>> PostgresReader::connect(bool replicates) const {
     auto client = std::make_unique<PostgresClient>();
     TRY(client->connect(connection_, replicates));
-    TRY(client->run_script(reader_settings + in_sql_quotes(application_, '\'')));
+    // Other sessions queue behind one that waits for a lock. A new slot only waits for transactions to end, and must.
+    TRY(client->run_script(concat(reader_settings, in_sql_quotes(application_, '\''),
+                                  "; SET lock_timeout = ", replicates ? "0" : "'100ms'")));
     return client;
 }
 
+Result<int> PostgresReader::server_version() {
+    return leading_number<int>(TRY(sql_->run("SHOW server_version_num"))[0]);
+}
+
+// It reads one snapshot, because half of a migration would look like a change that needs no copy.
 Result<PostgresTable> PostgresReader::describe(const std::string& target) {
+    if (has_snapshot_) return describe_in_snapshot(target);
+    TRY(sql_->execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
+    Result<PostgresTable> table = describe_in_snapshot(target);
+    if (const Status ended = sql_->execute("ROLLBACK"); table && !ended) return ended.error();
+    return table;
+}
+
+Result<PostgresTable> PostgresReader::describe_in_snapshot(const std::string& target) {
     PostgresTable table;
     table.name = source_table_name(target);
     const auto found = TRY(sql_->run(
-        "SELECT oid, relkind, relreplident, relpersistence FROM pg_class WHERE oid = to_regclass($1)", {table.name}));
+        "SELECT oid, relkind, relreplident, relpersistence, relfilenode FROM pg_class WHERE oid = to_regclass($1)",
+        {table.name}));
     if (found.empty()) return make_error(Errc::not_found, "PostgreSQL has no table ", table.name);
     table.id = leading_number<std::uint32_t>(found[0]);
+    table.file = leading_number<std::uint32_t>(found[4]);
     table.is_partitioned = found[1] == "p";
     if ((found[1] != "r" && !table.is_partitioned) || found[3] != "p")
         return make_error(Errc::unsupported, "PostgreSQL cannot replicate ", table.name, ": it is no logged table");
@@ -128,14 +190,40 @@ Result<PostgresTable> PostgresReader::describe(const std::string& target) {
     }
     auto unsafe = TRY(sql_->run(concat(with_leaves, select_unsafe_leaves), {found[0], found[2]}));
     if (found[2] != "f" && std::ranges::none_of(table.columns, &PostgresColumn::is_key)) unsafe = {table.name};
-    if (!unsafe.empty())
-        return make_error(Errc::unsupported, unsafe[0],
-                          " has no key that PostgreSQL replicates, so publishing it would make its UPDATEs fail. Add a "
-                          "primary key, or set its REPLICA IDENTITY to an index or to FULL");
-    if (table.is_partitioned)
-        table.partitions = TRY(
-            sql_->run(concat(with_leaves, "SELECT array_agg(relfilenode ORDER BY oid) FROM leaves"), {found[0]}))[0];
+    std::string harm = unsafe.empty() ? TRY(harm_of_publishing(found[0])) : lacks_replicated_key(unsafe[0]);
+    if (!harm.empty()) return Error{Errc::unsupported, std::move(harm)};
+    table.enum_labels = TRY(sql_->run(select_enum_labels, {found[0]}));
+    if (!table.is_partitioned) return table;
+    table.partitions = TRY(sql_->run(select_partitions, {found[0]}));
+    table.partition_files =
+        TRY(sql_->run(concat(with_leaves, "SELECT array_agg(relfilenode ORDER BY oid) FROM leaves"), {found[0]}))[0];
     return table;
+}
+
+// Returns "" if there is none.
+Result<std::string> PostgresReader::harm_of_publishing(const std::string& table_id) {
+    const auto harmed = TRY(sql_->run(concat(with_leaves, select_harmed_leaf), {table_id}));
+    if (harmed.empty()) return std::string();
+    if (harmed[1].empty()) return lacks_replicated_key(harmed[0]);
+    return concat(harmed[0], " has REPLICA IDENTITY FULL and the virtual column ", harmed[1],
+                  ", so publishing it would make its UPDATEs fail. Set its REPLICA IDENTITY to a key");
+}
+
+Result<bool> PostgresReader::was_attached_empty(const PostgresTable& table, const std::string& partition) {
+    const std::string id = partition.substr(0, partition.find(' '));
+    return !TRY(sql_->run(select_attached_empty, {id, std::to_string(table.id)})).empty();
+}
+
+Result<std::string> PostgresReader::make_publication_harmless() {
+    const auto published = TRY(sql_->run(select_publication, {slot_}));
+    if (published.empty()) return std::string();
+    std::string harm = TRY(harm_of_publishing(published[0]));
+    // ALTER PUBLICATION ... DROP TABLE would wait for the table's lock, which the rest of the migration may hold.
+    if (!harm.empty())
+        TRY(sql_->execute("DROP PUBLICATION IF EXISTS " + slot_));
+    else if (published[1] == "t")
+        TRY(sql_->execute(concat("ALTER PUBLICATION ", slot_, " SET (", publish_generated, ')')));
+    return harm;
 }
 
 Result<std::string> PostgresReader::type_name(std::uint32_t type_id) {
@@ -184,17 +272,25 @@ Result<PostgresReader::Server> PostgresReader::connect_replication() {
     replication_ = TRY(std::move(client));
     const auto found = TRY(replication_->run_script("IDENTIFY_SYSTEM"));
     if (found.size() < 3) return Error{Errc::io, "PostgreSQL has not identified itself"};
-    return Server{found[0], lsn_of_text(found[2])};
+    return Server{found[0], leading_number<std::uint32_t>(found[1]), lsn_of_text(found[2])};
+}
+
+Result<std::uint64_t> PostgresReader::end_of_timeline(const Server& server, std::uint32_t timeline) {
+    if (server.timeline < timeline) return std::uint64_t{0};
+    const auto file = TRY(replication_->run_script(concat("TIMELINE_HISTORY ", server.timeline)));
+    if (file.size() < 2) return Error{Errc::io, "PostgreSQL has not sent the history of its timeline"};
+    return timeline_end(file[1], timeline);
 }
 
 Status PostgresReader::publish(const PostgresTable& table) {
-    return sql_->execute(concat("CREATE PUBLICATION ", slot_, " FOR TABLE ONLY ", table.name,
-                                table.is_partitioned ? " WITH (publish_via_partition_root)" : ""));
+    std::string options = concat("publish_via_partition_root = ", table.is_partitioned ? "true" : "false");
+    if (TRY(server_version()) >= generated_columns_since) options += concat(", ", publish_generated);
+    return sql_->execute(concat("CREATE PUBLICATION ", slot_, " FOR TABLE ONLY ", table.name, " WITH (", options, ')'));
 }
 
-Result<std::uint64_t> PostgresReader::take_snapshot(const PostgresTable& table, bool keeps_slot) {
-    constexpr int failover_since = 170'000;
-    const bool fails_over = leading_number<int>(TRY(sql_->run("SHOW server_version_num"))[0]) >= failover_since;
+Result<PostgresReader::Snapshot> PostgresReader::take_snapshot(const PostgresTable& table, bool keeps_slot) {
+    const bool fails_over = TRY(server_version()) >= failover_slots_since;
+    const auto before = TRY(sql_->run("SELECT floor(extract(epoch FROM now()) * 1000)::bigint - 1"));
     std::string temporary = application_;
     std::ranges::replace(temporary, ' ', '_');
     const auto made = TRY(replication_->run_script(
@@ -203,23 +299,22 @@ Result<std::uint64_t> PostgresReader::take_snapshot(const PostgresTable& table, 
     if (made.size() < 3) return Error{Errc::io, "PostgreSQL has not exported a snapshot"};
     TRY(sql_->run_script(concat("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT ",
                                 in_sql_quotes(made[2], '\''), "; SELECT FROM ", table.name, " LIMIT 0")));
+    has_snapshot_ = true;
     if (keeps_slot) TRY(replication_->run_script("DROP_REPLICATION_SLOT " + temporary));
     // That SELECT keeps ALTER TABLE out. If one came before it, the table may look empty in the snapshot.
     const auto rewritten = TRY(sql_->run(
         concat(with_leaves, "SELECT 1 FROM leaves WHERE relfilenode IS DISTINCT FROM pg_relation_filenode(oid)"),
         {std::to_string(table.id)}));
     if (!rewritten.empty()) return make_error(Errc::conflict, table.name, " was rewritten while its copy began");
-    return lsn_of_text(made[1]);
+    return Snapshot{lsn_of_text(made[1]), leading_number<std::int64_t>(before[0])};
 }
 
-Result<std::int64_t> PostgresReader::begin_copy(const PostgresTable& table) {
-    const auto now = TRY(sql_->run("SELECT floor(extract(epoch FROM now()) * 1000)::bigint"));
+Status PostgresReader::begin_copy(const PostgresTable& table) {
     std::string names;
     for (const PostgresColumn& column : table.columns)
         names += (names.empty() ? "" : ", ") + in_sql_quotes(column.name, '"');
-    TRY(sql_->run(
-        concat("COPY (SELECT ", names, table.is_partitioned ? " FROM " : " FROM ONLY ", table.name, ") TO STDOUT")));
-    return leading_number<std::int64_t>(now[0]);
+    return sql_->execute(
+        concat("COPY (SELECT ", names, table.is_partitioned ? " FROM " : " FROM ONLY ", table.name, ") TO STDOUT"));
 }
 
 Result<bool> PostgresReader::next_row(PostgresRow& row) {
@@ -229,6 +324,7 @@ Result<bool> PostgresReader::next_row(PostgresRow& row) {
 }
 
 Status PostgresReader::end_snapshot() {
+    has_snapshot_ = false;
     return sql_->execute("COMMIT");
 }
 

@@ -224,4 +224,11 @@ std::uint64_t lsn_of_text(std::string_view text) {
     return std::uint64_t{high} << 32 | low;
 }
 
+// Each line has a timeline, its end and a reason, with tabs between them.
+std::uint64_t timeline_end(std::string_view history, std::uint32_t timeline) {
+    const std::string lines = concat('\n', history), start = concat('\n', timeline, '\t');
+    const std::size_t at = lines.find(start);
+    return at == std::string::npos ? 0 : lsn_of_text(std::string_view(lines).substr(at + start.size()));
+}
+
 }  // namespace weir::target

@@ -58,5 +58,7 @@ std::string wal_confirmation(std::uint64_t lsn, bool wants_reply);
 
 std::string lsn_text(std::uint64_t lsn);           // "16/B374D848"
 std::uint64_t lsn_of_text(std::string_view text);  // 0: it is none
+// Returns the LSN at which `timeline` ends according to a history file, or 0 if the file does not list it.
+std::uint64_t timeline_end(std::string_view history, std::uint32_t timeline);
 
 }  // namespace weir::target

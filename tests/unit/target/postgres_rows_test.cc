@@ -84,5 +84,12 @@ TEST_CASE("a replication message is read whole or refused") {
     CHECK(lsn_text(lsn_of_text("16/B374D848")) == "16/B374D848");
 }
 
+TEST_CASE("a history file says where each earlier timeline ends") {
+    const std::string history = "1\t0/3000158\tno recovery target specified\n\n12\tA/B0\tbefore 2\t\n";
+    CHECK(timeline_end(history, 1) == 0x3000158);
+    CHECK(timeline_end(history, 12) == 0xA000000B0);
+    CHECK(timeline_end(history, 2) == 0);
+}
+
 }  // namespace
 }  // namespace weir::target

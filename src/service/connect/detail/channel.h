@@ -7,7 +7,8 @@
 //   table   server    the same, target, reader's key id and secret    -
 //   describe  server  the same, table, "table" if it needs a key      -
 //   drop_slot server  the same, slot                                  -
-//   run     server    the same, definition, folder, run, format       -
+//   run     server    the same, definition, folder, run, format,      -
+//                     ms to wait first, the secret of MASK or ""
 //   load    process   part                                            its text
 //   save    process   part, text                                      (once it is in the log)
 //   store   process   progress, events as NDJSON                      how many were rejected

@@ -36,7 +36,9 @@ void members_of_progress(auto& p, const auto& visit) {
 void members_of_slot(auto& s, const auto& visit) {
     visit("system", s.system), visit("lsn", s.lsn), visit("commit", s.commit), visit("changes", s.changes);
     visit("copied", s.copied), visit("slot_bytes", s.bytes), visit("slot_limit", s.bytes_limit);
-    visit("lag_ms", s.lag_ms);
+    visit("lag_ms", s.lag_ms), visit("timeline", s.timeline), visit("table_columns", s.table.columns);
+    visit("table_file", s.table.file), visit("table_partitions", s.table.partitions);
+    visit("table_enum_labels", s.table.enum_labels);
 }
 
 void members_of_refusal(auto& r, const auto& visit) {

@@ -64,13 +64,22 @@ std::string encode_definition(const Definition& definition);
 Definition decode_definition(std::string_view text);
 std::vector<Definition> definitions_in(const apply::ObjectMap& objects);  // by name
 
+// Checksums of PostgreSQL's table as a mirror has last seen it. They tell which changes of it need a copy.
+struct TableChecksums {
+    std::uint32_t columns = 0;  // their names, types and numbers; 0: none of these is known
+    std::uint32_t file = 0, partitions = 0, enum_labels = 0;
+    bool operator==(const TableChecksums&) const = default;
+};
+
 // Of a PostgreSQL source.
 struct SlotPosition {
-    std::string system;        // PostgreSQL's identifier
-    std::uint64_t lsn = 0;     // the commits before it are stored; 0: the source needs a new slot
-    std::uint64_t commit = 0;  // the LSN of the last commit that was begun
-    std::int64_t changes = 0;  // of that commit that are stored
-    std::uint32_t copied = 0;  // a checksum of the table's definition at the last copy; 0: none is complete
+    std::string system;          // PostgreSQL's identifier
+    std::uint32_t timeline = 0;  // that `lsn` is on; 0: it is not known
+    std::uint64_t lsn = 0;       // the commits before it are stored; 0: the source needs a new slot
+    std::uint64_t commit = 0;    // the LSN of the last commit that was begun
+    std::int64_t changes = 0;    // of that commit that are stored
+    std::uint32_t copied = 0;    // a checksum of the table's definition that the last copy is valid for; 0: it has none
+    TableChecksums table = {};
     std::int64_t bytes = 0, bytes_limit = 0;  // as in target::PostgresSlot
     std::int64_t lag_ms = 0;
     bool operator==(const SlotPosition&) const = default;

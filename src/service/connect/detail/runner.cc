@@ -105,6 +105,8 @@ void Runner::keep_running() {
                 record_failure(failure);
                 wait_ms = pause_ms_ = std::clamp(pause_ms_ * 2, pause_ms_min, pause_ms_max);
             }
+            // A PostgreSQL source pauses in its next process, which guards its publication during that time.
+            if (!definition_.slot.empty()) delay_ms_ = std::exchange(wait_ms, pause_ms_min) - pause_ms_min;
         }
         const std::int64_t until_us = parts_.clock.monotonic_us() + wait_ms * 1000;
         for (std::int64_t left_us = 1; left_us > 0 && !is_stopping_; left_us = until_us - parts_.clock.monotonic_us())
@@ -208,6 +210,8 @@ Error Runner::serve(News& news) {
     Message reply{Message::Kind::run,
                   {connection_->url, connection_->secret, connection_->options(), encode_definition(definition_),
                    shard_.data_dir(), std::to_string(run_.value), std::to_string(static_cast<int>(format))}};
+    if (!definition_.slot.empty())
+        reply.texts.insert(reply.texts.end(), {concat(delay_ms_), concat(shard_.fingerprint_key().seed)});
     while (true) {
         TRY(channel.send(reply));
         Message question = TRY(channel.receive());

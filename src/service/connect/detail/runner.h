@@ -79,6 +79,7 @@ class Runner {
     std::shared_ptr<News> news_;            // of a sink; null: it has no feed
     std::map<std::string, Revised> state_;  // by part, as this run has read or written them
     std::int64_t pause_ms_ = 0;
+    std::int64_t delay_ms_ = 0;   // the part of that pause that the next process takes
     std::size_t held_bytes_ = 0;  // of the memory budget, by the process
     std::jthread thread_;
 };

@@ -4,6 +4,7 @@
 #include "base/format.h"
 #include "connect/detail/dead_letter.h"
 #include "connect/detail/model.h"
+#include "os/bell.h"
 #include "record/json.h"
 #include "sql/settle_stream.h"
 #include "sql/tokens.h"
@@ -22,6 +23,8 @@ using connection::Kind;
 using Change = sql::ChangeConnector;
 
 constexpr std::chrono::seconds leader_patience{5};
+constexpr std::chrono::milliseconds position_look_every{20};
+constexpr std::int64_t position_wait_us_max = 25'000'000, failing_wait_us_max = 5'000'000;
 constexpr std::int64_t every_ms_default = 60'000;
 constexpr std::size_t slot_name_bytes_max = 40;  // of the source's name: PostgreSQL allows 63 in all
 
@@ -214,6 +217,25 @@ Result<catalog::Changed> request_verification(const Parts& parts, const Definiti
     return put_revised(parts.catalog, state_kind, name, {number, definition.id, std::to_string(number)});
 }
 
+// FROM NOW means the moment of the answer, so that waits until the source's first run has stored its position.
+// Errors: conflict, if a PostgreSQL source has none in time. A Kafka source can be created while its brokers are down.
+Status await_position(const Parts& parts, const Definition& definition) {
+    const std::int64_t began_us = parts.clock.monotonic_us();
+    for (os::Bell nobody;; nobody.wait_for(position_look_every)) {
+        const auto objects = parts.catalog.snapshot()->objects;
+        if (find_object(*objects, definition_kind, definition.said.name).revision != definition.revision) return {};
+        Progress progress = decode_progress(find_state(*objects, definition.id, progress_part).text);
+        if (progress.epoch != definition.epoch) progress = {};
+        if (progress.slot.lsn != 0 || !progress.offsets.empty()) return {};
+        const std::int64_t wait_us = progress.error.empty() ? position_wait_us_max : failing_wait_us_max;
+        if (progress.state != "stopped" && parts.clock.monotonic_us() - began_us < wait_us) continue;
+        if (definition.slot.empty()) return {};
+        return make_error(Errc::conflict, "source ", definition.said.name, " exists, but has not started yet: ",
+                          progress.error.empty() ? "PostgreSQL waits for its open transactions to end" : progress.error,
+                          ". It gets only the changes that are made once sys.sources shows it as running");
+    }
+}
+
 }  // namespace
 
 Status check_final(const sql::CreateView& view) {
@@ -264,8 +286,11 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         definition.said.overwrites = true;
         definition.checks_target = false;
     }
-    return put_revised(parts.catalog, definition_kind, statement.name,
-                       {definition.revision, definition.id, encode_definition(definition)});
+    const catalog::Changed changed =
+        TRY(put_revised(parts.catalog, definition_kind, statement.name,
+                        {definition.revision, definition.id, encode_definition(definition)}));
+    if (statement.is_source && statement.from == Change::From::now) TRY(await_position(parts, definition));
+    return changed;
 }
 
 }  // namespace weir::connect

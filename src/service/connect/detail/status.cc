@@ -77,7 +77,8 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
         if (definition.said.is_source != of_sources) continue;
         Progress progress = decode_progress(find_state(*present->objects, definition.id, progress_part).text);
         if (progress.epoch != definition.epoch) progress = {};
-        if (definition.is_paused || (progress.state == "stopped" && progress.revision != definition.revision)) {
+        // A PostgreSQL source can also stop while it is paused.
+        if (progress.state == "stopped" ? progress.revision != definition.revision : definition.is_paused) {
             progress.state = definition.is_paused ? "paused" : "running";
             progress.error = progress.node = "";
         }

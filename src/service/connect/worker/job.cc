@@ -27,6 +27,8 @@ Job::Job(const Channel& channel, connection::Connection to, const Message& order
       shard_dir(order.text(4)),
       run(static_cast<std::uint64_t>(order.number(5))),
       format(static_cast<Format>(order.number(6))),
+      delay_ms(order.number(7)),
+      mask_secret(leading_number<std::uint64_t>(order.text(8))),
       disk(os::make_real_disk()),
       channel_(channel) {}
 

@@ -66,6 +66,9 @@ class Job {
     const std::string shard_dir;
     const std::uint64_t run;
     const Format format;  // in force
+    // Only a PostgreSQL source gets these: the pause after its last failure, and the key of MASK ... AS HASH.
+    const std::int64_t delay_ms;
+    const std::uint64_t mask_secret;
     const std::unique_ptr<os::Disk> disk;
     std::unique_ptr<store::Reader> tables;
     os::RealClock clock;

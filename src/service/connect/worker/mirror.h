@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "connect/worker/job.h"
 #include "connect/worker/readers.h"
+#include "intake/lines.h"
 #include "query/view_rows.h"
 #include "record/columns.h"
 #include "record/json.h"
@@ -101,7 +102,7 @@ class Mirror {
                 if (row[c].empty()) row[c] = recent->second[c];
         } else {
             if (!is_settled_) TRY(settle());
-            const std::string stored = row_key(key);
+            const std::string stored = TRY(row_key(key));
             TRY(rows_->rows(shape_, {stored}, [&](std::string_view, const std::vector<store::Value>* values) {
                 for (std::size_t c = 0; c < row.size() && values != nullptr; c++)
                     if (row[c].empty()) row[c] = member_of(*column_for(columns[c].name), *values);
@@ -109,8 +110,8 @@ class Mirror {
             }));
         }
         if (std::ranges::none_of(row, &std::string::empty)) return {};
-        return make_error(Errc::unsupported, "PostgreSQL has changed a part of the row ", key, ", which table ",
-                          table_->name, " does not have. To copy all rows again: RESUME SOURCE ",
+        return make_error(Errc::unsupported, "PostgreSQL has changed a part of the row ", TRY(masked(key)),
+                          ", which table ", table_->name, " does not have. To copy all rows again: RESUME SOURCE ",
                           job_.definition.said.name, " FROM BEGINNING");
     }
 
@@ -124,8 +125,9 @@ class Mirror {
         return {};
     }
 
-    void note_copied(std::string_view row) {
-        if (had_rows_) copied_.push_back(std::hash<std::string>()(row_key(row)));
+    Status note_copied(std::string_view row) {
+        if (had_rows_) copied_.push_back(std::hash<std::string>()(TRY(row_key(row))));
+        return {};
     }
 
     // Gives `write` a deletion for each row that was not noted since begin_copy(), or for each row if no copy runs.
@@ -176,10 +178,17 @@ class Mirror {
         is_settled_ = false;
     }
 
-    std::string row_key(std::string_view row) {
-        padded_.assign(row).append(record::JsonDecoder::padding_bytes, ' ');
+    Result<std::string> masked(std::string_view row) const {
+        return intake::masked_event(table_->schema, job_.mask_secret, row);
+    }
+
+    // Returns the key under which the table stores a row of PostgreSQL.
+    Result<std::string> row_key(std::string_view row) {
+        std::string padded = TRY(masked(row));
+        const std::size_t size = padded.size();
+        padded.append(record::JsonDecoder::padding_bytes, ' ');
         decoded_.reset(table_->schema);
-        decoder_.decode_stored(table_->schema, {std::string_view(padded_).substr(0, row.size())}, decoded_);
+        decoder_.decode_stored(table_->schema, {std::string_view(padded).substr(0, size)}, decoded_);
         return apply::table_row_key(*table_, decoded_);
     }
 
@@ -199,7 +208,6 @@ class Mirror {
     query::ViewShape shape_;
     record::JsonDecoder decoder_;
     record::ColumnBatch decoded_;
-    std::string padded_;
     // The latest rows, from the first unchanged value on. Without them, each such UPDATE would wait for the last one.
     std::unordered_map<std::string, Members> recent_;
     std::size_t recent_bytes_ = 0;

@@ -8,12 +8,14 @@
 #include "base/limits.h"
 #include "connect/worker/job.h"
 #include "connect/worker/mirror.h"
+#include "connect/worker/publication_guard.h"
 #include "record/json_string.h"
 #include "sql/tokens.h"
 #include "target/postgres_reader.h"
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <utility>
 
 namespace weir::connect {
@@ -30,38 +32,31 @@ constexpr int inspect_every_ms = 1'000, reconnect_every_ms = 10'000;
 constexpr std::size_t changes_bytes = limits::mib, changes_bytes_max = 4 * limits::mib;
 constexpr std::size_t change_line_bytes_max = limits::body_bytes_max / 2;
 
+// Its value does not depend on the order of `parts`.
+std::uint32_t checksum_of_parts(const std::vector<std::string>& parts) {
+    std::uint32_t sum = 0;
+    for (const std::string& part : parts)
+        sum += crc32c(0, part);
+    return sum;
+}
+
+// Returns how many of the first `parts` were added since they had `checksum`, or nothing if they changed otherwise.
+std::optional<std::size_t> count_added_parts(const std::vector<std::string>& parts, std::uint32_t checksum) {
+    std::size_t added = 0;
+    for (std::uint32_t sum = checksum_of_parts(parts); sum != checksum; sum -= crc32c(0, parts[added++]))
+        if (added == parts.size()) return std::nullopt;
+    return added;
+}
+
 class PostgresSource {
   public:
-    explicit PostgresSource(Job& job) : job_(job), said_(job.definition.said), at_(job.progress.slot) {}
+    explicit PostgresSource(Job& job) : job_(job), said_(job.definition.said), at_(job.progress.slot), guard_(job) {}
 
     Error run() {
-        while (job_.definition.is_paused || job_.progress.state == "stopped") {
-            (void)watch_slot();  // its error must not replace the state
-            TRY(job_.pause("", reconnect_every_ms));
-        }
-        reader_ = TRY(PostgresReader::open(job_.connection, job_.definition.slot, job_.run));
-        const PostgresReader::Server server = TRY(reader_->connect_replication());
-        // This run is still the newest, so whoever replaces it or drops the source will find these connections.
-        TRY(job_.ask({Message::Kind::settle}));
-        record::StreamPtr stream = TRY(job_.in_snapshot([this] { return job_.stream(); }));
-        if (stream->is_table()) mirror_ = std::make_unique<Mirror>(job_, std::move(stream), [this] { return flush(); });
-        if (at_.lsn != 0 && at_.system != server.system)
-            return gap("the connection leads to another PostgreSQL system than before");
-        if (at_.lsn > server.wal_end) return gap("PostgreSQL was restored: its WAL ends before the source's position");
-        at_.system = server.system;
-        TRY(inspect());
-        TRY(reader_->end_earlier_runs());
-        if (at_.lsn == 0 || (mirror_ && needs_copy())) {
-            TRY(begin_anew());
-        } else if (needs_copy()) {
-            at_.copied = 0;
-            const std::uint64_t lsn = TRY(reader_->take_snapshot(table_, true));
-            TRY(follow(lsn));
-            reader_->end_changes();
-            TRY(copy(lsn));
-            return {Errc::recovering, "the copy is complete"};
-        }
-        return follow(UINT64_MAX).error();
+        Error failure = job_.definition.is_paused || job_.progress.state == "stopped" ? stand_by() : read();
+        const std::string& harm = guard_.finish();
+        if (harm.empty()) return failure;
+        return gap(harm + ". The source has dropped its publication");
     }
 
   private:
@@ -71,6 +66,54 @@ class PostgresSource {
         std::string label;     // "name":
         target::PostgresType type;
     };
+
+    Error stand_by() {
+        while (true) {
+            (void)watch_slot();  // its error must not replace the state
+            if (guard_.has_unpublished()) return {Errc::unsupported, "the table was unpublished"};
+            TRY(job_.pause("", reconnect_every_ms));
+        }
+    }
+
+    Error read() {
+        TRY(job_.pause("", job_.delay_ms));
+        reader_ = TRY(PostgresReader::open(job_.connection, job_.definition.slot, job_.run));
+        const PostgresReader::Server server = TRY(reader_->connect_replication());
+        // This run is still the newest, so whoever replaces it or drops the source will find these connections.
+        TRY(job_.ask({Message::Kind::settle}));
+        record::StreamPtr stream = TRY(job_.in_snapshot([this] { return job_.stream(); }));
+        if (stream->is_table()) mirror_ = std::make_unique<Mirror>(job_, std::move(stream), [this] { return flush(); });
+        if (at_.lsn != 0) TRY(check_history(server));
+        at_.system = server.system;
+        at_.timeline = server.timeline;
+        TRY(inspect());
+        TRY(reader_->end_earlier_runs());
+        if (at_.lsn == 0 || (mirror_ && needs_copy())) {
+            TRY(begin_anew());
+        } else if (needs_copy()) {
+            at_.copied = 0;
+            const PostgresReader::Snapshot snapshot = TRY(reader_->take_snapshot(table_, true));
+            TRY(follow(snapshot.lsn));
+            reader_->end_changes();
+            TRY(copy(snapshot));
+            return {Errc::recovering, "the copy is complete"};
+        }
+        return follow(UINT64_MAX).error();
+    }
+
+    // Checks that the server has all commits that the source has stored.
+    Status check_history(const PostgresReader::Server& server) {
+        if (at_.system != server.system) return gap("the connection leads to another PostgreSQL system than before");
+        if (at_.timeline != 0 && at_.timeline != server.timeline) {
+            const std::uint64_t end = TRY(reader_->end_of_timeline(server, at_.timeline));
+            if (end < at_.lsn || (at_.changes > 0 && end <= at_.commit))
+                return gap(concat("PostgreSQL failed over or was restored: its timeline ", server.timeline,
+                                  " lacks the WAL that the source has read on timeline ", at_.timeline, " up to ",
+                                  target::lsn_text(std::max(at_.lsn, at_.commit))));
+        }
+        if (at_.lsn > server.wal_end) return gap("PostgreSQL was restored: its WAL ends before the source's position");
+        return {};
+    }
 
     Error gap(const std::string& why) const {
         return {Errc::unsupported, concat(why, ", so changes may be missing. To copy all rows again: RESUME SOURCE ",
@@ -85,13 +128,14 @@ class PostgresSource {
     }
 
     // PostgreSQL also keeps its WAL for a source that does not read.
-    Error watch_slot() {
+    Status watch_slot() {
         reader_ = TRY(PostgresReader::open(job_.connection, job_.definition.slot, job_.run));
-        while (true) {
+        while (!guard_.has_unpublished()) {
             TRY(measure_slot());
             TRY(job_.save_progress());
             TRY(job_.pause("", inspect_every_ms));
         }
+        return {};
     }
 
     // PostgreSQL sends no message when a table is altered, and would silently start at a slot that is ahead.
@@ -103,7 +147,37 @@ class PostgresSource {
         if (at_.lsn != 0 && slot.confirmed > at_.lsn) return gap(the_slot + " is ahead of the source's position");
         TRY(describe());
         if (at_.lsn != 0 && slot.table != table_.id) return gap(table_.name + " was replaced, or left its publication");
+        if (mirror_ && at_.copied != 0) {
+            at_.copied = TRY(is_copy_valid()) ? table_version() : 0;
+            at_.table = table_checksums();
+        }
+        has_inspected_ = true;
         return {};
+    }
+
+    // False if rows of the mirrored table may have changed without a message since the last inspection.
+    Result<bool> is_copy_valid() {
+        const bool is_altered = at_.copied != table_version();
+        if (at_.table.columns == 0) return !is_altered;
+        // ALTER COLUMN ... USING can keep the type, but it rewrites the table. SET DEFAULT and GRANT do not, and
+        // TRUNCATE and VACUUM FULL alter no column.
+        if (table_checksums().columns != at_.table.columns || (is_altered && table_.file != at_.table.file))
+            return false;
+        // While nobody inspected, a new label may have been used and then renamed.
+        const auto labels = count_added_parts(table_.enum_labels, at_.table.enum_labels);
+        if (is_altered && (!labels || (*labels > 0 && !has_inspected_))) return false;
+        const auto partitions = count_added_parts(table_.partitions, at_.table.partitions);
+        for (std::size_t p = 0; p < partitions.value_or(0); p++)
+            if (!TRY(reader_->was_attached_empty(table_, table_.partitions[p]))) return false;
+        return partitions.has_value();
+    }
+
+    TableChecksums table_checksums() const {
+        std::string text = layout_of(table_.columns, false);
+        for (const PostgresColumn& column : table_.columns)
+            if (is_read(column)) text += concat(column.number, ' ');
+        return {crc32c(0, text) | 1, table_.file, checksum_of_parts(table_.partitions),
+                checksum_of_parts(table_.enum_labels)};
     }
 
     Status describe() {
@@ -116,12 +190,17 @@ class PostgresSource {
         return {};
     }
 
-    bool is_read(const PostgresColumn& column) const { return !mirror_ || mirror_->column_for(column.name) != nullptr; }
+    // From version 18 on, changes also have the generated columns.
+    bool is_read(const PostgresColumn& column) const {
+        return std::ranges::count(table_.generated, column.name) == 0 &&
+               (!mirror_ || mirror_->column_for(column.name) != nullptr);
+    }
 
-    std::string layout_of(const std::vector<PostgresColumn>& columns) const {
+    // A new modifier changes values only if it rewrites the table.
+    std::string layout_of(const std::vector<PostgresColumn>& columns, bool with_modifiers) const {
         std::string text;
         for (const PostgresColumn& one : columns)
-            if (is_read(one)) text += concat(one.name, '\0', one.type_id, ' ', one.modifier, ' ');
+            if (is_read(one)) text += concat(one.name, '\0', one.type_id, ' ', with_modifiers ? one.modifier : 0, ' ');
         return text;
     }
 
@@ -131,13 +210,13 @@ class PostgresSource {
             const auto found = std::ranges::find(logged, column.name, &PostgresColumn::name);
             if (column.is_key && !table_.is_partitioned && (found == logged.end() || !found->is_key)) return false;
         }
-        return layout_of(logged) == layout_of(table_.columns);
+        return layout_of(logged, false) == layout_of(table_.columns, false);
     }
 
-    // Changes whenever rows may have changed without a message. Never 0. Any ALTER COLUMN counts for a mirror,
-    // because USING can keep the type. For a stream, a needless copy would be needless events.
+    // Changes with the columns, and is never 0. For a mirror it also changes with any ALTER COLUMN and with the
+    // partitions, and is_copy_valid() then decides. It is stored, so another formula would copy all tables again.
     std::uint32_t table_version() const {
-        std::string text = layout_of(table_.columns) + (mirror_ ? table_.partitions : "");
+        std::string text = layout_of(table_.columns, true) + (mirror_ ? table_.partition_files : "");
         for (const PostgresColumn& column : table_.columns)
             if (is_read(column)) text += concat(mirror_ ? column.altered_by : 0, ' ', column.number, ' ');
         return crc32c(0, text) | 1;
@@ -146,23 +225,23 @@ class PostgresSource {
     bool needs_copy() const { return said_.from != sql::ChangeConnector::From::now && at_.copied != table_version(); }
 
     Status begin_anew() {
-        at_ = {at_.system};
+        at_ = {at_.system, at_.timeline};
         TRY(job_.save_progress());
         TRY(reader_->drop_slot());
         TRY(reader_->publish(table_));
-        const std::uint64_t lsn = TRY(reader_->take_snapshot(table_, false));
-        if (!mirror_) at_.lsn = lsn;
-        return needs_copy() ? copy(lsn) : reader_->end_snapshot();
+        const PostgresReader::Snapshot snapshot = TRY(reader_->take_snapshot(table_, false));
+        if (!mirror_) at_.lsn = snapshot.lsn;
+        return needs_copy() ? copy(snapshot) : reader_->end_snapshot();
     }
 
-    // Of the snapshot at `lsn`.
-    Status copy(std::uint64_t lsn) {
+    Status copy(const PostgresReader::Snapshot& snapshot) {
         TRY(describe());
         TRY(use_columns(table_.columns));
         target::PostgresTable wanted = table_;
         wanted.columns = columns_;
         TRY(use_columns(wanted.columns));
-        time_ms_ = TRY(reader_->begin_copy(wanted));
+        time_ms_ = snapshot.time_ms;
+        TRY(reader_->begin_copy(wanted));
         job_.mark_healthy();
         TRY(flush());
         if (mirror_) TRY(mirror_->begin_copy());
@@ -171,7 +250,7 @@ class PostgresSource {
             if (mirror_) {
                 const std::size_t first = lines_.size();
                 append_object(lines_, after_);
-                mirror_->note_copied(std::string_view(lines_).substr(first));
+                TRY(mirror_->note_copied(std::string_view(lines_).substr(first)));
                 TRY(end_line(first));
             } else {
                 TRY(write_event('r', nullptr, &after_));
@@ -180,8 +259,9 @@ class PostgresSource {
         }
         TRY(reader_->end_snapshot());
         if (mirror_) TRY(delete_others());
-        at_.lsn = std::max(at_.lsn, lsn);
+        at_.lsn = std::max(at_.lsn, snapshot.lsn);
         at_.copied = table_version();
+        if (mirror_) at_.table = table_checksums();
         return flush();
     }
 
@@ -367,6 +447,7 @@ class PostgresSource {
     Job& job_;
     const sql::ChangeConnector& said_;
     SlotPosition& at_;
+    PublicationGuard guard_;
     std::unique_ptr<PostgresReader> reader_;
     std::unique_ptr<Mirror> mirror_;       // null: it writes to a stream
     target::PostgresTable table_;          // as of the last inspection
@@ -374,6 +455,7 @@ class PostgresSource {
     std::vector<Field> fields_;
     std::size_t cell_count_ = 0;
     Members before_, after_;
+    bool has_inspected_ = false;
     bool is_in_transaction_ = false;
     std::int64_t changes_seen_ = 0;  // of that transaction
     std::int64_t time_ms_ = 0;       // of its commit, or of the copy
