@@ -4,7 +4,7 @@ import signal
 import socket
 import tempfile
 
-from harness import Server
+from harness import Server, wait_for
 from test_tls import TlsServer
 
 
@@ -38,3 +38,15 @@ def test_the_watchdog_is_neither_a_failed_handshake_nor_a_request():
             heard(manager, "WATCHDOG=1")
             assert server.metric('weir_http_refused_total{reason="tls"}') == 0
             assert server.metric('weir_http_request_duration_seconds_count{route="livez"}') == 0
+
+
+def test_a_stop_delay_keeps_the_port_open_until_it_is_over_or_a_second_signal_comes():
+    with Server(env={"WEIR_NODE_STOP_DELAY": "1m"}) as server:
+        os.kill(server.pid(), signal.SIGTERM)
+        wait_for(lambda: "node.stop_delay" in open(server.log.name).read(), "the server has the signal")
+        assert server.post("t", '{"event_id":"1"}')[0] == 200 and server.sql("SELECT count(*) FROM t") == [[1]]
+        os.kill(server.pid(), signal.SIGTERM)
+        assert server.process.wait(30) == 0
+    with Server(env={"WEIR_NODE_STOP_DELAY": "100ms"}) as server:
+        os.kill(server.pid(), signal.SIGTERM)
+        assert server.process.wait(30) == 0 and "node.stop_delay" in open(server.log.name).read()

@@ -178,8 +178,10 @@ class Process {
         // Nodes of a cluster wait for each other, so the start of one must not.
         manager_.tell(is_clustered() ? "READY=1\nSTATUS=joining the cluster" : "STATUS=recovering: reading the log");
         const int idle_ms = is_clustered() ? interruption_look_every_ms : watch_every_ms_ > 0 ? watch_every_ms_ : -1;
+        const std::int64_t delay_ms = loaded_.settings.stop_delay_ms;
+        std::optional<std::int64_t> stop_at_us;  // Kubernetes still sends clients here for a moment after its SIGTERM
         for (bool is_ready = false;;) {
-            const int signal = TRY(signals_.wait(is_ready ? idle_ms : stop_look_every_ms));
+            const int signal = TRY(signals_.wait(is_ready && !stop_at_us ? idle_ms : stop_look_every_ms));
             if (!is_ready && node.ready()) {
                 is_ready = true;
                 say_or_log(obs::Level::info, "ready",
@@ -187,11 +189,15 @@ class Process {
                 const std::string scheme = loaded_.settings.door.tls ? "https://" : "http://";
                 manager_.tell("READY=1\nSTATUS=serving " + scheme + node.http_address());
             }
-            if (signal == SIGHUP)
+            if (signal == SIGHUP) {
                 node.reload();
-            else if (signal != 0)
+            } else if (signal == SIGTERM && is_ready && !stop_at_us && delay_ms > 0) {
+                stop_at_us = clock_.monotonic_us() + delay_ms * 1000;
+                say_or_log(obs::Level::info, "stop_delayed", concat("stopping in ", delay_ms, " ms (node.stop_delay)"));
+            } else if (signal != 0 || (stop_at_us && (clock_.monotonic_us() >= *stop_at_us || node.interruption()))) {
                 return std::shared_ptr<const server::Interruption>();
-            if (auto interruption = node.interruption()) return interruption;
+            }
+            if (auto interruption = node.interruption(); interruption && !stop_at_us) return interruption;
             if ((is_ready || is_clustered()) && is_watch_due() && http_loop_runs(node.http_address(), watch_every_ms_))
                 manager_.tell("WATCHDOG=1");
         }

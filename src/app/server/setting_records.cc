@@ -419,6 +419,13 @@ Status apply_traces_one_in(const SettingInput& input, Settings& settings) {
     return allowed_if(number.has_value());
 }
 
+Status apply_stop_delay(const SettingInput& input, Settings& settings) {
+    const auto ms = record::parse_duration_ms(input.text);
+    if (!ms || *ms > 60'000) return not_allowed();
+    settings.stop_delay_ms = *ms;
+    return {};
+}
+
 // In the order of --help, `weir config print` and sys.config.
 constexpr std::array records{
     SettingRecord{"node", "data_dir", SettingType::text, "--data", "DIR", "./weir-data", "directory for all data",
@@ -426,6 +433,10 @@ constexpr std::array records{
     SettingRecord{"node", "id", SettingType::text, "--node-id", "NAME", "n1", "name of this node",
                   "1 to 64 of the characters A-Z a-z 0-9 - _ .", apply_text<is_name, &Settings::node_id>,
                   [](const Settings& s) { return s.node_id; }},
+    SettingRecord{"node", "stop_delay", SettingType::text, "", "", "0s",
+                  "how long the server keeps serving after SIGTERM, until a load balancer has removed it",
+                  "a duration from 0s to 1m", apply_stop_delay,
+                  [](const Settings& s) { return record::format_duration(s.stop_delay_ms); }},
     SettingRecord{"http", "listen", SettingType::address, "--http", "HOST:PORT", "127.0.0.1:8080",
                   "HTTP address; port 0 picks one", "an address such as 127.0.0.1:8080 or [::1]:8080",
                   apply_text<is_address, &Settings::http_listen>, [](const Settings& s) { return s.http_listen; }},

@@ -38,6 +38,7 @@ enum class AuthMode : std::uint8_t { automatic, none, keys };
 struct Settings {
     std::string data_dir;
     std::string node_id;
+    std::int64_t stop_delay_ms = 0;
     std::string http_listen;          // host:port
     cluster::Members cluster_nodes;   // empty: a single node
     std::string peer_listen;          // host:port; by default this node's address in cluster_nodes

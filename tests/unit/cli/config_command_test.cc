@@ -37,6 +37,7 @@ TEST_CASE("print, whole") {
     CHECK(printed({}) ==
           "node.data_dir = \"/a \\\"b\\\"\\\\\\u001b\"\n"
           "node.id = \"n2\"\n"
+          "node.stop_delay = \"0s\"\n"
           "http.listen = \"127.0.0.1:8080\"\n"
           "insecure = true\n"
           "http.hosts = [\"a\", \"b\"]\n"

@@ -126,6 +126,7 @@ TEST_CASE("every setting can be said in the file and by its variable, and shows 
     for (const Case& c : std::initializer_list<Case>{
              {"node.data_dir = \"/d\"", "WEIR_NODE_DATA_DIR", "/d", "node.data_dir", "/d"},
              {"node.id = \"n-2\"", "WEIR_NODE_ID", " n-2 ", "node.id", "n-2"},
+             {"node.stop_delay = \"5s\"", "WEIR_NODE_STOP_DELAY", "5s", "node.stop_delay", "5s"},
              {"http.listen = \"[::1]:0\"", "WEIR_HTTP_LISTEN", "[::1]:0", "http.listen", "[::1]:0"},
              {"insecure = true", "WEIR_INSECURE", "yes", "insecure", "true"},
              {"http.hosts = [\"a.b\", \"c\"]", "WEIR_HTTP_HOSTS", "a.b,c,", "http.hosts", "a.b, c"},
