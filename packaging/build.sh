@@ -171,6 +171,8 @@ Weirhouse with your own versions, install them and run packaging/build.sh in its
 
 TEXT
   cat /usr/share/common-licenses/{LGPL-3,GPL-3}
+  printf '\n======== ca-certificates.crt, in the archive and the image\n\n'
+  cat /usr/share/doc/ca-certificates/copyright
   printf '\n======== the web page\n\n'
   cat web-ui/dist/LICENSES.txt
 }
@@ -181,7 +183,10 @@ folder=$work/$name
 mkdir -p "$folder/data"
 install -m 755 "$build/weir_static" "$folder/weir"
 "${tools}strip" "$folder/weir"
-cp LICENSE config/{weir.toml,prometheus-rules.yml,grafana-dashboard.json} packaging/Dockerfile "$folder/"
+cp LICENSE config/{weir.toml,prometheus-rules.yml,grafana-dashboard.json} "$folder/"
+# For an image: the last stage of the Dockerfile, and Mozilla's root certificates without those that this machine adds.
+sed -n '/^FROM scratch/,$ { s#--from=build /archive/##; p }' packaging/Dockerfile >"$folder/Dockerfile"
+awk 1 /usr/share/ca-certificates/mozilla/*.crt >"$folder/ca-certificates.crt"
 for unit in weir.service weir-follow@.service; do
   sed 's#^ExecStart=/usr/bin/weir #ExecStart=/usr/local/bin/weir #' "systemd/$unit" >"$folder/$unit"
 done

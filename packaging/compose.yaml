@@ -1,5 +1,5 @@
 # Three nodes on one machine, at http://127.0.0.1:8081 to 8083. The manual's page on containers says how to make the
-# image and the three variables.
+# three variables.
 name: weir
 
 x-environment: &environment
@@ -12,6 +12,7 @@ x-environment: &environment
 
 x-node: &node
   image: weir
+  pull_policy: never  # n1 builds it; an image of that name in a registry is not this one
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]
@@ -24,6 +25,7 @@ x-node: &node
 services:
   n1:
     <<: *node
+    build: {context: .., dockerfile: packaging/Dockerfile}
     environment: {<<: *environment, WEIR_NODE_ID: n1}
     ports: ["127.0.0.1:8081:8080"]
     volumes: ["n1:/data"]

@@ -1,15 +1,36 @@
+{{- $ports := include "weir.ports" . | fromYamlArray -}}
 # For clients: any node that is ready.
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}
   labels: {{- include "weir.labels" . | nindent 4 }}
+  {{- with (.Values.service).annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
+  type: {{ (.Values.service).type | default "ClusterIP" }}
   selector: {{- include "weir.labels" . | nindent 4 }}
   ports:
-    - {name: http, port: 8080, targetPort: http}
+    {{- range $ports }}
+    - {name: {{ .name }}, port: {{ .port }}, protocol: {{ .protocol }}, targetPort: {{ .name }}}
+    {{- end }}
 ---
-# For the nodes: a name for each pod. They need each other to become ready.
+# For people: any node, ready or not. With a full disk none is ready, and it takes SQL to free space.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-admin
+  labels: {{- include "weir.labels" . | nindent 4 }}
+spec:
+  publishNotReadyAddresses: true
+  selector: {{- include "weir.labels" . | nindent 4 }}
+  ports:
+    {{- range $ports }}{{ if has .name (list "http" "postgres") }}
+    - {name: {{ .name }}, port: {{ .port }}, targetPort: {{ .name }}}
+    {{- end }}{{ end }}
+---
+# For the nodes and Kafka clients: a name for each pod. The nodes need each other to become ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -21,3 +42,6 @@ spec:
   selector: {{- include "weir.labels" . | nindent 4 }}
   ports:
     - {name: peers, port: 7400, targetPort: peers}
+    {{- range $ports }}{{ if eq .name "kafka" }}
+    - {name: kafka, port: {{ .port }}, targetPort: kafka}
+    {{- end }}{{ end }}

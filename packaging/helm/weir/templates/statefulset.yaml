@@ -13,8 +13,19 @@ spec:
     matchLabels: {{- include "weir.labels" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "weir.labels" . | nindent 8 }}
+      labels: {{- merge (include "weir.labels" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
+      {{- with include "weir.serviceAccount" . }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      {{- range $name := list "imagePullSecrets" "priorityClassName" "tolerations" }}
+      {{- with get $.Values $name }}
+      {{ $name }}: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- end }}
       # Kubernetes would add variables such as WEIR_PORT, which look like misspelled settings.
       enableServiceLinks: false
       automountServiceAccountToken: false
@@ -26,9 +37,16 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
-      nodeSelector:
-        kubernetes.io/arch: {{ .Values.architecture | quote }}
+      nodeSelector: {{- merge (dict "kubernetes.io/arch" .Values.architecture) (.Values.nodeSelector | default dict) | toYaml | nindent 8 }}
+      {{- with .Values.topologySpreadConstraints }}
+      topologySpreadConstraints:
+        {{- range . }}
+        - {{ set (deepCopy .) "labelSelector" (.labelSelector | default (dict "matchLabels" (include "weir.labels" $ | fromYaml))) | toJson }}
+        {{- end }}
+      {{- end }}
       affinity:
+        {{- with .Values.affinity }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- if not (.Values.affinity).podAntiAffinity }}
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
@@ -36,6 +54,7 @@ spec:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
                   matchLabels: {{- include "weir.labels" . | nindent 20 }}
+        {{- end }}
       containers:
         - name: weir
           image: {{ .Values.image | quote }}
@@ -43,20 +62,23 @@ spec:
           env:
             - name: WEIR_NODE_ID
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - {name: WEIR_NODE_DATA_DIR, value: /data/weir}
-            - {name: WEIR_CLUSTER_NODES, value: {{ include "weir.firstNodes" . | quote }}}
-            - {name: WEIR_CLUSTER_ADVERTISE, value: "$(WEIR_NODE_ID).{{ include "weir.peerDomain" . }}:7400"}
-            - {name: WEIR_CLUSTER_LISTEN, value: "0.0.0.0:7400"}
-            - {name: WEIR_CLUSTER_SECRET_FILE, value: /etc/weir/cluster.secret}
-            - {name: WEIR_AUTH_KEYS_FILE, value: /etc/weir/keys}
-            - {name: WEIR_HTTP_HOSTS, value: {{ include "weir.hosts" . | quote }}}
-            {{- range $name, $value := .Values.env }}
-            - {name: {{ $name }}, value: {{ $value | quote }}}
-            {{- end }}
+            {{- $env := .Values.env | default dict }}
+            {{- range $name, $value := include "weir.settings" . | fromYaml }}{{ if not (hasKey $env $name) }}
+            - {name: {{ $name }}, value: {{ quote $value }}}
+            {{- end }}{{ end }}
+            {{- /* References come first, so that a value can use them as $(NAME). */}}
+            {{- range $name, $value := $env }}{{ if kindIs "map" $value }}
+            - {name: {{ quote $name }}, valueFrom: {{ toJson $value.valueFrom }}}
+            {{- end }}{{ end }}
+            {{- range $name, $value := $env }}{{ if not (kindIs "map" $value) }}
+            - {name: {{ quote $name }}, value: {{ include "weir.text" $value | quote }}}
+            {{- end }}{{ end }}
           ports:
-            - {name: http, containerPort: 8080}
+            {{- range include "weir.ports" . | fromYamlArray }}
+            - {name: {{ .name }}, containerPort: {{ .containerPort | default .port }}, protocol: {{ .protocol }}}
+            {{- end }}
             - {name: peers, containerPort: 7400}
-          {{- $scheme := ternary "HTTPS" "HTTP" (hasKey .Values.env "WEIR_TLS_CERT_FILE") }}
+          {{- $scheme := ternary "HTTPS" "HTTP" (hasKey $env "WEIR_TLS_CERT_FILE") }}
           # After a crash, a node replays its log before it answers.
           startupProbe:
             httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
@@ -78,15 +100,11 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: secret, mountPath: /etc/weir, readOnly: true}
+            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - name: secret
           secret: {secretName: {{ .Values.secretName }}, defaultMode: 288}  # 0440
+        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:
     - metadata: {name: data}
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.storage.className }}
-        storageClassName: {{ . }}
-        {{- end }}
-        resources:
-          requests: {storage: {{ .Values.storage.size }}}
+      spec: {{- include "weir.claim" . | nindent 8 }}
