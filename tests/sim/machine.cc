@@ -1,6 +1,7 @@
 #include "sim/machine.h"
 
 #include "apply/stored_files.h"
+#include "shard/heal.h"
 
 #include <algorithm>
 #include <utility>
@@ -157,6 +158,36 @@ Status Machine::scrub() {
     return {};
 }
 
+void Machine::heal() {
+    next_heal_us_ = world.clock.mono_us + 10 * tick_us;
+    const auto files = apply::list_stored_files(*node_->state);
+    if (!files) return world.on_error("scrub", files.error());
+    const bool is_known = std::exchange(own_.report.scrub.damaged_files, 0) > 0;
+    bool needs_copy = false;
+    for (const apply::StoredFile& file : files.value()) {
+        if (file.kind != apply::StoredFile::Kind::segment) continue;
+        const Status checked = apply::check_stored_file(world.disk, shard_dir, file);
+        if (checked || checked.error().code != Errc::corrupt) continue;
+        const std::string scratch = std::string(shard_dir) + ".outgoing/scrub";
+        const auto state = [&] { return node_->applier->partition_state(file.stream, file.partition); };
+        const auto adopt = [&](const std::vector<log::SegmentState>& segments) -> Status {
+            TRY(node_->applier->adopt_healed(file.stream, file.partition, scratch, segments));
+            (segments.empty() ? counts_.restored : counts_.taken_rewritten)++;
+            return {};
+        };
+        const Status healed =
+            shard::heal_segment(world.disk, {shard_dir, scratch, 0, outputs_.senders(), state, adopt}, file);
+        (void)world.disk.remove_tree(scratch);
+        if (world.power_is_cut()) return;
+        own_.report.scrub.damaged_files += healed ? 0 : 1;
+        needs_copy = needs_copy || (!healed && healed.error().code != Errc::building);
+    }
+    if (!needs_copy || !is_known || !cluster::may_leave_for_copy(address(), others(), node_->raft->view()->latest))
+        return;
+    is_behind_ = true;
+    counts_.copies_for_damage++;
+}
+
 void Machine::step(std::uint64_t choice) {
     if (is_up_ && is_ending() && !is_entering_) end();
     if (!is_up_ || is_ending()) {
@@ -165,6 +196,7 @@ void Machine::step(std::uint64_t choice) {
     }
     receive();
     if (world.clock.mono_us >= next_tick_us_ && !is_alone_) tick();
+    if (heals_segments && node_ && node_->applier->recovered() && world.clock.mono_us >= next_heal_us_) return heal();
     if (node_ && is_behind_) node_.reset();  // it neither votes nor acknowledges until it has its copy
     if (node_) {
         node_->step(choice);

@@ -24,10 +24,12 @@ class Machine {
         // Blocks, as on a real link, so the whole cluster goes on inside it.
         std::function<Result<std::string>(std::size_t sender, const shard::CopyRequest&)> ask_for_copy;
         std::function<void(std::size_t sender)> copy_begins;
-        std::function<void()> applied;  // after each entry
+        std::function<void()> applied;                           // after each entry
+        std::function<std::vector<shard::AskSender>()> senders;  // for healing. They answer at once
     };
     struct Counts {
         std::uint64_t crashes = 0, copies = 0, failed_copies = 0, copies_when_behind = 0, replaced = 0;
+        std::uint64_t restored = 0, taken_rewritten = 0, copies_for_damage = 0;  // segments that were healed
     };
 
     Machine(std::size_t number, std::uint64_t seed, std::uint64_t keep_bytes, Network& network, Outputs outputs);
@@ -53,11 +55,13 @@ class Machine {
     std::string address() const;
     bool is_new() const { return own_.is_new; }
     cluster::ClusterView view() const;  // its shard must run
+    Status scrub();                     // likewise
     const Counts& counts() const { return counts_; }
 
     World world;
     bool may_be_removed = false;
     bool may_be_damaged = false;
+    bool heals_segments = false;  // while it runs, as shard::Scrubber does
 
   private:
     using Member = consensus::Membership::Member;
@@ -71,7 +75,7 @@ class Machine {
     Status enter();
     Status copy_from(std::size_t sender);
     Result<std::string> spoil_files(Prng& prng);
-    Status scrub();
+    void heal();
     Status install();
     Status open_node();
     Seat seat();
@@ -101,7 +105,7 @@ class Machine {
     std::set<ObjectId> built_views_;
     std::string failed_sender_;
     LogIndex copy_must_reach_;
-    std::int64_t next_tick_us_ = 0, next_try_us_ = 0;
+    std::int64_t next_tick_us_ = 0, next_try_us_ = 0, next_heal_us_ = 0;
 };
 
 }  // namespace weir::sim

@@ -122,12 +122,18 @@ Status Node::open() {
                                   [this] {
                                       to_raft.push_back(replica::message::DropKept{});
                                       applier->want_checkpoint();
+                                  },
+                                  [this](bool is_urgent) {
+                                      to_raft.push_back(replica::message::DropKept{true, !is_urgent});
+                                      applier->want_checkpoint();
                                   }});
     apply_options.last_at_start = raft->last_at_start();
     apply_options.readable_from = raft->readable_from();
     apply_options.may_lead_later = true;
     apply_options.wal_checkpoint = recovered.start.checkpoint_index;
-    applier = TRY(apply::Applier::open(apply_options, world.disk, world.clock, *state, applier_outputs()));
+    apply::Applier::Outputs outputs = applier_outputs();
+    outputs.clear_log = [this](LogIndex purge, bool is_urgent) { return flusher->clear_log(purge, is_urgent); };
+    applier = TRY(apply::Applier::open(apply_options, world.disk, world.clock, *state, std::move(outputs)));
     return {};
 }
 

@@ -23,10 +23,11 @@ ThreeNodes::ThreeNodes(std::uint64_t seed, std::uint64_t keep_bytes, std::size_t
             on_copy ? on_copy(sender, i) : disturb_copy(sender, i);
         };
         const auto applied = [this, i] {
-            if (Node* node = machine(i).node()) compare_tables(*node);
+            if (Node* node = machine(i).node(); node != nullptr && !own_check) compare_tables(*node);
         };
-        machines_[i] =
-            std::make_unique<Machine>(i, seed, keep_bytes, network_, Machine::Outputs{ask, copy_begins, applied});
+        machines_[i] = std::make_unique<Machine>(
+            i, seed, keep_bytes, network_,
+            Machine::Outputs{ask, copy_begins, applied, [this, i] { return senders_for(i); }});
         machines_[i]->world.log = machines_[0]->world.log;
         machines_[i]->may_be_removed = machines > cluster::voters_min;
     }
@@ -100,9 +101,26 @@ Result<std::string> ThreeNodes::ask_for_copy(std::size_t receiver, std::size_t s
     const Error silent{Errc::timed_out, "the sender does not answer"};
     Node* node = machine(sender).node();
     if (node == nullptr || machine(receiver).is_ending() || network_.loses(receiver, sender)) return silent;
+    // As a server does, which checks the files of a copy.
+    if (machine(sender).heals_segments && request.kind == shard::CopyRequest::Kind::open && !machine(sender).scrub())
+        return silent;
     auto answer = node->copies->answer(shard::CopyRequest::decode(request.encode()).value());
     if (machine(sender).is_ending() || network_.loses(sender, receiver)) return silent;
     return answer;
+}
+
+std::vector<shard::AskSender> ThreeNodes::senders_for(std::size_t receiver) {
+    std::vector<shard::AskSender> all;
+    for (std::size_t sender = 0; sender < machines_.size(); sender++) {
+        if (sender == receiver) continue;
+        all.emplace_back([this, receiver, sender](const shard::CopyRequest& request) -> Result<std::string> {
+            Node* node = machine(sender).node();
+            if (node == nullptr || network_.loses(receiver, sender) || network_.loses(sender, receiver))
+                return Error{Errc::timed_out, "the sender does not answer"};
+            return node->copies->answer(shard::CopyRequest::decode(request.encode()).value());
+        });
+    }
+    return all;
 }
 
 std::optional<std::size_t> ThreeNodes::leader() const {
@@ -147,6 +165,7 @@ void ThreeNodes::use(Node& node) {
     if (prng_.chance(0.01)) read(node);
     if (!node.ready() || !node.definitions) return;
     if (prng_.chance(0.02)) define(node);
+    if (on_leader && !client_rests_) on_leader(node);
     if (client_rests_ || node.stream() == nullptr || !prng_.chance(0.015)) return;
     const std::vector<std::string> request = client_.next_request(prng_);
     client_.send(node, request);
@@ -258,7 +277,7 @@ void ThreeNodes::finish() {
     }
     if (!answer_all("three voters agree and have answered every event", [this] { return !to_wipe_ && is_at_rest(); }))
         return;
-    if (std::string wrong = check(); !wrong.empty()) fail(std::move(wrong));
+    if (std::string wrong = own_check ? own_check() : check(); !wrong.empty()) fail(std::move(wrong));
 }
 
 std::string ThreeNodes::check() {
@@ -296,6 +315,9 @@ Tally ThreeNodes::tally() const {
         all["failed copies"] += one->counts().failed_copies;
         all["copies for nodes that were behind"] += one->counts().copies_when_behind;
         all["replaced nodes"] += one->counts().replaced;
+        all["restored segments"] += one->counts().restored;
+        all["rewritten segments taken from others"] += one->counts().taken_rewritten;
+        all["copies for damage"] += one->counts().copies_for_damage;
     }
     all["terms"] = leaders_.size();
     all["acknowledged"] = client_.acked.size();

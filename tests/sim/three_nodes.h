@@ -46,6 +46,9 @@ class ThreeNodes {
     double fault_chance = 0, command_chance = 0;  // a step
     void allow_damage();                          // before found()
     std::function<void(std::size_t sender, std::size_t receiver)> on_copy;
+    std::function<void(Node&)> on_leader;  // at each step of a node that takes events
+    // Set: finish() checks this instead, and tables are not compared. Rewrites make them differ between nodes.
+    std::function<std::string()> own_check;
 
   private:
     struct Stall {  // of a thread, or of the whole process
@@ -56,6 +59,7 @@ class ThreeNodes {
     void step();
     void fail(std::string what) { machines_[0]->world.fail(std::move(what)); }
     Result<std::string> ask_for_copy(std::size_t receiver, std::size_t sender, const shard::CopyRequest& request);
+    std::vector<shard::AskSender> senders_for(std::size_t receiver);
     void compare_tables(Node& node);
     void watch_leader(std::size_t number);
     void use(Node& node);
