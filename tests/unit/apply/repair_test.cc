@@ -321,8 +321,11 @@ TEST_CASE("a run whose events a DELETE has thinned loses only the deleted ids of
     b.add_events(0, 0, 600);
     b.checkpoint();
     REQUIRE(b.add({log::Remove{b.id, 0, {{0, 300}}}}));
-    for (int i = 0; i < 3; i++)
-        b.checkpoint();
+    for (int i = 0; i < 5; i++) {
+        b.settle();
+        if (!b.jobs.empty()) b.run_job();
+    }
+    REQUIRE(b.applier->counters().removed_records == 300);
     const std::string path = stream_dir(b.shard(), b.id) + "/dedup/run1.dd";
     std::vector<dedup::RunEntry> page;
     REQUIRE(b.adopted.back().runs.at(0)->read_pages(1, 1, page));

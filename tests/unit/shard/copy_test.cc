@@ -42,6 +42,12 @@ log::RecoveredShard log_on(os::Disk& disk) {
     return found.shards[ShardId(0)];
 }
 
+// A node that had a log of its own has to purge that later.
+Files installed(Files copied) {
+    copied[std::string(apply::leftovers_file)] = "";
+    return copied;
+}
+
 }  // namespace
 
 TEST_CASE("copy: a manifest with any changed byte, or a path that leaves its folder, is refused") {
@@ -77,7 +83,7 @@ TEST_CASE("copy: it replaces files and log, and the node keeps its term and vote
     CHECK(!ok(disk.exists(incoming_dir("d"))));
     CHECK(sender.outgoing().empty());
     disk.crash();
-    CHECK(read_files(disk, "d/shards/0") == sender.files);
+    CHECK(read_files(disk, "d/shards/0") == installed(sender.files));
     const log::RecoveredShard own = log_on(disk);
     CHECK(own.entries.empty());
     CHECK(own.start.checkpoint_index == LogIndex(20));
@@ -105,7 +111,7 @@ TEST_CASE("copy: a node keeps its later entries if they continue the copy, becau
         os::SimDisk disk(1, {});
         make_receiver(disk, 23);
         ok(get_copy(sender, disk));
-        CHECK(read_files(disk, "d/shards/0") == sender.files);
+        CHECK(read_files(disk, "d/shards/0") == installed(sender.files));
         CHECK(log_on(disk).last_index() == LogIndex(term == Term(2) ? 23 : 20));
     }
 }
@@ -169,10 +175,10 @@ TEST_CASE("copy: after a power cut at any operation a start finds the old files 
             ok(install(power.disk));
             const bool is_new = log_on(power.disk).last_index() == LogIndex(20);
             CHECK((is_new || !copied));
-            CHECK(read_files(power.disk, "d/shards/0") == (is_new ? sender.files : older_files()));
+            CHECK(read_files(power.disk, "d/shards/0") == (is_new ? installed(sender.files) : older_files()));
             CHECK(log_on(power.disk).entries.size() == (is_new ? 0 : 10));
             ok(get_copy(sender, power.disk));
-            CHECK(read_files(power.disk, "d/shards/0") == sender.files);
+            CHECK(read_files(power.disk, "d/shards/0") == installed(sender.files));
         };
         CHECK(weir::test::cut_power_at_every_operation({survival, survival}, round) > 30);
     }
