@@ -14,6 +14,7 @@ import threading
 import time
 import urllib.parse
 
+import harness
 from harness import Server, forget_peak_memory, peak_memory, problem, wait_for
 from targets import STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings, workers_of
 from three_nodes import PATIENCE, Cluster
@@ -325,6 +326,42 @@ def test_s3_keys_of_a_role_or_a_program_are_renewed():
             private_file(folder + "/next", "rotated")
             os.rename(folder + "/next", folder + "/token")
             becomes(lambda: is_used("rotated"), True, "the keys are renewed")
+
+
+def test_aws_variables_can_end_with_a_line_break():
+    with Bucket() as bucket, tempfile.TemporaryDirectory() as folder:
+        lake = {"url": f"s3://lake?endpoint={bucket.url}"}
+        keys = {"AWS_ACCESS_KEY_ID": "mine\n", "AWS_SECRET_ACCESS_KEY": "secret\n", "AWS_SESSION_TOKEN": "of-mine\r\n"}
+        with Server(env={**connections(lake=lake), **keys}) as server:
+            server.sql("CREATE STREAM s (n INTEGER)")
+            server.post("s", "{}")
+            server.sql("CREATE SINK files FROM s INTO lake('s') FORMAT NDJSON EVERY 10ms")
+            becomes(lambda: set(bucket.used), {"mine"}, "a file is stored")
+        lake.update(reader_key_id="reader", reader_secret_file=private_file(folder + "/reader", "secret"))
+        checked = subprocess.run([harness.WEIR, "config", "check"], env={**connections(lake=lake), **keys},
+                                 capture_output=True, text=True)
+        assert "has a secret that sinks write with" in checked.stderr, checked
+
+
+def test_the_variable_of_connections_can_have_several_lines():
+    text = """{
+      first = { url = "http://127.0.0.1:1/a" },
+      second = { url = "http://127.0.0.1:1/b",
+                 batch = false }
+    }
+    """
+    with Server(env={"WEIR_CONNECTIONS": text}) as server:
+        assert server.sql("SELECT name FROM sys.connections ORDER BY name") == [["first"], ["second"]]
+
+
+def test_retry_after_can_have_a_fraction():
+    with Receiver() as hook:
+        hook.headers, hook.status_of = {"Retry-After": "600.5"}, lambda *_: 429
+        with Server(env=connections(hook={"url": hook.url[0]})) as server:
+            server.sql("CREATE STREAM s (n INTEGER)")
+            server.post("s", "{}")
+            server.sql("CREATE SINK out FROM s INTO hook")
+            becomes(lambda: "Retry-After" in str(server.sql("SELECT error FROM sys.sinks")), True, "the sink pauses")
 
 
 def iceberg_summaries(path):

@@ -2,6 +2,7 @@
 #include "base/number_text.h"
 #include "base/text.h"
 #include "connection/connection.h"
+#include "connection/proxy.h"
 #include "connection/webhook.h"
 #include "os/address.h"
 #include "record/time.h"
@@ -9,7 +10,6 @@
 #include "server/settings_parts.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <memory>
 #include <utility>
@@ -121,12 +121,21 @@ Result<std::string> connection_secret(const std::string& place, const std::strin
     return secret;
 }
 
+// Parses the text of WEIR_CONNECTIONS. TOML allows no line breaks between the keys of an inline table, but people write
+// them in the YAML of Helm and Compose.
+Result<ConfigFile> parse_inline_connections(const std::string& table) {
+    std::string text = "connections = " + table;
+    if (Result<ConfigFile> file = parse_config(text, "")) return file;
+    std::ranges::replace(text, '\n', ' ');
+    return parse_config(text, "");
+}
+
 }  // namespace
 
 Status apply_connections(const SettingInput& input, Settings& settings) {
     std::vector<FileItem> tables = input.tables;
     if (!input.text.empty()) {
-        const Result<ConfigFile> file = parse_config("connections = " + input.text, "");
+        const Result<ConfigFile> file = parse_inline_connections(input.text);
         if (!file || file.value().entries.size() != 1 || file.value().entries[0].value.kind != FileKind::table)
             return bad_connection("; this is not an inline table in TOML");
         tables = file.value().entries[0].items;
@@ -160,11 +169,11 @@ Status read_connection_secrets(Settings& settings) {
         one.reader_secret = TRY(connection_secret("reader_secret_file of " + one.name, one.reader_secret_file));
         one.token = TRY(connection_secret("token_file of " + one.name, one.token_file));
     }
-    const char* const from_variable = std::getenv("AWS_SECRET_ACCESS_KEY");
+    const std::string from_variable = connection::process_variable("AWS_SECRET_ACCESS_KEY");
     for (const connection::Connection& one : connections->all) {
         if (one.reader_secret.empty()) continue;
         if (std::ranges::count(connections->all, one.reader_secret, &connection::Connection::secret) > 0 ||
-            (from_variable != nullptr && one.reader_secret == from_variable))
+            one.reader_secret == from_variable)
             return bad_connection("reader_secret_file of " + one.name +
                                   " has a secret that sinks write with, and the Iceberg catalog would give it to every "
                                   "reader; use a key that can only read");

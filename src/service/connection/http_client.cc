@@ -206,8 +206,9 @@ class HttpClient::State {
 };
 
 std::int64_t retry_after_ms(std::string_view header, std::int64_t now_ms) {
-    if (const auto seconds = number_from<std::int64_t>(header))
-        return std::clamp<std::int64_t>(*seconds, 0, retry_after_s_max) * 1000;
+    // The standard has only whole seconds, but some rate limiters send fractions.
+    if (const auto seconds = number_from<double>(header))
+        return *seconds > 0 ? static_cast<std::int64_t>(std::min<double>(*seconds, retry_after_s_max) * 1000) : 0;
     return std::clamp<std::int64_t>(record::parse_time(header).value_or(now_ms) - now_ms, 0, retry_after_s_max * 1000);
 }
 

@@ -78,7 +78,10 @@ Result<os::Descriptor> connect_to_proxy(const os::HostPort& proxy) {
 
 std::string process_variable(const char* name) {
     const char* const value = std::getenv(name);
-    return value == nullptr ? "" : value;
+    // A Kubernetes Secret that was made with `echo`, or from a file, ends with a line break.
+    std::string text = value == nullptr ? "" : value;
+    text.erase(text.find_last_not_of(" \t\r\n") + 1);
+    return std::string(trimmed(text));
 }
 
 std::optional<Origin> parse_origin(std::string_view text) {

@@ -55,8 +55,9 @@ TEST_CASE("an origin has a scheme, a host and perhaps a port") {
 TEST_CASE("Retry-After has seconds or a date, and counts for at most an hour") {
     CHECK(retry_after_ms("2", 0) == 2'000);
     CHECK(retry_after_ms("Thu, 01 Jan 1970 00:00:05 GMT", 1'000) == 4'000);
+    CHECK(retry_after_ms("2.5", 0) == 2'500);
     CHECK(retry_after_ms("86400", 0) == 3'600'000);
-    for (const char* header : {"", "-1", "soon"})
+    for (const char* header : {"", "-1", "soon", "nan"})
         CHECK(retry_after_ms(header, 1'000) == 0);
 }
 
