@@ -288,6 +288,31 @@ def test_the_chart_keeps_digits_and_refuses_misspelt_values():
         assert done.returncode != 0 and "schema" in done.stderr and word in done.stderr, done.stderr
 
 
+def test_the_chart_names_no_file_for_a_secret_that_env_has():
+    def files(**env):
+        container, = render(values={"env": env})["StatefulSet", "shop"]["template"]["spec"]["containers"]
+        return {item["name"]: item["value"] for item in container["env"] if item["name"].endswith("_FILE")}
+    reference = {"valueFrom": {"secretKeyRef": {"name": "other", "key": "text"}}}
+    assert files(WEIR_CLUSTER_SECRET=reference) == {"WEIR_AUTH_KEYS_FILE": "/etc/weir/keys"}
+    assert files(WEIR_AUTH_KEYS=KEYS[0]) == {"WEIR_CLUSTER_SECRET_FILE": "/etc/weir/cluster.secret"}
+
+
+def test_the_chart_limits_a_load_balancer_and_leaves_the_user_to_the_platform():
+    objects = render(values={"service": {"type": "LoadBalancer", "loadBalancerSourceRanges": ["10.0.0.0/8"]},
+                             "platformAssignsUser": True})
+    assert objects["Service", "shop"]["loadBalancerSourceRanges"] == ["10.0.0.0/8"]
+    rights = objects["StatefulSet", "shop"]["template"]["spec"]["securityContext"]
+    assert rights["runAsNonRoot"] and not {"runAsUser", "runAsGroup", "fsGroup"} & set(rights)
+
+
+def test_the_chart_names_its_namespace_and_refuses_a_release_name_that_cannot_work():
+    text = output(tool("helm"), "template", "a" * 52, str(CHART), "-n", "data", "--set", "serviceAccount.create=true")
+    assert text.count('\n  namespace: "data"\n') == text.count("\nkind: ") == 6
+    for name in "a" * 53, "weir.prod", "1st":
+        done = subprocess.run(["helm", "template", name, str(CHART)], capture_output=True, text=True)
+        assert done.returncode != 0 and "the release's name must" in done.stderr, done.stderr
+
+
 def test_the_chart_installs_upgrades_and_gets_larger_disks_on_a_real_api_server():
     with Kubernetes() as cluster:
         def pods(release):

@@ -9,6 +9,7 @@ imagePullSecrets: []
 #   cluster.secret  random text by which the nodes recognise each other
 #   keys            API keys, one NAME:ROLE:SHA256 per line
 # Each of its entries is a file in /etc/weir, so it can also hold the secret files of connections.
+# An entry is not needed if `env` has WEIR_CLUSTER_SECRET or WEIR_AUTH_KEYS in its place.
 secretName: weir
 
 # The first three pods form the cluster. A further pod waits until you run `weir node add POD`.
@@ -38,6 +39,7 @@ env:
 # Of the Service for clients.
 service:
   type: ClusterIP
+  loadBalancerSourceRanges: []  # the networks that a LoadBalancer admits, such as [10.0.0.0/8]; empty: all
   annotations: {}
 
 # The pods' identity in a cloud, such as a role for S3. They never get a token for the Kubernetes API.
@@ -45,6 +47,9 @@ serviceAccount:
   create: false
   name: ""  # empty: the release's name if it is created, otherwise the namespace's default account
   annotations: {}
+
+# The pods run as user and group 65532. Set this where the platform chooses the user and the fsGroup, as OpenShift does.
+platformAssignsUser: false
 
 # These go into the pods as Kubernetes defines them.
 podAnnotations: {}

@@ -63,8 +63,12 @@ WEIR_NODE_STOP_DELAY: 5s
 WEIR_CLUSTER_NODES: {{ include "weir.firstNodes" . | quote }}
 WEIR_CLUSTER_ADVERTISE: "{{ $pod }}:7400"
 WEIR_CLUSTER_LISTEN: "0.0.0.0:7400"
-WEIR_CLUSTER_SECRET_FILE: /etc/weir/cluster.secret
-WEIR_AUTH_KEYS_FILE: /etc/weir/keys
+{{- /* The server refuses a variable together with its _FILE. */}}
+{{- range $name, $file := dict "WEIR_CLUSTER_SECRET" "cluster.secret" "WEIR_AUTH_KEYS" "keys" }}
+{{- if not (hasKey ($.Values.env | default dict) $name) }}
+{{ $name }}_FILE: /etc/weir/{{ $file }}
+{{- end }}
+{{- end }}
 WEIR_HTTP_HOSTS: {{ include "weir.hosts" . | quote }}
 {{- with include "weir.portOf" (.Values.env).WEIR_KAFKA_LISTEN }}
 WEIR_KAFKA_ADVERTISE: "{{ $pod }}:{{ . }}"

@@ -4,12 +4,16 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "weir.labels" . | nindent 4 }}
   {{- with (.Values.service).annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
   type: {{ (.Values.service).type | default "ClusterIP" }}
+  {{- with (.Values.service).loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
   selector: {{- include "weir.labels" . | nindent 4 }}
   ports:
     {{- range $ports }}
@@ -21,6 +25,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}-admin
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "weir.labels" . | nindent 4 }}
 spec:
   publishNotReadyAddresses: true
@@ -35,6 +40,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}-peers
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "weir.labels" . | nindent 4 }}
 spec:
   clusterIP: None

@@ -1,8 +1,11 @@
 {{- if lt (int .Values.replicas) 3 }}{{ fail "replicas must be at least 3: a cluster needs a majority when one node fails" }}{{ end -}}
+{{- /* Otherwise Kubernetes refuses the Services, or takes the StatefulSet and never makes a pod. */ -}}
+{{- if not (regexMatch "^[a-z][-a-z0-9]{0,51}$" .Release.Name) }}{{ fail "the release's name must begin with a letter, and have at most 52 letters, digits and hyphens" }}{{ end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ .Release.Name }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "weir.labels" . | nindent 4 }}
 spec:
   serviceName: {{ .Release.Name }}-peers
@@ -32,9 +35,11 @@ spec:
       terminationGracePeriodSeconds: 300
       securityContext:
         runAsNonRoot: true
+        {{- if not .Values.platformAssignsUser }}
         runAsUser: 65532
         runAsGroup: 65532
         fsGroup: 65532
+        {{- end }}
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       nodeSelector: {{- merge (dict "kubernetes.io/arch" .Values.architecture) (.Values.nodeSelector | default dict) | toYaml | nindent 8 }}
@@ -103,7 +108,7 @@ spec:
             {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - name: secret
-          secret: {secretName: {{ .Values.secretName }}, defaultMode: 288}  # 0440
+          secret: {secretName: {{ quote .Values.secretName }}, defaultMode: 288}  # 0440
         {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:
     - metadata: {name: data}
