@@ -19,7 +19,7 @@ CONSUMER_HEARTBEAT, CONSUMER_DESCRIBE = 68, 69
 LOADING, NOT_AVAILABLE, NOT_COORDINATOR, ILLEGAL_GENERATION, UNKNOWN_MEMBER, REBALANCING = 14, 15, 16, 22, 25, 27
 TOPIC_REFUSED, GROUP_REFUSED, UNSUPPORTED_VERSION, INVALID_REQUEST, NO_SUCH_GROUP = 29, 30, 35, 42, 69
 FENCED_EPOCH, UNRELEASED_INSTANCE, UNSUPPORTED_ASSIGNOR, STALE_EPOCH, INVALID_PATTERN = 110, 111, 112, 113, 128
-UNKNOWN_TOPIC_ID = 100
+UNKNOWN_TOPIC, UNKNOWN_TOPIC_ID = 3, 100
 LONG_SESSIONS = {"WEIR_KAFKA_GROUP_SESSION_TIMEOUT": "10m"}
 Partitions = dict[bytes, list[int]]  # by topic id
 
@@ -240,6 +240,23 @@ def test_kafka_consumer_protocol_follows_the_catalog_within_the_key() -> None:
         assert settle(every, Member(theirs, "b", "secret", group="shop_1")) == [5, 1]
         assert [describe(ours, "shop_1")[0], describe(theirs, "shop_1")[0]] == [TOPIC_REFUSED, 0]
         assert "secret" not in repr(ours.ask(DESCRIBE_GROUPS, 0, pack("A", [pack("S", "shop_1")]), "[hSSSS[SSSBB]]"))
+
+
+def test_kafka_consumer_protocol_keeps_old_offsets_out_of_a_topic_that_was_created_again() -> None:
+    with KafkaServer(env=LONG_SESSIONS) as server:
+        wire = Wire(server.kafka)
+        assert [wire.create(name, 1) for name in ("t", "kept", "unread")] == [0, 0, 0]
+        member, producer = Member(wire, "a", "t", "kept"), Producer(wire, "copier")
+        assert settle(member) == [2] and producer.add_group("g") == 0
+        server.sql("DROP STREAM t")
+        assert wire.create("t", 1) == 0
+        for partitions in (1, 2):  # before the member is told to give the old topic up, and after that
+            codes = [member.commit(name, 0, 3, member.epoch) for name in ("t", "kept", "unread")]
+            assert codes == [UNKNOWN_TOPIC, 0, 0]
+            assert producer.stage_offset("g", "t", 3, (member.epoch, "a")) == ILLEGAL_GENERATION
+            assert member.beat() == partitions
+        assert member.committed(member.epoch) == (0, [3, 3])
+        assert member.commit("t", 0, 0, member.epoch) == 0
 
 
 def test_kafka_consumer_protocol_groups_are_in_a_backup() -> None:

@@ -379,6 +379,23 @@ Code ConsumerGroups::check_commit(const MemberClaim& claim, const std::vector<lo
     return member.is_classic() ? Code::illegal_generation : Code::stale_member_epoch;
 }
 
+std::set<ObjectId> ConsumerGroups::replacing_streams(const MemberClaim& claim,
+                                                     const std::vector<log::GroupOffset>& offsets) {
+    const Member* member = find(groups_.at(claim.group), claim).member;
+    if (member == nullptr) return {};
+    std::set<ObjectId> streams;
+    for (const log::GroupOffset& offset : offsets)
+        if (!holds_stream(member->stored, offset.at.stream)) streams.insert(offset.at.stream);
+    if (streams.empty()) return {};
+    // The member's stored streams do not show what was dropped since the group's last heartbeat.
+    const std::vector<log::GroupTopic> now = topics_.match(member->stored, member->scope.value_or(sql::StreamScope()));
+    const auto is_matched = [&now](ObjectId stream) { return find_stream(now, stream) != nullptr; };
+    const auto is_current_grant = [&is_matched](const log::Grant& grant) { return is_matched(grant.at.stream); };
+    if (std::ranges::all_of(member->stored.grants, is_current_grant)) return {};
+    std::erase_if(streams, std::not_fn(is_matched));
+    return streams;
+}
+
 Code ConsumerGroups::check_fetch(const MemberClaim& claim) const {
     if (claim.generation < 0 || is_current(claim)) return Code::none;
     return groups_.at(claim.group).members.contains(claim.id) ? Code::stale_member_epoch : Code::unknown_member_id;

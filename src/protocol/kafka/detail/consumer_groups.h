@@ -113,6 +113,9 @@ class ConsumerGroups {
     // From here to describe(), the group must be one that has() knows.
     void heartbeat(const ConsumerHeartbeat& request, std::function<void(const HeartbeatAnswer&)> done);
     Code check_commit(const MemberClaim& claim, const std::vector<log::GroupOffset>& offsets) const;
+    // Returns the streams of `offsets` that may have replaced a dropped one, which the member has not given up yet.
+    // A commit names its topics, so these offsets may be positions in the dropped stream, and must not be stored.
+    std::set<ObjectId> replacing_streams(const MemberClaim& claim, const std::vector<log::GroupOffset>& offsets);
     Code check_fetch(const MemberClaim& claim) const;
     bool is_current(const MemberClaim& claim) const;
     // The requests of classic members. An operator can also remove any other member with leave().

@@ -51,6 +51,11 @@ Code Coordinator::check_commit(const MemberClaim& claim, const std::vector<log::
     return consumer_.has(claim.group) ? consumer_.check_commit(claim, offsets) : classic_.check_commit(claim);
 }
 
+std::set<ObjectId> Coordinator::replacing_streams(const MemberClaim& claim,
+                                                  const std::vector<log::GroupOffset>& offsets) {
+    return consumer_.has(claim.group) ? consumer_.replacing_streams(claim, offsets) : std::set<ObjectId>();
+}
+
 Code Coordinator::check_fetch(const MemberClaim& claim) const {
     return consumer_.has(claim.group) ? consumer_.check_fetch(claim) : Code::none;
 }

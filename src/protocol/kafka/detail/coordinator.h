@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -38,6 +39,8 @@ class Coordinator {
     void consumer_heartbeat(const ConsumerHeartbeat& request, std::function<void(const HeartbeatAnswer&)> done);
 
     Code check_commit(const MemberClaim& claim, const std::vector<log::GroupOffset>& offsets);
+    // Returns the streams whose offsets must not be stored, because the member may mean a dropped one of the same name.
+    std::set<ObjectId> replacing_streams(const MemberClaim& claim, const std::vector<log::GroupOffset>& offsets);
     Code check_fetch(const MemberClaim& claim) const;
     // Whether no other member can have taken this one's partitions: it is still in its group with this generation or
     // epoch, or the leader is only computing the next assignment. Asking does not keep the member alive.

@@ -279,6 +279,8 @@ void Transactions::stage_offsets(const ProducerClaim& claim, MemberClaim member,
         // The check and the entry are one act, so the group's next generation finds the offsets staged.
         broker_.groups.coordinate([this, turn, sender, more, is_first](Code code, Coordinator* coordinator) {
             if (coordinator != nullptr && names_member(sender)) code = coordinator->check_commit(sender, more);
+            if (coordinator != nullptr && !coordinator->replacing_streams(sender, more).empty())
+                code = Code::illegal_generation;  // which makes clients abort
             if (code != Code::none && code != Code::rebalance_in_progress) return finish(turn, code);
             std::map<std::string, MemberClaim>& members = senders_[turn->now.name].members;
             if (is_first) members[sender.group] = sender;

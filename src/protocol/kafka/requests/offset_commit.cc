@@ -3,6 +3,7 @@
 #include "kafka/requests/readers.h"
 
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -48,6 +49,19 @@ std::vector<log::GroupOffset> offsets_to_store(const Call& call, Committings& to
     return offsets;
 }
 
+// Refuses the offsets in `streams` as if their topics had not been created again. The other offsets still count.
+void refuse_streams(const Call& call, const std::set<ObjectId>& streams, Committings& topics,
+                    std::vector<log::GroupOffset>& offsets) {
+    if (streams.empty()) return;
+    std::erase_if(offsets, [&streams](const log::GroupOffset& one) { return streams.contains(one.at.stream); });
+    for (Topic<Committing>& topic : topics) {
+        const FoundTopic found = call.find_topic(topic.name, Need::read);
+        if (!found.stream || !streams.contains(found.stream->id)) continue;
+        for (Committing& one : topic.partitions)
+            one.code = Code::unknown_topic_or_partition;
+    }
+}
+
 }  // namespace
 
 Action read_offset_commit(Reader& in) {
@@ -62,6 +76,7 @@ Action read_offset_commit(Reader& in) {
                 code = Code::invalid_commit_offset_size;
             if (code != Code::none) return answer_commit(*call, *topics, code);
             log::GroupCommit section{claim.group, {}, offsets_to_store(*call, *topics)};
+            refuse_streams(*call, coordinator->replacing_streams(claim, section.offsets), *topics, section.offsets);
             code = coordinator->check_commit(claim, section.offsets);
             if (code != Code::none || section.offsets.empty()) return answer_commit(*call, *topics, code);
             call->broker.groups.commit(std::move(section),
