@@ -75,6 +75,19 @@ def test_statements_explain_delete_counts_and_warns_as_select_does() -> None:
         assert len(by_zone) == 3 and warned > 0, (by_zone, warned)
 
 
+def test_statements_delete_samples_the_members_of_the_events_that_stay() -> None:
+    with Server() as server:
+        events = [{"event_id": str(n), "plan": "free"} for n in range(20)]
+        events += [{"event_id": f"x{n}", "plan": "paid", "ann@example.com": 1} for n in range(600)]
+        for part in events[:20], events[20:]:
+            server.post("logs", "\n".join(json.dumps(event) for event in part))
+        assert server.sql("DELETE FROM logs WHERE plan = 'paid'")[0][2] == 600
+        wait_for(lambda: server.sql("SELECT 1 FROM sys.fields"), "a new sample")
+        fields = server.sql("SELECT field, share FROM sys.fields ORDER BY 1")
+        assert fields == [["$.event_id", 1], ["$.plan", 1]], fields
+        assert answer_of(server, "SELECT count(*) FROM logs WHERE plan = 'free'") == ([[20]], [])
+
+
 def test_statements_delete_refuses_only_a_likely_typo() -> None:
     with Server() as server:
         server.post("logs", '{"user":"ann","tag":1}\n{"user":"bob"}\n{"user":"cy"}')
@@ -85,7 +98,7 @@ def test_statements_delete_refuses_only_a_likely_typo() -> None:
         assert "did you mean user?" in warnings_of(server, "DELETE FROM logs WHERE usr = 'ann'")
         assert "sys.fields" in warnings_of(server, "DELETE FROM logs WHERE unheard_of IS NULL AND user = 'cy'")
         assert server.sql("DELETE FROM logs WHERE payload ->> '$.usr' IS NULL AND user = 'bob'")[0][2] == 1
-        # Those have emptied the sample of members.
+        # Those have replaced the sample of members.
         assert "did you mean user?" in refusal(server, "DELETE FROM logs WHERE usr IS NULL", 400)
         assert server.sql("SELECT user FROM logs") == [["ann"]]
         # The sample has only some of a large request's events.

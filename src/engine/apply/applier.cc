@@ -471,6 +471,11 @@ Result<std::int64_t> Applier::settle(bool force) {
     if (recovered_ && leader_waits_ && applied_ >= *leader_waits_) answer_leader();
     if (!room) return 100'000;
     if (recovered_) rewrites_->settle();
+    const auto is_sampled_again = [this](ObjectId id) {
+        const Stream& stream = *streams_.at(id);
+        return fields_->sample_stored(*stream.def, disk_, options_.dir, stream.partitions);
+    };
+    if (recovered_ && !paused_ && std::erase_if(fields_->emptied(), is_sampled_again) > 0) unsettled_ = true;
     const std::int64_t build_due_us = recovered_ && builds_ > 0 && has_room ? TRY(flows_->run_builds()) : INT64_MAX;
     const std::int64_t rows_every_us = defers_rows() ? deferred_rows_us : options_.rows_every_us;
     if (unsettled_ &&

@@ -1,5 +1,6 @@
 #include "apply/field_sampler.h"
 
+#include "apply/tables.h"
 #include "base/limits.h"
 #include "record/batch.h"
 #include "record/json.h"
@@ -19,6 +20,9 @@ constexpr std::int64_t sample_fade_events = 5'000;  // weights are then halved, 
 constexpr std::int64_t sample_pause_ms_max = 30'000;
 constexpr std::size_t sampled_event_bytes_max = 256 * limits::kib;
 constexpr std::size_t sampled_fields_max = 500, sampled_depth_max = 4, sampled_path_bytes_max = 200;
+// Of stored events, a few partitions give so many offsets and about so many bytes each, because apply waits for it.
+constexpr std::size_t resampled_partitions_max = 8, resampled_bytes_max = 256 * limits::kib;
+constexpr std::int64_t resampled_offsets = 100;
 
 }  // namespace
 
@@ -74,6 +78,50 @@ void FieldSampler::note(const schemas::JsonNode& object, const std::string& path
 void FieldSampler::forget(ObjectId stream) {
     buckets_.erase(stream);
     unwritten_.erase(stream);
+    emptied_.erase(stream);
+}
+
+bool FieldSampler::sample_stored(const record::Stream& stream, os::Disk& disk, const std::string& dir,
+                                 std::span<const std::unique_ptr<log::PartitionLog>> partitions) {
+    // All events get the same time, or a member with two types would seem to have changed its type.
+    std::int64_t append_ms = 0;
+    for (const auto& partition : partitions) {
+        const log::PartitionState& state = partition->state();
+        if (!std::ranges::all_of(state.rewrites.waiting, &log::Removal::is_compaction)) return false;
+        if (!state.segments.empty()) append_ms = std::max(append_ms, state.segments.back().last_append_ms);
+    }
+    const auto sample_from = [&](PartitionNo partition, const log::PartitionState& state, std::int64_t offset) {
+        const auto reader = log::PartitionReader::open(
+            disk, partition_dir(dir, stream.id, partition), log::read_bound(state),
+            {.from_offset = offset, .block_bytes = resampled_bytes_max, .reports_damage = false}, true);
+        std::int64_t events = 0;
+        for (std::size_t bytes = 0; reader && bytes < resampled_bytes_max && events < resampled_offsets;) {
+            const auto next = reader.value()->next();
+            if (!next || !next.value()) break;
+            log::BatchSection section;
+            section.partition = partition;
+            section.batch = *next.value();
+            bytes += section.batch.size();
+            const auto batch = record::read_batch(section.batch);
+            if (!batch || batch.value().header.base_offset < state.start_offset) continue;
+            section.count = static_cast<std::uint32_t>(batch.value().header.count);
+            events += section.count;
+            sample(stream, section, append_ms);
+        }
+        return events > 0;
+    };
+    std::size_t taken = 0;
+    for (std::size_t p = 0; p < partitions.size() && taken < resampled_partitions_max; ++p) {
+        const log::PartitionState& state = partitions[p]->state();
+        if (state.start_offset == state.end_offset) continue;
+        ++taken;
+        const std::int64_t newest = std::max(state.start_offset, state.end_offset - resampled_offsets);
+        const auto partition = static_cast<PartitionNo>(p);
+        // The newest events may be those that were deleted.
+        if (!sample_from(partition, state, newest) && newest > state.start_offset)
+            sample_from(partition, state, state.start_offset);
+    }
+    return true;
 }
 
 Status FieldSampler::write(store::Database& database) {

@@ -8,6 +8,8 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "log/entry.h"
+#include "log/partition.h"
+#include "os/disk.h"
 #include "record/stream.h"
 #include "schemas/json_tree.h"
 #include "store/database.h"
@@ -16,6 +18,8 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -34,6 +38,12 @@ class FieldSampler {
   public:
     void sample(const record::Stream& stream, const log::BatchSection& section, std::int64_t append_ms);
     void forget(ObjectId stream);
+    // The streams whose samples a Remove has emptied, and that wait for sample_stored().
+    std::set<ObjectId>& emptied() { return emptied_; }
+    // Samples some of the stream's newest stored events, without those that cannot be read. `dir` is the shard's
+    // folder. It does nothing and returns false while the files of a partition still have a deleted event.
+    bool sample_stored(const record::Stream& stream, os::Disk& disk, const std::string& dir,
+                       std::span<const std::unique_ptr<log::PartitionLog>> partitions);
     Status write(store::Database& database);  // in the open transaction
 
   private:
@@ -51,6 +61,7 @@ class FieldSampler {
 
     std::unordered_map<ObjectId, Bucket> buckets_;
     std::map<ObjectId, Fields> unwritten_;
+    std::set<ObjectId> emptied_;
     std::unique_ptr<store::Statement> add_, fade_, trim_;
 };
 

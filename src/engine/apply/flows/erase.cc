@@ -124,6 +124,7 @@ Status Applier::Flows::forget_events(const log::Remove& removed) {
     if (removed.partition == dead_letter_partition) return delete_where("_resent" + of_stream, "id");
     // The name of a member may be personal data, and the sample does not know which events had it.
     self_.fields_->forget(removed.stream);
+    self_.fields_->emptied().insert(removed.stream);
     self_.exec_later("DELETE FROM _fields" + of_stream);
     const auto is_removed = [&removed](PartitionNo partition, std::int64_t offset) {
         const auto range = std::ranges::upper_bound(removed.offsets, offset, {}, &log::OffsetRange::to);
