@@ -107,6 +107,25 @@ def test_postgres_changes_insert_takes_postgresql_values() -> None:
             assert [described.param_type(i) for i in range(3)] == want
 
 
+def test_postgres_changes_delete_refuses_a_value_in_place_of_a_condition() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE STREAM s (n INTEGER, at TIMESTAMP, payload JSON FROM '$')")
+        server.post("s", '{"n":1,"paid":true}\n{"n":2,"at":"2026-01-01"}\n{"n":3}')
+        for wrong in "n = 2 OR 3", "n", "at":
+            assert failure(session, "DELETE FROM s WHERE " + wrong).startswith("42804"), wrong
+        assert session.execute("DELETE FROM s WHERE payload ->> 'paid'").rowcount == 1
+        assert numbers(server) == [2, 3]
+
+
+def test_postgres_changes_insert_takes_default_and_long_numbers_and_says_why_it_fails() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE STREAM s (n INTEGER NOT NULL CHECK (n > 0), t TEXT DEFAULT 'web') PARTITIONS 1")
+        session.execute("INSERT INTO s VALUES (1, DEFAULT), (2, 12345678901234567890.10), (3, -1.50)")
+        assert server.sql("SELECT t FROM s ORDER BY n") == [["web"], ["12345678901234567890.10"], ["-1.50"]]
+        for value, want in ("DEFAULT", "23502"), ("0", "23514"), ("'x'", "22P02"), ("abs(DEFAULT)", "42601"):
+            assert failure(session, f"INSERT INTO s (n) VALUES ({value})").startswith(want), value
+
+
 def test_postgres_changes_a_transaction_holds_its_rows() -> None:
     with PostgresServer() as server, connect(server.postgres, autocommit=False) as session:
         notices = notices_of(session)

@@ -181,9 +181,9 @@ class CommandParser {
     }
 
     Problem not_for_writing() const {
-        return in_.here(
-            "0A000",
-            "the PostgreSQL port writes rows only with INSERT; send many events over HTTP, TCP or the Kafka port");
+        return in_.here("0A000",
+                        "the PostgreSQL port changes rows only with INSERT and DELETE ... WHERE; send many events over "
+                        "HTTP, TCP or the Kafka port");
     }
 
     Checked<> own(const std::string& verb) {

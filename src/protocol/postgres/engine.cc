@@ -153,6 +153,18 @@ bool is_about_bad_value(const Problem& problem) {
     return !number_from<double>(value.substr(0, value.size() - 1));
 }
 
+// To us, `n = 2 OR 3` is true for every row. But a member of JSON, which is text to PostgreSQL, may well be a boolean.
+bool is_about_missing_comparison(const Problem& problem) {
+    const auto says = [&problem](std::string_view words) { return problem.message.find(words) != std::string::npos; };
+    return problem.state == "42804" && says("boolean is needed") && !says("type text") && !says("type json");
+}
+
+// The SQLSTATE of an INSERT whose rows were rejected, by the first one's reason. Drivers choose their exception by it.
+const char* state_of_rejection(std::string_view reason) {
+    if (reason.find(": NOT NULL, but") != std::string_view::npos) return "23502";
+    return reason.find(": CHECK (") != std::string_view::npos ? "23514" : "22P02";
+}
+
 // A query that the port needs for itself. False: the node is behind.
 Checked<bool> look_up(const statement::Context& context, const Job& job, std::string text, JobSink& sink,
                       bool stays_here = false) {
@@ -181,12 +193,16 @@ Checked<> check_ours_instead(const std::string& text, const Problem& problem) {
     // A relation that this node does not know yet must not change the meaning.
     if (problem.state == "42P01" || problem.state == "42P02") return problem;
     const Result<sql::Statement> ours = sql::parse_whole(text);
-    if (ours && std::holds_alternative<sql::DeleteRows>(ours.value()) && is_about_bad_value(problem)) return problem;
+    const bool is_deletion = ours && std::holds_alternative<sql::DeleteRows>(ours.value());
+    if (is_deletion && (is_about_bad_value(problem) || is_about_missing_comparison(problem))) return problem;
     if (ours) return {};
     return ours.error().code == Errc::unsupported ? problem_of(ours.error()) : problem;
 }
 
 Problem problem_of(const Error& error) {
+    const std::size_t reason_at = error.detail.find(". The first: ");
+    if (error.code == Errc::invalid_argument && reason_at != std::string::npos)
+        return {state_of_rejection(std::string_view(error.detail).substr(reason_at)), error.detail};
     const bool lacks_column = error.code == Errc::not_found && error.detail.starts_with("no such column");
     return {lacks_column ? "42703" : state_of(error.code), error.detail, error.position};
 }

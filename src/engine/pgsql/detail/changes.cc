@@ -17,6 +17,8 @@ namespace {
 
 using syntax::Token;
 
+constexpr std::ptrdiff_t double_digits = 15;  // a double keeps any number with so many
+
 // The lexer has put these words into quotes, because they are names elsewhere.
 bool is_verb(const Token& token, std::string_view verb) {
     return token.kind == syntax::TokenKind::quoted && syntax::token_value(token) == verb;
@@ -47,7 +49,19 @@ Result<Change> read_delete(std::vector<Token>& tokens, syntax::Tree& tree, std::
     return change;
 }
 
-Result<Change> read_insert(const std::vector<Token>& tokens, syntax::Tree& tree) {
+// A column takes its default for null, so a whole value DEFAULT in the rows after `values` becomes NULL.
+void replace_defaults(std::vector<Token>& tokens, std::size_t values) {
+    int depth = 0;
+    for (std::size_t at = values + 1; at + 1 < tokens.size(); ++at) {
+        depth += (tokens[at].is("(") ? 1 : 0) - (tokens[at].is(")") ? 1 : 0);
+        const bool is_whole =
+            (tokens[at - 1].is("(") || tokens[at - 1].is(",")) && (tokens[at + 1].is(")") || tokens[at + 1].is(","));
+        if (depth == 1 && is_whole && tokens[at].is_word("default"))
+            tokens[at] = {syntax::TokenKind::word, tokens[at].position, "null"};
+    }
+}
+
+Result<Change> read_insert(std::vector<Token>& tokens, syntax::Tree& tree) {
     Change change{.is_insert = true, .name_token = 2};
     if (!tokens[1].is_word("into")) return tree.error(1, "syntax error, expected INTO");
     std::size_t at = 1;
@@ -65,6 +79,7 @@ Result<Change> read_insert(const std::vector<Token>& tokens, syntax::Tree& tree)
         if (!tokens[at].is(")")) return tree.error(at, "syntax error, expected ')'");
         ++at;
     }
+    if (tokens[at].is_word("values")) replace_defaults(tokens, at);
     change.query = TRY(syntax::parse_query(tree, syntax::Grammar::postgres, at));
     return change;
 }
@@ -197,8 +212,9 @@ std::string Translator::assigned_constant(const Value& value, Type to) {
     }
     if (category == 'D') return assigned(made(value.sql, value.type), to);
     // As text, a decimal keeps all of its digits.
-    if ((category == 'T' && to != Type::interval) || category == 'J' ||
-        (value.type == Type::numeric && value.parameter != 0))
+    const bool needs_digits = value.parameter != 0 || category_of(to) == 'S' ||
+                              (to == Type::numeric && std::ranges::count_if(text, is_digit) > double_digits);
+    if ((category == 'T' && to != Type::interval) || category == 'J' || (value.type == Type::numeric && needs_digits))
         return syntax::quote_string(text);
     return category == 'N' && number_from<std::int64_t>(text) ? text : value.sql;
 }
