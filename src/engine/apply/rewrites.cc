@@ -455,7 +455,9 @@ Status Applier::Rewrites::adopt_healed(ObjectId stream, PartitionNo partition, c
             std::ranges::lower_bound(state.segments, segment.base_offset, {}, &log::SegmentState::base_offset);
         const auto end =
             std::ranges::lower_bound(state.segments, segment.end_offset, {}, &log::SegmentState::base_offset);
-        const auto is_older = [&segment](const log::SegmentState& own) { return own.generation < segment.generation; };
+        const auto is_older = [&segment](const log::SegmentState& own) {
+            return own.generation <= segment.generation && own.name() != segment.name();
+        };
         if (first == end || (first != state.segments.begin() && first->base_offset != segment.base_offset) ||
             (end == state.segments.end() ? state.end_offset : end->base_offset) != segment.end_offset ||
             segment.end_offset > state.rewrites.sealed_below || !std::all_of(first, end, is_older))
@@ -512,7 +514,9 @@ void Applier::Rewrites::unlink_replaced() {
 
 void Applier::Rewrites::on_failure(const Job& job, const Error& error) {
     const std::uint64_t room = job.rewrite ? job.rewrite->room_wanted() : 0;
-    due_[job.place] = {self_.clock_.monotonic_us() + (room > 0 ? measure_again_us : rewrite_again_us), room};
+    // Thinning has its own time for the next try, and must not hold up a partition.
+    if (job.rewrite)
+        due_[job.place] = {self_.clock_.monotonic_us() + (room > 0 ? measure_again_us : rewrite_again_us), room};
     const std::string until =
         room > 0 ? concat(room_wanted() / limits::mib + 1, " MiB of the disk are free") : "a later try succeeds";
     obs::log(obs::Level::error, "rewrite_failed",

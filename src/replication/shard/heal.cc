@@ -32,6 +32,12 @@ bool has_same_bytes(const FoundSegment& one, const FoundSegment& other) {
     return one.name.generation == 0 || one.bytes == other.bytes;
 }
 
+// A rewrite also does the merges of later entries, so a merged file may have the same generation as one of its parts.
+bool can_replace(const log::SegmentName& other, const log::SegmentState& own) {
+    if (other.generation != own.generation) return other.generation > own.generation;
+    return own.generation > 0 && (other.base_offset < own.base_offset || other.end_offset > own.end_offset);
+}
+
 // One node's file of a segment.
 class SegmentVersion {
   public:
@@ -101,8 +107,7 @@ class SegmentHealer {
         Status healed = restore(at, found);
         if (healed) return healing_.adopt({});
         for (std::size_t sender = 0; !healed && sender < found.size(); sender++)
-            if (found[sender] && found[sender]->name.generation > own->generation)
-                healed = take_rewritten(at, sender, found[sender]->name.generation);
+            if (found[sender] && can_replace(found[sender]->name, *own)) healed = take_rewritten(at, sender, found);
         return healed;
     }
 
@@ -186,23 +191,32 @@ class SegmentHealer {
         return {};
     }
 
-    // Replaces the segment by that of `sender`, which has this generation.
-    Status take_rewritten(std::size_t at, std::size_t sender, std::uint64_t generation) const {
-        if (generation > state_.rewrites.removals)
-            return Error{Errc::building, "this node has not applied the entry of that rewrite yet"};
-        const bool has_compaction = std::ranges::any_of(state_.rewrites.waiting, [&](const log::Removal& one) {
-            return one.is_compaction() && one.number <= generation;
-        });
+    // Replaces the segment by that of `sender`. The sender goes on rewriting meanwhile, from its first segment to its
+    // last. So it is asked in the opposite order, and no segment that is taken has had fewer removals than a later one.
+    Status take_rewritten(std::size_t at, std::size_t sender, Found found) const {
+        const log::SegmentName wanted = found[sender]->name;
+        const bool has_compaction = std::ranges::any_of(state_.rewrites.waiting, &log::Removal::is_compaction);
+        const Error changed = make_error(Errc::conflict, "the sender's segments of ", partition_, " have changed");
         std::vector<log::SegmentState> taken;
-        for (std::size_t next = has_compaction ? 0 : at; next <= at; next++) {
-            const log::SegmentState& own = state_.segments[next];
-            if (!taken.empty() && own.base_offset < taken.back().end_offset) continue;
-            const Found found = find(own);
+        for (std::size_t before = 0; before <= (has_compaction ? at : 0); before++) {
+            const log::SegmentState& own = state_.segments[at - before];
+            if (!taken.empty() && own.base_offset >= taken.back().base_offset) continue;
+            if (before > 0) found = find(own);
             if (!found[sender]) return make_error(Errc::not_found, "the sender lacks a segment of ", partition_);
-            if (found[sender]->name.generation > own.generation) taken.push_back(TRY(fetch(*found[sender], found)));
+            const log::SegmentName& name = found[sender]->name;
+            if (!can_replace(name, own)) continue;
+            if (name.generation > state_.rewrites.removals)
+                return Error{Errc::building, "this node has not applied the entry of that rewrite yet"};
+            if (!taken.empty() && name.end_offset > taken.back().base_offset) return changed;
+            taken.push_back(TRY(fetch(*found[sender], found)));
         }
-        if (!taken.empty() && taken.back().end_offset > state_.segments[at].base_offset) return healing_.adopt(taken);
-        return make_error(Errc::conflict, "the sender's segments of ", partition_, " have changed");
+        // A sender that has restarted is back at its last checkpoint.
+        found = find(state_.segments[at]);
+        if (!found[sender] || found[sender]->name.generation < wanted.generation ||
+            wanted.end_offset <= state_.segments[at].base_offset)
+            return changed;
+        std::ranges::reverse(taken);
+        return healing_.adopt(taken);
     }
 
     // Writes a rewritten segment and its index to the scratch folder.
