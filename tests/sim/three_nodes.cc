@@ -114,6 +114,10 @@ std::vector<shard::AskSender> ThreeNodes::senders_for(std::size_t receiver) {
     for (std::size_t sender = 0; sender < machines_.size(); sender++) {
         if (sender == receiver) continue;
         all.emplace_back([this, receiver, sender](const shard::CopyRequest& request) -> Result<std::string> {
+            // In some histories the sender goes on with its rewrites between two questions.
+            if (seed_ % 4 == 0 && request.kind == shard::CopyRequest::Kind::find_segment)
+                for (int i = 0; i < 12 && machine(sender).node() != nullptr; i++)
+                    machine(sender).node()->step(prng_.next());
             Node* node = machine(sender).node();
             if (node == nullptr || network_.loses(receiver, sender) || network_.loses(sender, receiver))
                 return Error{Errc::timed_out, "the sender does not answer"};
