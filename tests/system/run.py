@@ -4,7 +4,7 @@
 usage: run.py path/to/weir [--quick | --slow] [name-part ...]
 
 Every test_*.py beside this file is a topic, every function test_* in it a test. --slow runs only the tests that
-slow.txt lists, and --quick all others. Two tests run at a time, each in a process of its own.
+slow.txt lists, and --quick all others. Three tests run at a time, each in a process of its own.
 """
 import collections
 import glob
@@ -19,7 +19,7 @@ import traceback
 import harness
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-AT_ONCE = 2
+AT_ONCE = 3  # A test waits for three quarters of its time.
 ALONE = ("test_memory",)  # Topics whose tests need the machine to themselves.
 OUTCOMES = ("ok", "FAILED", "SKIPPED")  # A test's process exits with the index of its outcome.
 

@@ -12,7 +12,7 @@ from sharded import Sharded
 from test_kafka_faults import DESCRIBE_GROUPS, logged_in
 from test_kafka_transactions import Producer, ask_flexible
 from test_keys import Client, keys_variable
-from test_main_job import fill, small_disk, turned_away
+from test_main_job import fill, small_disk, wait_until_full
 from test_released import WITH_DELETIONS, unpack
 
 CONSUMER_HEARTBEAT, CONSUMER_DESCRIBE = 68, 69
@@ -310,7 +310,7 @@ def test_kafka_consumer_protocol_changes_nothing_on_a_full_disk() -> None:
         a, b = Member(wire, "a", "t"), Member(wire, "b", "t")
         assert settle(a) == [2]
         ballast = fill(point)
-        wait_for(lambda: turned_away(server, "t"), "503 disk_full", PATIENCE)
+        wait_until_full(server)
         assert [b.send(0), a.beat(), a.epoch, len(describe(wire, "g")[7])] == [NOT_AVAILABLE, 2, 1, 1]
         os.unlink(ballast)
         wait_for(lambda: b.send(0) == 0, "room on the disk", PATIENCE)
