@@ -104,7 +104,7 @@ Result<Exit> run_key_create(const Console& console, const std::string& name, con
 
 void declare_key(Command& weir) {
     Command& key = weir.add("key", "add, list and remove API keys");
-    key.help = {"add NAME --role ROLE | ls | rm NAME | create NAME --role ROLE | scram",
+    key.help = {"add NAME --role ROLE | ls | rm NAME | create NAME ... | scram",
                 "  weir key create ops --role admin\n"
                 "  weir key add shop --role reader --streams 'shop_*' --expires 90d\n"
                 "  weir key rm shop\n",
