@@ -117,6 +117,7 @@ class ErasingHistory {
             const std::string bytes = os::read_file(machine.world.real_disk, path, SIZE_MAX).value();
             while (position < 300 * number)
                 position += record::read_batch(std::string_view(bytes).substr(position)).value().bytes.size();
+            if (position == bytes.size()) continue;  // no batch begins that late
             machine.world.real_disk.flip_bit(path, (position + 21) * 8 + prng_.below(40 * 8));
         }
     }
@@ -229,7 +230,7 @@ TEST_CASE("three nodes: with damage on each, DELETE and compaction finish, and a
     obs::set_log_level(obs::Level::error);
     const char* const seeds = std::getenv("WEIR_SEEDS");
     const char* const first = std::getenv("WEIR_FIRST_SEED");
-    std::vector<std::uint64_t> chosen{1, 2, 3, 4, 7, 9};
+    std::vector<std::uint64_t> chosen{1, 2, 3, 4, 7, 9, 35};
     if (seeds != nullptr) {
         chosen.resize(std::stoull(seeds));
         std::iota(chosen.begin(), chosen.end(), first == nullptr ? 1 : std::stoull(first));
