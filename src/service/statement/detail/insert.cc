@@ -175,7 +175,7 @@ class Inserter {
                   run.request.arrived_us) {}
 
     Outcome run() {
-        const bool is_copy = copies();
+        const bool is_copy = can_copy_from(insert_.source);
         const Status status = listed_.end(is_copy ? copy() : add_rows());
         const bool is_for_leader = is_copy && !status && status.error().code == Errc::not_leader && done() == 0 &&
                                    run_.request.may_pass && run_.context.shards != nullptr;
@@ -233,12 +233,12 @@ class Inserter {
         return leader;
     }
 
-    bool copies() const {
-        if (insert_.source.empty() || stream_->is_table()) return false;
-        if (const auto* here = present_->streams.find(insert_.source)) return !here->value->is_table();
+    bool can_copy_from(const std::string& source) const {
+        if (source.empty() || stream_->is_table()) return false;
+        if (const auto* here = present_->streams.find(source)) return !here->value->is_table();
         if (!cluster::is_sharded(run_.context.shards)) return false;
         const auto directory = run_.context.shards->directory();
-        const auto* owner = directory->owner(insert_.source);
+        const auto* owner = directory->owner(source);
         return owner != nullptr && owner->type == apply::NameType::stream;
     }
 
@@ -323,17 +323,25 @@ class Inserter {
         return {};
     }
 
-    // With LIMIT, for example, SELECT * is no copy, and its columns go by position.
+    // With LIMIT, for example, SELECT * is no copy. Its columns go by position, and the rest of each event is left out.
     void warn_of_positions(const std::vector<query::QueryColumn>& given) {
         const sql::Token first = sql::next_token(insert_.query, 0);
-        if (!insert_.columns.empty() || !sql::next_token(insert_.query, first.end()).is("*")) return;
+        const sql::Token star = sql::next_token(insert_.query, first.end());
+        if (!insert_.columns.empty() || !star.is("*")) return;
         const record::Schema& schema = stream_->schema;
         std::string moved;
         for (std::size_t i = 0; i < std::min(given.size(), schema.columns.size()); ++i)
             if (const int same = schema.column(given[i].name); same >= 0 && static_cast<std::size_t>(same) != i)
                 append_all(moved, moved.empty() ? "" : ", ", schema.columns[i].name, " gets ", given[i].name);
-        if (moved.empty()) return;
-        summary_.warnings.push_back("this INSERT is no copy, so its columns go by position and not by name: " + moved);
+        const sql::Token from = sql::next_token(insert_.query, star.end());
+        const sql::Token source = sql::next_token(insert_.query, from.end());
+        if (!moved.empty())
+            summary_.warnings.push_back("this INSERT is no copy, so its columns go by position and not by name: " +
+                                        moved);
+        else if (from.is_word("FROM") && source.is_name() && can_copy_from(sql::token_value(source)))
+            summary_.warnings.emplace_back(
+                "this INSERT is no copy, so it leaves out the events' keys, headers and members that are no column. "
+                "To keep them, write only SELECT * FROM stream, with or without WHERE");
     }
 
     Status copy() {
