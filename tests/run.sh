@@ -74,8 +74,8 @@ fail() { failed=$((failed + 1)); echo "FAILED: $*"; echo "$*" | again "FAILED"; 
 build() { # preset targets...
   local preset=$1
   shift
-  say "build $preset: ${*:-configure only}"
-  if ! { cmake --preset "$preset" -DWEIR_TESTS=ON && { [ $# = 0 ] || cmake --build --preset "$preset" --target "$@"; }; } >"$logs/$preset.log" 2>&1; then
+  say "build $preset: $*"
+  if ! { cmake --preset "$preset" -DWEIR_TESTS=ON && cmake --build --preset "$preset" --target "$@"; } >"$logs/$preset.log" 2>&1; then
     grep -E 'error|Error|FAILED' "$logs/$preset.log" | head -n 30
     tail -n 15 "$logs/$preset.log"
     fail "build of preset $preset"
@@ -147,7 +147,8 @@ run_part() {
     system) build release weir && script "system tests" python3 tests/system/run.py build/release/weir --quick ;;
     slow) build release weir && script "slow system tests" python3 tests/system/run.py build/release/weir --slow ;;
     page) build release weir && script page page_tests ;;
-    clang-tidy) build fuzz && script clang-tidy python3 tests/tidy/clang_tidy.py --build build/fuzz ;;
+    # It needs only the commands of a build, and the list of files that the room page generates.
+    clang-tidy) build fuzz weir_page && script clang-tidy python3 tests/tidy/clang_tidy.py --build build/fuzz ;;
     packages)
       # The tests that boot a machine are for a release: tests/packaging/run.sh.
       say "build the packages"

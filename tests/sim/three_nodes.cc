@@ -98,7 +98,7 @@ Result<std::string> ThreeNodes::ask_for_copy(std::size_t receiver, std::size_t s
                                              const shard::CopyRequest& request) {
     for (int i = 0; i < 8; i++)
         step();
-    const Error silent{Errc::timed_out, "the sender does not answer"};
+    Error silent{Errc::timed_out, "the sender does not answer"};
     Node* node = machine(sender).node();
     if (node == nullptr || machine(receiver).is_ending() || network_.loses(receiver, sender)) return silent;
     // As a server does, which checks the files of a copy.

@@ -278,9 +278,9 @@ Status apply_keys(const SettingInput& input, Settings& settings) {
     std::vector<auth::ApiKey> keys;
     for (std::size_t i = 0; i < input.keys.size(); ++i) {
         const KeyInput& key = input.keys[i];
-        const auto wrong = [&](std::string why) {
+        const auto wrong = [&](const std::string& why) {
             return not_allowed(
-                concat("; the key ", is_name(key.name) ? key.name : concat("number ", key.number), ' ', std::move(why)),
+                concat("; the key ", is_name(key.name) ? key.name : concat("number ", key.number), ' ', why),
                 static_cast<std::int64_t>(i));
         };
         if (i >= keys_max) return wrong("is one too many");

@@ -13,8 +13,8 @@
 namespace weir::server {
 namespace {
 
-Error expected(std::string what) {
-    return make_error(Errc::invalid_argument, "expected ", std::move(what));
+Error expected(std::string_view what) {
+    return make_error(Errc::invalid_argument, "expected ", what);
 }
 
 bool is_ipv6(std::string_view text) {

@@ -56,7 +56,7 @@ class ShardViewRows final : public ViewRows {
         TRY(catalog_.begin());
         const sql::TableShape* found = catalog_.find(name);
         TRY(Status(catalog_.status()));
-        const Error none{Errc::not_found, "there is no view " + name};
+        Error none{Errc::not_found, "there is no view " + name};
         if (found == nullptr || !catalog_.is_view(name)) return none;
         ViewShape view;
         for (const auto& [column, type] : found->columns) {

@@ -42,8 +42,8 @@ std::string too_slow(const BodyPace& pace) {
 }
 
 Result<net::Bound> bind_or_share(const ServerOptions& options) {
-    const Error bad{Errc::invalid_argument,
-                    "[http] listen must be host:port (an IP address or localhost): " + options.listen};
+    Error bad{Errc::invalid_argument,
+              "[http] listen must be host:port (an IP address or localhost): " + options.listen};
     const Result<os::HostPort> wanted = os::parse_host_port(options.listen);
     if (!wanted) return bad;
     Result<net::Bound> bound =

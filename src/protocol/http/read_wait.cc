@@ -23,7 +23,7 @@ std::optional<std::int64_t> parse_unsigned(std::string_view text, std::int64_t m
 
 Result<std::vector<ShardIndex>> parse_min_index(std::string_view text) {
     constexpr std::size_t shards_max = 64;
-    const Error bad{Errc::invalid_argument, "min_index is shard:index, several joined by commas: \"0:17\""};
+    Error bad{Errc::invalid_argument, "min_index is shard:index, several joined by commas: \"0:17\""};
     std::vector<ShardIndex> out;
     while (true) {
         const std::string_view one = text.substr(0, text.find(','));

@@ -44,7 +44,7 @@ std::optional<Answer> ShortSql::answer(const Call& call) {
 }
 
 Result<Answer> ShortSql::read(const Call& call) {
-    const Error not_here{Errc::unsupported, "for a worker"};
+    Error not_here{Errc::unsupported, "for a worker"};
     if (call.caller.streams.is_limited()) return not_here;  // only workers know scopes
     if (parts_.activity != nullptr && parts_.activity->audits_reads()) return not_here;
     const auto parameters = parse_query(call.query);

@@ -29,7 +29,7 @@ const char* format_name(Format format) {
 }
 
 Result<Network> Network::parse(std::string_view text) {
-    const Error wrong{Errc::invalid_argument, "is not an IP address or a network such as 10.0.0.0/8"};
+    Error wrong{Errc::invalid_argument, "is not an IP address or a network such as 10.0.0.0/8"};
     const std::string host(text.substr(0, text.find('/')));
     Network network;
     network.text_ = text;

@@ -57,7 +57,7 @@ Result<std::string> Controller::run(const Command& command, const ReadState& oth
 Result<std::string> Controller::wait_for_effect(const Command& command, const ReadState& read) {
     const std::string& name = command.node;
     const auto node = [&] { return state_of(read(), name); };
-    const Error unconfirmed{Errc::timed_out, "the leader has not confirmed the change: run the command again"};
+    Error unconfirmed{Errc::timed_out, "the leader has not confirmed the change: run the command again"};
     if (command.kind == Command::Kind::remove) {
         const auto is_gone = [&] { return node().name.empty(); };
         // A node cannot wait for its own removal, because that ends it.

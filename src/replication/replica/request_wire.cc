@@ -85,7 +85,7 @@ std::string encode_request(const IngestRequest& request) {
 }
 
 Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& stream_named) {
-    const Error broken{Errc::corrupt, "a request from another node cannot be read"};
+    Error broken{Errc::corrupt, "a request from another node cannot be read"};
     MessageReader in(bytes);
     IngestRequest request;
     const ObjectId id = ObjectId::from_packed(in.u64());

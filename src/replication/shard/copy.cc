@@ -146,7 +146,7 @@ std::string CopyManifest::encode() const {
 }
 
 Result<CopyManifest> CopyManifest::decode(std::string_view bytes) {
-    const Error damaged{Errc::corrupt, "the list of the copy's files is damaged"};
+    Error damaged{Errc::corrupt, "the list of the copy's files is damaged"};
     if (!bytes.starts_with(copy_magic)) return damaged;
     const std::string_view covered = bytes.substr(0, bytes.size() - sizeof(le32));
     if (WireReader(bytes.substr(covered.size())).u32() != crc32c(0, covered)) return damaged;

@@ -54,7 +54,7 @@ Error CopyServer::refuse_damaged(Error error, const Copy& copy) const {
 }
 
 Result<std::string> CopyServer::open(Copies::iterator copy, const CopyRequest& request) {
-    const Error preparing{Errc::building, "the copy is being prepared"};
+    Error preparing{Errc::building, "the copy is being prepared"};
     if (copy != copies_.end()) {
         if (!copy->manifest || copy->is_summing()) return preparing;
         if (!*copy->manifest) return copy->manifest->error();

@@ -26,7 +26,7 @@ struct RestEntry {
 Status read_log_rest(os::Disk& disk, const std::string& path, const std::function<Status(const RestEntry&)>& take) {
     if (!TRY(disk.exists(path))) return {};
     const auto file = TRY(disk.open(path, os::OpenMode::read));
-    const Error damaged{Errc::corrupt, path + " is damaged: use another backup"};
+    Error damaged{Errc::corrupt, path + " is damaged: use another backup"};
     for (std::uint64_t at = 0, size = TRY(file->size()); at < size;) {
         std::array<char, rest_head_bytes> head{};
         if (TRY(file->read_at(at, head)) < head.size()) return damaged;

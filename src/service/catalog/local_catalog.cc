@@ -329,9 +329,10 @@ void LocalCatalog::propose_step(const log::Section& section, const Promise& prom
 }
 
 void LocalCatalog::on_definitions(std::shared_ptr<const apply::Definitions> definitions) {
-    snapshot_.set(definitions);
+    const auto present = std::move(definitions);
+    snapshot_.set(present);
     changes_.advance(changes_.value() + 1);
-    if (!resumed_.exchange(true)) resume(*definitions, definitions->loose);
+    if (!resumed_.exchange(true)) resume(*present, present->loose);
 }
 
 void LocalCatalog::finish_abandoned() {

@@ -466,7 +466,7 @@ Follower::Follower(Follower&&) noexcept = default;
 Follower::~Follower() = default;
 
 Result<Follower> Follower::open(FollowedFiles files, std::string_view position) {
-    const Error unreadable{Errc::corrupt, "the stored position is damaged, or was written by a newer version"};
+    Error unreadable{Errc::corrupt, "the stored position is damaged, or was written by a newer version"};
     auto state = std::make_unique<State>();
     state->files = std::move(files);
     std::istringstream lines{std::string(position)};

@@ -273,7 +273,7 @@ Result<std::string> Keyring::add_key(const auth::Caller& by, auth::ApiKey key, s
         if (own.key.limit != auth::RateLimit())
             return make_error(Errc::forbidden, "this key (", by.name, ") has a rate limit, so it cannot add keys");
     }
-    const Error taken{Errc::already_exists, "key " + key.name + " already exists; remove it, or choose another name"};
+    Error taken{Errc::already_exists, "key " + key.name + " already exists; remove it, or choose another name"};
     if (std::ranges::count(trusted.keys, key.name, &auth::ApiKey::name) > 0) return taken;
     std::string secret = os::random_secret();
     key.sha256 = os::Sha256().of(secret);

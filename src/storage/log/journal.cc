@@ -315,7 +315,7 @@ std::optional<LogIndex> JournalState::first_index() const {
 }
 
 Result<JournalState> JournalState::decode(std::string_view bytes) {
-    const Error bad{Errc::corrupt, "cannot decode the checkpoint's journal state"};
+    Error bad{Errc::corrupt, "cannot decode the checkpoint's journal state"};
     MessageReader r(bytes);
     JournalState state;
     const std::uint8_t version = r.u8();

@@ -694,7 +694,7 @@ std::string PartitionState::encode() const {
 }
 
 Result<PartitionState> PartitionState::decode(std::string_view bytes) {
-    const Error bad{Errc::corrupt, "cannot decode the checkpoint's partition state"};
+    Error bad{Errc::corrupt, "cannot decode the checkpoint's partition state"};
     MessageReader r(bytes);
     PartitionState state;
     const std::uint8_t version = r.u8();

@@ -90,7 +90,7 @@ Status Producers::take_changes(const OnChange& on_change) {
 }
 
 Status Producers::restore(std::string_view key, std::string_view value) {
-    const Error malformed{Errc::corrupt, "a Kafka producer's record in the checkpoint is malformed"};
+    Error malformed{Errc::corrupt, "a Kafka producer's record in the checkpoint is malformed"};
     MessageReader in(value);
     if (key == producers_key) {
         in(evicted_, dropped_);

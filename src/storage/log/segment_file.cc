@@ -27,7 +27,7 @@ class CompressedSegment final : public os::File {
 
     Status read_seek_table() {
         const std::uint64_t stored = TRY(file_->size());
-        const Error broken = detail::corrupt_at(path_, stored, "the file does not end with its table of frames");
+        Error broken = detail::corrupt_at(path_, stored, "the file does not end with its table of frames");
         if (stored < seek_head_bytes + seek_foot_bytes) return broken;
         std::string table(seek_foot_bytes, '\0');
         TRY(file_->read_at(stored - seek_foot_bytes, table));

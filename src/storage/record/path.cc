@@ -33,8 +33,8 @@ class PathParser {
     }
 
   private:
-    Error fail(std::string what) const {
-        return Error{Errc::invalid_argument, concat("JSON path, byte ", at_, ": ", std::move(what)), 0,
+    Error fail(std::string_view what) const {
+        return Error{Errc::invalid_argument, concat("JSON path, byte ", at_, ": ", what), 0,
                      static_cast<std::int64_t>(at_)};
     }
 

@@ -50,6 +50,7 @@ std::vector<PartitionSet> checked_shares(std::string_view assignor, const Subscr
 // The most partitions that can stay: those who had most get the larger shares.
 std::size_t most_that_stay(const std::vector<PartitionSet>& before, std::size_t partitions) {
     std::vector<std::size_t> had;
+    had.reserve(before.size());
     for (const PartitionSet& share : before)
         had.push_back(share.size());
     std::ranges::sort(had, std::greater<>());
@@ -64,7 +65,8 @@ TEST_CASE("uniform is even and moves as few partitions as possible") {
         CAPTURE(seed);
         Prng prng(seed);
         const std::vector topics{numbered_topic(1, 1 + prng.below(20)), numbered_topic(2, 1 + prng.below(9))};
-        const auto partitions = static_cast<std::size_t>(topics[0].partitions + topics[1].partitions);
+        const auto partitions =
+            static_cast<std::size_t>(topics[0].partitions) + static_cast<std::size_t>(topics[1].partitions);
         std::vector<PartitionSet> before;
         for (int step = 0; step < 8; ++step) {
             if (!before.empty() && prng.chance(0.6))

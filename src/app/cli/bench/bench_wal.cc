@@ -93,6 +93,7 @@ std::string table(const std::vector<WalFigures>& all) {
 
 Result<Exit> run_wal_bench(const Console& console, const BenchOptions& options) {
     std::vector<WalFigures> all;
+    all.reserve(std::size(sizes));
     for (const std::size_t bytes : sizes)
         all.push_back(TRY(measure(console, options, bytes)));
     return print_lines(console, options.json ? document(all) : table(all));

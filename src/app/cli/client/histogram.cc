@@ -36,7 +36,7 @@ std::string bars_of(const RowSet& rows, int width) {
 }
 
 Result<RowSet> parse_buckets(const Json& answer) {
-    const Error wrong{Errc::corrupt, "the server's answer is not a histogram"};
+    Error wrong{Errc::corrupt, "the server's answer is not a histogram"};
     const Json& buckets = member(answer, "buckets");
     if (!buckets.is_array()) return wrong;
     RowSet rows{.names = {"from", "events"}};

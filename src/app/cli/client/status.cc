@@ -165,7 +165,7 @@ void say_there_are_more(const Console& console, const RowSet& streams) {
 
 Result<RowSet> parse_stream_list(std::string_view body) {
     const Json answer = parse_or_null(body);
-    const Error wrong{Errc::corrupt, "the server's answer is not a list of streams"};
+    Error wrong{Errc::corrupt, "the server's answer is not a list of streams"};
     const Json& list = answer.is_array() ? answer : member(answer, "streams");
     if (!list.is_array()) return wrong;
     RowSet rows;

@@ -59,7 +59,7 @@ Result<TailEvent> parse_tail_event(std::string_view text) {
 }
 
 Result<TailPage> parse_tail_page(std::string_view body) {
-    const Error wrong{Errc::corrupt, "the server's response is not a page of events"};
+    Error wrong{Errc::corrupt, "the server's response is not a page of events"};
     const auto page = raw_members(body);
     if (!page) return wrong;
     const auto items = raw_items(raw_member(page.value(), "events"));

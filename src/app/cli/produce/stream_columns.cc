@@ -13,7 +13,7 @@
 namespace weir::cli {
 
 Result<record::CsvColumns> parse_stream_columns(std::string_view answer) {
-    const Error bad{Errc::corrupt, "the server's answer is not a stream"};
+    Error bad{Errc::corrupt, "the server's answer is not a stream"};
     const Json stream = parse_or_null(answer);
     if (!member(stream, "columns").is_array()) return bad;
     record::CsvColumns columns;

@@ -43,7 +43,7 @@ Result<Subscribe> read_subscribe(const Json& message) {
     subscribe.credit = TRY(count_member(message, "credit", credit_default));
     const std::string topic = TRY(text_member(message, "topic"));
     const std::string from = TRY(text_member(message, "from"));
-    const Error what = bad_input("topic must be streams/NAME, views/NAME or metrics");
+    Error what = bad_input("topic must be streams/NAME, views/NAME or metrics");
     if (topic == "metrics") {
         TRY(check_members(message, {"topic", "series", "credit"}));
         subscribe.topic = Topic::metrics;

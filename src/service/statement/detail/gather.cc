@@ -115,10 +115,10 @@ class Gatherer {
         all.scope = query_.scope;
         all.leader = query_.leader;
         all.is_admin = query_.is_admin;
-        const Error too_large{Errc::too_large,
-                              "a query reads at most 64 MiB of rows from other shards, and " + name +
-                                  " takes it beyond that; query it on its own, or create it in the shard of the other "
-                                  "tables with SHARD OF"};
+        Error too_large{Errc::too_large,
+                        "a query reads at most 64 MiB of rows from other shards, and " + name +
+                            " takes it beyond that; query it on its own, or create it in the shard of the other "
+                            "tables with SHARD OF"};
         // Who looks for what is wrong needs these most when a shard is down.
         const bool may_lack = is_system && where.size() > 1 && (run_.shows || name == "sys.alerts");
         auto results = run_in(where, std::move(all), is_system, may_lack ? name : "");

@@ -178,7 +178,7 @@ std::string ManifestWriter::finish(const std::string& uri, const std::map<std::s
 Result<std::vector<OwnFile>> decode_own_manifest(std::string_view bytes) {
     const AvroFile manifest = TRY(AvroFile::open(bytes));
     const bool has_day = manifest.schema == manifest_schema(true);
-    const Error damaged{Errc::corrupt, "it does not have the entries that a sink writes"};
+    Error damaged{Errc::corrupt, "it does not have the entries that a sink writes"};
     if (manifest.codec != "null" || (!has_day && manifest.schema != manifest_schema(false))) return damaged;
     std::vector<OwnFile> files;
     for (const AvroFile::Block& block : manifest.blocks) {
