@@ -196,7 +196,7 @@ class SegmentHealer {
     Status take_rewritten(std::size_t at, std::size_t sender, Found found) const {
         const log::SegmentName wanted = found[sender]->name;
         const bool has_compaction = std::ranges::any_of(state_.rewrites.waiting, &log::Removal::is_compaction);
-        const Error changed = make_error(Errc::conflict, "the sender's segments of ", partition_, " have changed");
+        Error changed = make_error(Errc::conflict, "the sender's segments of ", partition_, " have changed");
         std::vector<log::SegmentState> taken;
         for (std::size_t before = 0; before <= (has_compaction ? at : 0); before++) {
             const log::SegmentState& own = state_.segments[at - before];
