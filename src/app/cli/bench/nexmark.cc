@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/concat.h"
 #include "base/prng.h"
+#include "cli/console.h"
 #include "record/time.h"
 
 #include <algorithm>
