@@ -47,6 +47,8 @@ SHARED_STATEMENTS = [
 # Only the new program knows these. They must wait for format 5.
 NEW_STATEMENTS = [
     "CREATE TABLE {}by_key FROM TOPIC {}typed",
+    "CREATE STREAM {}ledger (amount DECIMAL(12, 2) EXACT)",
+    "CREATE MATERIALIZED VIEW {}fifth AS SELECT count(*) AS n FROM {}typed SEMANTICS 5",
 ]
 
 JSON_EVENTS = """\

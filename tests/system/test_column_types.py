@@ -18,7 +18,7 @@ def test_sinks_write_the_digits_that_an_event_has() -> None:
         server.sql("CREATE SINK rows FROM s INTO pg('s')")
         becomes(lambda: postgres.rows("SELECT amount, extract(epoch FROM at), day + 1, opens FROM s ORDER BY id"),
                 ["123456789012345678.91|1772323200.123456|2026-03-02|09:00:00",
-                 "0.5|1772323200.000007|2026-03-03|"], "the digits")
+                 "0.50|1772323200.000007|2026-03-03|"], "the digits")
 
 
 def test_a_window_names_only_the_event_time_and_warns_of_the_weekday() -> None:

@@ -247,10 +247,10 @@ def values_of_types(t):
             '"m":[[9007199254740993],[null]],"j":{"a": 1},"b":"AP8=","e":"ok","i":"P1DT2H"}')
     becomes(lambda: t.here('SELECT _value FROM "@ (changes)" ORDER BY _offset'), [[want % 1], [want % 2]], "the rows")
     assert t.here('SELECT id, at FROM @ ORDER BY id') == [
-        [f"1234567890123456789012345{last}", "2026-03-05T08:15:00.123456Z"] for last in (1, 2)]
+        [int(f"1234567890123456789012345{last}"), "2026-03-05T08:15:00.123456Z"] for last in (1, 2)]
     t.there("""UPDATE @ SET ts = 'infinity', f = 'NaN'""")
     t.is_in("stopped", "rejects a row")
-    for key, state in ("REAL", ["stopped", "id must be TEXT"]), ("TEXT", ["running"]):
+    for key, state in ("REAL", ["stopped", "id must be DECIMAL"]), ("TEXT", ["running"]):
         t.here('DROP TABLE @')
         t.here(f'CREATE TABLE @ (id {key}, at TEXT, f TEXT, ts TEXT, PRIMARY KEY (id, at))')
         t.here('RESUME SOURCE @ FROM BEGINNING')

@@ -19,6 +19,7 @@ GROUPS = ["platform", "storage", "engine", "replication", "service", "protocol",
 THIRD_PARTY = {
     r"uv\.h": {"net"},
     r"sqlite3\.h|mpfr\.h|md5\.h|sha2\.h": {"store"},
+    r"gmp\.h": {"record"},
     r"re2/.*": {"store", "schemas"},
     r"google/protobuf/.*": {"schemas"},
     r"lmdb\.h": {"stream"},

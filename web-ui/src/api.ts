@@ -139,7 +139,7 @@ export async function sendEvents<T extends { accepted: number }>(path: string, b
 }
 
 export interface SqlAnswer {
-  columns: { name: string; type: string }[];
+  columns: { name: string; type: string; declared?: string }[]; // a DECIMAL is declared, and has the type REAL
   rows: Json[][];
   truncated: boolean;
   applied_index: string;

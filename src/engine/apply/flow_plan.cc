@@ -49,13 +49,15 @@ Status check_joined_view(const Join& join, const record::Stream& table, int sema
 
 Result<FlowPlan> plan_row_view(const sql::CreateView& statement, const sql::FindStream& find) {
     FlowPlan plan;
-    const sql::RowPlan& rows =
-        plan.rows.emplace(TRY(sql::plan_rows(statement, find, [](const record::Schema& schema, const std::string& sql) {
-            return store::check_constants(schema, sql, store::Use::again, store::Semantics::fourth);
+    const auto semantics = statement.semantics == 4 ? store::Semantics::fourth : store::Semantics::fifth;
+    const sql::RowPlan& rows = plan.rows.emplace(
+        TRY(sql::plan_rows(statement, find, [semantics](const record::Schema& schema, const std::string& sql) {
+            return store::check_constants(schema, sql, store::Use::again, semantics);
         })));
     for (const sql::RowStep& step : rows.steps)
         if (step.source != nullptr) add_once(step.source->is_table() ? plan.followed : plan.inputs, step.source);
     plan.printed = rows.printed;
+    plan.warnings = rows.warnings;
     plan.view.aggregation.lateness_ms = stream::never_late_ms;
     plan.view.row_per_group = false;
     const sql::TableShape shape = sql::view_shape(statement, {});
@@ -103,10 +105,14 @@ class FlowPlanner {
         use(bound.sql);
         stream::Input& value = projection.values.emplace_back();
         value.column = row_.column_of(bound.sql);
-        if (value.column >= 0) return {};
+        if (value.column >= 0 &&
+            column.is_exact() == row_.schema().columns[static_cast<std::size_t>(value.column)].is_exact())
+            return {};
+        value.column = -1;
         const sql::BoundExpression made = TRY(bind(bound, column.is_untyped ? sql::Role::member : sql::Role::value));
         const bool has_fraction = column.subtype == record::Subtype::interval && made.type == sql::real_duration;
-        value.sql = has_fraction ? "weir_interval(" + made.text.sql + "\n)" : made.text.sql;
+        value.sql = has_fraction ? "weir_interval(" + made.text.sql + "\n)"
+                                 : sql::value_for_column(column, made.type, made.text.sql);
         projection.is_token[c] = column.is_untyped && made.type == sql::some_document;
         return {};
     }
@@ -171,6 +177,7 @@ class FlowPlanner {
                               table.name);
         }
         std::vector<sql::Placed> conditions = sql::conjuncts(TRY(row_.bind(join.on, source + 1)));
+        std::vector<sql::Placed> checked;
         for (const int key : table.primary_key) {
             const std::size_t column = planned.source.first + static_cast<std::size_t>(key);
             const bool is_bound = join.is_asof && key == table.primary_key.back();
@@ -197,10 +204,19 @@ class FlowPlanner {
                 return refusal_at(sql::origin_of(given->right.places, 0),
                                   last_key.name + " is a BLOB, and this is none: for an address, write inet(x)");
             }
-            planned.is_strict = given->op == "<";
-            planned.probes.push_back(TRY(input(given->right)));
+            sql::KeyLookUp look_up{given->right, given->op == "<"};
+            if (expressions_.semantics() >= 5) {
+                const record::Column& own = row_.schema().columns[column];
+                look_up = sql::key_look_up(given->right, expressions_.type_of(given->right.sql, shape_), given->op,
+                                           own.name, sql::shape_type(own));
+            }
+            if (!look_up.warning.empty()) plan_.warnings.push_back(look_up.warning);
+            if (look_up.is_checked) checked.push_back(*gives);
+            planned.is_strict = look_up.is_strict;
+            planned.probes.push_back(TRY(input(look_up.value)));
             conditions.erase(gives);
         }
+        conditions.insert(conditions.end(), checked.begin(), checked.end());
         for (const sql::Placed& condition : conditions)
             planned.rest_sql = both(planned.rest_sql, TRY(expression(condition, sql::Role::condition)));
         return {};
@@ -231,8 +247,8 @@ Status plan_projection(const sql::CreateStream& statement, const sql::FlowQuery&
     const record::StreamPtr joined = query.joins.empty() ? nullptr : row.sources()[1].stream;
     if (joined != nullptr && !joined->is_table() && !statement.is_table) {
         plan.stream_join = TRY(plan_stream_join(
-            query, plan.inputs[0]->schema, row,
-            [&planner](const sql::Placed& bound, sql::Role role) { return planner.expression(bound, role); }));
+            query, plan.inputs[0]->schema, row, expressions.semantics(),
+            [&planner](const sql::Placed& bound, sql::Role role) { return planner.bind(bound, role); }));
         plan.inputs.push_back(joined);
     } else {
         projection.where_sql = TRY(planner.plan_joins(query.joins));
@@ -294,12 +310,13 @@ record::Column item_column(const std::string& name, const sql::Placed& bound, in
                            const sql::FlowQuery& query) {
     record::Column column = sql::member_column(name, std::nullopt);
     if (plain >= 0) {
-        types::set_type(column, types::type_of(row.schema().columns[static_cast<std::size_t>(plain)]));
+        types::copy_type(column, row.schema().columns[static_cast<std::size_t>(plain)]);
     } else if (query.semantics < 4) {
         column = sql::member_column(name, sql::computed_type(bound.sql, row.schema()));
     } else {
         sql::FlowExpressions expressions(query.semantics, query.printed);
-        types::set_type(column, column_type(expressions.type_of(bound.sql, sql::stream_shape("", row.schema()))));
+        types::copy_type(column,
+                         sql::column_of_type({}, expressions.type_of(bound.sql, sql::stream_shape("", row.schema()))));
     }
     return column;
 }
@@ -311,9 +328,10 @@ void keep_column_types(sql::CreateStream& statement, const sql::CreateStream& pr
     for (std::size_t c = 0; !present.query->is_whole_event() && c < std::min(items.size(), before.size()); ++c) {
         record::Column& column = statement.schema.columns[c];
         const record::Column& old = present.schema.columns[c];
-        const bool fits = old.is_untyped || items[c].value.sql == before[c].value.sql ||
-                          (old.type == column.type && !column.is_untyped && old.subtype == record::Subtype::none);
-        if (old.name == column.name && fits) types::set_type(column, types::type_of(old));
+        const bool fits =
+            old.is_untyped || items[c].value.sql == before[c].value.sql || (old.is_exact() && column.is_exact()) ||
+            (old.type == column.written_type() && !column.is_untyped && old.subtype == record::Subtype::none);
+        if (old.name == column.name && fits) types::copy_type(column, old);
     }
 }
 
@@ -382,6 +400,7 @@ void take_whole_schema(record::Schema& schema, const record::Schema& source) {
     for (record::Column& column : schema.columns) {
         column.check_sql.clear();
         column.check_semantics = record::Column().check_semantics;
+        if (column.is_exact() && column.keeps_places) column.precision = 0;  // it may be no key here
     }
 }
 
@@ -403,8 +422,17 @@ bool have_one_layout(const record::Schema& a, const record::Schema& b) {
 bool unite_types(record::Column& column, const record::Column& other) {
     using types::Type;
     const Type a = types::type_of(column), b = types::type_of(other);
-    const auto is_number = [](Type type) { return type == Type::integer || type == Type::real; };
+    const auto is_number = [](Type type) {
+        return type == Type::integer || type == Type::real || type == Type::decimal;
+    };
     const auto is_plain = [&](Type type) { return is_number(type) || type == Type::text || type == Type::any; };
+    if (column.declared_type() != other.declared_type() && (a == Type::decimal || b == Type::decimal) && is_number(a) &&
+        is_number(b)) {
+        const std::uint8_t scale = std::max(column.scale, other.scale);
+        types::set_type(column, Type::decimal);
+        if (a != Type::real && b != Type::real) column.scale = scale;
+        return true;
+    }
     if (a == b) return true;
     types::set_type(column, is_number(a) && is_number(b) ? Type::real : Type::any);
     return (is_number(a) && is_number(b)) || (is_plain(a) && is_plain(b) && (a == Type::any || b == Type::any));
@@ -596,19 +624,40 @@ Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& 
     return plan;
 }
 
+Status check_decimal_sources(int semantics, const std::string& stream, const std::vector<sql::Join>& joins,
+                             std::string_view text, const sql::FindStream& find) {
+    if (semantics == 0 || semantics >= 5) return {};
+    std::vector<record::StreamPtr> sources{find(stream)};
+    for (const Join& join : joins)
+        sources.push_back(find(join.name));
+    std::erase(sources, nullptr);
+    for (const record::StreamPtr& source : sources)
+        for (const record::Column& column : source->schema.columns)
+            if (column.is_exact() && sql::may_read(text, column.name))
+                return refusal_at(-1, "column ", column.name, " of ", source->name,
+                                  " is a DECIMAL, which needs SEMANTICS 5: leave SEMANTICS out");
+    return {};
+}
+
 Result<sql::CreateStream> settle_flow(const sql::CreateStream& statement, const sql::CreateStream* present,
                                       const sql::FindStream& find, Format in_force) {
-    const int said = statement.query->semantics;
-    if (said >= 4) TRY(require_format(in_force, Format::v4, "SEMANTICS 4"));
+    const int needed = statement.query->semantics, said = statement.query->is_semantics_implied ? 0 : needed;
+    if (needed >= 4) TRY(require_format(in_force, static_cast<Format>(needed), concat("SEMANTICS ", needed)));
+    const std::string text = statement.query->is_from_topic ? "" : sql::query_text(*statement.query);  // it only copies
+    for (const sql::FlowQuery* select : statement.query->selects())
+        TRY(check_decimal_sources(said, select->stream, select->joins, text, find));
     if (said != 0) return settled_as(said, statement, present, find);
-    const bool was_early = present != nullptr && present->query && present->query->semantics < 4;
-    if (in_force >= Format::v4 && !was_early) return settled_as(4, statement, present, find);
-    auto early = settled_as(3, statement, present, find);
-    if (early && (in_force < Format::v4 || sql::query_text(*early.value().query) == sql::query_text(*present->query)))
-        return early;
-    auto newest = settled_as(4, statement, present, find);
-    if (newest) TRY(require_format(in_force, Format::v4, "a function or an operator of this statement"));
-    return newest;
+    const int newest = std::max(sql::newest_semantics(in_force), 3);
+    const int before = present != nullptr && present->query ? std::max(present->query->semantics, 3) : newest;
+    if (before < newest && before >= needed) {  // a statement that has not changed keeps its rules
+        auto same = settled_as(before, statement, present, find);
+        if (same && sql::query_text(*same.value().query) == sql::query_text(*present->query)) return same;
+    }
+    auto settled = settled_as(newest, statement, present, find);
+    if (settled || newest >= 4) return settled;
+    auto later = settled_as(4, statement, present, find);
+    if (later) TRY(require_format(in_force, Format::v4, "a function or an operator of this statement"));
+    return later;
 }
 
 }  // namespace weir::apply

@@ -62,7 +62,8 @@ struct FlowPlan {
     std::optional<sql::RowPlan> rows;                     // of a row view; then `view` has only the columns
     // The tables and views that a row view reads, or the views that a stream joins; each once.
     std::vector<record::StreamPtr> followed;
-    record::Stream as_table;  // of a view: sql::view_as_table()
+    record::Stream as_table;            // of a view: sql::view_as_table()
+    std::vector<std::string> warnings;  // for whoever creates it
 
     bool events_wait() const { return stream_join || over; }  // in a stream::EventOperator
 };
@@ -71,6 +72,11 @@ struct FlowPlan {
 // it was parsed from.
 Result<FlowPlan> plan_flow(const sql::CreateStream& statement, const sql::FindStream& find);
 Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& statement, const sql::FindStream& find);
+
+// Refuses a new flow that asks for a SEMANTICS before 5, if its `text` may read an exact DECIMAL. 0: it asks for none.
+// Errors: invalid_argument.
+Status check_decimal_sources(int semantics, const std::string& stream, const std::vector<sql::Join>& joins,
+                             std::string_view text, const sql::FindStream& find);
 
 // CREATE ... AS SELECT as it was sent, to the definition that is stored: with its columns, and with what it takes over
 // from its source. `present`: the definition that it replaces, or null. Errors: as plan_flow(); recovering (it

@@ -9,6 +9,7 @@
 #include "log/journal.h"
 #include "log/partition.h"
 #include "record/batch.h"
+#include "record/exact_number.h"
 #include "record/time.h"
 #include "sql/statement.h"
 #include "stream/aggregation.h"
@@ -53,6 +54,7 @@ std::string shown(const Value& value, bool is_time) {
             return text.data();
         }
         case ValueType::text:
+            if (const auto number = record::ExactNumber::of_held(value.text)) return number->digits();
             return concat("'", value.text.substr(0, shown_bytes_max), "'");
         case ValueType::blob:
             return concat(value.text.size(), " bytes");

@@ -98,6 +98,7 @@ Status check_expressions(const record::Schema& schema, const std::vector<Placed>
 struct SlotType {
     std::string stored;  // of its column in the view's table; "": an expression decides a row at a time
     std::string told;    // by its text
+    std::optional<std::size_t> count = {};  // an average of DECIMALs has their sum, and their count in this slot
 };
 
 // Whether only a slot's text tells that it is a time, a day, a length of time or text.
@@ -137,8 +138,11 @@ class RowPlanner {
         return slot < slots_.columns.size() && slots_.columns[slot].second == "TIMESTAMP" &&
                types_[slot].stored == "REAL";
     }
+    bool is_computed(std::size_t slot) const { return is_mean_time(slot) || types_[slot].count; }
     std::string term(std::size_t slot) const {
         const std::string value = stream::row_term(schema_, plan_, slot);
+        if (const std::optional<std::size_t> count = types_[slot].count)
+            return concat("weir_exact_divide(", value, ", weir_exact(", stream::row_term(schema_, plan_, *count), "))");
         return is_mean_time(slot) ? "bucket(" + value + ", '1ms')" : value;
     }
 
@@ -181,6 +185,17 @@ class RowPlanner {
     sql::FlowExpressions& expressions_;
     sql::TableShape slots_;
 };
+
+// An average of DECIMALs becomes their sum, which RowPlanner divides by a count that is added here.
+void count_beside_exact_means(stream::AggregationPlan& plan, std::vector<SlotType>& types) {
+    for (std::size_t a = 0; a < plan.aggregates.size(); ++a) {
+        if (!plan.aggregates[a].is_exact || plan.aggregates[a].kind != stream::Aggregate::avg) continue;
+        plan.aggregates[a].kind = stream::Aggregate::sum;
+        plan.aggregates.push_back({stream::Aggregate::count, plan.aggregates[a].input});
+        types[plan.keys.size() + a] = {"", "", types.size()};
+        types.push_back({"INTEGER", ""});
+    }
+}
 
 Result<stream::Windows> windows_of(const sql::ViewWindow& window) {
     constexpr std::int64_t day_ms = 86'400'000;
@@ -280,6 +295,14 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
             if (item.aggregate == sql::AggregateKind::max) aggregate.kind = stream::Aggregate::arg_max;
             has_by = true;
         }
+        aggregate.is_exact = sql::sums_exactly(item.aggregate, told);
+        const int column = aggregate.input.column;
+        const std::string given = column < 0
+                                      ? aggregate.input.sql
+                                      : sql::quoted_name(stream.schema.columns[static_cast<std::size_t>(column)].name);
+        if (std::string converted = sql::aggregate_argument(item.aggregate, told, given); converted != given)
+            aggregate.input = {-1, std::move(converted)};
+        if (aggregate.is_exact) type.clear();
         if (aggregate.kind == stream::Aggregate::count_star && !item.filter_sql.empty()) {
             aggregate.kind = stream::Aggregate::count;
             aggregate.input.sql = "1";
@@ -299,11 +322,13 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
             column.slot = item.is_aggregate ? slot_types.size() : static_cast<std::size_t>(item.key);
             if (item.is_aggregate) TRY(add_aggregate(item));
             column.type = slot_types.at(column.slot).stored;
+            if (item.is_aggregate && aggregation.aggregates.back().is_exact) column.type = "TEXT";
         }
         plan.columns.push_back(std::move(column));
     }
     for (const auto& item : statement.inner_aggregates)
         TRY(add_aggregate(item));
+    count_beside_exact_means(aggregation, slot_types);
     if (!statement.where_sql.empty()) {
         expressions.push_back(
             TRY(flow.bind({statement.where_sql, statement.where_places}, shape, sql::Role::condition)).text);
@@ -319,8 +344,8 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
     for (std::size_t i = 0; i < statement.items.size(); ++i) {
         const sql::ViewItem& item = statement.items[i];
         ViewColumn& column = plan.columns[i];
-        if (item.computed.empty() && !row.is_mean_time(column.slot)) continue;
-        if (item.computed.empty()) column.type = "TIMESTAMP";
+        if (item.computed.empty() && !row.is_computed(column.slot)) continue;
+        if (item.computed.empty() && row.is_mean_time(column.slot)) column.type = "TIMESTAMP";
         aggregation.computed_sql.push_back(item.computed.empty()
                                                ? row.term(column.slot)
                                                : TRY(row.plan(item.computed, sql::Role::value, "column " + item.name)));

@@ -31,7 +31,7 @@ enum class Type : std::uint32_t {
     timestamp = 1114,    // INTEGER or REAL: milliseconds since 1970 on the wall clock, so it is shown as if in UTC
     timestamptz = 1184,  // INTEGER or REAL: milliseconds since 1970
     interval = 1186,     // INTEGER or REAL: milliseconds
-    numeric = 1700,      // INTEGER or REAL
+    numeric = 1700,      // INTEGER, REAL, or the digits of a DECIMAL as TEXT
     regclass = 2205,     // no result has it: it becomes text
     regtype = 2206,      // the same
     nothing = 2278,      // void. TEXT: empty

@@ -9,6 +9,7 @@
 #include "query/log_snapshot.h"
 #include "query/pushed_table.h"
 #include "query/row_source.h"
+#include "query/shown_values.h"
 #include "query/stored_tables.h"
 #include "query/stream_table.h"
 #include "query/view_db.h"
@@ -321,7 +322,9 @@ Status CatalogReader::add(const Table& table) {
             return add_view(table);
         case Kind::server: {
             const auto server = std::ranges::find(server_tables_, table.shape.name, &TableRows::name);
-            return add_rows(server->name, server->columns, server->rows);
+            TableRows held = *server;
+            hold_values(held.columns, held.rows);
+            return add_rows(held.name, held.columns, std::move(held.rows));
         }
         case Kind::system:
             break;

@@ -25,8 +25,8 @@ namespace weir::query {
 struct SpillBudget;
 
 struct QueryRequest {
-    std::string sql;  // one SELECT; names and times as users write them
-    std::vector<OwnedValue> parameters;
+    std::string sql;                     // one SELECT; names and times as users write them
+    std::vector<OwnedValue> parameters;  // a REAL may have all digits that were sent as its text
     std::int64_t timeout_ms = 10'000;
     std::int64_t rows_max = 10'000;
     std::int64_t now_ms = 0;        // what now() means
@@ -39,7 +39,8 @@ struct QueryRequest {
 
 struct QueryColumn {
     std::string name;
-    std::string type;  // "TEXT", "INTEGER", "REAL", "BOOLEAN", "TIMESTAMP", "JSON", "BLOB", "" unknown (dynamic)
+    std::string
+        type;  // "TEXT", "INTEGER", "REAL", "BOOLEAN", "TIMESTAMP", "JSON", "BLOB", "DECIMAL(12, 2)"; "": unknown
 };
 
 struct QuerySummary {
@@ -64,7 +65,8 @@ class ResultSink {
   public:
     virtual ~ResultSink() = default;
     virtual bool columns(const std::vector<QueryColumn>& columns) = 0;
-    // Values in the columns' order; TIMESTAMP columns carry epoch ms as integer: the sink formats. Text is borrowed.
+    // Values in the columns' order; TIMESTAMP columns carry epoch ms as integer: the sink formats. A DECIMAL is the
+    // text of its digits. Text is borrowed.
     virtual bool row(const std::vector<store::Value>& values) = 0;
     // Who asks for no such rows gets none.
     virtual bool part(const RowPart& /*part*/) { return false; }

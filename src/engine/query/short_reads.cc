@@ -3,6 +3,7 @@
 #include "base/number_text.h"
 #include "query/catalog_reader.h"
 #include "query/row_source.h"
+#include "query/shown_values.h"
 #include "query/view_db.h"
 #include "query/wire.h"
 #include "record/time.h"
@@ -22,13 +23,15 @@ class BoundedSink final : public store::RowSink {
   public:
     BoundedSink(ResultSink& sink, const std::vector<std::string>& types) : sink_(sink), types_(types) {}
     bool columns(const std::vector<store::ResultColumn>& columns) override {
-        return sink_.columns(columns_of(columns, types_));
+        const std::vector<QueryColumn> told = columns_of(columns, types_);
+        shown_ = ShownValues(told);
+        return sink_.columns(told);
     }
     bool row(const std::vector<store::Value>& values) override {
         ++rows;
         for (const store::Value& value : values)
             bytes_ += value.text.size() + sizeof value.integer;
-        is_whole = bytes_ <= ShortReads::bytes_max && sink_.row(values);
+        is_whole = bytes_ <= ShortReads::bytes_max && sink_.row(shown_.of(values));
         return is_whole;
     }
     std::int64_t rows = 0;
@@ -37,6 +40,7 @@ class BoundedSink final : public store::RowSink {
   private:
     ResultSink& sink_;
     const std::vector<std::string>& types_;
+    ShownValues shown_;
     std::size_t bytes_ = 0;
 };
 
@@ -69,6 +73,8 @@ class ViewPages final : public ShortReads {
         TRY(catalog_->begin());
         if (!catalog_->is_view(page.table)) return no_page();
         if (!can_be_parameters(page, *catalog_->find(page.table))) return no_page();
+        if (page.literals.empty() && !bind_as_they_are(page, request.parameters, *catalog_->find(page.table)))
+            return no_page();
         const sql::RewrittenQuery& query = *TRY(rewritten(page));
         TRY(catalog_->add_tables(query.tables));
         std::vector<store::Value> parameters;
@@ -97,6 +103,17 @@ class ViewPages final : public ShortReads {
             }
         }
         return true;
+    }
+
+    // A worker also reads a parameter as the literal that spells it. That changes nothing for these types.
+    static bool bind_as_they_are(const PageStatement& page, const std::vector<OwnedValue>& parameters,
+                                 const sql::TableShape& shape) {
+        if (std::ranges::all_of(parameters, &std::string::empty, &OwnedValue::text)) return true;
+        return std::ranges::all_of(shape.columns, [&page](const auto& column) {
+            const std::string& type = column.second;
+            return type == "TEXT" || type == sql::some_text || type == "TIMESTAMP" ||
+                   !sql::find_named(page.compared, column.first);
+        });
     }
 
     // What becomes of a text depends on it and on the view's columns.
@@ -151,7 +168,10 @@ std::optional<OwnedValue> literal_of(const sql::Token& token) {
 
 void take_literals(std::string_view sql, const std::vector<sql::Token>& tokens, PageStatement& page) {
     page.text = sql;
-    if (std::ranges::find(tokens, sql::TokenKind::parameter, &sql::Token::kind) != tokens.end()) return;
+    for (std::size_t i = 2; i < tokens.size(); ++i)
+        if (tokens[i].kind == sql::TokenKind::parameter)
+            page.compared.push_back(tokens[i - 1].kind == sql::TokenKind::op ? sql::token_value(tokens[i - 2]) : "");
+    if (!page.compared.empty()) return;
     page.text.clear();
     std::size_t from = 0;
     for (std::size_t i = 0; i < tokens.size(); ++i) {

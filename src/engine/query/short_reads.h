@@ -30,7 +30,8 @@ struct PageStatement {
     std::string table;  // that it names; there may be none
     std::string text;
     std::vector<OwnedValue> literals;
-    std::vector<std::string> compared;  // the column that each is compared with; empty of the LIMIT
+    std::vector<std::string>
+        compared;  // the column that each, or else each parameter, is compared with; empty of the LIMIT
 };
 std::optional<PageStatement> parse_page_statement(std::string_view sql);
 

@@ -2,6 +2,7 @@
 
 #include "apply/tables.h"
 #include "query/catalog_reader.h"
+#include "query/shown_values.h"
 #include "query/view_db.h"
 #include "store/database.h"
 #include "store/reader.h"
@@ -31,9 +32,10 @@ class ShardViewRows final : public ViewRows {
         const std::string sql = select_of(view) + (begins ? "" : " WHERE _k > ?1") + " ORDER BY _k";
         return read_rows(view, [&]() -> Status {
             Row values;
+            ShownValues shown(view.columns);
             const auto each = [&](const Row& row) {
                 values.assign(row.begin() + 1, row.end());
-                return on_row(row[0].text, &values);
+                return on_row(row[0].text, &shown.of(values));
             };
             return reader_->query_while(sql, each, begins ? Row() : Row{Value::of_blob(after)});
         });
@@ -101,11 +103,12 @@ class ShardViewRows final : public ViewRows {
         }
         std::set<std::string_view> missing(keys.begin(), keys.end());
         Row values;
+        ShownValues shown(view.columns);
         bool goes_on = true;
         const auto each = [&](const Row& row) {
             missing.erase(row[0].text);
             values.assign(row.begin() + 1, row.end());
-            goes_on = on_row(row[0].text, &values);
+            goes_on = on_row(row[0].text, &shown.of(values));
             return goes_on;
         };
         TRY(reader_->query_while(sql, each, parameters));

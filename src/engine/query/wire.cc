@@ -64,6 +64,8 @@ void query_fields(auto& wire, auto& query) {
     });
 }
 
+constexpr std::uint8_t real_with_digits = 16;  // in the place of a ValueType, for a parameter. Needs format 5
+
 void result_columns_fields(auto& wire, auto& columns) {
     wire.list(columns, [&](auto& column) { wire(column.name, column.type); });
 }
@@ -110,6 +112,11 @@ void end_frame(std::string& out, std::size_t start) {
 }
 
 void put_value(WireWriter& writer, const store::Value& value) {
+    if (value.type == store::ValueType::real && !value.text.empty()) {
+        writer.u8(real_with_digits);
+        writer.u64(std::bit_cast<std::uint64_t>(value.real));
+        return writer.bytes(value.text);
+    }
     writer.u8(static_cast<std::uint8_t>(value.type));
     switch (value.type) {
         case store::ValueType::null:
@@ -125,7 +132,10 @@ void put_value(WireWriter& writer, const store::Value& value) {
 }
 
 store::Value get_value(WireReader& reader, bool& ok) {
-    switch (static_cast<store::ValueType>(reader.u8())) {
+    const std::uint8_t type = reader.u8();
+    if (type == real_with_digits)
+        return {store::ValueType::real, 0, std::bit_cast<double>(reader.u64()), reader.bytes()};
+    switch (static_cast<store::ValueType>(type)) {
         case store::ValueType::null:
             return {};
         case store::ValueType::integer:

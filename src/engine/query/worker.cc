@@ -2,6 +2,7 @@
 //
 // Nothing here tries to survive what a query does to its own process: an allocation that fails ends it, and the parent
 // spawns another.
+#include "base/number_text.h"
 #include "base/sanitizer.h"
 #include "os/clock.h"
 #include "os/confine.h"
@@ -17,6 +18,7 @@
 #include "query/explain.h"
 #include "query/pool.h"
 #include "query/row_source.h"
+#include "query/shown_values.h"
 #include "query/view_db.h"
 #include "query/wire.h"
 #include "record/json_syntax.h"
@@ -157,6 +159,7 @@ class ChannelSink final : public store::RowSink {
         if (bytes > column_names_bytes_max)
             return refuse("the names of the result's columns have more than 1 MiB together");
         const std::vector<QueryColumn> told = columns_of(columns, types_);
+        shown_ = ShownValues(told);
         repeated_rows_ = all_rows_;
         if (all_rows_ == 0) columns_ = columns_frame(told);
         is_json_column_.clear();
@@ -165,11 +168,12 @@ class ChannelSink final : public store::RowSink {
         return true;
     }
 
-    bool row(const std::vector<store::Value>& values) override {
+    bool row(const std::vector<store::Value>& held) override {
         if (repeated_rows_ > 0) {
             --repeated_rows_;
             return true;
         }
+        const std::vector<store::Value>& values = shown_.of(held);
         std::size_t bytes = 0;
         for (const store::Value& value : values)
             bytes += value.text.size() + 16;
@@ -238,6 +242,7 @@ class ChannelSink final : public store::RowSink {
 
     Channel& channel_;
     const std::vector<std::string>& types_;
+    ShownValues shown_;
     std::vector<bool> is_json_column_;
     std::string frame_;
     std::uint32_t rows_ = 0;
@@ -246,6 +251,18 @@ class ChannelSink final : public store::RowSink {
     std::uint64_t repeated_rows_ = 0;  // of a query that began anew: they were taken already
     std::string fault_;
 };
+
+std::vector<sql::Argument> arguments_of(const std::vector<OwnedValue>& parameters) {
+    std::vector<sql::Argument> arguments;
+    for (const OwnedValue& value : parameters) {
+        sql::Argument& argument = arguments.emplace_back();
+        argument.is_text = value.type == store::ValueType::text;
+        if (value.type != store::ValueType::blob) argument.text = value.text;
+        if (value.type == store::ValueType::integer) append_integer(argument.text, value.integer);
+        if (value.type == store::ValueType::real && value.text.empty()) append_real(argument.text, value.real);
+    }
+    return arguments;
+}
 
 class QueryWorker {
   public:
@@ -421,14 +438,19 @@ class QueryWorker {
         if (explain && explain->is_describe) return describe(explain->text);
         std::vector<std::string> notes;
         if (explain) catalog_->explain_into(&notes);
-        auto rewritten = sql::rewrite_query(explain ? explain->text : request.sql,
-                                            [this](std::string_view name) { return catalog_->find(name); });
+        auto rewritten = sql::rewrite_query(
+            explain ? explain->text : request.sql, [this](std::string_view name) { return catalog_->find(name); },
+            arguments_of(request.parameters));
         TRY(Status(catalog_->status()));
         const sql::RewrittenQuery query = TRY(std::move(rewritten));
         TRY(catalog_->add_tables(query.tables));
         std::vector<store::Value> parameters;
         for (const OwnedValue& value : request.parameters)
             parameters.push_back(borrow(value));
+        if (query.written_parameters != 0 && query.written_parameters != parameters.size())
+            return make_error(Errc::invalid_argument, "the statement has ", query.written_parameters,
+                              " parameters, but ", parameters.size(), " values were given");
+        if (query.written_parameters != 0) parameters.resize(sql::parameter_count(query.sql));
         if (explain && explain->lists_columns) {
             const auto columns = compile_query(*reader_, query.sql, parameters);
             if (!columns) return in_text_of(query, columns.error());

@@ -235,9 +235,16 @@ Status bind_checks(CreateStream& stream, std::size_t first) {
     CreateStream later = stream;
     int semantics = 0;
     for (record::Column& column : later.schema.columns)
-        semantics = std::max(semantics, std::exchange(column.check_semantics, view_semantics));
-    if (semantics == view_semantics || !rewrite_checks(later, first, true)) return bound;
+        semantics = std::max(semantics, std::exchange(column.check_semantics, 4));
+    if (semantics >= 4 || !rewrite_checks(later, first, true)) return bound;
     return require_format(static_cast<Format>(semantics), Format::v4, "a function or an operator of this CHECK");
+}
+
+// A new DECIMAL column is exact as soon as the format allows it. `before`: the column so far, or null.
+Status settle_decimal(record::Column& column, const record::Column* before, Format in_force) {
+    const bool stays_old = before != nullptr && before->subtype == record::Subtype::decimal;
+    if (column.subtype == record::Subtype::decimal && !stays_old && in_force >= Format::v5) column.make_exact();
+    return column.is_exact() ? require_format(in_force, Format::v5, "an exact DECIMAL") : Status();
 }
 
 Status check_source(const record::Column& column, Format in_force) {
@@ -269,6 +276,7 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
             present != nullptr && c < present->columns.size() ? &present->columns[c] : nullptr;
         TRY(settle_time_rule(column, before != nullptr ? before->time_rule.get() : nullptr, in_force));
         TRY(check_source(column, in_force));
+        TRY(settle_decimal(column, before, in_force));
         if (restates_check(column, before)) {
             restated.push_back(c);
             column.check_sql.clear();
@@ -299,11 +307,13 @@ Status settle_stream(AlterStream& statement, Format in_force) {
     for (AlterStream::ColumnChange& change : statement.changes) {
         TRY(require_format(in_force, Format::v4, "changing a column"));
         TRY(settle_time_rule(change.to.column, nullptr, in_force));
+        TRY(settle_decimal(change.to.column, nullptr, in_force));
         TRY(settle_check(change.to.column, in_force));
     }
     for (AlterStream::NewColumn& added : statement.columns) {
         TRY(settle_time_rule(added.column, nullptr, in_force));
         TRY(check_source(added.column, in_force));
+        TRY(settle_decimal(added.column, nullptr, in_force));
         if (added.column.is_untyped) TRY(require_format(in_force, Format::v4, "ANY in a topic"));
         TRY(settle_check(added.column, in_force));
     }

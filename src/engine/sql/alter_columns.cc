@@ -154,7 +154,7 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
 
 bool reads_alike(const record::Column& a, const record::Column& b) {
     // With NOT NULL, the DEFAULT also stands in for what cannot be read.
-    return a.declared_type() == b.declared_type() && a.path == b.path && a.source == b.source && a.header == b.header &&
+    return a.stored_type() == b.stored_type() && a.path == b.path && a.source == b.source && a.header == b.header &&
            a.default_sql == b.default_sql && (a.not_null == b.not_null || a.default_sql.empty()) &&
            a.number_format == b.number_format &&
            (a.time_rule == b.time_rule || (a.time_rule && b.time_rule && b.time_rule->continues(*a.time_rule)));

@@ -12,7 +12,7 @@ namespace weir::sql {
 namespace {
 
 std::string column_text(const record::Column& column) {
-    std::string out = quoted_if_needed(column.name) + " " + column.declared_type();
+    std::string out = quoted_if_needed(column.name) + " " + column.stored_type();
     if (const record::TimeRule* rule = column.time_rule.get()) {
         if (!rule->format().empty()) out += " FORMAT " + quote_string(rule->format());
         if (!rule->zone().empty())
@@ -163,9 +163,10 @@ std::string canonical(const CreateView& statement) {
     std::string out = statement.or_replace ? "CREATE OR REPLACE MATERIALIZED VIEW " : "CREATE MATERIALIZED VIEW ";
     if (statement.if_not_exists) out += "IF NOT EXISTS ";
     if (statement.is_row_view) {
-        return concat(out, quoted_if_needed(statement.name), " AS (", statement.query.sql, ")",
-                      statement.from_retained ? " FROM RETAINED" : "",
-                      semantics_text(statement.semantics, statement.printed));
+        return concat(
+            out, quoted_if_needed(statement.name), " AS (", statement.query.sql, ")",
+            statement.from_retained ? " FROM RETAINED" : "",
+            semantics_text(statement.semantics == 0 ? view_semantics : statement.semantics, statement.printed));
     }
     out += quoted_if_needed(statement.name) + " AS SELECT ";
     for (const ViewItem& item : statement.items) {
@@ -236,7 +237,9 @@ std::string_view third_feature(const CreateView& statement) {
 }
 
 void settle(CreateView& statement, int semantics) {
-    if (statement.semantics == 0) statement.semantics = std::max(semantics, third_feature(statement).empty() ? 1 : 3);
+    const bool is_implied = std::exchange(statement.is_semantics_implied, false);
+    const int oldest = statement.is_row_view || is_implied ? 4 : third_feature(statement).empty() ? 1 : 3;
+    if (statement.semantics == 0 || is_implied) statement.semantics = std::max(semantics, oldest);
     if (!statement.lateness_ms && (statement.semantics == 1 || statement.emit == EmitMode::final_only))
         statement.lateness_ms = 0;
     if (!statement.window.offset_ms && statement.semantics >= 3 && slides_by_weeks(statement.window))

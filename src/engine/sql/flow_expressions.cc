@@ -82,6 +82,12 @@ std::string FlowExpressions::type_of(const std::string& text, const TableShape& 
 }
 
 std::string aggregate_type(AggregateKind kind, const std::string& argument, int semantics) {
+    if (const auto digits =
+            old_decimal_named(argument) ? old_decimal_named(argument) : record::DecimalType::named(argument)) {
+        if (kind == AggregateKind::sum) return record::DecimalType{0, digits->scale}.name();
+        if (kind == AggregateKind::avg) return record::DecimalType().name();
+        return kind >= AggregateKind::approx_quantile ? "REAL" : argument;
+    }
     const bool is_number = argument == "INTEGER" || argument == "REAL";
     const bool is_duration =
         argument == some_duration || (semantics >= 4 && (argument == "INTERVAL" || argument == real_duration));
@@ -93,6 +99,57 @@ std::string aggregate_type(AggregateKind kind, const std::string& argument, int 
     if (kind != AggregateKind::sum && kind != AggregateKind::percentile_disc) return argument;
     if (semantics >= 4 && (argument == "BOOLEAN" || argument == some_condition)) return "INTEGER";
     return is_number ? argument : std::string(some_number);
+}
+
+bool sums_exactly(AggregateKind kind, std::string_view argument) {
+    return (kind == AggregateKind::sum || kind == AggregateKind::avg) &&
+           (is_decimal_type(argument) || old_decimal_named(argument));
+}
+
+std::string aggregate_argument(AggregateKind kind, std::string_view argument, const std::string& sql) {
+    if (!is_decimal_type(argument)) return sums_exactly(kind, argument) ? "weir_exact(" + sql + "\n)" : sql;
+    return kind >= AggregateKind::approx_quantile ? "weir_exact_real(" + sql + "\n)" : sql;
+}
+
+std::string value_for_column(const record::Column& column, std::string_view type, const std::string& sql) {
+    if (column.is_exact() == is_decimal_type(type)) return sql;
+    if (column.is_exact()) return "weir_exact(" + sql + "\n)";
+    return (column.type == record::ColumnType::real ? "weir_exact_real(" : "weir_exact_any(") + sql + "\n)";
+}
+
+KeyLookUp key_look_up(const Placed& value, std::string_view value_type, std::string_view op, std::string_view key_name,
+                      std::string_view key_type) {
+    using types::Type;
+    const Type from = types::type_of(column_of_type({}, std::string(value_type)));
+    const Type to = types::type_of(column_of_type({}, std::string(key_type)));
+    KeyLookUp look_up{value, op == "<", from != to || to == Type::any};
+    const auto wrap = [&](std::string_view before, std::string_view after) {
+        look_up.value.sql = concat(before, value.sql, "\n", after);
+        for (auto& [at, origin] : look_up.value.places)
+            at += before.size();
+    };
+    if (from == to) return look_up;
+    const bool is_number = from == Type::integer || from == Type::real || from == Type::decimal;
+    if (to == Type::decimal) {
+        wrap("CAST(", " AS DECIMAL)");
+    } else if (to == Type::timestamp) {
+        wrap("TRY_CAST(", " AS TIMESTAMP)");
+    } else if (to == Type::date && from == Type::timestamp) {
+        wrap("CAST((",
+             std::exchange(look_up.is_strict, false) ? ") - INTERVAL '1 millisecond' AS DATE)" : ") AS DATE)");
+    } else if (to == Type::boolean) {
+        wrap("CAST(", " AS BOOLEAN)");
+    } else if (from == Type::decimal && to == Type::integer) {
+        const bool is_strict = std::exchange(look_up.is_strict, false);
+        wrap(is_strict ? "CAST(ceil(" : "CAST(floor(", is_strict ? ") - 1 AS INTEGER)" : ") AS INTEGER)");
+    } else if (from == Type::decimal || (from == Type::timestamp && (to == Type::text || to == Type::any))) {
+        wrap("CAST(", to == Type::text || from == Type::timestamp ? " AS TEXT)" : " AS REAL)");
+    }
+    if (to == Type::text && (is_number || from == Type::timestamp))
+        look_up.warning = concat("the key ", key_name, " is TEXT, and is joined with a ", is_number ? "number" : "time",
+                                 ". Several keys can equal one value, as '7' and '07' do, and the join finds only the "
+                                 "one that is written as the value is shown; give both sides one type");
+    return look_up;
 }
 
 bool keeps_duration(AggregateKind kind) {
@@ -138,7 +195,13 @@ std::string stored_type(std::string_view type) {
     if (type == some_condition) return "BOOLEAN";
     if (type == some_document) return "JSON";
     if (type == some_date) return "DATE";
+    if (old_decimal_named(type)) return "REAL";
     return std::string(type == some_duration ? "INTERVAL" : type);
+}
+
+std::string view_column_type(const std::string& type, int semantics) {
+    // Before SEMANTICS 5, computed JSON is a string in the rows of a view, as it is in a query.
+    return semantics >= (type == some_document ? 5 : 4) ? stored_type(type) : type;
 }
 
 TableShape view_shape(const CreateView& view, const record::Schema& schema) {
@@ -158,8 +221,7 @@ TableShape view_shape(const CreateView& view, const record::Schema& schema) {
             !item.computed.empty()
                 ? expressions.type_of(slot_text(item.computed, view.keys.size()).sql, row)
                 : row.columns[item.is_aggregate ? next_aggregate++ : static_cast<std::size_t>(item.key)].second;
-        // Computed JSON has always been a string in the rows of a view, as it is in a query.
-        shape.columns.emplace_back(item.name, view.semantics >= 4 && type != some_document ? stored_type(type) : type);
+        shape.columns.emplace_back(item.name, view_column_type(type, view.semantics));
     }
     return shape;
 }

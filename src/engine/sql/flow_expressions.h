@@ -46,10 +46,28 @@ class FlowExpressions {
 TableShape slot_shape(const CreateView& view, const record::Schema& schema, FlowExpressions& expressions);
 // HAVING or a computed column as an expression over those.
 Placed slot_text(const std::vector<RowPiece>& pieces, std::size_t keys);
-// The type that a flow of SEMANTICS 4 gives to a column with such values: a condition is stored as a BOOLEAN.
+// The type that a flow from SEMANTICS 4 on gives to a column with such values: a condition is stored as a BOOLEAN.
 std::string stored_type(std::string_view type);
+std::string view_column_type(const std::string& type, int semantics);
 // Of an aggregate over values of this type, as in a TableShape.
 std::string aggregate_type(AggregateKind kind, const std::string& argument, int semantics);
+// Returns whether the aggregate is a sum or an average that is computed as a DECIMAL.
+bool sums_exactly(AggregateKind kind, std::string_view argument);
+// Converts a bound value of the type `argument` to what the aggregate takes, if that type is a DECIMAL or an old one.
+std::string aggregate_argument(AggregateKind kind, std::string_view argument, const std::string& sql);
+// Converts a bound value of this type for a column of another type, if only one of them is a DECIMAL.
+std::string value_for_column(const record::Column& column, std::string_view type, const std::string& sql);
+
+// How a join finds the row whose key equals a value, or with ASOF is the greatest up to it.
+struct KeyLookUp {
+    Placed value;             // converted to the key's type, and not bound yet
+    bool is_strict = false;   // the key must be less than it
+    bool is_checked = false;  // the conversion may change the value, so the join must also test its condition
+    std::string warning = {};
+};
+// `op` is "=", "<=" or "<", with the key on its left. The types are those of a TableShape.
+KeyLookUp key_look_up(const Placed& value, std::string_view value_type, std::string_view op, std::string_view key_name,
+                      std::string_view key_type);
 // Whether the aggregate is an average or a percentile, which may lie between two values.
 bool is_mean(AggregateKind kind);
 

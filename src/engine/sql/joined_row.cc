@@ -88,6 +88,8 @@ Result<JoinedRow> JoinedRow::make(const std::string& stream, const record::Schem
                 const record::Column& column = source.stream->schema.columns[c];
                 columns.push_back(joined_column(join.alias, column.name, column.type, column.is_untyped));
                 columns.back().subtype = column.subtype;
+                columns.back().precision = column.precision;
+                columns.back().scale = column.scale;
             }
             columns.push_back(joined_column(join.alias, "(has a partner)", ColumnType::integer, false));
         }

@@ -418,6 +418,10 @@ class ScanPlanner {
             text = "coalesce(" + column(kind) + ", NULL)";
         } else if (kind == Output::Kind::count) {
             text = "coalesce(sum(" + column(kind) + "), 0)";
+        } else if (computed->is_exact) {
+            text = "weir_exact_sum(" + column(Output::Kind::sum) + ")";
+            if (kind == Output::Kind::avg)
+                text = concat("weir_exact_divide(", text, ", weir_exact(sum(", column(Output::Kind::count), ")))");
         } else if (kind == Output::Kind::avg) {
             text = "weir_avg(" + column(Output::Kind::total);
             text += ", " + column(Output::Kind::count) + ")";

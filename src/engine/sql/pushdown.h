@@ -50,6 +50,9 @@ struct PushedScan {
             multiply,
             divide,
             remainder,
+            exact_add,  // of DECIMALs, as the next two
+            exact_subtract,
+            exact_multiply,
             compare,  // by `orders`
             length,
             absolute,
@@ -106,6 +109,7 @@ struct PushedScan {
         std::string function = {};
         std::vector<std::size_t> arguments = {};  // terms, of a function
         std::size_t distinct = none;              // a term; only the first row with each of its values counts
+        bool is_exact = false;                    // a sum, total or average of DECIMALs
         // All that it reads. Some may be `none`.
         std::vector<std::size_t> terms() const {
             std::vector<std::size_t> all = {term, filter, distinct};

@@ -30,21 +30,30 @@ constexpr std::array<HiddenColumn, 6> hidden_columns = {{
 
 }  // namespace
 
+std::string old_decimal_name(record::DecimalType digits) {
+    return record::DecimalType{0, digits.scale}.name() + "?";
+}
+
+std::optional<record::DecimalType> old_decimal_named(std::string_view type) {
+    return type.ends_with('?') ? record::DecimalType::named(type.substr(0, type.size() - 1)) : std::nullopt;
+}
+
 std::string shown_type(std::string_view type) {
-    if (type == real_duration) return "REAL";
+    if (type == real_duration || old_decimal_named(type)) return "REAL";
     if (type == some_duration) return "INTERVAL";
     if (type == some_condition) return "INTEGER";
     if (type == some_date || type == some_text || type == some_document) return "TEXT";
     return std::string(type.ends_with('?') ? "" : type);
 }
 
-Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& find) {
+Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& find,
+                                     std::span<const Argument> arguments) {
     text = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);  // what is missing is missing behind the last word
     const auto parsed = TRY(read_query(text, syntax::Grammar::weir));
     const std::optional<Placed> plain = TRY(restructure(text, parsed.tree, find));
-    if (!plain) return binder::bind_query(parsed.tree, *parsed.root, find);
+    if (!plain) return binder::bind_query(parsed.tree, *parsed.root, find, arguments);
     // Once: nothing is left to restructure.
-    RewrittenQuery query = TRY(with_known_origin(rewrite_query(plain->sql, find), plain->places));
+    RewrittenQuery query = TRY(with_known_origin(rewrite_query(plain->sql, find, arguments), plain->places));
     query.positions = through(query.positions, plain->places);
     return query;
 }
@@ -53,11 +62,17 @@ std::size_t RewrittenQuery::user_position(std::size_t rewritten) const {
     return static_cast<std::size_t>(origin_of(positions, static_cast<std::int64_t>(rewritten)));
 }
 
+std::string shape_type(const record::Column& column) {
+    if (column.is_exact()) return column.declared_type();
+    if (column.subtype == record::Subtype::decimal) return old_decimal_name({column.precision, column.scale});
+    return std::string(column.is_untyped ? some_json : types::name_of(types::type_of(column)));
+}
+
 TableShape stream_shape(const std::string& name, const record::Schema& schema) {
     TableShape shape;
     shape.name = name;
     for (const record::Column& column : schema.columns)
-        shape.columns.emplace_back(column.name, column.is_untyped ? some_json : types::name_of(types::type_of(column)));
+        shape.columns.emplace_back(column.name, shape_type(column));
     for (const HiddenColumn& hidden : hidden_columns)
         shape.columns.emplace_back(hidden.name, hidden.type);
     shape.hidden = hidden_columns.size();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "record/exact_number.h"
 #include "record/schema.h"
 #include "sql/places.h"
 #include "sql/statement.h"
@@ -9,6 +10,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -33,6 +36,13 @@ inline constexpr std::string_view real_duration = "REAL DURATION?";  // such as 
 // A condition and a JSON document that are computed. Results show them as 1 or 0, and as a string.
 inline constexpr std::string_view some_condition = "CONDITION?";
 inline constexpr std::string_view some_document = "DOCUMENT?";
+// A REAL that version 0.3 declared as DECIMAL has a type such as "DECIMAL(*, 2)?". A DECIMAL has the name of its
+// record::DecimalType.
+std::string old_decimal_name(record::DecimalType digits);
+std::optional<record::DecimalType> old_decimal_named(std::string_view type);
+inline bool is_decimal_type(std::string_view type) {
+    return record::DecimalType::named(type).has_value();
+}
 // What people are told. Empty: the values have no single type.
 std::string shown_type(std::string_view type);
 
@@ -47,6 +57,7 @@ struct TableShape {
 
 // A stream's columns and the hidden ones behind them; a view's columns with the types that its statement tells (""
 // where an expression's type is only known row by row).
+std::string shape_type(const record::Column& column);
 TableShape stream_shape(const std::string& name, const record::Schema& schema);
 TableShape view_shape(const CreateView& view, const record::Schema& schema);
 // Whether this aggregate of lengths of time is a length of time.
@@ -74,7 +85,16 @@ struct RewrittenQuery {
     Places positions;                   // of `sql` in the user's text, for error messages
     std::vector<std::string> warnings;  // where the text may not mean what its author thinks
     std::vector<Member> members;
+    // Not 0: the text has so many parameters, but `sql` has literals for some. It numbers the rest, and may take fewer.
+    std::size_t written_parameters = 0;
+
     std::size_t user_position(std::size_t rewritten) const;
+};
+
+// The value of a parameter, as a literal would spell it.
+struct Argument {
+    std::string text = {};  // a string without quotes, or a number with all its digits; empty for NULL and BLOBs
+    bool is_text = false;
 };
 
 // Looks a name up in the catalog (exact, then case-insensitive). What it returns must stay until it is called again.
@@ -83,7 +103,8 @@ using FindShape = std::function<const TableShape*(std::string_view name)>;
 // If the text parses, `find` is asked about each table in it. Errors: invalid_argument (syntax, not a read, a TIMESTAMP
 // compared with what is no time, ago() or bucket() of what is no duration), unsupported (a window outside of a view),
 // too_large.
-Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& find);
+Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& find,
+                                     std::span<const Argument> arguments = {});
 
 // What an expression is used as.
 enum class Role : std::uint8_t {

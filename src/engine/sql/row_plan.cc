@@ -56,7 +56,11 @@ class RowViewPlanner {
   public:
     RowViewPlanner(const CreateView& view, std::vector<Token> tokens, const FindStream& find,
                    const CheckExpression& check)
-        : view_(view), cursor_(std::move(tokens)), find_(find), check_(check), expressions_(4, view.printed) {}
+        : view_(view),
+          cursor_(std::move(tokens)),
+          find_(find),
+          check_(check),
+          expressions_(view.semantics == 0 ? view_semantics : view.semantics, view.printed) {}
 
     Result<RowPlan> plan() {
         syntax::Tree tree(cursor_.tokens());
@@ -77,7 +81,7 @@ class RowViewPlanner {
                     0, (count_named(name) > 1 ? "two columns of the view are called " : "no column can be called ") +
                            name.substr(0, 60) + "; give one another name with AS");
             }
-            note(concat(printed_column, name), column.type == some_document ? column.type : stored_type(column.type));
+            note(concat(printed_column, name), view_column_type(column.type, expressions_.semantics()));
         }
         for (std::size_t part = 0; part < rows.key.size(); ++part) {
             const auto shown = std::ranges::find(rows.columns, static_cast<int>(part), &RowColumn::part);
@@ -260,6 +264,7 @@ class RowViewPlanner {
         for (std::size_t c = 0; c < step.used.size(); ++c) {
             RowColumn& column = rows.columns.emplace_back(
                 new_column(shape.columns[c].first, source.view ? source.view->types[c] : shape.columns[c].second));
+            if (expressions_.semantics() < 5 && old_decimal_named(column.type)) column.type = "REAL";
             column.source = static_cast<int>(rows.step);
             column.source_column = c;
         }
@@ -302,16 +307,28 @@ class RowViewPlanner {
         return rows;
     }
 
-    // Takes `right.column = value` out of the conditions, for one part of the right side's key.
-    Status take_key(RowScope& left, RowScope& right, int part, Exprs& conditions, Mapping& probes, RowStep& join) {
+    // Takes `right.column = value` out of the conditions, for one part of the right side's key. It moves to `checked`
+    // if the key alone does not decide it.
+    Status take_key(RowScope& left, RowScope& right, int part, Exprs& conditions, Exprs& checked, Mapping& probes,
+                    RowStep& join) {
         for (auto test = conditions.begin(); test != conditions.end(); ++test) {
             for (std::size_t side = 0; (*test)->is(syntax::Op::equal) && side < 2; ++side) {
                 const auto own = right.write(*(*test)->args[side], false);
                 const int column = own ? right.rows.column_of(own.value().sql) : -1;
                 if (column < 0 || right.rows.columns[static_cast<std::size_t>(column)].part != part) continue;
                 if (!left.write(*(*test)->args[1 - side], false)) continue;
-                join.keys.push_back(place(probes, TRY(exact_term(left, *(*test)->args[1 - side]))));
+                const Expr& value = *(*test)->args[1 - side];
+                const RowColumn& key = right.rows.columns[static_cast<std::size_t>(column)];
+                TypedTerm probe = TRY(exact_term(left, value));
+                KeyLookUp look_up;
+                if (expressions_.semantics() >= 5) {
+                    look_up = key_look_up(TRY(left.write(value)), probe.type, "=", key.name, key.type);
+                    probe = TRY(bind(left.rows, look_up.value));
+                }
+                if (!look_up.warning.empty()) plan_.warnings.push_back(look_up.warning);
+                join.keys.push_back(place(probes, probe));
                 join.right_keys.push_back(static_cast<std::size_t>(column));
+                if (look_up.is_checked) checked.push_back(*test);
                 conditions.erase(test);
                 return {};
             }
@@ -338,8 +355,9 @@ class RowViewPlanner {
         }
         RowStep join{.kind = StepKind::join, .inputs = {right.rows.step}, .right_schema = right.rows.schema()};
         Mapping probes = all_of(scope.rows);
+        Exprs checked;
         for (std::size_t part = 0; part < right.rows.key.size(); ++part) {
-            TRY(take_key(scope, right, static_cast<int>(part), conditions, probes, join));
+            TRY(take_key(scope, right, static_cast<int>(part), conditions, checked, probes, join));
             if (join.keys.size() > part) continue;
             const auto shown = std::ranges::find(right.rows.columns, static_cast<int>(part), &RowColumn::part);
             const std::string& name = right.rows.columns[0].table;
@@ -359,6 +377,7 @@ class RowViewPlanner {
             rows.columns.emplace_back(std::move(column)).part = -1;
         rows.columns.push_back(new_column({}, "INTEGER"));
         TRY(condition_of(scope, {table.on}));  // only here can a name of the key be ambiguous
+        conditions.insert(conditions.end(), checked.begin(), checked.end());
         const std::string rest = table.on == nullptr ? "" : TRY(condition_of(scope, conditions));
         Mapping kept = all_of(rows);
         for (std::size_t c = first; is_left && !rest.empty() && c < kept.terms.size(); ++c)
@@ -418,7 +437,11 @@ class RowViewPlanner {
         TypedTerm value = TRY(term_of(scope, argument, kind == count_distinct ? Role::distinct : Role::value));
         if (kind == count || kind == count_distinct) return AggregateInputs{value, value};
         const std::string type = aggregate_type(kind, value.type, view_semantics);
-        if ((kind == sum || kind == avg || kind >= approx_quantile) && value.type != "INTEGER" && value.type != "REAL")
+        made.is_exact = sums_exactly(kind, value.type);
+        if (const std::string converted = aggregate_argument(kind, value.type, value.sql); converted != value.sql)
+            value = raw_term(converted);
+        else if (!made.is_exact && (kind == sum || kind == avg || kind >= approx_quantile) && value.type != "INTEGER" &&
+                 value.type != "REAL")
             value = raw_term("weir_number(" + value.sql + ")");
         const bool has_by = kind == arg_max || kind == arg_min;
         const TypedTerm by = has_by ? in_order(TRY(exact_term(scope, *call.args[1]))) : value;
@@ -668,6 +691,12 @@ Result<RowPlan> plan_rows(const CreateView& view, const FindStream& find, const 
 record::Column column_of_type(const std::string& name, const std::string& type) {
     record::Column column = member_column(name, std::nullopt);
     const std::string stored = stored_type(type);
+    if (const auto digits = record::DecimalType::named(stored)) {
+        types::set_type(column, types::Type::decimal);
+        column.precision = digits->precision;
+        column.scale = digits->scale;
+        return column;
+    }
     types::set_type(column, stored == real_duration ? types::Type::interval
                             : stored == some_text   ? types::Type::text
                             : stored.ends_with('?') ? types::Type::any

@@ -44,6 +44,7 @@ struct RowAggregate {
     double quantile = 0;
     std::optional<std::string> separator = {};  // set: string_agg or array_agg, whatever `kind` says
     bool is_array = false;
+    bool is_exact = false;  // a sum or an average of DECIMALs
 };
 
 struct RowStep {
@@ -79,6 +80,7 @@ struct RowStep {
 struct RowPlan {
     std::vector<RowStep> steps;    // the last one gives the view's rows
     std::vector<Printed> printed;  // its expressions, columns and key, as the definition stores them
+    std::vector<std::string> warnings;
 };
 
 // Whether an expression over such rows compiles. Errors have positions in it.

@@ -130,10 +130,11 @@ struct CreateView {
     std::optional<std::int64_t> lateness_ms;  // nullopt: not said; once settled, that no event is ever late
     std::int64_t keep_ms = -1;                // KEEP; -1: rows stay
     EmitMode emit = EmitMode::changes;
-    std::int64_t emit_every_ms = 0;  // of changes; 0: at once
-    bool from_now = false;           // FROM NOW: what the stream held before the view is not in it
-    bool from_retained = false;      // FROM RETAINED: OR REPLACE may lose the rows of events that RETAIN has removed
-    int semantics = 0;               // SEMANTICS: see view_semantics; 0: not said
+    std::int64_t emit_every_ms = 0;     // of changes; 0: at once
+    bool from_now = false;              // FROM NOW: what the stream held before the view is not in it
+    bool from_retained = false;         // FROM RETAINED: OR REPLACE may lose the rows of events that RETAIN has removed
+    int semantics = 0;                  // SEMANTICS: see view_semantics; 0: not said
+    bool is_semantics_implied = false;  // it is not said, and the syntax needs at least this one
     Sent sent = {};
     std::string alias = {};  // of the stream; empty: none
     std::vector<Join> joins = {};
@@ -153,7 +154,8 @@ struct CreateView {
 //   3  expressions have PostgreSQL's syntax and functions, and the rules of binder/early_rules.h. Needs format 3
 //   4  expressions are those of today's queries, and the definition stores what became of them (Printed). Its columns
 //      have the types of their expressions. Needs format 4
-constexpr int view_semantics = 4;
+//   5  DECIMAL is exact, the keys of joins compare as in a query, and computed JSON in a view is JSON. Needs format 5
+constexpr int view_semantics = 5;
 
 // CREATE VIEW: a query under a name.
 struct CreatePlainView {

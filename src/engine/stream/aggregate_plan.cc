@@ -27,6 +27,7 @@ bool is_position(Shape shape) {
 
 std::uint32_t texts_of(Shape shape) {
     if (shape == Shape::argument) return 2;
+    if (shape == Shape::sum_decimal) return 1;
     if (shape == Shape::spread) return spread_texts;
     if (shape == Shape::percentiles) return percentiles_texts;
     if (shape == Shape::exact_real || shape == Shape::exact_value || shape == Shape::sketch) return 1;
@@ -39,6 +40,7 @@ std::uint32_t words_of(Shape shape, std::uint32_t partitions) {
         case Shape::count_column:
         case Shape::count_value:
         case Shape::distinct:
+        case Shape::sum_decimal:
             return 1;
         case Shape::sum_whole:
             return 3;
@@ -98,7 +100,8 @@ Result<PlannedAggregate> plan_one(const record::Schema& schema, const AggregateT
             planned.shape = exact_sums ? Shape::exact_value : Shape::sum_value;
             if (is_whole_column) planned.shape = Shape::sum_whole;
             if (is_real_column) planned.shape = exact_sums ? Shape::exact_real : Shape::sum_real;
-            needs_number = true;
+            if (wanted.is_exact) planned.shape = Shape::sum_decimal;
+            needs_number = !wanted.is_exact;
             break;
         case Aggregate::min:
         case Aggregate::max:

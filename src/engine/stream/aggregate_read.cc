@@ -1,3 +1,4 @@
+#include "record/exact_number.h"
 #include "store/exact_sum.h"
 #include "stream/detail/aggregate.h"
 #include "stream/detail/aggregate_value.h"
@@ -104,6 +105,13 @@ void merge_one(const AggregateLayout& layout, const PlannedAggregate& aggregate,
             to[1] += from[1];
             add128(to + 2, read128(from + 2));
             return merge_reals(layout, from + 4, from_texts, to + 4, to_texts);
+        case Shape::sum_decimal: {
+            record::DecimalSum sum(*to_texts);
+            sum.add(*from_texts);
+            to[0] += from[0];
+            *to_texts = sum.encode();
+            return;
+        }
         case Shape::extreme_whole:
         case Shape::extreme_real: {
             if (from[0] == 0) return;
@@ -159,6 +167,9 @@ Value read_one(const AggregateLayout& layout, const PlannedAggregate& aggregate,
         case Shape::exact_real:
         case Shape::exact_value:
             return layout.exact_sums ? exact_sum_of(aggregate, from) : sum_of(aggregate, words, layout.partitions);
+        case Shape::sum_decimal:
+            return words[0] != 0 && record::DecimalSum(*texts).total() ? Value::of(std::string_view(*texts))
+                                                                       : Value::null();
         case Shape::extreme_whole:
             return words[0] == 0 ? Value::null() : Value::of(static_cast<std::int64_t>(words[1]));
         case Shape::extreme_real:

@@ -1,3 +1,4 @@
+#include "record/exact_number.h"
 #include "store/exact_sum.h"
 #include "stream/detail/aggregate.h"
 #include "stream/detail/aggregate_value.h"
@@ -96,6 +97,21 @@ void add_far_real(const PlannedAggregate& aggregate, const AggregateLayout& layo
     if (far.size() != size) table.on_text_resize(rows.groups[i], size, far.size());
 }
 
+void update_decimal_sums(const PlannedAggregate& aggregate, const AggregateLayout& layout, const GroupedRows& rows,
+                         GroupTable& table) {
+    for (std::size_t i = 0; i < rows.rows.size(); ++i) {
+        const Value value = input_value(aggregate.input, rows, i);
+        if (value.type == ValueType::null) continue;
+        ++rows.accumulators[i][aggregate.word];
+        std::string& text = text_of(layout, rows, i, aggregate.text, table);
+        record::DecimalSum sum(text);
+        sum.add(value.text);
+        const std::size_t before = text.size();
+        text = sum.encode();
+        if (text.size() != before) table.on_text_resize(rows.groups[i], before, text.size());
+    }
+}
+
 // Sketches have one text; spreads and percentiles have two.
 void update_numbers(const PlannedAggregate& aggregate, const AggregateLayout& layout, const GroupedRows& rows,
                     GroupTable& table) {
@@ -191,6 +207,9 @@ void update_aggregates(const AggregateLayout& layout, const GroupedRows& rows, G
                 sum_values([&](std::size_t i, double v) {
                     if (!store::add_near(words(i) + 4, v)) add_far_real(aggregate, layout, rows, i, v, table);
                 });
+                break;
+            case Shape::sum_decimal:
+                update_decimal_sums(aggregate, layout, rows, table);
                 break;
             case Shape::extreme_whole:
                 each_number([&](std::size_t i, std::int64_t whole) { keep_extreme(is_min, words(i), whole); });

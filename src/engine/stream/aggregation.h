@@ -66,8 +66,9 @@ struct GroupTerm {
 struct AggregateTerm {
     Aggregate kind = Aggregate::count_star;
     Input input;
-    Input by = {};        // y of arg_max(x, y) and arg_min(x, y)
-    double quantile = 0;  // of approx_quantile and the percentiles, from 0 to 1
+    Input by = {};          // y of arg_max(x, y) and arg_min(x, y)
+    double quantile = 0;    // of approx_quantile and the percentiles, from 0 to 1
+    bool is_exact = false;  // a sum of DECIMALs
 };
 
 // A row's texts share this, for whoever reads the row gets it whole (store/reader.cc has a MiB more). A key stands in

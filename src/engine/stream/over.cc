@@ -9,6 +9,7 @@
 #include "base/number_text.h"
 #include "base/result.h"
 #include "base/wire.h"
+#include "record/exact_number.h"
 #include "record/json.h"
 #include "record/json_string.h"
 #include "store/exact_sum.h"
@@ -66,7 +67,7 @@ Value value_of_item(const Timeline::Item& item) {
 // The frames of calls with OVER, one for each call and key. A frame is a key of a timeline:
 //
 //   first_moment          rows u64 | last time i64 | of count, sum and avg: values i64 | reals i64 | whole sum 2 x u64
-//                         | exact sum of the reals
+//                         | exact sum of the reals, or of DECIMALs
 //   (time, row's number)  a value that the frame still needs
 //
 // A sum needs its values only to subtract them when they leave. min and max keep only values that no later one beats,
@@ -90,6 +91,7 @@ class Frame {
             const store::uint128 low = in.u64();
             whole_ = static_cast<store::int128>(store::uint128{in.u64()} << 64 | low);
         }
+        if (call_.is_exact) decimals_.add(in.bytes());
         if (in.ok() && (reals_ == 0 || real_.add_encoded(in.bytes()))) return true;
         return Error{Errc::corrupt, "a frame in the state of OVER is malformed"};
     }
@@ -122,17 +124,22 @@ class Frame {
             out.u64(static_cast<std::uint64_t>(whole_));
             out.u64(static_cast<std::uint64_t>(whole_ >> 64));
         }
+        if (call_.is_exact) out.bytes(decimals_.encode());
         if (reals_ != 0) out.bytes(real_.encode());
         TRY(frames_.put(key_, first_moment, bytes));
         return {};
     }
 
-    // Valid until the next call of the timeline. `fallback`: of lag.
+    // Valid until the next call of the timeline or of this frame. `fallback`: of lag.
     Result<Value> result(const Value& fallback) {
         if (call_.function == OverFunction::count) return Value::of(values_);
         if (is_sum()) {
             if (values_ == 0) return Value::null();
             const bool is_mean = call_.function == OverFunction::avg;
+            if (call_.is_exact) {
+                held_ = is_mean ? decimals_.mean(values_) : decimals_.total();
+                return held_ ? Value::of(std::string_view(*held_)) : Value::null();
+            }
             if (!is_mean && reals_ == 0 && whole_ >= INT64_MIN && whole_ <= INT64_MAX)
                 return Value::of(static_cast<std::int64_t>(whole_));
             const double real = real_.read(whole_, is_mean ? static_cast<std::uint64_t>(values_) : 1);
@@ -152,6 +159,7 @@ class Frame {
 
     void count(const Value& value, int times) {
         values_ += times;
+        if (call_.is_exact) return decimals_.add(value.text, times);
         if (value.type == ValueType::integer) whole_ += store::int128{value.integer} * times;
         if (value.type != ValueType::real) return;
         reals_ += times;
@@ -189,6 +197,8 @@ class Frame {
     std::int64_t last_ms_ = 0, values_ = 0, reals_ = 0;
     store::int128 whole_ = 0;
     store::ExactSum real_;
+    record::DecimalSum decimals_;
+    std::optional<std::string> held_;  // what result() points to
 };
 
 // Appends it as a cell of this column (detail/joined_batch.h).
@@ -227,7 +237,7 @@ class Over final : public EventOperator, private detail::WaitingInput {
         waiting_ = TRY(timelines_.open('w', state));
         frames_ = TRY(timelines_.open('f', state));
         expiries_ = TRY(timelines_.open('x', state));
-        expressions_ = TRY(detail::compile_inputs(plan_.source, plan_.values, store::Semantics::fourth));
+        expressions_ = TRY(detail::compile_inputs(plan_.source, plan_.values, store::Semantics::fifth));
         TRY(read_first());
         const std::optional<std::string> stored = TRY(state.get(prefix_ + detail::view_meta_letter));
         if (!stored) return {};
@@ -449,7 +459,7 @@ class Over final : public EventOperator, private detail::WaitingInput {
 
 Result<std::unique_ptr<EventOperator>> open_over(OverPlan plan, const StateBudget& budget, StateReader& state,
                                                  std::string prefix) {
-    auto where = TRY(detail::compile_condition(plan.source, plan.where_sql, store::Semantics::fourth));
+    auto where = TRY(detail::compile_condition(plan.source, plan.where_sql, store::Semantics::fifth));
     auto over = std::make_unique<Over>(std::move(plan), std::move(where), budget, std::move(prefix));
     TRY(over->load(state));
     return std::unique_ptr<EventOperator>(std::move(over));

@@ -30,6 +30,7 @@ struct OverPlan {
         std::vector<std::size_t> keys = {};
         bool is_range = false;        // the frame counts milliseconds, and has all events of the current time
         std::int64_t preceding = -1;  // rows or milliseconds; -1: unbounded. Of lag: its distance
+        bool is_exact = false;        // a sum or an average of DECIMALs
     };
     record::Schema source;
     std::string where_sql;  // empty: all

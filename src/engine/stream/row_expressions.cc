@@ -23,6 +23,7 @@ std::optional<ColumnType> slot_type(const record::Schema& schema, const Aggregat
         return key.kind == GroupTerm::Kind::input ? input_type(key.input) : ColumnType::timestamp;
     }
     const AggregateTerm& aggregate = plan.aggregates.at(slot - plan.keys.size());
+    if (aggregate.is_exact) return ColumnType::text;
     switch (aggregate.kind) {
         case Aggregate::count_star:
         case Aggregate::count:

@@ -78,7 +78,8 @@ void add_table_columns(std::string& out, const record::Schema& schema) {
     out += ",\"columns\":[";
     if (!schema.lenient)
         for (const record::Column& c : schema.columns)
-            append_object(out, {{"name", c.name}, {"type", record::type_name(c.type)}, {"path", c.path_text}});
+            append_object(out,
+                          {{"name", c.name}, {"type", record::type_name(c.written_type())}, {"path", c.path_text}});
     out += "]}\n";
 }
 

@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "http/detail/result_writer.h"
 #include "query/row_source.h"
+#include "record/exact_number.h"
 #include "record/json_syntax.h"
 
 #include <algorithm>
@@ -50,29 +51,46 @@ parquet::Type ParquetResult::type_of(std::size_t column) const {
     return Type::text;
 }
 
-void ParquetResult::write_first_rows() {
-    std::vector<parquet::Field> fields;
+Status ParquetResult::write_first_rows() {
     std::set<std::string> taken;  // readers refuse equal names
     for (std::size_t c = 0; c < columns_.size(); ++c) {
         std::string name;
         append_utf8(name, columns_[c].name);
         while (!taken.insert(lower_ascii(name)).second)
             name += concat("_", c + 1);
-        types_.push_back(type_of(c));
-        fields.push_back({name, types_.back()});
+        const auto digits = record::DecimalType::named(columns_[c].type);
+        parquet::Field& field =
+            fields_.emplace_back(parquet::Field{name, digits ? parquet::Type::decimal : type_of(c)});
+        if (!digits) continue;
+        field.precision = digits->in_files().precision;
+        field.scale = digits->in_files().scale;
     }
-    writer_ = std::make_unique<parquet::Writer>(std::move(fields));
+    writer_ = std::make_unique<parquet::Writer>(fields_);
     for (const Row& row : std::exchange(first_rows_, {})) {
         for (std::size_t c = 0; c < row.size(); ++c)
-            (void)write(c, query::borrow(row[c]));
+            TRY(write(c, query::borrow(row[c])));
         writer_->end_row();
     }
+    return {};
 }
 
-bool ParquetResult::write(std::size_t column, const store::Value& value) {
-    const parquet::Type type = types_[column];
-    if (!fits_parquet_type(type, value)) return false;
-    if (value.type == store::ValueType::null) return true;
+Status ParquetResult::write(std::size_t column, const store::Value& value) {
+    const parquet::Field& field = fields_[column];
+    const parquet::Type type = field.type;
+    if (value.type == store::ValueType::null) return {};
+    if (type == parquet::Type::decimal) {
+        const std::optional<std::string> bytes = parquet::decimal_bytes(field, value.text);
+        if (!bytes)
+            return make_error(Errc::invalid_argument, "column ", columns_[column].name, " has more digits in row ",
+                              writer_->rows() + 1, " than Parquet's ",
+                              record::DecimalType{field.precision, field.scale}.name(),
+                              " holds; CAST it to a wider DECIMAL or to TEXT");
+        writer_->add_bytes(column, *bytes);
+        return {};
+    }
+    if (!fits_parquet_type(type, value))
+        return make_error(Errc::invalid_argument, "column ", columns_[column].name, " changes its type in row ",
+                          writer_->rows() + 1, ", which Parquet cannot store; CAST it to REAL or TEXT");
     if (type == parquet::Type::blob) {
         writer_->add_bytes(column, value.text);
     } else if (type == parquet::Type::text || type == parquet::Type::json) {
@@ -90,7 +108,7 @@ bool ParquetResult::write(std::size_t column, const store::Value& value) {
     } else {
         writer_->add_integer(column, value.integer);
     }
-    return true;
+    return {};
 }
 
 Status ParquetResult::row(const std::vector<store::Value>& values, std::string& out) {
@@ -100,13 +118,10 @@ Status ParquetResult::row(const std::vector<store::Value>& values, std::string& 
             kept.push_back(query::own(value));
             first_bytes_ += sizeof(query::OwnedValue) + value.text.size();
         }
-        if (first_bytes_ >= first_rows_bytes_max) write_first_rows();
-        return {};
+        return first_bytes_ >= first_rows_bytes_max ? write_first_rows() : Status();
     }
     for (std::size_t c = 0; c < values.size(); ++c)
-        if (!write(c, values[c]))
-            return make_error(Errc::invalid_argument, "column ", columns_[c].name, " changes its type in row ",
-                              writer_->rows() + 1, ", which Parquet cannot store; CAST it to REAL or TEXT");
+        TRY(write(c, values[c]));
     writer_->end_row();
     out += writer_->take();
     return {};
@@ -126,11 +141,22 @@ Status ParquetResult::part(const query::RowPart& part, std::string& out) {
     return row(values, out);
 }
 
-void ParquetResult::end(std::string& out) {
-    if (columns_.empty()) return;  // the statement was no query
-    if (!writer_) write_first_rows();
+Status ParquetResult::end(std::string& out) {
+    if (columns_.empty()) return {};  // the statement was no query
+    if (!writer_) TRY(write_first_rows());
     writer_->finish();
     out += writer_->take();
+    return {};
+}
+
+std::vector<std::string> ParquetResult::warnings() const {
+    std::vector<std::string> all;
+    for (const query::QueryColumn& column : columns_)
+        if (const auto digits = record::DecimalType::named(column.type);
+            digits && digits->in_files().scale != digits->scale)
+            all.push_back(concat("column ", column.name, " is rounded to ", digits->in_files().scale,
+                                 " places, because Parquet needs a scale; CAST(x AS DECIMAL(38, 18)) chooses another"));
+    return all;
 }
 
 }  // namespace weir::http

@@ -76,6 +76,10 @@ void append_in_a_line(std::string& out, std::string_view json) {
         out += c == '\n' || c == '\r' ? ' ' : c;
 }
 
+bool is_decimal(std::string_view type) {
+    return type.starts_with("DECIMAL");
+}
+
 // What the two notations have alike; `quote` goes around what JSON has only strings for.
 void append_scalar(std::string& out, std::string_view type, const store::Value& value, std::string_view quote) {
     switch (value.type) {
@@ -102,6 +106,7 @@ void append_scalar(std::string& out, std::string_view type, const store::Value& 
 
 void append_value(std::string& out, std::string_view type, const store::Value& value, ResultFormat format) {
     if (!is_table(format)) return append_json_value(out, type, value);
+    if (is_decimal(type)) return append_all(out, value.text);
     if (value.type == store::ValueType::text) return append_csv_text(out, value.text, format);
     if (value.type != store::ValueType::null) append_scalar(out, type, value, "");
 }
@@ -135,7 +140,7 @@ void append_json_value(std::string& out, std::string_view type, const store::Val
         out += "null";
     } else if (value.type != store::ValueType::text) {
         append_scalar(out, type, value, "\"");
-    } else if (type == "JSON" && record::is_json(value.text)) {
+    } else if ((type == "JSON" || is_decimal(type)) && record::is_json(value.text)) {
         append_in_a_line(out, value.text);
     } else {
         append_json_string(out, value.text);
@@ -144,8 +149,13 @@ void append_json_value(std::string& out, std::string_view type, const store::Val
 
 void append_columns(std::string& out, const std::vector<query::QueryColumn>& columns) {
     out += '[';
-    for (const query::QueryColumn& column : columns)
-        append_object(out, {{"name", column.name}, {"type", column.type}});
+    for (const query::QueryColumn& column : columns) {
+        // Clients know a DECIMAL as REAL.
+        if (is_decimal(column.type))
+            append_object(out, {{"name", column.name}, {"type", "REAL"}, {"declared", column.type}});
+        else
+            append_object(out, {{"name", column.name}, {"type", column.type}});
+    }
     out += ']';
 }
 

@@ -1,9 +1,12 @@
 #include "http/detail/sql_request.h"
 
 #include "base/ascii.h"
+#include "base/json_cursor.h"
 #include "http/detail/json_object.h"
 #include "http/detail/media_type.h"
+#include "record/exact_number.h"
 #include "record/json.h"
+#include "record/json_look_up.h"
 
 #include <algorithm>
 #include <array>
@@ -25,6 +28,22 @@ Result<query::OwnedValue> parameter_of(const Json& value) {
     if (value.is_number_float()) return query::OwnedValue{Type::real, 0, value.get<double>(), {}};
     if (value.is_string()) return query::OwnedValue{Type::text, 0, 0, value.get<std::string>()};
     return bad_input("params holds numbers, strings, booleans and null only");
+}
+
+// Gives each number that has lost digits as a REAL the text that was sent. A DECIMAL takes them from there.
+void keep_digits(std::string_view body, std::vector<query::OwnedValue>& parameters) {
+    if (std::ranges::count(parameters, store::ValueType::real, &query::OwnedValue::type) == 0) return;
+    using record::JsonStep;
+    const std::string padded = concat(body, std::string(record::JsonLookUp::padding_bytes, '\0'));
+    const std::string_view list =
+        record::JsonLookUp({{JsonStep::Kind::member, "params", 0}}).find({padded.data(), body.size()}).raw;
+    JsonCursor in(list);
+    for (std::size_t i = 0; i < parameters.size() && in.take(i == 0 ? '[' : ','); ++i) {
+        const std::string_view sent = trimmed(in.skip());
+        const auto number = record::ExactNumber::parse(sent);
+        if (parameters[i].type == store::ValueType::real && number && !number->survives_as_real())
+            parameters[i].text = sent;
+    }
 }
 
 // A positive JSON integer.
@@ -55,6 +74,7 @@ Status read_json(std::string_view body, SqlRequest& out) {
                 return bad_input("params must be an array of at most 1000 values");
             for (const Json& p : value)
                 out.parameters.push_back(TRY(parameter_of(p)));
+            keep_digits(body, out.parameters);
         } else if (name == "min_index") {
             if (!value.is_string()) return bad_input("min_index must be a string: \"0:17\"");
             out.min_index = TRY(parse_min_index(value.get_ref<const std::string&>()));

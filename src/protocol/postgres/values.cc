@@ -31,6 +31,13 @@ constexpr std::size_t numeric_negative = 0x4000, numeric_nan = 0xC000, numeric_i
 
 // ---- what a value is, as its type
 
+// Says whether the text is digits with at most a sign and a point, as a DECIMAL is.
+bool is_plain_number(std::string_view text) {
+    if (text.starts_with('-')) text.remove_prefix(1);
+    const std::size_t point = std::min(text.find('.'), text.size());
+    return is_digits(text.substr(0, point)) && (point == text.size() || is_digits(text.substr(point + 1)));
+}
+
 std::optional<double> as_real(const Value& value) {
     if (value.type == ValueType::integer) return static_cast<double>(value.integer);
     if (value.type == ValueType::real) return value.real;
@@ -176,7 +183,7 @@ bool read_numeric(Reader& in, std::string& out) {
         out += sign == numeric_nan ? "NaN" : sign == numeric_infinity ? "Infinity" : "-Infinity";
         return true;
     }
-    if (count < 0 || std::abs(weight) > 100 || scale > 400) return false;  // far beyond a double
+    if (count < 0 || std::abs(weight) > 250 || scale > 1000) return false;  // beyond a DECIMAL
     std::string whole = "0", fraction(weight < 0 ? static_cast<std::size_t>(-weight - 1) * 4 : 0, '0');
     for (std::int64_t i = 0; i < std::max(count, weight + 1) && in.ok(); ++i) {
         const std::int64_t digit = i < count ? in.integer(2) : 0;
@@ -399,7 +406,7 @@ bool put_text_value(std::string& out, Type type, const Value& value, const TimeZ
         case Type::numeric:
         case Type::float4:
         case Type::float8: {
-            if (type == Type::numeric && value.type == ValueType::integer) break;
+            if (type == Type::numeric && (value.type == ValueType::integer || is_plain_number(value.text))) break;
             const auto real = as_real(value);
             if (real && type == Type::float4) put_real(out, static_cast<float>(*real), 1e6);
             if (real && type == Type::float8) put_real(out, *real, 1e15);

@@ -111,6 +111,7 @@ struct IngestOutcome {
     // events. Nothing is in `partitions`.
     bool dry_run = false;
     std::vector<Verdict> verdicts;
+    std::vector<std::string> warnings;  // of the decoder, for an INSERT
     // Of a ClientBatch.
     BatchFault fault = BatchFault::none;
     std::int64_t base_offset = no_base_offset;

@@ -1,6 +1,7 @@
 #include "catalog/local_catalog.h"
 
 #include "apply/flow_plan.h"
+#include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/utf8.h"
@@ -8,6 +9,7 @@
 #include "log/entry.h"
 #include "obs/log.h"
 #include "os/clock.h"
+#include "record/exact_number.h"
 #include "record/json.h"
 #include "record/subtypes.h"
 #include "sql/settle_stream.h"
@@ -129,7 +131,6 @@ Result<sql::CreateView> as_row_view(sql::CreateView view) {
                      0, view.stream_position};
     }
     view.is_row_view = true;
-    view.semantics = sql::view_semantics;
     return view;
 }
 
@@ -174,6 +175,15 @@ Status check_checks(const sql::CreateStream& statement) {
     return {};
 }
 
+// Reads a literal such as -1.50, (1.50) or '1.50'.
+std::optional<record::ExactNumber> number_in(std::string_view text) {
+    text = trimmed(text);
+    while (text.size() > 2 &&
+           ((text.front() == '(' && text.back() == ')') || (text.front() == '\'' && text.back() == '\'')))
+        text = trimmed(text.substr(1, text.size() - 2));
+    return record::ExactNumber::parse(text);
+}
+
 // A DEFAULT is a constant: it is evaluated here, once, and the log has its value. So no version of anything reads it
 // otherwise later. Errors: invalid_argument, forbidden and too_large, with the place in the statement.
 Status settle_defaults(sql::CreateStream& statement) {
@@ -185,6 +195,11 @@ Status settle_defaults(sql::CreateStream& statement) {
             return Error{code, concat("DEFAULT of column ", column.name, ": ", why), 0,
                          is_placed ? sql::origin_of(statement.default_places[i], position) : -1};
         };
+        // As a REAL, a number could lose digits.
+        if (const auto number = column.is_exact() ? number_in(column.default_sql) : std::nullopt) {
+            column.default_sql = number->digits();
+            continue;
+        }
         const auto value = store::constant_literal(column.default_sql);
         if (!value) {
             const bool reads = value.error().detail.starts_with("no such column");
@@ -195,7 +210,7 @@ Status settle_defaults(sql::CreateStream& statement) {
         }
         column.default_sql = value.value() == "NULL" ? std::string() : value.value();
         if (column.default_sql.empty()) continue;
-        const std::string fault = record::default_fault(column.type, column.default_sql);
+        const std::string fault = record::default_fault(column.written_type(), column.default_sql);
         if (!fault.empty()) return wrong(Errc::invalid_argument, fault);
         if (column.subtype != record::Subtype::date && column.subtype != record::Subtype::time) continue;
         const std::string text = sql::token_value(sql::next_token(column.default_sql, 0));
@@ -566,7 +581,9 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
     sql::CreateView statement = as_written;
     const Format format = snapshot()->format;
     sql::settle(statement, sql::newest_semantics(format));
-    if (statement.semantics >= 4 && !statement.is_row_view) TRY(require_format(format, Format::v4, "SEMANTICS 4"));
+    if (statement.semantics >= (statement.is_row_view ? 5 : 4))
+        TRY(require_format(format, static_cast<Format>(statement.semantics),
+                           concat("SEMANTICS ", statement.semantics)));
     if (statement.from_retained) TRY(require_format(format, Format::v3, "FROM RETAINED"));
     if (statement.semantics >= 3 && !statement.is_row_view) {
         const std::string_view feature = sql::third_feature(statement);
@@ -596,6 +613,8 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
         if (stream == nullptr)
             return Error{Errc::not_found, "there is no stream named " + statement.stream, 0, statement.stream_position};
         if (!statement.is_row_view) TRY(check_time_column(*stream, statement.window));
+        TRY(apply::check_decimal_sources(sent.is_semantics_implied ? 0 : sent.semantics, statement.stream,
+                                         statement.joins, sql::canonical(as_written), streams_of(*present)));
         TRY(settle_view(*present, *stream, statement, sent.semantics != 0));
         const std::uint64_t epoch = TRY(claim({{}, statement.name, apply::NameType::view},
                                               present->views.find(statement.name) != nullptr, statement.if_not_exists));

@@ -26,8 +26,7 @@ Result<std::optional<replica::IngestRequest>> decode_here(const Parts& parts, co
 }
 
 Result<std::optional<replica::IngestRequest>> decode_ndjson(const Parts& parts, const record::StreamPtr& stream,
-                                                            std::string lines, bool is_dry_run) {
-    Work work;
+                                                            Work& work, std::string lines, bool is_dry_run) {
     work.plan.content_type = "application/x-ndjson";
     work.plan.dry_run = is_dry_run;
     work.shape = record::BodyShape::ndjson;
@@ -88,10 +87,13 @@ Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::str
                    std::span<const PartitionNo> partitions, bool is_dry_run, replica::IngestOutcome& all) {
     constexpr std::chrono::seconds patience{30};
     std::vector<replica::IngestRequest> requests;
+    Work lines;
     if (!partitions.empty())
         requests = TRY(spread(parts, stream, std::move(body), partitions));
-    else if (auto request = TRY(decode_ndjson(parts, stream, std::move(body), is_dry_run)))
+    else if (auto request = TRY(decode_ndjson(parts, stream, lines, std::move(body), is_dry_run)))
         requests.push_back(std::move(*request));
+    for (Warning& warning : lines.warnings)
+        if (warning.count > 0) all.warnings.push_back(std::move(warning.message));
     Status status;
     std::vector<std::future<replica::IngestOutcome>> sent;
     for (replica::IngestRequest& request : requests) {
@@ -123,7 +125,8 @@ Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::str
 
 Result<std::optional<replica::IngestRequest>> decode_lines(const Parts& parts, const record::StreamPtr& stream,
                                                            std::string lines) {
-    return decode_ndjson(parts, stream, std::move(lines), false);
+    Work work;
+    return decode_ndjson(parts, stream, work, std::move(lines), false);
 }
 
 Result<std::optional<replica::IngestRequest>> decode_copied_batch(const Parts& parts, const record::StreamPtr& stream,

@@ -61,7 +61,8 @@ struct Plan {
 
 // Something that the sender should know although the events were stored.
 struct Warning {
-    std::string_view code;  // no_event_id, no_event_time, no_dedup, table, and those of record::CsvCount
+    std::string_view code;  // no_event_id, no_event_time, no_dedup, table, rounded, extra_places, extra_digits, and
+                            // those of CsvCount
     std::string message;
     std::int64_t count = 0;  // of rows; 0: it is about the stream or the table
 };

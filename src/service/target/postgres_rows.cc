@@ -144,7 +144,7 @@ std::string mirrored_type(const PostgresColumn& column) {
     if (name == "numeric") {
         const std::int32_t digits = column.modifier - 4, precision = digits >> 16, scale = digits & 0xffff;
         const bool is_declared = digits > 0 && precision <= 38 && scale <= precision;
-        if (column.is_key) return is_declared && scale == 0 && precision <= 18 ? "INTEGER" : "TEXT";
+        if (column.is_key && is_declared && scale == 0 && precision <= 18) return "INTEGER";
         return is_declared ? concat("DECIMAL(", precision, ", ", scale, ')') : "DECIMAL";
     }
     if (name == "timestamp" || name == "timestamptz")

@@ -40,7 +40,7 @@ struct Column {
     std::string name;
     Type type = Type::text;
     bool is_new = false;  // it was added after the sink was created
-    // Of a stream. The values of a decimal are text, with all their digits. A time with microseconds is RFC 3339.
+    // The values of a decimal are text, with all their digits. A time with microseconds is RFC 3339.
     record::Subtype subtype = record::Subtype::none;
     std::uint8_t precision = 0, scale = 0;                   // of a decimal
     std::optional<std::vector<record::PathStep>> path = {};  // where an event's JSON has it

@@ -36,7 +36,9 @@ void append_json(std::string& out, Type type, const store::Value& value) {
         case store::ValueType::blob:
             return record::append_json_string(to_base64(value.text), out);
         case store::ValueType::text:
-            if (type != Type::json || !record::is_json(value.text)) return record::append_json_string(value.text, out);
+            // The text of a REAL is the digits of a DECIMAL.
+            if ((type != Type::json && type != Type::real) || !record::is_json(value.text))
+                return record::append_json_string(value.text, out);
             for (const char c : value.text)
                 out += c == '\n' || c == '\r' ? ' ' : c;
             return;

@@ -167,7 +167,7 @@ CsvColumns csv_columns(const Schema& schema) {
     CsvColumns columns;
     if (schema.lenient) return columns;
     for (const Column& column : schema.columns)
-        columns.push_back({column.name, column.type, column.path, column.number_format});
+        columns.push_back({column.name, column.written_type(), column.path, column.number_format});
     return columns;
 }
 

@@ -11,6 +11,7 @@
 #include "record/detail/json_plan.h"
 #include "record/detail/json_scan.h"
 #include "record/detail/json_value.h"
+#include "record/exact_number.h"
 #include "record/identity.h"
 #include "record/registered_schemas.h"
 #include "record/time.h"
@@ -47,8 +48,10 @@ std::uint32_t size32(std::size_t size) {
 }
 
 // The text of a column's value that keys and partitions are made of; fixed-width types are written into `buffer`.
-std::string_view value_text(const ColumnBatch& batch, std::size_t c, ColumnType type, std::size_t row,
+std::string_view value_text(const ColumnBatch& batch, std::size_t c, const Column& column, std::size_t row,
                             std::string& buffer) {
+    const ColumnType type = column.type;
+    if (column.is_exact()) return buffer = shown_decimal(batch.text(c, row), {column.precision, column.scale});
     if (is_sliced(type)) return batch.text(c, row);
     const std::int64_t number = batch.columns[c].number[row];
     if (type == ColumnType::boolean) return number != 0 ? "true" : "false";
@@ -123,6 +126,12 @@ void put_value(ColumnData& column, bool sliced, std::size_t row, const Cell& cel
         column.slice[row] = cell.slice;
     else
         column.number[row] = cell.number;
+}
+
+void count_extra_digits(DecodedEvents& out, std::size_t c, const Cell& cell) {
+    out.extra_digits.resize(out.columns.columns.size());
+    out.extra_digits[c].behind_point += cell.has_more_places ? 1 : 0;
+    out.extra_digits[c].before_point += cell.has_more_digits ? 1 : 0;
 }
 
 // Takes the text that an earlier column has read at the same place: it may have megabytes, and there may be two hundred
@@ -285,6 +294,7 @@ void DecodedEvents::reset(const Schema& schema) {
     columns.reset(schema);
     each_row_vector(*this, [](auto& vector) { vector.clear(); });
     rejected.clear();
+    extra_digits.clear();
     lines = 0;
     too_many = unchecked = false;
 }
@@ -702,6 +712,7 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
             }
             if (read == Read::value) {
                 put_value(batch.columns[c], is_sliced(planned_column.type), row, cell);
+                if (cell.has_more_places || cell.has_more_digits) count_extra_digits(*call.out, c, cell);
                 continue;
             }
             if (read != Read::null && !call.forgives()) {
@@ -744,9 +755,8 @@ void JsonDecoder::State::take_key(std::size_t row) {
     const bool has_by = schema.partition_by >= 0 && batch.columns[by].present[row] != 0;
     if (has_by || (has_key && schema.dedup_key.size() == 1)) {
         const std::size_t c = has_by ? by : static_cast<std::size_t>(schema.dedup_key[0]);
-        const ColumnType type = schema.columns[c].type;
-        if (is_sliced(type)) return set_key(batch.columns[c].slice[row]);
-        return set_key(append_slice(batch.bytes, value_text(batch, c, type, row, key_part)));
+        if (is_sliced(schema.columns[c].written_type())) return set_key(batch.columns[c].slice[row]);
+        return set_key(append_slice(batch.bytes, value_text(batch, c, schema.columns[c], row, key_part)));
     }
     if (!has_key) {
         out.key[row] = Slice{};
@@ -757,7 +767,7 @@ void JsonDecoder::State::take_key(std::size_t row) {
     for (const int key_column : schema.dedup_key) {
         const std::size_t c = static_cast<std::size_t>(key_column);
         if (key_column != schema.dedup_key.front()) key_bytes.push_back('|');
-        key_bytes.append(value_text(batch, c, schema.columns[c].type, row, key_part));
+        key_bytes.append(value_text(batch, c, schema.columns[c], row, key_part));
     }
     set_key(append_slice(batch.bytes, key_bytes));
 }
@@ -796,8 +806,7 @@ void JsonDecoder::State::run_checks(ColumnCheck& check) {
             column = failed[row];
             const bool present = out.columns.columns[c].present[row] != 0;
             message = detail::check_message(
-                schema.columns[c],
-                present ? value_text(out.columns, c, schema.columns[c].type, row, key_part) : "null");
+                schema.columns[c], present ? value_text(out.columns, c, schema.columns[c], row, key_part) : "null");
         }
         reject(begin, begin + out.raw[row].size, out.index[row], Reject::check_failed, column, std::move(message));
     }

@@ -72,6 +72,11 @@ struct Rejection {
     std::string fitting_type = {};  // of wrong_type: a type that would read the value
 };
 
+// How many values of a column had more digits than its DECIMAL(p, s) says.
+struct ExtraDigits {
+    std::uint32_t behind_point = 0, before_point = 0;
+};
+
 // The good events of one request. Row i of everything is the i-th good event.
 struct DecodedEvents {
     ColumnBatch columns;
@@ -85,7 +90,8 @@ struct DecodedEvents {
     // the shortest decimal, BOOLEAN true or false, TIMESTAMP RFC 3339 as shown.
     std::vector<Slice> key;
     std::vector<Rejection> rejected;
-    std::uint32_t lines = 0;  // events and rejected together
+    std::vector<ExtraDigits> extra_digits;  // by column; empty: there were none
+    std::uint32_t lines = 0;                // events and rejected together
     // The body holds more than JsonDecoder::events_max events, or its columns are out of all proportion: nothing is
     // taken of it, and the one rejection (too_large) is the whole body. A door that can refuse it should answer 413.
     bool too_many = false;

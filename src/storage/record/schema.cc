@@ -2,6 +2,7 @@
 
 #include "base/concat.h"
 #include "base/name_map.h"
+#include "record/exact_number.h"
 
 #include <algorithm>
 #include <atomic>
@@ -12,9 +13,21 @@ std::string Column::declared_type() const {
     if (subtype == Subtype::date) return "DATE";
     if (subtype == Subtype::time) return "TIME";
     if (subtype == Subtype::interval) return "INTERVAL";
-    if (subtype == Subtype::decimal) return concat("DECIMAL(", precision, ", ", scale, ")");
+    if (subtype == Subtype::decimal || is_exact()) return DecimalType{precision, scale}.name();
     if (subtype == Subtype::microseconds) return "TIMESTAMP(6)";
     return std::string(is_untyped ? "ANY" : type_name(type));
+}
+
+std::string Column::stored_type() const {
+    return declared_type() + (is_exact() ? " EXACT" : "");
+}
+
+void Column::make_exact() {
+    type = ColumnType::text;
+    subtype = Subtype::exact_decimal;
+    if (names_digits) return;
+    precision = 0;
+    scale = DecimalType::no_scale;
 }
 
 std::string_view type_name(ColumnType type) {

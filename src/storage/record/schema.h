@@ -26,11 +26,12 @@ NumberFormat number_format_named(std::string_view name);   // in any letter case
 // What a column's type says beyond the ColumnType that holds its values.
 enum class Subtype : std::uint8_t {
     none,
-    date,          // TEXT: '2026-03-01'
-    time,          // TEXT: '23:30:00', or '23:30:00.250'
-    interval,      // INTEGER: milliseconds
-    decimal,       // REAL, whose sinks write the event's digits
-    microseconds,  // TIMESTAMP; sinks write its microseconds
+    date,           // TEXT: '2026-03-01'
+    time,           // TEXT: '23:30:00', or '23:30:00.250'
+    interval,       // INTEGER: milliseconds
+    decimal,        // REAL, whose sinks write the event's digits: a DECIMAL of version 0.3
+    microseconds,   // TIMESTAMP; sinks write its microseconds
+    exact_decimal,  // TEXT: what exact_number.h holds
 };
 
 // One step of a JSON path: `.name` or `[n]`.
@@ -76,9 +77,18 @@ struct Column {
     int check_semantics = 2;
     NumberFormat number_format = NumberFormat::plain;
     Subtype subtype = Subtype::none;
-    std::uint8_t precision = 0, scale = 0;  // of a decimal
+    std::uint8_t precision = 0, scale = 0;  // of a decimal, as in DecimalType
+    bool names_digits = true;               // false: the statement says only DECIMAL
+    bool keeps_places = false;              // a key, or a computed column: its scale rounds nothing
+
+    bool is_exact() const { return subtype == Subtype::exact_decimal; }
+    bool rounds() const { return is_exact() && precision != 0 && !keeps_places; }
+    // Returns the type as it is written, which tells more than how its values are held.
+    ColumnType written_type() const { return is_exact() ? ColumnType::real : type; }
+    void make_exact();  // of a decimal
 
     std::string declared_type() const;  // "TEXT", "ANY", "DATE", "DECIMAL(12, 2)"
+    std::string stored_type() const;    // as a stored definition has it: "DECIMAL(12, 2) EXACT"
     // What a definition says. Only the rewriting of SEMANTICS 2 can be applied to its own result.
     const std::string& stated_check() const { return check_semantics >= 3 ? check_as_written : check_sql; }
 };

@@ -13,9 +13,11 @@
 //                                    as in views; sql/ adds the keys that say which event is first
 //   weir_join(x, separator, flags, key...)
 //                                    string_agg with ORDER BY. flags: 'u' if DISTINCT, then 'a' or 'd' for each key
+//   weir_exact_sum(d), weir_exact_avg(d)   of DECIMALs
 //   weir_only(x)                     the first x, even if it is NULL, with a warning if there is a second
 //
 // Scans keep the same states (GroupStates) and add rows in the same order, so their results are equal to the last bit.
+#include "record/exact_number.h"
 #include "store/detail/function_table.h"
 #include "store/detail/kept_numbers.h"
 #include "store/detail/source_module.h"
@@ -124,6 +126,29 @@ class Sum {
     std::int64_t count_ = 0;
     std::int64_t reals_ = 0;  // among them
     ExactSum real_;
+};
+
+template <SumShows shows>
+class SumOfDecimals {
+  public:
+    void add(sqlite3_context*, Arguments arguments) { count(value_of(arguments[0]), 1); }
+    void remove(sqlite3_context*, Arguments arguments) { count(value_of(arguments[0]), -1); }
+    void show(sqlite3_context* context) const {
+        if (count_ == 0) return;
+        const std::optional<std::string> held = shows == SumShows::average ? sum_.mean(count_) : sum_.total();
+        if (!held) return fail_with(context, numeric_overflow);
+        give_string(context, *held);
+    }
+
+  private:
+    void count(const Value& value, int times) {
+        if (value.type == ValueType::null) return;
+        count_ += times;
+        sum_.add(value.text, times);
+    }
+
+    record::DecimalSum sum_;
+    std::int64_t count_ = 0;
 };
 
 template <Rank rank>
@@ -481,6 +506,8 @@ constexpr AggregateFunction aggregate_functions[] = {
     {"weir_sum", 1, add_aggregate<Sum<SumShows::sum, true>, false>},
     {"weir_total", 1, add_aggregate<Sum<SumShows::total, true>, false>},
     {"weir_avg", 2, add_aggregate<Sum<SumShows::average, true>, false>},
+    {"weir_exact_sum", 1, add_aggregate<SumOfDecimals<SumShows::sum>>},
+    {"weir_exact_avg", 1, add_aggregate<SumOfDecimals<SumShows::average>>},
     {"median", 1, add_aggregate<Percentile<Rank::continuous>>},
     {"percentile_cont", 2, add_aggregate<Percentile<Rank::continuous>>},
     {"percentile_cont", 3, add_aggregate<Percentile<Rank::continuous>>},

@@ -17,6 +17,11 @@ void Warnings::add(Kind kind, std::string_view value) {
                                 " looks like seconds; for seconds write CAST(x AS TIMESTAMP)"));
         return;
     }
+    if (kind == Kind::digits) {
+        texts_.push_back(concat("a value has more digits than its CAST to DECIMAL allows, and kept them all, such as ",
+                                cut_utf8(value, 40)));
+        return;
+    }
     if (kind == Kind::rows) {
         texts_.emplace_back(
             "a subquery that stands for one value gave several rows, and the first was taken; write IN (SELECT ...), "

@@ -31,7 +31,8 @@ namespace weir::store {
 //   second  those of json_functions.cc; text is a time in every form of record::parse_time()
 //   third   PostgreSQL's functions of text and time, and Unicode's letter case
 //   fourth  the functions of today's queries; logarithms, powers and angles are correctly rounded
-enum class Semantics : std::uint8_t { first = 1, second = 2, third = 3, fourth = 4 };
+//   fifth   the functions over DECIMALs
+enum class Semantics : std::uint8_t { first = 1, second = 2, third = 3, fourth = 4, fifth = 5 };
 constexpr Semantics present_semantics = Semantics::third;
 
 // What now() and ago() answer. The owner of the connection sets it between statements.

@@ -117,6 +117,7 @@ class SqliteReader final : public Reader {
         TRY(detail::register_text_functions(db, present_semantics));
         TRY(detail::register_third_semantics(db, &warnings_, false));
         TRY(detail::register_fourth_semantics(db, &warnings_));
+        TRY(detail::register_fifth_semantics(db, &warnings_));
         TRY(detail::register_quick_math(db));
         TRY(detail::register_series_table(db));
         TRY(detail::register_aggregate_functions(db, &warnings_));

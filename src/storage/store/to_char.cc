@@ -1,6 +1,7 @@
 // The formats of PostgreSQL's to_char(), in English and UTC (its manual, "Data Type Formatting Functions"). A pattern
 // that we do not have is an error, never text.
 #include "base/ascii.h"
+#include "record/exact_number.h"
 #include "record/time.h"
 #include "record/time_math.h"
 #include "store/detail/function_table.h"
@@ -298,8 +299,10 @@ Result<std::string> number_to_char(std::string_view number, std::string_view for
     return out;
 }
 
-// A TIMESTAMP comes as its text. Text that says a number is one.
-template <bool is_interval>
+enum class CharsOf : std::uint8_t { any, interval, decimal };
+
+// A TIMESTAMP comes as its text, and a DECIMAL as its digits. Text that says a number is one.
+template <CharsOf subject>
 void to_char(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(count, arguments)) return;
     constexpr std::size_t format_bytes_max = 1000;
@@ -308,8 +311,11 @@ void to_char(sqlite3_context* context, int count, sqlite3_value** arguments) {
     const bool is_real = sqlite3_value_type(arguments[0]) == SQLITE_FLOAT;
     const std::string text =
         is_real ? real_text(sqlite3_value_double(arguments[0])) : std::string(unquoted(argument_text(arguments[0])));
-    if (is_interval) return give_made(context, interval_to_char(sqlite3_value_int64(arguments[0]), format));
-    if (is_real) return give_made(context, number_to_char(text, format));
+    if (subject == CharsOf::interval)
+        return give_made(context, interval_to_char(sqlite3_value_int64(arguments[0]), format));
+    if (is_real || (subject == CharsOf::decimal && record::ExactNumber::parse(text) &&
+                    text.find_first_of("eE+") == std::string::npos))
+        return give_made(context, number_to_char(text, format));
     if (const Value number = said_number(text); number.is_number()) {
         const bool is_whole = number.type == ValueType::integer;
         return give_made(context, number_to_char(is_whole ? concat(number.integer) : real_text(number.real), format));
@@ -323,8 +329,9 @@ void to_char(sqlite3_context* context, int count, sqlite3_value** arguments) {
 }  // namespace
 
 Status register_to_char(sqlite3* db, Warnings* warnings) {
-    constexpr ScalarFunction functions[] = {{"to_char", 2, to_char<false>},
-                                            {"weir_interval_to_char", 2, to_char<true>}};
+    constexpr ScalarFunction functions[] = {{"to_char", 2, to_char<CharsOf::any>},
+                                            {"weir_exact_to_char", 2, to_char<CharsOf::decimal>},
+                                            {"weir_interval_to_char", 2, to_char<CharsOf::interval>}};
     return register_scalars(db, functions, warnings);
 }
 

@@ -1,6 +1,7 @@
 #include "types/type.h"
 
 #include "base/ascii.h"
+#include "record/exact_number.h"
 #include "types/words.h"
 
 #include <algorithm>
@@ -37,6 +38,8 @@ constexpr auto type_rows = std::to_array<TypeRow>({
     {Type::time, "TIME", ColumnType::text, "time", record::Subtype::time},
     {Type::interval, "INTERVAL", ColumnType::integer, "interval", record::Subtype::interval},
     {Type::any, "ANY", ColumnType::json, ""},
+    // Its names stand with REAL, because only a newer definition or SEMANTICS makes them exact.
+    {Type::decimal, "DECIMAL", ColumnType::text, "", record::Subtype::exact_decimal},
 });
 
 }  // namespace
@@ -66,6 +69,15 @@ void set_type(record::Column& column, Type type) {
     column.type = stored_as(type);
     column.subtype = std::ranges::find(type_rows, type, &TypeRow::type)->subtype;
     column.is_untyped = type == Type::any;
+    column.precision = 0;
+    column.scale = type == Type::decimal ? record::DecimalType::no_scale : std::uint8_t{0};
+}
+
+void copy_type(record::Column& column, const record::Column& model) {
+    set_type(column, type_of(model));
+    if (!model.is_exact()) return;
+    column.precision = model.precision;
+    column.scale = model.scale;
 }
 
 record::ColumnType stored_as(Type type) {

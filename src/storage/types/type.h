@@ -22,6 +22,7 @@ enum class Type : std::uint8_t {
     interval,   // milliseconds
     json,       // its text
     blob,       // bytes
+    decimal,    // the text of record/exact_number.h
 };
 
 // "INTEGER", "TIMESTAMP", "ANY" ...
@@ -31,8 +32,10 @@ std::string_view name_of(Type type);
 std::optional<Type> type_named(std::string_view name);
 
 Type type_of(record::ColumnType type);
-Type type_of(const record::Column& column);  // a DECIMAL is REAL, and a TIMESTAMP(6) is TIMESTAMP
+Type type_of(const record::Column& column);  // a DECIMAL of version 0.3 is REAL, and a TIMESTAMP(6) is TIMESTAMP
 void set_type(record::Column& column, Type type);
+// Gives `column` the type of `model`, with the digits of a DECIMAL.
+void copy_type(record::Column& column, const record::Column& model);
 // The type of a column that holds such values. DATE and TIME are TEXT, INTERVAL is INTEGER, and ANY is JSON.
 record::ColumnType stored_as(Type type);
 

@@ -47,10 +47,10 @@ TEST_CASE("a mirror's key keeps all digits") {
         CHECK(mirrored_type({"c", 0, modifier, type, true}) == of_key);
     };
     const auto digits = [](std::int32_t precision, std::int32_t scale) { return (precision << 16 | scale) + 4; };
-    f("numeric", -1, "DECIMAL", "TEXT");
+    f("numeric", -1, "DECIMAL", "DECIMAL");
     f("numeric", digits(18, 0), "DECIMAL(18, 0)", "INTEGER");
-    f("numeric", digits(19, 0), "DECIMAL(19, 0)", "TEXT");
-    f("numeric", digits(39, 2), "DECIMAL", "TEXT");
+    f("numeric", digits(19, 0), "DECIMAL(19, 0)", "DECIMAL(19, 0)");
+    f("numeric", digits(39, 2), "DECIMAL", "DECIMAL");
     f("timestamptz", -1, "TIMESTAMP(6)", "TEXT");
     f("timestamp", 3, "TIMESTAMP", "TIMESTAMP");
     f("_int4", -1, "JSON", "TEXT");

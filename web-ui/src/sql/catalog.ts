@@ -12,6 +12,7 @@ export interface Table {
 export interface Column {
   name: string;
   type: string;
+  declared?: string; // of a DECIMAL in a result, whose type is REAL
 }
 export interface Catalog {
   tables: Table[];

@@ -79,7 +79,7 @@ export function Grid({ columns, rows }: { columns: Column[]; rows: string[] }) {
             <tr>
               <th scope="col"><span class="offscreen">Row</span></th>
               {columns.map((c, i) => (
-                <th key={i} scope="col" class={numeric[i] ? "right" : undefined} title={c.type || undefined}>
+                <th key={i} scope="col" class={numeric[i] ? "right" : undefined} title={c.declared ?? (c.type || undefined)}>
                   {c.name} {c.type === "TIMESTAMP" && <small>{zoneName()}</small>}
                 </th>
               ))}
@@ -112,7 +112,7 @@ export function Grid({ columns, rows }: { columns: Column[]; rows: string[] }) {
           <dl class="row-values" tabIndex={0}>
             {cells(rows[open.value]!).map((token, i) => (
               <div key={i}>
-                <dt>{columns[i]?.name} <small class="dim">{columns[i]?.type.toLowerCase()}</small></dt>
+                <dt>{columns[i]?.name} <small class="dim">{(columns[i]?.declared ?? columns[i]?.type)?.toLowerCase()}</small></dt>
                 <dd>
                   <pre class={token === "null" ? "null" : undefined}>{token === "null" ? "NULL" : /^[{[]/.test(token) ? pretty(token) : plain(token)}</pre>
                   {token !== "null" && <Copy text={plain(token)} />}

@@ -42,13 +42,13 @@ export function RetentionDialog({ info, ...rest }: Props) {
   );
 }
 
-const typeOf = (c: Column) => (c.format && /^(money|percent|excel)$/.test(c.format) ? `${c.type} FORMAT '${c.format}'` : c.type);
+const typeOf = (c: Column) => (c.format && /^(money|percent|excel)$/.test(c.format) ? `${c.declared ?? c.type} FORMAT '${c.format}'` : (c.declared ?? c.type));
 const formatOf = (c: Column) => (typeOf(c) === "TIMESTAMP" ? (c.format ?? "") : "");
 const typeSql = (type: string, format: string, zone: string) => `${type}${format && ` FORMAT ${quote(format)}`}${zone && ` ZONE ${quote(zone)}`}`;
 const pathOf = (member: string) => (member.startsWith("$") ? member : `$${member.split(".").map(step).join("")}`);
 // The server has a DEFAULT as SQL. The field has it as people write it.
 const plainDefault = (c: Column) => (c.default ?? "").replace(/^'(.*)'$/s, (_, text: string) => text.replaceAll("''", "'"));
-const defaultSql = (field: Fields) => (/^(INTEGER|REAL|BOOLEAN)/.test(field("type")) && /^(-?\d+(\.\d+)?|true|false)$/i.test(field("default")) ? field("default") : quote(field("default")));
+const defaultSql = (field: Fields) => (/^(INTEGER|REAL|DECIMAL|BOOLEAN)/.test(field("type")) && /^(-?\d+(\.\d+)?|true|false)$/i.test(field("default")) ? field("default") : quote(field("default")));
 
 function addition(field: Fields): string {
   const clauses = [field("default") && `DEFAULT ${defaultSql(field)}`, field("check") && `CHECK (${field("check")})`, field("path") && `FROM ${quote(pathOf(field("path")))}`];

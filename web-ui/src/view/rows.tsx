@@ -19,7 +19,7 @@ const pageSize = 50;
 const isNumber = (type: string) => type === "INTEGER" || type === "REAL";
 
 interface Page {
-  columns: { name: string; type: string }[];
+  columns: { name: string; type: string; declared?: string }[];
   rows: string[][]; // each value as it came
   more: boolean;
   offset: number;
@@ -137,14 +137,14 @@ function RowTable({ p, d, name, linksWindows }: { p: Page; d: Definition; name: 
     <Wide name="Rows">
       <table class="table live-rows">
         <thead>
-          <tr>{p.columns.map((c) => <th key={c.name} class={isNumber(c.type) ? "right" : ""} title={c.type}>{c.name}{c.type === "TIMESTAMP" && ` (${f.zoneName()})`}{isKey(d, c.name) && <span class="dim"> key</span>}</th>)}</tr>
+          <tr>{p.columns.map((c) => <th key={c.name} class={isNumber(c.type) ? "right" : ""} title={c.declared ?? c.type}>{c.name}{c.type === "TIMESTAMP" && ` (${f.zoneName()})`}{isKey(d, c.name) && <span class="dim"> key</span>}</th>)}</tr>
         </thead>
         <tbody>
           {p.rows.map((row, i) => (
             <tr key={i} class={fresh[i] ? "fresh" : ""}>
               {row.map((v, c) => {
                 const column = p.columns[c]!;
-                const inner = <Cell token={v} type={column.type} />;
+                const inner = <Cell token={v} type={column.declared ?? column.type} />;
                 return <td key={c} class={isNumber(column.type) ? "right" : ""}>{linksWindows && column.name === "window_start" && v !== "null" ? <Link to={windowPath(name, plain(v))}>{inner}</Link> : inner}</td>;
               })}
             </tr>

@@ -18,6 +18,7 @@
 #include "log/wal.h"
 #include "record/batch.h"
 #include "server/identity.h"
+#include "sql/statement.h"
 #include "store/database.h"
 #include "stream/state_store.h"
 
@@ -25,9 +26,29 @@
 #include <array>
 #include <optional>
 #include <utility>
+#include <variant>
 
 namespace weir::cli {
 namespace {
+
+// Names the key columns of a definition that are held as a REAL or as milliseconds, although their type has more
+// digits.
+std::vector<std::string> inexact_keys(const std::string& statement) {
+    constexpr int real_digits = 15;
+    const auto parsed = sql::parse(statement);
+    const auto* create = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
+    std::vector<std::string> names;
+    if (create == nullptr) return names;
+    for (const std::vector<int>* key : {&create->schema.dedup_key, &create->primary_key}) {
+        for (const int index : *key) {
+            const record::Column& column = create->schema.columns[static_cast<std::size_t>(index)];
+            if (column.subtype == record::Subtype::microseconds ||
+                (column.subtype == record::Subtype::decimal && column.precision > real_digits))
+                names.push_back(column.name);
+        }
+    }
+    return names;
+}
 
 constexpr std::uint64_t pages_at_once = 256;
 
@@ -476,6 +497,12 @@ std::vector<DoctorCheck> Doctor::examine() {
              cut_by_max ? "restore that file from a backup: MAX has removed events, or a DELETE or compaction has. The "
                           "server cannot rebuild their ids, so it would store such an event again if it is resent"
                         : "start a server: it rebuilds those ids from the stream's events");
+        for (const std::string& column : inexact_keys(stream.statement))
+            checks_.push_back({"keys of " + name, CheckResult::ok,
+                               "column " + printable(column) +
+                                   " is held with fewer digits than its type has, so two keys can become one",
+                               "create a new stream or table with an exact DECIMAL or a TEXT there, and copy the rows "
+                               "with INSERT; a stream can then take the old name with SWAP"});
     }
     note("database", restore, check_database());
     note("parts", restore, check_parts());

@@ -2,6 +2,7 @@
 
 #include "base/encodings.h"
 #include "base/number_text.h"
+#include "record/exact_number.h"
 #include "record/json.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
@@ -51,6 +52,10 @@ void append_json_value(std::string& out, const record::Column& column, const sto
             if (std::isfinite(value.real)) return append_json_number(out, value);
             break;
         case store::ValueType::text:
+            if (column.is_exact()) {
+                out += record::shown_decimal(value.text, {column.precision, column.scale});
+                return;
+            }
             if (!record::is_utf8(value.text)) break;
             if (column.type == record::ColumnType::json && !column.is_untyped && is_member_json(value.text))
                 out += value.text;

@@ -28,15 +28,20 @@ struct ShiftedTime {
 
 class StreamJoinPlanner {
   public:
-    StreamJoinPlanner(const sql::FlowQuery& query, const record::Schema& left, const sql::JoinedRow& row,
+    StreamJoinPlanner(const sql::FlowQuery& query, const record::Schema& left, const sql::JoinedRow& row, int semantics,
                       const PlanExpression& expression)
-        : query_(query), join_(query.joins[0]), row_(row), right_(row.sources()[1]), expression_(expression) {
+        : query_(query),
+          join_(query.joins[0]),
+          row_(row),
+          right_(row.sources()[1]),
+          semantics_(semantics),
+          expression_(expression) {
         plan_.sides[stream::left_side].schema = left;
         record::Schema& right = plan_.sides[stream::right_side].schema = right_.stream->schema;
         for (std::size_t c = 0; c < right_.count; ++c)
             right.columns[c].name = row.schema().columns[right_.first + c].name;
         plan_.joined = row.schema();
-        plan_.semantics = store::Semantics::fourth;
+        plan_.semantics = store::Semantics::fifth;
         plan_.is_left_join = join_.kind == sql::Join::Kind::left;
     }
 
@@ -45,7 +50,7 @@ class StreamJoinPlanner {
         for (const sql::Placed& condition : sql::conjuncts(TRY(row_.bind(join_.on)))) {
             if (take_interval(condition) || TRY(take_key(condition))) continue;
             plan_.condition_sql += (plan_.condition_sql.empty() ? "(" : " AND (") +
-                                   TRY(expression_(condition, sql::Role::condition)) + "\n)";
+                                   TRY(expression_(condition, sql::Role::condition)).text.sql + "\n)";
         }
         const std::int64_t on = sql::origin_of(join_.on.places, 0);
         if (plan_.sides[stream::left_side].keys.empty())
@@ -150,6 +155,26 @@ class StreamJoinPlanner {
         return plain.is_untyped ? std::nullopt : std::optional(plain.type);
     }
 
+    // Adds a key of the type that a comparison converts both values to. False: it converts neither.
+    Result<bool> take_converted_key(const std::array<sql::Placed, 2>& values) {
+        using types::Type;
+        std::array<std::string, 2> names;
+        std::array<Type, 2> given{};
+        for (const std::size_t side : {stream::left_side, stream::right_side})
+            given[side] = column_type(names[side] = TRY(expression_(values[side], sql::Role::value)).type);
+        const auto some = [&given](Type type) { return given[0] == type || given[1] == type; };
+        if (!some(Type::decimal) && (given[0] == given[1] || (!some(Type::timestamp) && !some(Type::boolean))))
+            return false;
+        const std::string_view common = some(Type::timestamp) ? "TIMESTAMP"
+                                        : some(Type::decimal) ? "DECIMAL"
+                                                              : "BOOLEAN";
+        for (const std::size_t side : {stream::left_side, stream::right_side}) {
+            const sql::Placed key = sql::key_look_up(values[side], names[side], "=", "", common).value;
+            plan_.sides[side].keys.push_back({-1, TRY(expression_(key, sql::Role::value)).text.sql});
+        }
+        return true;
+    }
+
     // Adds a key where the condition is an equality of a value of each side. True: the key says all of it.
     Result<bool> take_key(const sql::Placed& condition) {
         const std::optional<sql::Comparison> compared = sql::comparison(condition);
@@ -158,6 +183,7 @@ class StreamJoinPlanner {
         if (row_.sources_of(values[0].sql) == 2) std::swap(values[0], values[1]);
         if (row_.sources_of(values[0].sql) != 1 || row_.sources_of(values[1].sql) != 2) return false;
         if (lower_ascii(condition.sql).find(" collate ") != std::string::npos) return false;
+        if (semantics_ >= 5 && TRY(take_converted_key(values))) return false;
         const std::optional<ColumnType> a = type_of(values[0]), b = type_of(values[1]);
         const bool are_alike = a && b && (record::is_sliced(*a) ? a == b : !record::is_sliced(*b));
         for (const ColumnType type : {ColumnType::timestamp, ColumnType::boolean}) {
@@ -172,7 +198,7 @@ class StreamJoinPlanner {
                 key.column = column - static_cast<int>(row_.sources()[side].first);
                 continue;
             }
-            key.sql = "(" + TRY(expression_(values[side], sql::Role::value)) + "\n)";
+            key.sql = "(" + TRY(expression_(values[side], sql::Role::value)).text.sql + "\n)";
             // SQL may take a text for the number that it says. So does the key, and the condition decides.
             const std::string number = "CAST(" + key.sql + " AS weir_numeric)";
             if (!are_alike)
@@ -185,6 +211,7 @@ class StreamJoinPlanner {
     const sql::Join& join_;
     const sql::JoinedRow& row_;
     const sql::JoinedRow::Source& right_;
+    const int semantics_;
     const PlanExpression& expression_;
     stream::IntervalJoinPlan plan_;
     std::optional<std::int64_t> lower_ms_, upper_ms_;
@@ -226,8 +253,9 @@ std::optional<std::int64_t> constant_ms(const std::string& text) {
 }
 
 Result<stream::IntervalJoinPlan> plan_stream_join(const sql::FlowQuery& query, const record::Schema& left,
-                                                  const sql::JoinedRow& row, const PlanExpression& expression) {
-    return StreamJoinPlanner(query, left, row, expression).plan();
+                                                  const sql::JoinedRow& row, int semantics,
+                                                  const PlanExpression& expression) {
+    return StreamJoinPlanner(query, left, row, semantics, expression).plan();
 }
 
 // SQLite says which they are, so a column that a source gains later cannot change how events are stored.
@@ -238,7 +266,7 @@ Result<std::vector<stream::JoinedColumn>> kept_columns(const sql::JoinedRow& row
         expressions.push_back(value.sql);
     std::erase(expressions, std::string());
     std::vector<bool> used =
-        TRY(store::Expression::compile(row.schema(), expressions, store::Use::again, {}, store::Semantics::fourth))
+        TRY(store::Expression::compile(row.schema(), expressions, store::Use::again, {}, store::Semantics::fifth))
             ->columns_used();
     for (const stream::Input& value : projection.values)
         if (value.column >= 0) used[static_cast<std::size_t>(value.column)] = true;

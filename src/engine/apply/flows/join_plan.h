@@ -33,12 +33,13 @@ types::Type column_type(const std::string& bound_type);
 std::optional<std::int64_t> constant_ms(const std::string& text);
 
 // Makes a bound expression ready for SQLite.
-using PlanExpression = std::function<Result<std::string>(const sql::Placed& bound, sql::Role role)>;
+using PlanExpression = std::function<Result<sql::BoundExpression>(const sql::Placed& bound, sql::Role role)>;
 
 // The query's first join is with a stream, and `left` is the schema of its first source. Its `columns` are left to
 // kept_columns(). Errors: invalid_argument with a position, and those of `expression`.
 Result<stream::IntervalJoinPlan> plan_stream_join(const sql::FlowQuery& query, const record::Schema& left,
-                                                  const sql::JoinedRow& row, const PlanExpression& expression);
+                                                  const sql::JoinedRow& row, int semantics,
+                                                  const PlanExpression& expression);
 
 // Gives `row` a column for each call, and makes the query's items read those. WHERE moves into the plan, because it
 // applies first. Its `columns` are left to kept_columns(). Nothing: the query has no OVER.

@@ -1,6 +1,7 @@
 #include "apply/flows/join_plan.h"
 #include "sql/over.h"
 #include "sql/rewrite.h"
+#include "sql/row_plan.h"
 #include "types/type.h"
 
 #include <algorithm>
@@ -35,8 +36,8 @@ class OverPlanner {
         return bind_checked(expressions_, TRY(row_.bind(written)), row_.schema(), shape_, role);
     }
 
-    // Answers the type of its values.
-    Result<Type> add(const sql::OverCall& written) {
+    // Answers a column for its values.
+    Result<record::Column> add(const sql::OverCall& written) {
         position_ = written.position;
         const auto* known = std::ranges::find(over_functions, written.function, [](const auto& f) { return f.first; });
         if (known == over_functions.end()) {
@@ -59,13 +60,19 @@ class OverPlanner {
         }
         if (!written.filter.sql.empty())
             argument = at_call(concat("CASE WHEN ", written.filter.sql, " THEN ", argument.sql, " END"));
-        const Type given = column_type(TRY(bind(argument)).type);
+        const sql::BoundExpression bound = TRY(bind(argument));
+        const Type given = column_type(bound.type);
         const bool sums = call.function == OverFunction::sum || call.function == OverFunction::avg;
-        if (sums && given != Type::integer && given != Type::real && given != Type::boolean && given != Type::any)
+        const auto kind = call.function == OverFunction::avg ? sql::AggregateKind::avg : sql::AggregateKind::sum;
+        call.is_exact = sums && sql::sums_exactly(kind, bound.type);
+        if (sums && !call.is_exact && given != Type::integer && given != Type::real && given != Type::boolean &&
+            given != Type::any)
             return refusal(written.function + "() with OVER needs numbers: CAST its argument to INTEGER or REAL");
         call.argument = TRY(value(argument));
         if (sums && given == Type::any)
             call.argument = input({-1, "weir_number(" + TRY(bind(argument)).text.sql + "\n)"});
+        if (call.is_exact && given != Type::decimal)
+            call.argument = input({-1, sql::aggregate_argument(kind, bound.type, bound.text.sql)});
         const Type type = call.function == OverFunction::count ? Type::integer
                           : call.function == OverFunction::avg ? Type::real
                           : sums && given == Type::boolean     ? Type::integer
@@ -74,9 +81,17 @@ class OverPlanner {
         const bool may_overflow = type == Type::integer && call.function != OverFunction::count &&
                                   (sums || plan.values[call.argument].column < 0);
         plan.joined.columns.push_back(sql::member_column(sql::over_column(plan.calls.size()), std::nullopt));
-        types::set_type(plan.joined.columns.back(), may_overflow ? Type::any : type);
+        record::Column column = plan.joined.columns.back();
+        types::set_type(column, type);
+        if (call.is_exact || type == Type::decimal)
+            types::copy_type(
+                column,
+                sql::column_of_type(
+                    {}, call.is_exact ? sql::aggregate_type(kind, bound.type, expressions_.semantics()) : bound.type));
+        types::copy_type(plan.joined.columns.back(), column);
+        if (may_overflow) types::set_type(plan.joined.columns.back(), Type::any);
         plan.calls.push_back(std::move(call));
-        return type;
+        return column;
     }
 
     stream::OverPlan plan;
@@ -151,12 +166,8 @@ Result<std::optional<stream::OverPlan>> plan_over(sql::FlowQuery& query, sql::Jo
     }
     const sql::JoinedRow source = row;
     OverPlanner planner(source, expressions);
-    for (const sql::OverCall& call : calls) {
-        const Type type = TRY(planner.add(call));
-        record::Column column = planner.plan.joined.columns.back();
-        types::set_type(column, type);
-        TRY(row.add_column(std::move(column)));
-    }
+    for (const sql::OverCall& call : calls)
+        TRY(row.add_column(TRY(planner.add(call))));
     if (!query.lateness_ms)
         return refusal_at(
             calls[0].position,

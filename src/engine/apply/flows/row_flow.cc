@@ -72,7 +72,7 @@ Result<std::unique_ptr<RowFlow>> RowFlow::open(sql::RowPlan plan, Timeline::Opti
             Step{std::move(planned), std::string(bytes_of(le16(static_cast<std::uint16_t>(number))))});
         const auto compile = [&step](const std::vector<std::string>& sql) {
             return store::Expression::compile(step.plan.schema, sql, store::Use::again,
-                                              {.batch_bytes = 16 * limits::mib}, store::Semantics::fourth);
+                                              {.batch_bytes = 16 * limits::mib}, store::Semantics::fifth);
         };
         std::vector<std::string> computed;
         for (const sql::RowTerm& term : step.plan.terms)

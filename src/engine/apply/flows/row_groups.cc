@@ -10,6 +10,7 @@
 //                               order | row's key    the value                the others
 #include "apply/flows/row_flow.h"
 #include "base/wire.h"
+#include "record/exact_number.h"
 #include "store/exact_sum.h"
 #include "store/native_functions.h"
 #include "stream/row_key.h"
@@ -47,7 +48,7 @@ Keeps what_it_keeps(const sql::RowAggregate& aggregate) {
 }
 
 // words[0] counts the values, and words[1] those that are no integers. A sum goes on with its integers in 128 bits and
-// the near part of its reals. A spread has the words of stream/spread.h.
+// the near part of its reals. A sum of DECIMALs is texts[0]. A spread has the words of stream/spread.h.
 struct Accumulator {
     static constexpr std::size_t whole_at = 2, near_at = 4;
     std::array<std::uint64_t, stream::spread_words> words{};
@@ -84,7 +85,8 @@ class ChangedGroup {
             for (std::size_t w = 0; w < std::max<std::size_t>(words, 1); ++w)
                 accumulators_[a].words[w] = in.u64();
             for (std::size_t t = 0; words == stream::spread_words && t < stream::spread_texts; ++t)
-                if (!store::is_far_part(accumulators_[a].texts[t] = in.bytes())) return malformed();
+                if (!store::is_far_part(accumulators_[a].texts[t] = in.bytes()) && !step_.aggregates[a].is_exact)
+                    return malformed();
         }
         return in.ok() && in.at_end() ? Status() : malformed();
     }
@@ -101,7 +103,8 @@ class ChangedGroup {
             const auto by = static_cast<std::uint64_t>(std::int64_t{times});
             to.is_changed = true;
             if (keeps == Keeps::count) to.words[0] += by;
-            if (keeps == Keeps::sum) add_to_sum(to, value, times);
+            if (keeps == Keeps::sum && aggregate.is_exact) add_to_decimal_sum(to, value, times);
+            if (keeps == Keeps::sum && !aggregate.is_exact) add_to_sum(to, value, times);
             if (keeps == Keeps::spread)
                 stream::add_to_spread(static_cast<double>(wide(value)), to.words.data(), to.texts.data(), times);
             if (keeps == Keeps::counted_values) TRY(count_value(a, value, times));
@@ -153,6 +156,20 @@ class ChangedGroup {
     std::string own_key() const { return prefix_ + 'g' + key_; }
     std::string values_key(std::size_t a) const {
         return concat(prefix_, 'v', bytes_of(le32(static_cast<std::uint32_t>(a))), key_);
+    }
+
+    static void add_to_decimal_sum(Accumulator& to, const Value& value, int times) {
+        to.words[0] += static_cast<std::uint64_t>(std::int64_t{times});
+        record::DecimalSum sum(to.texts[0]);
+        sum.add(value.text, times);
+        to.texts[0] = sum.encode();
+    }
+
+    static void append_decimal_sum(Aggregate kind, const Accumulator& from, std::string& row) {
+        const record::DecimalSum sum(from.texts[0]);
+        const auto count = static_cast<std::int64_t>(from.words[0]);
+        const std::optional<std::string> held = kind == Aggregate::avg ? sum.mean(count) : sum.total();
+        append_row_value(row, count > 0 && held ? Value::of(std::string_view(*held)) : Value());
     }
 
     static void add_to_sum(Accumulator& sum, const Value& value, int times) {
@@ -262,7 +279,9 @@ class ChangedGroup {
         const sql::RowAggregate& aggregate = step_.aggregates[a];
         const Keeps keeps = what_it_keeps(aggregate);
         if (aggregate.separator) return append_joined(a, row);
-        if (keeps != Keeps::ordered_values) {
+        if (aggregate.is_exact) {
+            append_decimal_sum(aggregate.kind, accumulators_[a], row);
+        } else if (keeps != Keeps::ordered_values) {
             const bool is_percentile = keeps == Keeps::counted_values && aggregate.kind != Aggregate::count_distinct;
             append_row_value(row, is_percentile ? TRY(percentile(a)) : number_of(aggregate.kind, accumulators_[a]));
         } else if (const auto first = TRY(state_.at_or_after_name(values_key(a), ""))) {

@@ -40,10 +40,8 @@ constexpr Call calls[] = {
     {"random", "", Type::float8, "(abs(random() % 9007199254740992) / 9007199254740992.0)"},
     {"log", "f", Type::float8, "log10($1)"},
     {"round", "ni", Type::numeric},
-    // As a double, 0.29 * 100 is less than 29.
-    {"trunc", "ni", Type::numeric,
-     "(CASE WHEN round($1, $2) = $1 THEN $1 ELSE trunc($1 * pow(10, $2)) / pow(10, $2) END)"},
-    {"div", "nn", Type::numeric, "trunc(CAST($1 AS REAL) / $2)"},
+    {"trunc", "ni", Type::numeric, "trunc(CAST($1 AS NUMERIC), $2)"},
+    {"div", "nn", Type::numeric, "trunc(CAST($1 AS NUMERIC) / $2)"},
     {"width_bucket", "fffi", Type::int4,
      "max(min(CAST(floor(($1 - $2) * 1.0 * $4 / ($3 - $2)) AS INTEGER) + 1, $4 + 1), 0)"},
     {"ntile", "i", Type::int4},
@@ -458,7 +456,14 @@ std::optional<Value> Translator::session_call(const Expr& expr, Values& args) {
     if (args.empty()) return std::nullopt;
     if (name == "pg_get_userbyid") return text_value(session_.user, Type::name);
     if (name == "pg_typeof") return text_value(name_of(args[0].type));
-    if (name == "format_type") return made(type_name(coerce(args[0], Type::oid).sql), Type::text);
+    if (name == "format_type") {
+        const std::string type = coerce(args[0], Type::oid).sql;
+        if (args.size() < 2 || args[1].is_absent) return made(type_name(type), Type::text);
+        return made(
+            fill("($1 || iif($2 = 1700 AND $3 >= 4, printf('(%d,%d)', ($3 - 4) / 65536, ($3 - 4) % 65536), ''))",
+                 {type_name(type), type, coerce(args[1], Type::int4).sql}),
+            Type::text);
+    }
     if (name == "to_regclass") return relation_oid(coerce(args[0], Type::text), false);
     if (name == "to_regtype") {
         const Value text = coerce(args[0], Type::text);

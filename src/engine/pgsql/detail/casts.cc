@@ -75,7 +75,8 @@ std::optional<std::string> number_literal(std::string_view text, Type type) {
     } else if (const std::optional<double> real = number_from<double>(text);
                real && !is_integer(type) && !std::isnan(*real)) {
         if (std::isinf(*real)) return *real < 0 ? "(-9e999)" : "9e999";
-        append_real(sql, *real);
+        if (type == Type::numeric) sql = text;  // a DECIMAL takes all its digits
+        if (type != Type::numeric) append_real(sql, *real);
     }
     return sql.empty() ? std::nullopt : std::optional(sql.starts_with('-') ? "(" + sql + ")" : sql);
 }
@@ -187,16 +188,23 @@ Value Translator::cast(const Expr& expr, Scope& scope) {
         return lack(expr.type->span.first, "42704", "type \"" + expr.type->word + "\" does not exist here");
     Value value = convert(given, type);
     const std::vector<std::string>& numbers = expr.type->numbers;
+    if (type == Type::numeric) {
+        const std::string digits =
+            numbers.empty() ? "" : concat("(", numbers[0], ", ", numbers.size() > 1 ? numbers[1] : "0", ")");
+        return made(concat("CAST(", value.sql, " AS NUMERIC", digits, ")"), type);
+    }
     if (numbers.empty()) return value;
-    if (type == Type::numeric)
-        return made(fill("round($1, $2)", {value.sql, numbers.size() > 1 ? numbers[1] : "0"}), type);
     return category_of(type) == 'S' ? made(fill("substr($1, 1, $2)", {value.sql, numbers[0]}), type) : value;
 }
 
 Value Translator::coerce(Value value, Type to) {
     if (value.type == Type::unknown || value.is_absent || category_of(value.type) == category_of(to)) {
-        // A wider number is the same to our engine, and a narrower one must not be rounded.
-        if (category_of(value.type) != 'N' || category_of(to) != 'N' || (is_integer(to) && !is_integer(value.type)))
+        // A wider number is the same to our engine, and a narrower one must not be rounded. Only a DECIMAL would make
+        // its floating-point neighbours exact.
+        const bool loses_digits =
+            value.type == Type::numeric && !value.constant && (to == Type::float4 || to == Type::float8);
+        if (loses_digits || category_of(value.type) != 'N' || category_of(to) != 'N' ||
+            (is_integer(to) && !is_integer(value.type)))
             return convert(std::move(value), to);
         value.type = to;
         return value;
@@ -295,6 +303,7 @@ Value Translator::as_text(const Value& value) {
                        {minutes});
         return made(concat("(", fill(clock, {shown}), " || ", offset, ")"), Type::text);
     }
+    if (value.type == Type::numeric) return as("CAST(CAST($1 AS NUMERIC) AS TEXT)");
     if (category_of(value.type) == 'N' && !is_integer(value.type))
         return as("regexp_replace(CAST($1 AS TEXT), '\\.0(e|$)', '\\1')");
     if (value.type == Type::interval || is_array(value.type))

@@ -17,8 +17,10 @@ struct Filled {
 };
 
 constexpr std::string_view of_columns =
-    "(SELECT oid, \"table\" AS rel, kind = 'view' AS is_view, \"column\" AS col, position, not_null, $1 AS typ FROM "
-    "sys.columns) AS r";
+    "(SELECT oid, \"table\" AS rel, kind = 'view' AS is_view, \"column\" AS col, position, not_null, $1 AS typ, "
+    "CASE WHEN type GLOB 'DECIMAL([0-9]*' THEN CAST(split_part(substr(type, 9), ',', 1) AS INTEGER) END AS digits, "
+    "CASE WHEN type GLOB 'DECIMAL([0-9]*' THEN CAST(rtrim(split_part(type, ' ', 2), ')') AS INTEGER) END AS places "
+    "FROM sys.columns) AS r";
 constexpr std::string_view of_namespaces =
     "(VALUES (11, 'pg_catalog'), (2200, 'public'), (2201, 'sys'), (2202, 'information_schema'))";
 
@@ -28,7 +30,8 @@ constexpr Filled filled_relations[] = {
      "relkind=iif(is_view, 'v', 'r');relnatts=count(*);relispopulated=true;relreplident=iif(is_view, 'n', 'd')"},
     {"pg_attribute", "$2 JOIN $1 ON column1 = typ",
      "attrelid=oid;attname=col;atttypid=typ;attstattarget=-1;attlen=column4;attnum=position;attcacheoff=-1;"
-     "atttypmod=-1;attalign='i';attstorage=iif(column4 < 0, 'x', 'p');attcompression='';attnotnull=not_null;"
+     "atttypmod=coalesce(digits * 65536 + places + 4, -1);"
+     "attalign='i';attstorage=iif(column4 < 0, 'x', 'p');attcompression='';attnotnull=not_null;"
      "attidentity='';attgenerated='';attislocal=true"},
     {"pg_namespace", of_namespaces, "oid=column1;nspname=column2;nspowner=10"},
     {"pg_type", "$1",
@@ -56,8 +59,9 @@ constexpr Filled filled_relations[] = {
     {"information_schema.columns", "$2 JOIN $1 ON column1 = typ",
      "table_catalog=$1;table_schema='public';table_name=rel;column_name=col;ordinal_position=position;"
      "is_nullable=iif(not_null, 'NO', 'YES');data_type=column3;"
-     "numeric_precision=CASE typ WHEN 20 THEN 64 WHEN 701 THEN 53 END;"
-     "numeric_precision_radix=CASE WHEN typ IN (20, 701) THEN 2 END;numeric_scale=CASE typ WHEN 20 THEN 0 END;"
+     "numeric_precision=CASE typ WHEN 20 THEN 64 WHEN 701 THEN 53 ELSE digits END;"
+     "numeric_precision_radix=CASE WHEN typ IN (20, 701) THEN 2 WHEN typ = 1700 THEN 10 END;"
+     "numeric_scale=CASE typ WHEN 20 THEN 0 ELSE places END;"
      "datetime_precision=CASE typ WHEN 1184 THEN 6 END;udt_catalog=$1;udt_schema='pg_catalog';udt_name=column2;"
      "is_self_referencing='NO';is_identity='NO';identity_cycle='NO';is_generated='NEVER';is_updatable='NO'"},
 };
@@ -82,7 +86,7 @@ std::string type_table() {
 }
 
 std::string column_type_oid() {
-    std::string sql = "CASE type";
+    std::string sql = "CASE iif(type GLOB 'DECIMAL*', 'DECIMAL', type)";
     for (const ColumnType& row : column_types())
         sql += fill(" WHEN '$1' THEN $2", {row.declared, oid_text(row.type)});
     return sql + " ELSE 25 END";

@@ -433,7 +433,9 @@ Value Translator::arithmetic(const Expr& expr, Value left, Value right) {
     const Type type = unify(both);
     if (expr.op == Op::power) return made("pow(" + joined(both) + ")", type == Type::numeric ? type : Type::float8);
     if (!is_integer(type) && expr.op == Op::divide)
-        return made(fill("(CAST($1 AS REAL) / $2)", {both[0].sql, both[1].sql}), type);
+        return made(
+            fill(type == Type::numeric ? "($1 * 1.0 / $2)" : "(CAST($1 AS REAL) / $2)", {both[0].sql, both[1].sql}),
+            type);
     if (!is_integer(type) && expr.op == Op::remainder) return made("mod(" + joined(both) + ")", type);
     // A long sum would be too deep for SQLite with all of its parentheses.
     if (expr.op == Op::add && expr.args[0]->is(Op::add) && both[0].sql.starts_with('('))

@@ -44,6 +44,32 @@ bool fits_integer(store::int128 whole) {
     return whole >= store::int128{INT64_MIN} && whole <= store::int128{INT64_MAX};
 }
 
+// The entries of a vector as integers, which are all to be multiplied by one power of ten.
+struct ScaledDecimals {
+    std::vector<std::int64_t> units;  // by code
+    int exponent = 0;
+};
+
+// Returns nothing if 64 bits are not enough for that.
+std::optional<ScaledDecimals> scale_decimals(const Vector& values) {
+    ScaledDecimals scaled{std::vector<std::int64_t>(values.entries.size())};
+    // Ends: the second pass begins with the least exponent.
+    for (bool is_done = false; !std::exchange(is_done, true);) {
+        for (std::size_t code = 1; code < scaled.units.size(); ++code) {
+            std::int64_t& units = scaled.units[code];
+            int exponent = 0;
+            if (!record::read_short_held(values.text(code), units, exponent)) return std::nullopt;
+            if (exponent < scaled.exponent) {
+                scaled.exponent = exponent;
+                is_done = is_done && code == 1;
+            }
+            for (; exponent > scaled.exponent && units != 0; exponent -= 2)
+                if (__builtin_mul_overflow(units, 100, &units)) return std::nullopt;
+        }
+    }
+    return scaled;
+}
+
 // For each local group, the code of its first least or greatest value.
 template <class IsBetter>
 std::vector<Code> best_codes(const Vector& values, const Selection& rows, const Combination& local,
@@ -150,6 +176,7 @@ void Groups::make_room() {
         if (is_extreme) each.extremes.resize(size());
         if (!is_extreme) each.counts.resize(size());
         if (is_sum(kind)) each.wholes.resize(size());
+        if (is_sum(kind) && each.output->is_exact) each.decimals.resize(size());
         if (is_sum(kind) || kind >= OutputKind::percentile_cont) each.has_reals.resize(size());
         if (kind >= OutputKind::percentile_cont) each.numbers.resize(size());
     }
@@ -250,7 +277,32 @@ Status Groups::add(const FilteredBlocks& blocks) {
     return {};
 }
 
+// Most values are added as integers, in units of the last place that any of them has.
+void Groups::add_decimals(Aggregate& sums, const Vector& values, const Grouped& block) {
+    if (!values.holds_only(store::ValueType::text)) return;
+    const std::optional<ScaledDecimals> scaled = scale_decimals(values);
+    std::vector<store::int128> units(block.groups.size());
+    for (const Code row : block.rows) {
+        const Code code = values.codes[row];
+        if (code == 0) continue;
+        ++sums.counts[block.of(row)];
+        if (scaled)
+            units[block.local.ids[row]] += scaled->units[code];
+        else
+            sums.decimals[block.of(row)].add(values.text(code));
+    }
+    for (std::size_t id = 0; id < units.size(); ++id)
+        if (scaled && units[id] != 0)
+            sums.decimals[block.groups[id]].add(record::ExactNumber(units[id], scaled->exponent));
+}
+
+std::optional<std::string> Groups::decimal_of(const Aggregate& sums, std::size_t group) {
+    const record::DecimalSum& sum = sums.decimals[group];
+    return sums.output->kind == OutputKind::avg ? sum.mean(sums.counts[group]) : sum.total();
+}
+
 void Groups::add_sums(Aggregate& sums, const Vector& values, const Grouped& block) {
+    if (sums.output->is_exact) return add_decimals(sums, values, block);
     if (values.holds_only(store::ValueType::integer)) {
         struct Partial {
             store::int128 whole = 0;
@@ -374,8 +426,8 @@ std::size_t Groups::memory_bytes() const {
     const auto bytes_in = [](const auto& vector) { return vector.capacity() * sizeof(*vector.data()); };
     std::size_t bytes = keys_.memory_bytes() + first_keys_.size() * first_key_bytes;
     for (const Aggregate& each : aggregates_)
-        bytes += bytes_in(each.counts) + bytes_in(each.wholes) + bytes_in(each.reals) + bytes_in(each.extremes) +
-                 bytes_in(each.numbers) * 2 + each.distinct.memory_bytes() + each.more_bytes +
+        bytes += bytes_in(each.counts) + bytes_in(each.decimals) + bytes_in(each.wholes) + bytes_in(each.reals) +
+                 bytes_in(each.extremes) + bytes_in(each.numbers) * 2 + each.distinct.memory_bytes() + each.more_bytes +
                  (each.states ? each.states->memory_bytes() : 0);
     return bytes;
 }
@@ -404,6 +456,9 @@ bool Groups::fits(std::size_t bytes_max) {
 
 Status Groups::finish() {
     for (const Aggregate& each : aggregates_) {
+        for (std::size_t group = 0; group < each.decimals.size(); ++group)
+            if (each.counts[group] != 0 && !decimal_of(each, group))
+                return Error{Errc::unsupported, "numeric overflow"};
         if (each.output->kind != OutputKind::sum) continue;
         for (std::size_t group = 0; group < size(); ++group)
             if (each.has_reals[group] == 0 && !fits_integer(each.wholes[group]))
@@ -417,6 +472,8 @@ store::Value Groups::sum_of(const Aggregate& sums, std::size_t group) {
     store::int128 whole = sums.wholes[group];
     const bool is_total = is_final_ && kind == OutputKind::total, is_average = kind == OutputKind::avg;
     if (sums.counts[group] == 0 && !is_total) return store::Value::null();
+    if (sums.output->is_exact)
+        return store::Value::of(std::string_view(encoded_ = decimal_of(sums, group).value_or("")));
     if (sums.has_reals[group] == 0 && fits_integer(whole) && !is_total && !is_average)
         return store::Value::of(static_cast<std::int64_t>(whole));
     store::ExactSum sum = group < sums.reals.size() ? sums.reals[group] : store::ExactSum();

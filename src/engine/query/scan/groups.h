@@ -6,6 +6,7 @@
 #include "query/scan/terms.h"
 #include "query/scan/vector.h"
 #include "query/tables.h"
+#include "record/exact_number.h"
 #include "record/fingerprint.h"
 #include "sql/pushdown.h"
 #include "store/exact_sum.h"
@@ -80,6 +81,7 @@ class Groups {
         std::vector<store::int128> wholes;
         std::vector<std::uint8_t> has_reals;
         std::vector<store::ExactSum> reals;  // up to the last group that has some
+        std::vector<record::DecimalSum> decimals;
         std::vector<OwnedValue> extremes;
         std::vector<std::vector<Repeated>> numbers;
         std::unique_ptr<store::GroupStates> states;
@@ -100,11 +102,13 @@ class Groups {
     std::pair<std::uint32_t, bool> insert_encoded(KeyTable& table, std::size_t i) const;
     void make_room();
     static void add_sums(Aggregate& sums, const Vector& values, const Grouped& block);
+    static void add_decimals(Aggregate& sums, const Vector& values, const Grouped& block);
     static void add_extremes(Aggregate& extremes, const Vector& values, const Grouped& block);
     Selection new_values(Aggregate& distinct, const Vector& values, const Grouped& block);
     static void add_to_states(Aggregate& function, const FilteredBlocks& blocks, const Grouped& block);
     Status add_numbers(Aggregate& numbers, const Vector& values, const Grouped& block) const;
     store::Value sum_of(const Aggregate& sums, std::size_t group);
+    static std::optional<std::string> decimal_of(const Aggregate& sums, std::size_t group);  // nothing: it overflows
     static store::Value percentile_of(Aggregate& numbers, std::size_t group);
 
     const bool is_final_;

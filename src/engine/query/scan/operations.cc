@@ -1,5 +1,6 @@
 // SQLite's operators on whole vectors (vector.h).
 #include "query/scan/vector.h"
+#include "record/exact_number.h"
 #include "store/native_functions.h"
 
 #include <algorithm>
@@ -198,6 +199,27 @@ std::optional<Vector> apply_arithmetic(Operation operation, const Vector& a, con
     return a.holds_only(ValueType::integer) && b.holds_only(ValueType::integer)
                ? map_arithmetic<Operation::divide, true>(a, b, rows)
                : map_arithmetic<Operation::divide, false>(a, b, rows);
+}
+
+std::optional<Vector> apply_to_decimals(Operation operation, const Vector& a, const Vector& b, const Selection& rows) {
+    using record::ExactNumber;
+    constexpr std::size_t held_bytes_max = 64;  // longer ones are left to SQLite, whose results count against a limit
+    if (!a.holds_only(ValueType::text) || !b.holds_only(ValueType::text)) return std::nullopt;
+    Vector out;
+    bool is_left_to_sqlite = false;
+    std::vector<Code> codes = map_pairs(a, b, rows, [&](Code x, Code y) -> Code {
+        const std::optional<ExactNumber> left = ExactNumber::of_held(a.text(x)),
+                                         right = ExactNumber::of_held(b.text(y));
+        if (!left || !right || is_left_to_sqlite) return 0;
+        const ExactNumber result = operation == Operation::exact_add        ? *left + *right
+                                   : operation == Operation::exact_subtract ? *left - *right
+                                                                            : *left * *right;
+        const std::string held = result.held();
+        is_left_to_sqlite = !result.fits() || held.size() > held_bytes_max;
+        return out.append(store::Value::of(std::string_view(held)));
+    });
+    out.codes = std::move(codes);
+    return is_left_to_sqlite ? std::nullopt : std::optional(std::move(out));
 }
 
 std::optional<Vector> compare_vectors(unsigned orders, const Vector& a, const Vector& b, const Selection& rows) {

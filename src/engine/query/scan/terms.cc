@@ -231,8 +231,9 @@ Result<std::optional<TermEvaluator::Operand>> TermEvaluator::operate(const ScanT
         out = apply_unary(term.kind, first.get(), rows);
     } else {
         const Operand second = TRY(compute(term.operands[1], rows, block));
-        out = term.kind == Kind::compare ? compare_vectors(term.orders, first.get(), second.get(), rows)
-                                         : apply_arithmetic(term.kind, first.get(), second.get(), rows);
+        out = term.kind == Kind::compare     ? compare_vectors(term.orders, first.get(), second.get(), rows)
+              : term.kind >= Kind::exact_add ? apply_to_decimals(term.kind, first.get(), second.get(), rows)
+                                             : apply_arithmetic(term.kind, first.get(), second.get(), rows);
     }
     return out ? std::optional(Operand{nullptr, std::move(*out)}) : std::nullopt;
 }

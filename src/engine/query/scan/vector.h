@@ -58,6 +58,8 @@ using Operation = sql::PushedScan::Term::Kind;
 
 std::optional<Vector> apply_unary(Operation operation, const Vector& a, const Selection& rows);
 std::optional<Vector> apply_arithmetic(Operation operation, const Vector& a, const Vector& b, const Selection& rows);
+// Also nullopt if a result overflows, which SQLite then reports.
+std::optional<Vector> apply_to_decimals(Operation operation, const Vector& a, const Vector& b, const Selection& rows);
 // `orders`: the bits of sql::PushedScan::Condition::Order for which it holds.
 std::optional<Vector> compare_vectors(unsigned orders, const Vector& a, const Vector& b, const Selection& rows);
 

@@ -1,6 +1,7 @@
 #include "sql/binder/binder.h"
 
 #include "base/ascii.h"
+#include "sql/binder/decimals.h"
 #include "sql/binder/inference.h"
 #include "sql/binder/scope.h"
 #include "sql/binder/steps.h"
@@ -22,8 +23,9 @@ using syntax::Query;
 using syntax::Select;
 using syntax::Table;
 
-constexpr std::size_t tables_max = 500;    // mentions; SQLite joins 64 in one SELECT
-constexpr std::size_t outputs_max = 4096;  // SQLite allows 2000 columns of a result
+constexpr std::size_t tables_max = 500;        // mentions; SQLite joins 64 in one SELECT
+constexpr std::size_t forward_reads_max = 16;  // in a chain, which is bound by recursion
+constexpr std::size_t outputs_max = 4096;      // SQLite allows 2000 columns of a result
 
 // Also by another database's name.
 const types::Function* function_called(std::string_view name, std::size_t arguments) {
@@ -67,27 +69,52 @@ struct Outputs {
     Nodes values;           // for each of the first columns, as far as their positions are known. Null: of a *
     bool is_whole = true;   // those are all
     std::size_t token = 0;  // of UNION, INTERSECT or EXCEPT before it; 0: none, or ALL
+    const Select* select = nullptr;
+    std::vector<std::size_t> aliased = {};  // the columns that its other clauses can read by their names
 
+    void keep_all_digits(TypedTree& typed) {
+        for (std::size_t c = 0; c < values.size(); ++c) {
+            if (values[c] == nullptr || std::ranges::count(aliased, c) > 0) continue;
+            keep_digits(typed, *values[c]);
+            columns[c].type = values[c]->type;
+        }
+    }
     void add(Column column, Node* value) {
         columns.push_back(std::move(column));
         if (is_whole) values.push_back(value);
     }
 };
 
+// A table of a WITH.
+struct Common {
+    enum class State : std::uint8_t { unbound, binding, bound };
+    const syntax::CommonTable* table = nullptr;
+    Source source = {};
+    const Scope* parent = nullptr;
+    Node* owner = nullptr;
+    std::size_t seen = 0;  // it sees so many tables of WITHs, from the outermost on
+    State state = State::unbound;
+    bool reads_itself = false;
+};
+
 class Binder {
   public:
-    Binder(const syntax::Tree& tree, int semantics, const FindShape* find)
-        : tree_(tree), typed_(tree, semantics, find != nullptr), find_(find) {}
+    Binder(const syntax::Tree& tree, int semantics, const FindShape* find, std::span<const Argument> arguments = {})
+        : tree_(tree), typed_(tree, semantics, find != nullptr, arguments), find_(find) {}
 
     Result<RewrittenQuery> statement(const Query& whole) {
         Node* all = typed_.part({0, whole.span.last});
         Outputs outputs;
+        outermost_ = &whole;
         all->holes = {{tree_.text(whole.span), query(whole, nullptr, outputs)}};
         Placed printed = TRY(typed_.print(*all));
         out_.sql = std::move(printed.sql);
         out_.positions = std::move(printed.places);
         out_.positions.emplace_back(out_.sql.size(), tree_.end(whole.span));
         out_.warnings = typed_.warnings();
+        for (const Expr& expr : tree_.exprs)
+            if (expr.kind == Kind::parameter && typed_.has_spelled_parameters())
+                out_.written_parameters = std::max<std::size_t>(out_.written_parameters, expr.number);
         if (whole.span.first == 0) out_.column_types = std::move(shown_);
         return std::move(out_);
     }
@@ -99,12 +126,15 @@ class Binder {
         convert(*value, scope);
         if (role == Role::condition && !typed_.is_early()) convert_condition(typed_, *value);
         promote(typed_, *value);
+        if (role == Role::member) decimal_to_any(typed_, *value);
         if (role == Role::member && value->is(Op::member_value)) {
             TypedTree::replace(*value, *typed_.formed("$1 -> $2", *value, value->args));
             value->type = of::json | of::computed;
         }
         const TypeSet type = typed_.is_early() ? value->type : common_type(value->type);
-        return BoundExpression{TRY(print_in_place(expr, *value)), std::string(name_of(type))};
+        const bool stays_decimal = typed_.semantics() >= 5 && type.is_old_decimal() && type.is(of::real);
+        return BoundExpression{TRY(print_in_place(expr, *value)),
+                               stays_decimal ? old_decimal_name({0, type.scale}) : name_of(type)};
     }
 
     Result<Placed> members(const Expr& expr, Scope& scope) {
@@ -186,6 +216,8 @@ class Binder {
         }
         if (node.kind != Kind::column) return;
         const std::optional<Member> member = resolve(typed_, scope, node, reads_members_);
+        if (node.type.has(of::decimal) && typed_.semantics() < 5)
+            typed_.fail_near(node, "a DECIMAL column needs SEMANTICS 5");
         if (member) member_names_.push_back(member->name.substr(0, member->name.find('.')));
         if (member && !member->stream.empty() && std::ranges::count(out_.members, *member) == 0)
             out_.members.push_back(*member);
@@ -233,11 +265,21 @@ class Binder {
             key = &expression(*sort.value, scope, owner);
             convert_sort_key(typed_, *key);
         }
+        const bool measures =
+            over.unit == "RANGE" && std::ranges::any_of(over.bounds, &syntax::Window::Bound::distance);
+        if (measures && !over.base.empty()) measured_windows_.push_back(over.base);
+        if (key != nullptr && key->type.has(of::decimal) && (measures || find_named(measured_windows_, over.name))) {
+            typed_.warn(
+                "RANGE measures a DECIMAL as a REAL, so a row at its edge may be missed; order by whole units, such as "
+                "CAST(x * 100 AS INTEGER)");
+            decimal_to_real(typed_, *key);
+        }
         const Measure measure = key != nullptr && over.unit == "RANGE" ? key->type.measure() : Measure::other;
         for (const syntax::Window::Bound& bound : over.bounds) {
             if (bound.distance == nullptr) continue;
             // SQLite wants a number here, and numbers to sort by.
             Node& distance = expression(*bound.distance, scope, owner);
+            decimal_to_real(typed_, distance);
             if (distance.kind == Kind::number && measure == Measure::date)
                 typed_.warn("a RANGE of dates does not count days; write RANGE INTERVAL '7 days' PRECEDING");
             if (measure < Measure::duration || !distance.calls({"weir_interval"}) || distance.args.empty()) continue;
@@ -254,12 +296,9 @@ class Binder {
         Node& owner = *typed_.part(whole.span);
         const std::size_t outer = commons_.size();
         for (const syntax::CommonTable& table : whole.with)
-            commons_.push_back({&table, {table.name, {}, false}});
-        for (const syntax::CommonTable& table : whole.with) {
-            Outputs given;
-            owner.holes.push_back({tree_.text(table.query->span), query(*table.query, parent, given, &table)});
-            define(table, given);
-        }
+            commons_.push_back({&table, {table.name, {}, false}, parent, &owner, outer + whole.with.size()});
+        for (std::size_t index = outer; index < outer + whole.with.size(); ++index)
+            bind_common(index);
         std::vector<Outputs> branches;
         std::deque<Scope> scopes;
         for (const Select* one : whole.selects) {
@@ -267,19 +306,41 @@ class Binder {
             select(*one, scopes.emplace_back(Scope{parent}), owner, branches);
             if (one->compound != Compound::none && one->compound != Compound::union_all)
                 branches[first].token = one->span.first - 1;
+            for (std::size_t b = first; b < branches.size(); ++b) {
+                branches[b].select = one;
+                if (&whole == outermost_) branches[b].keep_all_digits(typed_);
+            }
             if (common != nullptr && first == 0) define(*common, branches[0], true);
         }
         for (const syntax::Sort& sort : whole.order_by)
             sort_term(*sort.value, scopes.front(), branches, owner);
         Scope outside{parent};
         for (const Expr* count : {whole.limit, whole.offset})
-            if (count != nullptr) expression(*count, outside, owner);
+            if (count != nullptr) decimal_to_real(typed_, expression(*count, outside, owner));
         check_precedence(whole);
+        unite_decimals(branches, owner, common != nullptr && common_of(*common).reads_itself);
         outputs = combined(branches);
         commons_.resize(outer);
         sort_holes(owner);
         return &owner;
     }
+
+    // SQLite lets the tables of one WITH read each other in any order, so one may be bound before its turn.
+    void bind_common(std::size_t index) {
+        if (commons_[index].state != Common::State::unbound) return;
+        commons_[index].state = Common::State::binding;
+        const Common common = commons_[index];
+        const std::vector<Common> inner(commons_.begin() + static_cast<std::ptrdiff_t>(common.seen), commons_.end());
+        commons_.resize(common.seen);
+        Outputs given;
+        Node* bound = query(*common.table->query, common.parent, given, common.table);
+        common.owner->holes.push_back({tree_.text(common.table->query->span), bound});
+        define(*common.table, given);
+        commons_[index].state = Common::State::bound;
+        commons_.insert(commons_.end(), inner.begin(), inner.end());
+    }
+
+    Common& common_of(const syntax::CommonTable& table) { return *std::ranges::find(commons_, &table, &Common::table); }
 
     void define(const syntax::CommonTable& table, const Outputs& outputs, bool is_first_select = false) {
         Source source = source_from(outputs, table.name);
@@ -292,7 +353,7 @@ class Binder {
             for (std::size_t c = 0; c < table.columns.size(); ++c)
                 source.columns[c].name = table.columns[c];
         }
-        std::ranges::find(commons_, &table, &CommonSource::first)->second = std::move(source);
+        common_of(table).source = std::move(source);
     }
 
     static Source source_from(const Outputs& outputs, std::string qualifier) {
@@ -316,6 +377,59 @@ class Binder {
     void refuse_pair(std::size_t token, const std::string& what, const std::string& instead) {
         typed_.fail(token, what + " compares a TIMESTAMP with text, which it never equals: " + instead,
                     Errc::unsupported);
+    }
+
+    // Where a branch gives a DECIMAL, all do or none does. `is_recursive`: the later ones have read the first one's
+    // types.
+    void unite_decimals(std::vector<Outputs>& branches, Node& owner, bool is_recursive) {
+        std::vector<TypeSet> all;
+        for (const Outputs& branch : branches) {
+            all.resize(std::max(all.size(), branch.columns.size()));
+            for (std::size_t c = 0; c < branch.columns.size(); ++c)
+                all[c] = all[c] | branch.columns[c].type;
+        }
+        const std::vector<Column> first = branches[0].columns;
+        for (Outputs& branch : branches) {
+            std::vector<std::string_view> forms(branch.columns.size());
+            for (std::size_t c = 0; c < std::min(forms.size(), first.size()); ++c) {
+                TypeSet& type = branch.columns[c].type;
+                const bool is_exact = is_recursive ? first[c].type.has(of::decimal) : are_decimal_branches(all[c]);
+                if (!all[c].has(of::decimal) || type.is_null() || type.has(of::decimal) == is_exact) continue;
+                Node* value = c < branch.values.size() ? branch.values[c] : nullptr;
+                if (value == nullptr || (!is_recursive && std::ranges::count(branch.aliased, c) > 0)) {
+                    forms[c] = is_exact ? "weir_exact($1)" : "weir_exact_any($1)";
+                    type = is_exact ? as_decimal(type) : of::any;
+                    if (value != nullptr) branch.values[c] = nullptr;
+                    continue;
+                }
+                if (is_exact) to_decimal(typed_, *value);
+                if (!is_exact) decimal_to_any(typed_, *value);
+                type = value->type;
+            }
+            if (!std::ranges::all_of(forms, &std::string_view::empty)) convert_outputs(branch, forms, owner);
+        }
+    }
+
+    // Reads a SELECT again, and passes each column through its form. Its own clauses still see the values as they were.
+    void convert_outputs(const Outputs& branch, const std::vector<std::string_view>& forms, Node& owner) {
+        Node* own = typed_.part(branch.select->span);
+        const auto is_inside = [text = own->source](const Hole& hole) {
+            return !std::less<>()(hole.place.data(), text.begin()) && std::less<>()(hole.place.data(), text.end());
+        };
+        std::ranges::copy_if(owner.holes, std::back_inserter(own->holes), is_inside);
+        std::erase_if(owner.holes, is_inside);
+        sort_holes(*own);
+        std::string names, items;
+        for (std::size_t c = 0; c < forms.size(); ++c) {
+            const std::string name = concat("weir_", c);
+            std::string item(forms[c].empty() ? "$1" : forms[c]);
+            append_all(names, c > 0 ? ", " : "", name);
+            append_all(items, c > 0 ? ", " : "", item.replace(item.find("$1"), 2, name), " AS ",
+                       quoted_name(branch.columns[c].name));
+        }
+        const std::string form =
+            concat("SELECT $1 FROM (WITH weir_values(", names, ") AS ($2) SELECT * FROM weir_values)");
+        owner.holes.push_back({own->source, typed_.verbatim(form, *own, {typed_.verbatim(items, *own), own})});
     }
 
     // Brings the branches to their common types. The types of the outermost query come last, and so stay in `shown_`.
@@ -357,7 +471,8 @@ class Binder {
                                    top->calls({"count", "length", "epoch_ms", "avg", "rfc3339", "min", "max"}));
             const bool first_counts =
                 first.is(of::stamp | of::date) || !first.has(of::computed) || (is_named && !top->type.is_null());
-            shown_.push_back(shown_type(name_of(first_counts && !first.is_null() ? first : all.columns[c].type)));
+            const bool shows_first = first_counts && !first.is_null() && !type.has(of::decimal);
+            shown_.push_back(shown_type(name_of(shows_first ? first : all.columns[c].type)));
         }
         return all;
     }
@@ -382,6 +497,8 @@ class Binder {
             if (each.value == nullptr) star(each, scope, owner, outputs);
             if (each.value != nullptr) item(each, scope, owner, outputs);
             if (!each.alias) continue;
+            if (one.from.size() > 1 || one.where != nullptr || one.having != nullptr || !one.group_by.empty())
+                outputs.aliased.push_back(outputs.columns.size() - 1);
             for_groups.push_back({*each.alias, outputs.columns.back().type, contains(*each.value, is_aggregate)});
             aliases.push_back(for_groups.back());
             if (find_named(std::span(member_names_).subspan(known), *each.alias)) aliases.back().is_aggregate = true;
@@ -404,6 +521,15 @@ class Binder {
 
     void conditions(const std::vector<Table>& from, Scope& scope, Node& owner) {
         for (const Table& table : from) {
+            const auto has_decimal = [](const Source& source) {
+                return std::ranges::any_of(source.columns, [](const Column& c) { return c.type.has(of::decimal); });
+            };
+            // Its columns would have no types.
+            if (!table.tables.empty() && table.alias && std::ranges::any_of(scope.sources, has_decimal))
+                typed_.fail(table.span.first,
+                            "a join in parentheses cannot have an alias beside DECIMAL columns: write (SELECT * FROM "
+                            "...) AS name",
+                            Errc::unsupported);
             conditions(table.tables, scope, owner);
             condition(table.on, scope, owner);
         }
@@ -469,10 +595,16 @@ class Binder {
     }
 
     Source named_source(const Table& table, Node& owner) {
-        for (auto common = commons_.rbegin(); common != commons_.rend(); ++common) {
-            if (!same_word(common->first->name, table.name)) continue;
+        for (std::size_t index = commons_.size(); index-- > 0;) {
+            if (!same_word(commons_[index].table->name, table.name)) continue;
             if (table.span.last > table.span.first + 1) put(table.span, quoted_name(table.name), owner);  // my-view
-            return common->second;
+            if (commons_[index].state == Common::State::binding) commons_[index].reads_itself = true;
+            if (++forward_reads_ <= forward_reads_max) bind_common(index);
+            --forward_reads_;
+            if (commons_[index].state == Common::State::unbound)
+                typed_.fail(table.span.first,
+                            "too many tables of this WITH read later ones: put each after those that it reads");
+            return commons_[index].source;
         }
         const TableShape* shape = (*find_)(table.name);
         if (shape == nullptr) return {table.name, {}, false};
@@ -522,6 +654,11 @@ class Binder {
                 if (left == nullptr || (table.is_natural && left->is_hidden) || std::exchange(column.is_merged, true))
                     continue;
                 const std::size_t word = table.is_natural ? table.join_span.first : table.end;
+                if (left->type.has(of::decimal) != column.type.has(of::decimal))
+                    typed_.fail(word,
+                                concat("column ", column.name, " is a DECIMAL on only one side: write ON a.",
+                                       column.name, " = b.", column.name),
+                                Errc::unsupported);
                 if (never_equal(left->type, column.type))
                     refuse_pair(word, concat(tree_.tokens[word].text, " ", column.name),
                                 concat("write ON a.", column.name, " = b.", column.name));
@@ -574,25 +711,26 @@ class Binder {
         owner.holes.push_back({tree_.text(term.span), key});
     }
 
-    using CommonSource = std::pair<const syntax::CommonTable*, Source>;
-
     const syntax::Tree& tree_;
     TypedTree typed_;
     const FindShape* const find_;  // null: it binds an expression
     bool reads_members_ = find_ != nullptr;
     bool converts_ = true;
-    std::vector<CommonSource> commons_;      // of the WITHs around the present query, the innermost last
-    std::deque<Expr> calls_;                 // for functions in FROM
-    std::vector<std::string> member_names_;  // the first part of each bare name that was read as a member
-    std::size_t mentions_ = 0;
+    const Query* outermost_ = nullptr;
+    std::vector<std::string> measured_windows_;  // that a RANGE with a distance builds on
+    std::vector<Common> commons_;                // of the WITHs around the present query, the innermost last
+    std::deque<Expr> calls_;                     // for functions in FROM
+    std::vector<std::string> member_names_;      // the first part of each bare name that was read as a member
+    std::size_t mentions_ = 0, forward_reads_ = 0;
     std::vector<std::string> shown_;
     RewrittenQuery out_;
 };
 
 }  // namespace
 
-Result<RewrittenQuery> bind_query(const syntax::Tree& tree, const Query& query, const FindShape& find) {
-    return Binder(tree, view_semantics, &find).statement(query);
+Result<RewrittenQuery> bind_query(const syntax::Tree& tree, const Query& query, const FindShape& find,
+                                  std::span<const Argument> arguments) {
+    return Binder(tree, view_semantics, &find, arguments).statement(query);
 }
 
 Result<BoundExpression> bind_expression(const syntax::Tree& tree, const Expr& expr, const TableShape& shape,

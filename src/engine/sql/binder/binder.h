@@ -14,7 +14,8 @@
 namespace weir::sql::binder {
 
 // `query` ends the statement. What stands before it is copied.
-Result<RewrittenQuery> bind_query(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find);
+Result<RewrittenQuery> bind_query(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find,
+                                  std::span<const Argument> arguments);
 Result<BoundExpression> bind_expression(const syntax::Tree& tree, const syntax::Expr& expr, const TableShape& shape,
                                         int semantics, Role role);
 // Only writes out the names that read members. `aliases` are names outside of aggregates.

@@ -197,6 +197,7 @@ class Comparisons {
             Nodes parts;
             for (const Row& row : rows)
                 if (c < row.parts.size()) parts.push_back(row.parts[c]);
+            spell_parameters(parts, all[c]);
             if (!typed_.is_early()) warn_of_pairs(parts);
             if (!all[c].is_time()) {
                 if (typed_.semantics() >= 2 && asks != Asks::set) values(parts, asks);
@@ -206,6 +207,17 @@ class Comparisons {
                 if (says_all() && has_timestamp[c]) time_by_size(*part);
                 to_time(*part);
             }
+        }
+    }
+
+    // Times and JSON convert a parameter when it comes. The other types have their rules only for literals.
+    void spell_parameters(const Nodes& parts, TypeSet all) {
+        if (all.is_time() || all.is_json() ||
+            !all.has(of::date | of::moment | of::clock | of::number | of::boolean | of::interval))
+            return;
+        for (Node* part : parts) {
+            const Argument* given = typed_.argument_of(*part);
+            if (given != nullptr && given->is_text && !given->text.empty()) typed_.spell_parameter(*part);
         }
     }
 

@@ -1,5 +1,6 @@
 // The second step of steps.h: operands get the types that their operators and functions take.
 #include "record/time.h"
+#include "sql/binder/decimals.h"
 #include "sql/binder/early_rules.h"
 #include "sql/binder/inference.h"
 #include "sql/binder/steps.h"
@@ -34,6 +35,7 @@ class Conversions {
     }
 
     void step(Node& node) {
+        convert_decimals(typed_, node);
         if (node.kind == Kind::call && !node.args.empty()) call(node);
         if (node.kind == Kind::cast) cast(node);
         if (node.kind == Kind::choice) choice(node);
@@ -357,6 +359,7 @@ void convert_operands(TypedTree& typed, Node& root, std::string_view event_order
 }
 
 void convert_condition(TypedTree& typed, Node& condition) {
+    if (condition.type.has(of::decimal)) typed.apply(condition, "weir_exact_sign($1)", of::integer | of::computed);
     if (condition.type.is_json()) typed.convert(condition, "weir_boolean($1)", of::boolean);
 }
 
@@ -365,8 +368,9 @@ void convert_sort_key(TypedTree& typed, Node& key) {
 }
 
 void promote(TypedTree& typed, Node& number) {
-    if (number.type.has(of::promoted) && number.type.is(of::number | of::boolean))
-        typed.apply(number, "weir_decimal($1)", of::real | of::computed | (number.type & of::wide));
+    if (!number.type.has(of::promoted) || !number.type.is(of::number | of::boolean)) return;
+    const TypeSet kept{(number.type & (of::wide | of::old_decimal)).bits, 0, number.type.scale};
+    typed.apply(number, "weir_decimal($1)", of::real | of::computed | kept);
 }
 
 void convert_branch(TypedTree& typed, Node& branch, TypeSet all) {

@@ -176,26 +176,7 @@ bool is_date_text(const std::string& text) {
     return text.size() == 10 && text[4] == '-' && record::parse_time(text);
 }
 
-}  // namespace
-
-Measure TypeSet::measure() const {
-    if (has(of::stamp | of::instant)) return Measure::time;
-    if (has(of::date)) return Measure::date;
-    if (has(of::interval)) return Measure::duration;
-    return is_number() ? Measure::number : Measure::other;
-}
-
-TypeSet set_of(types::Type type) {
-    return set_named(types::name_of(type));
-}
-
-TypeSet set_named(std::string_view name) {
-    for (const auto& [known, set] : named_sets)
-        if (known == name) return set;
-    return of::unknown;
-}
-
-std::string_view name_of(TypeSet set) {
+std::string_view fixed_name_of(TypeSet set) {
     const auto either = [set](std::string_view stored, std::string_view computed) {
         return set.has(of::computed) ? computed : stored;
     };
@@ -215,6 +196,32 @@ std::string_view name_of(TypeSet set) {
     if (set.is(of::clock)) return "TIME";
     if (set.is(of::date | of::clock | of::text | of::moment | of::literal) && !set.is(of::literal)) return some_text;
     return set.is(of::blob) ? "BLOB" : "";
+}
+
+}  // namespace
+
+Measure TypeSet::measure() const {
+    if (has(of::stamp | of::instant)) return Measure::time;
+    if (has(of::date)) return Measure::date;
+    if (has(of::interval)) return Measure::duration;
+    return is_number() ? Measure::number : Measure::other;
+}
+
+TypeSet set_of(types::Type type) {
+    return set_named(types::name_of(type));
+}
+
+TypeSet set_named(std::string_view name) {
+    if (const auto digits = record::DecimalType::named(name))
+        return {of::decimal.bits, digits->precision, digits->scale};
+    if (const auto digits = old_decimal_named(name)) return {(of::real | of::old_decimal).bits, 0, digits->scale};
+    for (const auto& [known, set] : named_sets)
+        if (known == name) return set;
+    return of::unknown;
+}
+
+std::string name_of(TypeSet set) {
+    return set.is(of::decimal) ? record::DecimalType{set.precision, set.scale}.name() : std::string(fixed_name_of(set));
 }
 
 TypeSet infer(const TypedTree& typed, Node& node) {

@@ -447,8 +447,11 @@ class PlainForms {
     std::string cast_form(types::Type type, const syntax::TypeName& name, syntax::CastForm written) const {
         using types::Type;
         if (name.word == "numeric" || name.word == "decimal") {
-            if (name.numbers.empty()) return "weir_decimal($1)";
-            return "weir_decimal($1, " + (name.numbers.size() > 1 ? name.numbers[1] : "0") + ")";
+            const bool is_exact = typed_.semantics() >= 5;
+            if (name.numbers.empty()) return is_exact ? "weir_exact($1)" : "weir_decimal($1)";
+            const std::string scale = name.numbers.size() > 1 ? name.numbers[1] : "0";
+            return is_exact ? concat("weir_exact_cast($1, ", name.numbers[0], ", ", scale, ")")
+                            : "weir_decimal($1, " + scale + ")";
         }
         // :: rounds as PostgreSQL does. CAST keeps SQLite's rule and truncates.
         if (type == Type::integer && written == syntax::CastForm::colons) return "weir_integer($1)";

@@ -26,6 +26,8 @@ void make_one_value(TypedTree& typed, Node& row);
 //   a quotient      INTEGER and REAL branches      a REAL
 //   a branch        a date beside a time           a time; beside other text, the time becomes text
 //
+// decimals.h has the rules of DECIMAL, which come first.
+//
 // `event_order`: "key, key" for first(), last() and arg_max(); empty if the rows have no time.
 void convert_operands(TypedTree& typed, Node& root, std::string_view event_order);
 

@@ -2,8 +2,10 @@
 // the branches of CASE have the union of theirs. Private to sql/.
 #pragma once
 
+#include "record/exact_number.h"
 #include "types/type.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
 
@@ -14,17 +16,25 @@ enum class Measure : std::uint8_t { other, number, duration, date, time };
 
 struct TypeSet {
     static constexpr std::uint32_t value_bits = 0xffff;  // the others are marks
+    static constexpr std::uint32_t decimal_bit = 1U << 15, old_decimal_bit = 1U << 25;
     std::uint32_t bits = 0;
+    std::uint8_t precision = 0, scale = 0;  // of a DECIMAL, as in record::DecimalType
 
-    constexpr TypeSet operator|(TypeSet other) const { return {bits | other.bits}; }
+    constexpr TypeSet operator|(TypeSet other) const {
+        const bool both_have_digits = has({decimal_bit}) && other.has({decimal_bit});
+        const bool differ = both_have_digits && (precision != other.precision || scale != other.scale);
+        return {bits | other.bits, differ ? std::uint8_t{0} : std::max(precision, other.precision),
+                std::max(scale, other.scale)};
+    }
     constexpr TypeSet operator&(TypeSet other) const { return {bits & other.bits}; }
-    constexpr TypeSet without(TypeSet other) const { return {bits & ~other.bits}; }
+    constexpr TypeSet without(TypeSet other) const { return {bits & ~other.bits, precision, scale}; }
     constexpr bool has(TypeSet other) const { return (bits & other.bits) != 0; }
     constexpr bool is_null() const { return (bits & value_bits) == 0; }
     // Whether it has some of these types, and no others.
     constexpr bool is(TypeSet these) const { return !is_null() && without(these).is_null(); }
 
-    bool is_number() const;
+    bool is_number() const;  // that SQLite holds as one, so not a DECIMAL
+    bool is_old_decimal() const { return has({old_decimal_bit}) && is_number(); }
     bool is_text() const;  // not a literal, and not from JSON
     bool is_json() const;  // each value is text or a number, as it came
     bool is_time() const;  // it is compared as a time
@@ -51,6 +61,7 @@ inline constexpr TypeSet json{1U << 11};
 inline constexpr TypeSet any{1U << 12};
 inline constexpr TypeSet blob{1U << 13};
 inline constexpr TypeSet other{1U << 14};
+inline constexpr TypeSet decimal{TypeSet::decimal_bit};
 
 // Marks, which say more about the values.
 inline constexpr TypeSet timely{1U << 16};    // compared as a time
@@ -63,6 +74,8 @@ inline constexpr TypeSet local{1U << 22};     // made from what a local clock sh
 inline constexpr TypeSet wide{1U << 23};      // a REAL that may be an integer which no REAL holds
 // INTEGER and REAL branches. Each value stays as it is, until it is divided or stored.
 inline constexpr TypeSet promoted{1U << 24};
+// A REAL from a column that version 0.3 declared as DECIMAL.
+inline constexpr TypeSet old_decimal{TypeSet::old_decimal_bit};
 
 inline constexpr TypeSet number = integer | real;
 inline constexpr TypeSet timestamp = stamp | timely;
@@ -90,6 +103,6 @@ inline bool TypeSet::may_be_text() const {
 TypeSet set_of(types::Type type);
 // From and to the names in a TableShape (rewrite.h).
 TypeSet set_named(std::string_view name);
-std::string_view name_of(TypeSet set);
+std::string name_of(TypeSet set);
 
 }  // namespace weir::sql::binder

@@ -206,6 +206,19 @@ void TypedTree::convert_columns(Node& node, const std::vector<std::string_view>&
     replace(*node.query, *verbatim(form, node, {detach(*node.query)}));
 }
 
+const Argument* TypedTree::argument_of(const Node& node) const {
+    if (node.kind != Kind::parameter || node.written == nullptr) return nullptr;
+    const std::size_t number = node.written->number;
+    return number >= 1 && number <= arguments_.size() ? &arguments_[number - 1] : nullptr;
+}
+
+void TypedTree::spell_parameter(Node& parameter) {
+    const Argument& given = *argument_of(parameter);
+    replace(parameter, *leaf(given.is_text ? Kind::string : Kind::number, parameter, given.text));
+    parameter.type = given.is_text ? of::literal : of::number;
+    has_spelled_parameters_ = numbers_parameters_ = true;
+}
+
 void TypedTree::fail(std::size_t token, std::string why, Errc code) {
     if (!fault_) fault_ = error_at(tree_.tokens[token].position, std::move(why), code);
 }

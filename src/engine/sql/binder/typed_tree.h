@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "sql/binder/type_set.h"
 #include "sql/places.h"
+#include "sql/rewrite.h"
 #include "syntax/parser.h"
 #include "syntax/tree.h"
 
@@ -18,6 +19,7 @@
 #include <functional>
 #include <initializer_list>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -73,8 +75,8 @@ struct Node {
 class TypedTree {
   public:
     // `semantics`: see view_semantics. A query has the newest.
-    TypedTree(const syntax::Tree& tree, int semantics, bool is_query)
-        : tree_(tree), semantics_(semantics), is_query_(is_query) {}
+    TypedTree(const syntax::Tree& tree, int semantics, bool is_query, std::span<const Argument> arguments = {})
+        : tree_(tree), semantics_(semantics), is_query_(is_query), arguments_(arguments) {}
 
     const syntax::Tree& tree() const { return tree_; }
     int semantics() const { return semantics_; }
@@ -109,6 +111,10 @@ class TypedTree {
     void convert_columns(Node& node, const std::vector<std::string_view>& forms);
     // For a node that is printed twice or out of order.
     void number_parameters() { numbers_parameters_ = true; }
+    const Argument* argument_of(const Node& node) const;  // null: it is no parameter whose value is known
+    // Puts the literal that spells its value in the place of such a parameter.
+    void spell_parameter(Node& parameter);
+    bool has_spelled_parameters() const { return has_spelled_parameters_; }
 
     // Binding goes on after an error, so that it finds all tables. The first one counts.
     void fail(std::size_t token, std::string why, Errc code = Errc::invalid_argument);
@@ -126,10 +132,11 @@ class TypedTree {
     const syntax::Tree& tree_;
     const int semantics_;
     const bool is_query_;
+    const std::span<const Argument> arguments_;
     std::deque<Node> nodes_;
     std::deque<std::string> texts_;  // of the nodes that were made
     int step_ = 1;
-    bool numbers_parameters_ = false;
+    bool numbers_parameters_ = false, has_spelled_parameters_ = false;
     std::optional<Error> fault_;
     std::vector<std::string> warnings_;
 };

@@ -210,10 +210,11 @@ Result<const syntax::Expr*> Cursor::tree(std::string_view what) {
     return root;
 }
 
-Status Cursor::settle_semantics(int& semantics) const {
+Status Cursor::settle_semantics(int& semantics, bool& is_implied) const {
     if (!needs_fourth_format_ || semantics >= 4) return {};
     if (semantics != 0) return error("this statement has syntax that needs SEMANTICS 4");
     semantics = 4;
+    is_implied = true;
     return {};
 }
 

@@ -71,7 +71,7 @@ class Cursor {
     // Nodes of storage format 3 have a simpler parser. A flow that they could not read gets SEMANTICS 4, which waits
     // for format 4. Errors: invalid_argument (it says an earlier one).
     void require_fourth_format() { needs_fourth_format_ = true; }
-    Status settle_semantics(int& semantics) const;
+    Status settle_semantics(int& semantics, bool& is_implied) const;
 
     // The text of a span with each gap (white space, comments) as one space.
     Placed placed(TokenSpan span) const;

@@ -108,7 +108,7 @@ class FlowParser {
             said_.push_back(word);
             TRY(clause());
         }
-        TRY(cursor_.settle_semantics(query_.semantics));
+        TRY(cursor_.settle_semantics(query_.semantics, query_.is_semantics_implied));
         return std::move(query_);
     }
 

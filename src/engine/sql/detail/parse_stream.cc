@@ -1,6 +1,7 @@
 // CREATE STREAM and CREATE TABLE, and their columns.
 #include "base/ascii.h"
 #include "base/limits.h"
+#include "record/exact_number.h"
 #include "record/path.h"
 #include "record/stream.h"
 #include "record/time.h"
@@ -15,19 +16,38 @@
 namespace weir::sql {
 namespace {
 
-constexpr std::int64_t decimal_digits_max = 38;  // Parquet's and Iceberg's
-constexpr std::uint8_t decimal_scale_default = 9;
-
+// Without EXACT it is a DECIMAL of version 0.3, until settle_stream() finds that the column is new.
 Status parse_decimal_digits(Cursor& cursor, record::Column& column) {
+    using record::DecimalType;
+    DecimalType digits = DecimalType().in_files();
     column.subtype = record::Subtype::decimal;
-    column.precision = decimal_digits_max;
-    column.scale = decimal_scale_default;
-    if (!cursor.accept_op("(")) return {};
-    column.precision = static_cast<std::uint8_t>(TRY(cursor.integer("DECIMAL(", 1, decimal_digits_max)));
-    column.scale = 0;
-    if (cursor.accept_op(","))
-        column.scale = static_cast<std::uint8_t>(TRY(cursor.integer("the precision", 0, column.precision)));
-    return cursor.expect_op(")", "the digits of DECIMAL");
+    column.names_digits = cursor.accept_op("(");
+    const bool only_pads = column.names_digits && cursor.accept_op("*");
+    if (column.names_digits) {
+        digits = {only_pads ? std::uint8_t{0}
+                            : static_cast<std::uint8_t>(TRY(cursor.integer("DECIMAL(", 1, DecimalType::precision_max))),
+                  0};
+        const std::int64_t scale_max = only_pads ? DecimalType::no_scale - 1 : digits.precision;
+        if (cursor.accept_op(","))
+            digits.scale = static_cast<std::uint8_t>(TRY(cursor.integer("the precision", 0, scale_max)));
+        TRY(cursor.expect_op(")", "the digits of DECIMAL"));
+    }
+    column.precision = digits.precision;
+    column.scale = digits.scale;
+    if (cursor.accept({"EXACT"}) || only_pads) column.make_exact();
+    return {};
+}
+
+// Rounding would make one key of two. The columns of a SELECT have their values from it already.
+void keep_places_of_keys(CreateStream& stream) {
+    record::Schema& schema = stream.schema;
+    const bool is_computed = stream.query && (stream.is_table || !stream.query->is_whole_event());
+    for (std::size_t c = 0; c < schema.columns.size(); ++c) {
+        const int index = static_cast<int>(c);
+        schema.columns[c].keeps_places =
+            is_computed || index == schema.partition_by ||
+            std::ranges::count(schema.dedup_key, index) + std::ranges::count(stream.primary_key, index) > 0;
+    }
 }
 
 // What may follow TIMESTAMP and TIME. Every time is UTC, whatever its type says about zones.
@@ -99,6 +119,7 @@ class StreamParser {
         TRY(query());
         TRY(resolve());
         if (is_table) TRY(resolve_table());
+        keep_places_of_keys(stream_);
         TRY(check_masks(stream_));
         return std::move(stream_);
     }
@@ -219,13 +240,13 @@ class StreamParser {
             if (cursor_.sees({"FORMAT"})) return cursor_.error("FORMAT must come before ZONE");
         }
         if (format.empty() && zone.empty()) return {};
-        if (column.type == record::ColumnType::real && zone.empty())
+        if (column.written_type() == record::ColumnType::real && zone.empty())
             column.number_format = record::number_format_named(format);
         if (column.number_format != record::NumberFormat::plain) return {};
         if (column.type != record::ColumnType::timestamp)
-            return cursor_.error(first,
-                                 concat("FORMAT and ZONE only apply to a TIMESTAMP, and column ", column.name, " is ",
-                                        record::type_name(column.type), "; a REAL takes FORMAT 'money' or 'percent'"));
+            return cursor_.error(
+                first, concat("FORMAT and ZONE only apply to a TIMESTAMP, and column ", column.name, " is ",
+                              record::type_name(column.written_type()), "; a REAL takes FORMAT 'money' or 'percent'"));
         auto rule = record::TimeRule::make(std::move(format), zone, std::move(table), first_table);
         if (!rule) return cursor_.error(first, concat("column ", column.name, ": ", rule.error().detail));
         column.time_rule = std::move(rule).value();
@@ -464,7 +485,7 @@ class StreamParser {
             const record::Column& column = schema().columns[static_cast<std::size_t>(schema().event_time)];
             if (column.type != record::ColumnType::timestamp)
                 return error_at(event_time_->position, concat("EVENT TIME needs a TIMESTAMP column; ", column.name,
-                                                              " is ", record::type_name(column.type)));
+                                                              " is ", record::type_name(column.written_type())));
         } else if (!stream_.query && time_option_ != nullptr) {
             return cursor_.error(*time_option_,
                                  "DELAY, MAX FUTURE and IDLE AFTER need an event time: add EVENT TIME column");

@@ -117,12 +117,14 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
     if (named.stream.empty()) return grouping;
     named.is_row_view = true;
     named.query = cursor.placed(span);
-    named.semantics = view_semantics;
+
     cursor.back_to(outline.end);
     cursor.accept({"EMIT", "CHANGES"});
     named.from_retained = cursor.accept({"FROM", "RETAINED"});
     if (cursor.accept({"SEMANTICS"})) {
-        if (!cursor.integer("SEMANTICS", 4, view_semantics)) return grouping;
+        const Result<std::int64_t> said = cursor.integer("SEMANTICS", 4, view_semantics);
+        if (!said) return grouping;
+        named.semantics = static_cast<int>(said.value());
         named.printed = TRY(parse_printed(cursor));
         read_printed_columns(named);
     }
@@ -181,7 +183,7 @@ class ViewParser {
         TRY(resolve_items());
         TRY(show_implied_window());
         TRY(resolve_expressions());
-        TRY(cursor_.settle_semantics(view_.semantics));
+        TRY(cursor_.settle_semantics(view_.semantics, view_.is_semantics_implied));
         if (const std::string_view feature = third_feature(view_);
             semantics_ != nullptr && view_.semantics < 3 && !feature.empty())
             return cursor_.error(*semantics_, concat(feature, " needs SEMANTICS 3"));

@@ -31,6 +31,8 @@ ScanOutput::Kind pushed_aggregate(const syntax::Expr& call) {
     using Kind = ScanOutput::Kind;
     static constexpr std::pair<std::string_view, Kind> kinds[] = {{"count", Kind::count},
                                                                   {"sum", Kind::sum},
+                                                                  {"weir_exact_sum", Kind::sum},
+                                                                  {"weir_exact_avg", Kind::avg},
                                                                   {"total", Kind::total},
                                                                   {"avg", Kind::avg},
                                                                   {"median", Kind::percentile_cont},
@@ -61,10 +63,16 @@ TermKind operation_of(const syntax::Expr& node) {
         {"length", TermKind::length},      {"floor", TermKind::floor},
         {"ceil", TermKind::ceiling},       {"ceiling", TermKind::ceiling},
         {"abs", TermKind::absolute}};
+    static constexpr std::pair<std::string_view, TermKind> exact_calls[] = {
+        {"weir_exact_add", TermKind::exact_add},
+        {"weir_exact_subtract", TermKind::exact_subtract},
+        {"weir_exact_multiply", TermKind::exact_multiply}};
     for (const auto& [op, kind] : operators)
         if (node.is(op)) return kind;
     for (const auto& [name, kind] : calls)
         if (node.is_call(name) && node.args.size() == 1) return kind;
+    for (const auto& [name, kind] : exact_calls)
+        if (node.is_call(name) && node.args.size() == 2) return kind;
     if (node.is_call("coalesce") || node.is_call("ifnull")) return TermKind::coalesce;
     if (node.is_call("iif") || (node.kind == NodeKind::choice && !node.has_subject)) return TermKind::choice;
     if (node.kind == NodeKind::all_of) return TermKind::all_of;
@@ -353,8 +361,9 @@ std::size_t ScanTerms::term(ScanNode node) {
 std::size_t ScanTerms::comparison_term(ScanNode left, NodeOp op, ScanNode right) {
     const auto converts = [this](ScanNode side) {
         const std::size_t column = facts_.at(side).column;
-        return column != none &&
-               !types::has_word("TEXT INTEGER REAL TIMESTAMP BOOLEAN", table_.shape.columns[column].second);
+        if (column == none) return false;
+        const std::string& type = table_.shape.columns[column].second;
+        return !types::has_word("TEXT INTEGER REAL TIMESTAMP BOOLEAN", type) && !type.starts_with("DECIMAL");
     };
     const unsigned orders = orders_of(op);
     constexpr auto signs = std::to_array<const char*>({"", " < ", " = ", " <= ", " > ", " <> ", " >= "});
@@ -470,7 +479,8 @@ std::optional<ScanOutput> ScanTerms::aggregate(ScanNode call, bool is_partial) {
     }
     const bool is_percentile = out.kind >= Kind::percentile_cont;
     const bool takes_numbers = is_percentile || (out.kind >= Kind::sum && out.kind <= Kind::avg);
-    out.term = takes_numbers ? number_term(sides[0]) : term(sides[0]);
+    out.is_exact = call->text.starts_with("weir_exact_");
+    out.term = takes_numbers && !out.is_exact ? number_term(sides[0]) : term(sides[0]);
     if (is_percentile) out.share = sides.size() > 1 ? text(sides[1]) : "0.5";
     out.is_descending = sides.size() > 2;
     return out;

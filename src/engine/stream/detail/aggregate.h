@@ -13,6 +13,7 @@
 //   sum, avg of a REAL column               n | near part of the exact sum, and its far part as a text
 //   sum, avg of an expression               n | reals among them | sum low | sum high | near part, and far part
 //     the same without exact_sums           a double for each partition in the place of the exact sum
+//   sum of DECIMALs                         n, and the sum as a text (record/exact_number.h)
 //   min, max of a column of numbers         n | value
 //   min, max of anything else               type + 1 | number, and a text
 //   first, last                             type + 1 | event time | partition | offset | number, and a text unless of a
@@ -60,6 +61,7 @@ enum class Shape : std::uint8_t {
     exact_value,
     spread,
     percentiles,
+    sum_decimal,
 };
 
 // What a key or an aggregate reads of a row.

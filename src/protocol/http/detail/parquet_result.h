@@ -19,22 +19,23 @@ namespace weir::http {
 class ParquetResult {
   public:
     void columns(const std::vector<query::QueryColumn>& columns) { columns_ = columns; }
-    // Both append what is ready to `out`. Errors: invalid_argument (a later value does not fit its column's type).
+    // These append what is ready to `out`. Errors: invalid_argument (a value does not fit its column's type).
     Status row(const std::vector<store::Value>& values, std::string& out);
     Status part(const query::RowPart& part, std::string& out);
-    void end(std::string& out);
+    Status end(std::string& out);
+    std::vector<std::string> warnings() const;
 
   private:
     using Row = std::vector<query::OwnedValue>;
     parquet::Type type_of(std::size_t column) const;
-    void write_first_rows();
-    bool write(std::size_t column, const store::Value& value);  // false: it does not fit
+    Status write_first_rows();
+    Status write(std::size_t column, const store::Value& value);
 
     std::vector<query::QueryColumn> columns_;
     std::vector<Row> first_rows_;  // until the types are chosen
     std::size_t first_bytes_ = 0;
     Row parts_;
-    std::vector<parquet::Type> types_;
+    std::vector<parquet::Field> fields_;
     std::unique_ptr<parquet::Writer> writer_;
 };
 

@@ -64,12 +64,16 @@ class AnswerSink : public query::ResultSink {
     bool wanted() override { return !reply_.hung_up(); }
 
     // The whole answer, or nothing if its beginning was sent already.
-    Answer finish(ResultEnd end) {
+    Result<Answer> finish(ResultEnd end) {
         end.behind = !fields_.empty();
-        if (format_ == ResultFormat::parquet) parquet_.end(text_);
+        if (format_ == ResultFormat::parquet) {
+            TRY(parquet_.end(text_));
+            for (std::string& warning : parquet_.warnings())
+                end.warnings.push_back(std::move(warning));
+        }
         if (!is_read_) {
             writer_.end(end, text_);
-            return {.content_type = content_type_of(format_), .body = std::move(text_)};
+            return Answer{.content_type = content_type_of(format_), .body = std::move(text_)};
         }
         if (!reply_.began()) {
             Answer answer = whole_answer(format_, writer_, end, std::move(text_));
@@ -79,7 +83,7 @@ class AnswerSink : public query::ResultSink {
         writer_.end(end, text_);
         reply_.piece(text_);
         reply_.end(end.truncated || !end.warnings.empty() ? end_fields(format_, end) : "");
-        return {};
+        return Answer();
     }
 
   private:
@@ -156,6 +160,10 @@ Result<Answer> handle_sql(const RouteContext& context, const Call& call, const P
         // Rows are streamed, and a response to HEAD must have none.
         if (call.method == "HEAD") return Answer{.content_type = content_type_of(asked.format)};
     }
+    // Older nodes could not read a parameter's digits, and have no column that needs them.
+    for (query::OwnedValue& value : asked.parameters)
+        if (value.type == store::ValueType::real && context.parts.catalog.snapshot()->format < Format::v5)
+            value.text.clear();
     AnswerSink sink(context, asked.format, reply);
     const statement::Request request{
         .text = std::move(asked.statement),

@@ -4,6 +4,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "record/exact_number.h"
 #include "record/time.h"
 #include "statement/execute.h"
 
@@ -31,6 +32,10 @@ OrderedJson json_value(const store::Value& value, const std::string& column_type
         case store::ValueType::real:
             return value.real;
         case store::ValueType::text:
+            if (const auto number =
+                    record::DecimalType::named(column_type) ? record::ExactNumber::parse(value.text) : std::nullopt;
+                number && number->survives_as_real())
+                return number->real();
             return shortened(value.text, value_bytes_max);
         case store::ValueType::blob:
             return shortened(to_base64(value.text.substr(0, value_bytes_max)), value_bytes_max);

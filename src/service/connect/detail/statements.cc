@@ -91,6 +91,13 @@ Status create_mirror(const Parts& parts, const sql::ChangeConnector& said, const
                           parsed ? "" : ": " + parsed.error().detail, ". Create it first, with those that you need");
     create->sent.text = text;
     TRY(sql::settle_stream(*create, nullptr, parts.catalog.snapshot()->format));
+    for (const int key : create->primary_key) {
+        // Before format 5, only TEXT keeps all digits of a key.
+        record::Column& column = create->schema.columns[static_cast<std::size_t>(key)];
+        if (column.subtype != record::Subtype::decimal) continue;
+        column.type = record::ColumnType::text;
+        column.subtype = record::Subtype::none;
+    }
     TRY(parts.catalog.create(*create));
     return {};
 }

@@ -55,7 +55,8 @@ class Mirror {
                 continue;
             found++;
             const std::string type = target::mirrored_type(key);
-            if (own->type != record::ColumnType::text && own->declared_type() != type)
+            if (own->type != record::ColumnType::text &&
+                (own->declared_type() != type || own->subtype == record::Subtype::decimal))
                 return misfit(
                     concat("its key column ", own->name, " must be ", type, ", or different keys could become one"));
         }
@@ -73,7 +74,7 @@ class Mirror {
         return nullptr;
     }
 
-    // Names the columns that only one side has.
+    // Names the columns that only one side has, and those that hold a number less exactly than PostgreSQL does.
     std::string warning(const target::PostgresTable& source) const {
         std::string text;
         for (const target::PostgresColumn& column : source.columns)
@@ -82,6 +83,13 @@ class Mirror {
         for (const record::Column& column : columns_of_rows())
             if (std::ranges::count(source.columns, column.path[0].name, &target::PostgresColumn::name) == 0)
                 text += "column " + column.name + " gets no values from PostgreSQL; ";
+        for (const target::PostgresColumn& column : source.columns) {
+            const record::Column* const own = column.type_name == "numeric" ? column_for(column.name) : nullptr;
+            if (own != nullptr && own->subtype == record::Subtype::decimal)
+                text += "column " + own->name + " keeps about 15 digits, until the table is created again; ";
+            if (own != nullptr && column.is_key && own->declared_type() == "TEXT")
+                text += "column " + own->name + " compares as text, until the table is created again; ";
+        }
         return text;
     }
 
@@ -196,7 +204,7 @@ class Mirror {
         const auto c = static_cast<std::size_t>(&column - table_->schema.columns.data());
         std::string member;
         record::append_json_string(column.path[0].name, member);
-        target::append_json(member += ':', column_of(job_, column.name, record::type_name(column.type)).type,
+        target::append_json(member += ':', column_of(job_, column.name, record::type_name(column.written_type())).type,
                             values[c]);
         return member;
     }

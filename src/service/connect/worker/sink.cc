@@ -7,6 +7,7 @@
 #include "connect/worker/pass.h"
 #include "connect/worker/readers.h"
 #include "connect/worker/verifier.h"
+#include "record/exact_number.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -622,7 +623,18 @@ target::Column column_of(const Job& job, const std::string& name, std::string_vi
                                                                                      {"JSON", json},
                                                                                      {"BLOB", blob}});
     const auto known = std::ranges::find(types, sql_type, [](const auto& one) { return one.first; });
-    return {name, known == types.end() ? text : known->second, std::ranges::count(job.definition.columns, name) == 0};
+    target::Column column{name, known == types.end() ? text : known->second,
+                          std::ranges::count(job.definition.columns, name) == 0};
+    if (const auto digits = record::DecimalType::named(sql_type)) {
+        column.type = real;
+        column.subtype = record::Subtype::decimal;
+        column.precision = digits->in_files().precision;
+        column.scale = digits->in_files().scale;
+    }
+    // The targets of older sinks have text there.
+    if (sql_type == "DATE" && job.definition.created_in >= Format::v5) column.subtype = record::Subtype::date;
+    if (sql_type == "TIME" && job.definition.created_in >= Format::v5) column.subtype = record::Subtype::time;
+    return column;
 }
 
 Error run_sink(Job& job) {

@@ -10,6 +10,7 @@
 #include "query/partition_reads.h"
 #include "record/batch.h"
 #include "record/columns.h"
+#include "record/exact_number.h"
 #include "record/json.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
@@ -35,8 +36,8 @@ namespace {
 using query::Cursor;
 using query::EventQuery;
 
-// The digits of a stream's DECIMAL and TIMESTAMP(6) columns. Their values are a double and milliseconds, so the events
-// are read a second time, with these columns as JSON.
+// The digits of a stream's TIMESTAMP(6) columns, and of DECIMAL columns from version 0.3. Their values are a double and
+// milliseconds, so the events are read a second time, with these columns as JSON.
 class ExactValues {
   public:
     // `schema` outlives it.
@@ -64,6 +65,13 @@ class ExactValues {
 
     // Replaces the cells of the rows that were added by text, as target::Column says.
     void finish(Rows& rows) const {
+        for (std::size_t c = 0; c < schema_.columns.size(); c++) {
+            const record::Column& column = schema_.columns[c];
+            for (std::size_t r = 0; column.is_exact() && r < rows.rows.size(); r++) {
+                std::string_view& text = rows.cells[r * schema_.columns.size() + c].text;
+                if (!text.empty()) text = rows.keep(record::shown_decimal(text, {column.precision, column.scale}));
+            }
+        }
         for (std::size_t r = 0; r < rows.rows.size(); r++) {
             for (std::size_t t = 0; t < columns_.size(); t++) {
                 store::Value& cell = rows.cells[r * schema_.columns.size() + columns_[t]];
@@ -102,11 +110,14 @@ class StreamReader final : public RowReader {
         events_ = TRY(query::EventReader::open(*job_.disk, job_.shard_dir));
         const record::Schema& schema = stream_->schema;
         for (const record::Column& column : schema.columns) {
-            target::Column& added =
-                relation_.columns.emplace_back(column_of(job_, column.name, record::type_name(column.type)));
-            added.subtype = column.subtype;
-            added.precision = column.precision;
-            added.scale = column.scale;
+            target::Column& added = relation_.columns.emplace_back(
+                column_of(job_, column.name,
+                          column.is_exact() ? column.declared_type() : std::string(record::type_name(column.type))));
+            if (!column.is_exact()) {
+                added.subtype = column.subtype;
+                added.precision = column.precision;
+                added.scale = column.scale;
+            }
             if (column.source == record::ColumnSource::value) added.path = column.path;
         }
         for (const std::string& name : job_.definition.said.key) {

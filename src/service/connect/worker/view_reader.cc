@@ -7,6 +7,7 @@
 #include "connect/worker/readers.h"
 #include "query/events.h"
 #include "query/view_rows.h"
+#include "record/exact_number.h"
 #include "store/database.h"
 #include "stream/aggregation.h"
 #include "stream/row_key.h"
@@ -266,7 +267,7 @@ class ShardViewReader final : public ViewReader {
         }
         has_bad_key_ |= group_.size() != relation_.key.size();
         for (std::size_t part = 0; part < relation_.key.size() && !has_bad_key_; part++)
-            cells[relation_.key[part]] = group_[part];
+            cells[relation_.key[part]] = shown_key(relation_.key[part], group_[part], out);
         for (std::size_t c = 0; c < relation_.columns.size(); c++)
             cells[c].text = out.keep(cells[c].text);
         row.is_deleted = values == nullptr;
@@ -274,6 +275,14 @@ class ShardViewReader final : public ViewReader {
         if (!row.is_deleted) row.json = out.keep(object_of(all_columns_, cells));
         out.bytes += row.key->size() + row.json.size();
         keys_.push_back(out.keep(key));
+    }
+
+    // A key has its DECIMALs as they are held. A part that the view does not select has no type, but its bytes tell.
+    Value shown_key(std::size_t column, Value part, Rows& out) const {
+        const auto type = column < shape_.columns.size() ? record::DecimalType::named(shape_.columns[column].type)
+                                                         : record::DecimalType();
+        if (type && part.type == store::ValueType::text) part.text = out.keep(record::shown_decimal(part.text, *type));
+        return part;
     }
 
     const std::string& object_of(const std::vector<std::size_t>& columns, const Value* cells) {

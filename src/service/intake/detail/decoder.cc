@@ -92,6 +92,24 @@ void add_unreadable(Work& work, record::DecodedEvents& events) {
         work.rejected.push_back(rejection.index);
 }
 
+void warn_of_extra_digits(Work& work, const record::DecodedEvents& events) {
+    for (std::size_t c = 0; c < events.extra_digits.size(); ++c) {
+        const record::Column& column = work.stream->schema.columns[c];
+        const auto warn = [&](std::string_view code, std::uint32_t count, std::string_view what) {
+            if (count > 0)
+                work.warnings.push_back(
+                    {code, concat("column ", column.name, " is ", column.declared_type(), ", and ", what), count});
+        };
+        if (column.rounds())
+            warn("rounded", events.extra_digits[c].behind_point, "values with more places were rounded");
+        else
+            warn("extra_places", events.extra_digits[c].behind_point,
+                 "values with more places kept them all, because rounding could make one key of two");
+        warn("extra_digits", events.extra_digits[c].before_point,
+             "values with more digits were kept whole; a Parquet or Iceberg sink refuses them");
+    }
+}
+
 // For bodies that never reach the shard although nothing is wrong with them.
 void begin_outcome(Work& work, const shard::Handle& shard) {
     work.outcome.dry_run = work.plan.dry_run;
@@ -317,6 +335,7 @@ Step Decoder::decode(Work& work) {
         return end_with(work, {Errc::too_large, why + "; nothing was stored"});
     }
     add_advice(work, *events);
+    warn_of_extra_digits(work, *events);
     for (record::Rejection& rejection : events->rejected) {
         if (work.is_masked && work.json().substr(rejection.raw.offset, rejection.raw.size) == Masker::unmaskable)
             Masker::forget_bytes(rejection);

@@ -1,4 +1,5 @@
 // Statements that make, change and drop definitions. To a limited key, what lies outside of its scope does not exist.
+#include "apply/flow_plan.h"
 #include "apply/registry.h"
 #include "base/limits.h"
 #include "sql/flow.h"
@@ -64,6 +65,37 @@ void warn_of_members(const Run& run, const sql::CreateView& view, Outcome& outco
 }
 
 using Snapshot = std::shared_ptr<const catalog::CatalogSnapshot>;
+
+// Plans the flow that was just created once more, for what its author should know about the keys of its joins.
+void warn_of_join_keys(const Run& run, const std::string& name, Outcome& outcome) {
+    if (!outcome.summary) return;
+    const Snapshot present = run.context.catalog.snapshot();
+    const sql::FindStream find = [&present](std::string_view source) { return present->source(source); };
+    const auto view = present->view(name);
+    const record::StreamPtr stream = present->stream(name);
+    if (view == nullptr && stream == nullptr) return;
+    const auto parsed = sql::parse(view == nullptr               ? stream->statement
+                                   : view->replacement.is_null() ? view->statement
+                                                                 : view->replacement_statement);
+    if (!parsed) return;
+    Result<apply::FlowPlan> plan = apply::FlowPlan();
+    if (const auto* derived = std::get_if<sql::CreateStream>(&parsed.value())) plan = apply::plan_flow(*derived, find);
+    if (const auto* create = std::get_if<sql::CreateView>(&parsed.value()))
+        if (const record::StreamPtr root = present->root_stream(create->stream))
+            plan = apply::plan_flow(*root, *create, find);
+    for (const std::string& warning : plan ? plan.value().warnings : std::vector<std::string>())
+        outcome.summary.value().warnings.push_back(warning);
+}
+
+// A DECIMAL column that is created before format 5 stays a REAL for good.
+void warn_of_old_decimal(const record::Column& column, Format in_force, Outcome& outcome) {
+    if (!outcome.summary || !outcome.has_changed || in_force >= Format::v5 ||
+        column.subtype != record::Subtype::decimal)
+        return;
+    outcome.summary.value().warnings.push_back(
+        concat("column ", column.name, " is held as a REAL with about 15 digits, because an exact DECIMAL needs ",
+               format_text(Format::v5), "; once that is in force, ALTER COLUMN ... TYPE makes it exact"));
+}
 
 // The outcome of a statement about a name that the caller's key does not see. Nothing: the statement may run,
 // and `name` has its declared letter case.
@@ -240,7 +272,10 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     if (const Status known = check_subject(run, create.schema.subject); writes && !known) return {known.error()};
     if (!create.schema.masks.empty()) TRY(check_maskable(run, create.name, create.schema.subject));
     Outcome outcome = changed(run, catalog.create(create));
+    for (const record::Column& column : create.schema.columns)
+        warn_of_old_decimal(column, present->format, outcome);
     if (!as_written.query || as_written.query->is_from_topic) return outcome;
+    if (!create.query->joins.empty()) warn_of_join_keys(run, create.name, outcome);
     if (const record::StreamPtr source = present->stream(create.query->stream);
         outcome.summary && create.is_table && source != nullptr && source->schema.needs_keys()) {
         outcome.summary.value().warnings.push_back(concat(
@@ -272,6 +307,7 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     const bool writes = !create.if_not_exists || catalog.snapshot()->views.find(create.name) == nullptr;
     if (writes) TRY(check_disk_space(run.context));
     Outcome outcome = changed(run, catalog.create(create));
+    if (!create.joins.empty()) warn_of_join_keys(run, create.name, outcome);
     const record::StreamPtr source = catalog.snapshot()->source(create.stream);
     if (create.is_row_view || (source != nullptr && source->is_table())) return outcome;
     warn_of_members(run, as_written, outcome);

@@ -14,6 +14,7 @@
 #include "record/json_look_up.h"
 #include "record/json_syntax.h"
 #include "record/time.h"
+#include "sql/rewrite.h"
 #include "sql/tokens.h"
 #include "statement/detail/arrival_order.h"
 #include "statement/detail/replacing.h"
@@ -106,7 +107,8 @@ Status add_member(EventMember& event, const record::Column& column, std::size_t 
 void append_inserted(std::string& out, const record::Column& column, const std::string& type, const Value& value,
                      const std::optional<SessionZone>& zone) {
     const bool is_boolean = type == "BOOLEAN" || column.type == record::ColumnType::boolean;
-    const bool is_number = column.type == record::ColumnType::integer || column.type == record::ColumnType::real;
+    const bool is_number =
+        column.type == record::ColumnType::integer || column.written_type() == record::ColumnType::real;
     const bool is_json = column.type == record::ColumnType::json && (!column.is_untyped || type == "JSON");
     switch (value.type) {
         case ValueType::null:
@@ -123,6 +125,7 @@ void append_inserted(std::string& out, const record::Column& column, const std::
         case ValueType::real:
             return append_json_real(out, value.real);
         case ValueType::text:
+            if (sql::is_decimal_type(type)) return append_all(out, value.text);
             if (zone && column.type == record::ColumnType::timestamp && column.time_rule == nullptr)
                 if (const auto time = zone->with_offset(value.text)) return append_json_string(out, *time);
             if (!is_json || !record::is_json(value.text)) return append_json_string(out, value.text, JsonStyle::stored);
@@ -441,6 +444,8 @@ class Inserter {
         summary_.rows += outcome.accepted;
         duplicates_ += outcome.duplicates;
         rejected_ += outcome.rejected;
+        for (const std::string& warning : outcome.warnings)
+            if (std::ranges::count(summary_.warnings, warning) == 0) summary_.warnings.push_back(warning);
         summary_.applied_index = std::max(summary_.applied_index, outcome.applied_index);
         if (first_rejection_.empty() && !outcome.errors.empty()) first_rejection_ = outcome.errors[0].message;
         return outcome.status;

@@ -444,6 +444,8 @@ class MongoTarget final : public Target {
         for (std::size_t c = 0; c < columns.size() && !row.is_deleted; c++) {
             if (columns[c].type == Type::json && record::is_json(row.values[c].text))
                 TRY(JsonToBson::add(out, mongo_field(columns[c].name), row.values[c].text, false));
+            else if (columns[c].subtype == record::Subtype::decimal && row.values[c].type == store::ValueType::text)
+                out.decimal(mongo_field(columns[c].name), row.values[c].text);
             else
                 add_scalar(out, mongo_field(columns[c].name), columns[c].type, row.values[c]);
         }

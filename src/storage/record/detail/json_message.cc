@@ -242,7 +242,7 @@ std::string wrong_type_message(const Column& column, const Token& token) {
         std::string scratch;
         const std::string_view text = text_of(token, scratch);
         if (column.type == ColumnType::timestamp && !has_format) message += ": " + time_fault(text);
-        if (column.type == ColumnType::real || column.type == ColumnType::integer)
+        if (column.written_type() == ColumnType::real || column.type == ColumnType::integer)
             message += number_advice(column, text);
     }
     return within_limit(std::move(message));
@@ -260,13 +260,14 @@ std::string fitting_type(const Column& column, const Token& token) {
         return concat("TIMESTAMP FORMAT '", formats.size() == 1 ? formats[0] : "...", "'",
                       has_zone ? " ZONE '" + column.time_rule->zone() + "'" : "");
     }
-    if (column.type != ColumnType::integer && column.type != ColumnType::real) return "TEXT";
+    if (column.type != ColumnType::integer && column.written_type() != ColumnType::real) return "TEXT";
     // A REAL would round an integer that is too long.
     if (column.type == ColumnType::integer && text.find('.') != text.npos && number_of_text(text)) return "REAL";
     for (const NumberFormat format : {NumberFormat::money, NumberFormat::percent})
         if (format != column.number_format && !digits_of_formatted(text).empty() && !number_of_text(text) &&
             formatted_number(format, text, '.'))
-            return concat("REAL FORMAT '", number_format_name(format), "'");
+            return concat(column.is_exact() ? column.declared_type() : "REAL", " FORMAT '", number_format_name(format),
+                          "'");
     return "TEXT";
 }
 

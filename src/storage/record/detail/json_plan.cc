@@ -6,6 +6,7 @@
 #include "base/name_map.h"
 #include "record/columns.h"
 #include "record/detail/json_value.h"
+#include "record/exact_number.h"
 #include "record/json_syntax.h"
 #include "record/time.h"
 
@@ -91,6 +92,13 @@ DefaultValue literal_default(ColumnType type, std::string_view sql) {
     return value;
 }
 
+DefaultValue literal_default(const Column& column) {
+    if (!column.is_exact()) return literal_default(column.type, column.default_sql);
+    const std::optional<ExactNumber> number =
+        ExactNumber::parse(trim(column.default_sql), column.rounds() ? std::optional<int>(column.scale) : std::nullopt);
+    return number ? DefaultValue{true, 0, number->held()} : DefaultValue();
+}
+
 std::uint32_t Plan::place(const std::vector<PathStep>& path) {
     std::uint32_t node = 1;
     for (const PathStep& step : path) {
@@ -116,10 +124,14 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
         planned.time_rule = column.time_rule;
         planned.number_format = column.number_format;
         planned.source = column.source;
+        planned.precision = column.precision;
+        planned.scale = column.scale;
+        planned.rounds = column.rounds();
         if (!want.empty() && !want[c]) continue;
-        if (!column.default_sql.empty()) planned.fallback = literal_default(column.type, column.default_sql);
+        if (!column.default_sql.empty()) planned.fallback = literal_default(column);
         if (column.source != ColumnSource::value) continue;
         planned.node = place(column.path);
+        if (column.is_exact()) continue;  // another scale gives another text
         for (std::size_t earlier = 0; earlier < c && is_sliced(column.type) && planned.same_as < 0; ++earlier) {
             const PlannedColumn& other = columns_[earlier];
             if (other.node == planned.node && other.type == planned.type && other.subtype == planned.subtype)
@@ -175,7 +187,9 @@ bool Plan::fits(const Schema& schema) const {
         const PlannedColumn& planned = columns_[c];
         if (column.type != planned.type || column.subtype != planned.subtype || column.source != planned.source ||
             column.time_rule != planned.time_rule || column.number_format != planned.number_format ||
-            column.path != sources_[c].path || column.default_sql != sources_[c].default_sql)
+            column.precision != planned.precision || column.scale != planned.scale ||
+            column.rounds() != planned.rounds || column.path != sources_[c].path ||
+            column.default_sql != sources_[c].default_sql)
             return false;
     }
     return true;

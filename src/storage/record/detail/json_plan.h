@@ -45,6 +45,8 @@ struct PlannedColumn {
     Subtype subtype = Subtype::none;
     ColumnSource source = ColumnSource::value;  // the others have no node
     NumberFormat number_format = NumberFormat::plain;
+    std::uint8_t precision = 0, scale = 0;  // of a DECIMAL
+    bool rounds = false;
     std::shared_ptr<const TimeRule> time_rule;
     DefaultValue fallback;
 };
@@ -127,5 +129,7 @@ class Plan {
 // The value of a DEFAULT that is a literal (number, 'text', TRUE, FALSE, x'hex'; signs and parentheses allowed) as a
 // value of `type`; not present for NULL, for anything else, and for a literal that does not suit the type.
 DefaultValue literal_default(ColumnType type, std::string_view sql);
+// The same for a column of any subtype.
+DefaultValue literal_default(const Column& column);
 
 }  // namespace weir::record::detail

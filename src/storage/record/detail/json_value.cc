@@ -4,6 +4,7 @@
 #include "record/detail/decimal.h"
 #include "record/detail/number_format.h"
 #include "record/detail/time_forms.h"
+#include "record/exact_number.h"
 #include "record/subtypes.h"
 #include "record/time.h"
 #include "record/time_rule.h"
@@ -135,6 +136,24 @@ Read read_formatted(NumberFormat format, std::string_view text, std::int64_t& ou
     return number ? read_double(*number, out) : Read::wrong_type;
 }
 
+// Reads what a REAL column would read, with all its digits.
+Read read_exact(const PlannedColumn& column, const Token& token, std::string& bytes, std::string& scratch, Cell& cell) {
+    if (token.kind != Kind::text && token.kind != Kind::integer && token.kind != Kind::real) return Read::wrong_type;
+    std::string_view text = text_of(token, scratch);
+    if (text.empty()) return Read::null;
+    std::string plain;
+    if (token.kind == Kind::text && column.number_format != NumberFormat::plain)
+        text = plain = formatted_number(column.number_format, text).value_or("");
+    if (token.kind == Kind::text && !is_json_number(text)) return Read::wrong_type;
+    std::optional<ExactNumber> number = ExactNumber::parse(text);
+    cell.has_more_places = column.precision != 0 && (!number || number->places() > column.scale);
+    if (cell.has_more_places && column.rounds) number = ExactNumber::parse(text, column.scale);
+    if (!number) return Read::wrong_type;
+    cell.has_more_digits = column.precision != 0 && number->whole_digits() > column.precision - column.scale;
+    cell.slice = append_slice(bytes, number->held());
+    return Read::value;
+}
+
 // What is not of the column's own kind.
 Read convert(ColumnType type, const Token& token, ReaderVersion reader, std::string& scratch, std::int64_t& out) {
     if (token.kind != Kind::text && token.kind != Kind::integer && token.kind != Kind::real) return Read::wrong_type;
@@ -210,6 +229,7 @@ Read read_value(const PlannedColumn& column, const Token& token, ReaderVersion r
     switch (type) {
         case ColumnType::text:
             if (column.subtype == Subtype::none) return read_text(token, bytes, cell);
+            if (column.subtype == Subtype::exact_decimal) return read_exact(column, token, bytes, scratch, cell);
             return read_date_or_time(column.subtype, token, bytes, scratch, cell);
         case ColumnType::integer:
             if (token.kind == Kind::integer && read_integer({token.begin, token.size}, cell.number)) return Read::value;

@@ -16,6 +16,7 @@ enum class Read : std::uint8_t { value, null, wrong_type };
 struct Cell {
     std::int64_t number = 0;
     Slice slice;
+    bool has_more_places = false, has_more_digits = false;  // than its DECIMAL(p, s) says
 };
 
 // The integer of a token -?(0|[1-9][0-9]*). False: not in int64.

@@ -16,7 +16,7 @@ namespace weir::store::detail {
 // Values that a statement could not use. Owner: the connection's thread.
 class Warnings {
   public:
-    enum class Kind : std::uint8_t { number, time, boolean, seconds, rows };
+    enum class Kind : std::uint8_t { number, time, boolean, seconds, rows, digits };
     // Only the first value of each kind is kept.
     void add(Kind kind, std::string_view value);
     const std::vector<std::string>& texts() const { return texts_; }
@@ -82,6 +82,7 @@ Status register_json_functions(sqlite3* db);
 Status register_third_semantics(sqlite3* db, Warnings* warnings, bool bad_time_is_null);
 // What SEMANTICS 4 adds to them, but for mathematics.
 Status register_fourth_semantics(sqlite3* db, Warnings* warnings);
+Status register_fifth_semantics(sqlite3* db, Warnings* warnings);
 Status register_byte_functions(sqlite3* db);
 Status register_json_predicates(sqlite3* db);
 Status register_later_string_functions(sqlite3* db);
@@ -96,6 +97,7 @@ Status register_string_functions(sqlite3* db);
 Status register_regex_functions(sqlite3* db);
 Status register_aggregate_functions(sqlite3* db, AggregateContext* shared);  // for queries
 
+inline constexpr std::string_view numeric_overflow = "numeric overflow: a DECIMAL has at most 1000 digits";
 // How every error about a regular expression begins.
 inline constexpr std::string_view regex_fault = "regular expression: ";
 
