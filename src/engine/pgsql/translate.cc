@@ -53,6 +53,7 @@ Translation translate_text(std::string_view text, bool is_change, const Session&
 namespace detail {
 
 Translation Translator::run(const syntax::Query& root) {
+    root_ = &root;
     Selected whole = query(root, nullptr);
     settle(whole);
     Translation out;
@@ -71,6 +72,8 @@ Translation Translator::finished(Translation out) {
     for (const Parameter& one : parameters_)
         out.parameters.push_back(one.type == Type::unknown ? Type::text : one.type);
     out.settings = std::move(settings_);
+    out.signals = std::move(signals_);
+    out.reads_streams = reads_streams_;
     return out;
 }
 

@@ -34,6 +34,12 @@ inline constexpr std::string_view relations_query =
 void add_column(std::vector<Relation>& relations, std::string_view table, std::string_view kind,
                 std::string_view column, std::string_view type);
 
+// pg_stat_activity reads this table. The caller brings it along with a query whose SQL names it.
+inline constexpr std::string_view activity_table = "sys.postgres_activity";
+inline constexpr std::string_view activity_columns =
+    "pid INTEGER, database TEXT, user_name TEXT, application TEXT, host TEXT, port INTEGER, started_at TIMESTAMP, "
+    "state TEXT, changed_at TIMESTAMP, statement TEXT, statement_at TIMESTAMP";
+
 struct Session {
     std::string user;
     std::string database;
@@ -46,6 +52,7 @@ struct Session {
     // For a name that is not among those, such as a table of `sys` or a stream's dead letters: what DESCRIBE says of
     // it.
     std::function<std::optional<Relation>(std::string_view name)> describe = {};
+    std::int64_t server_started_at_ms = 0;
 };
 
 struct Parameter {
@@ -59,6 +66,13 @@ struct Problem {
     std::int64_t position = -1;  // in bytes from 0, in the text; -1: there is none
 };
 
+// A result column that calls pg_cancel_backend() or pg_terminate_backend(). The SQL gives the pid there. The caller
+// acts on it, and puts a boolean in its place.
+struct Signal {
+    std::size_t column = 0;
+    bool terminates = false;
+};
+
 struct Translation {
     std::optional<Problem> error;   // if there is one, the rest is empty
     std::string sql{};              // one statement without parameters. types.h says what its values are
@@ -68,6 +82,8 @@ struct Translation {
     // What the query asks for with set_config(), as name and value. The caller sets them when it runs the query.
     std::vector<std::pair<std::string, std::string>> settings{};
     std::vector<std::string> notices{};
+    std::vector<Signal> signals{};
+    bool reads_streams = false;  // or tables or views. False: it reads at most the catalog and `sys`
 };
 
 // `text` is one SELECT, VALUES, WITH or TABLE, also in parentheses, with or without ';'. `parameters` may be fewer

@@ -209,6 +209,7 @@ Value Translator::call(const Expr& expr, Values args, Scope& scope) {
         scope.returned = rows->sql + " AS " + alias;
         return rows->fields[0].value;
     }
+    if (std::optional<Value> known = catalog_call(expr, args)) return std::move(*known);
     if (expr.is_within_group) args.insert(args.begin(), expression(*expr.order_by[0].value, scope));
     std::optional<Value> value = time_call(expr, args);
     if (!value) value = text_call(expr, args);

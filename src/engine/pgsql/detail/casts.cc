@@ -15,7 +15,8 @@ namespace {
 
 constexpr std::pair<std::string_view, Type> other_type_names[] = {
     {"int", Type::int4},     {"decimal", Type::numeric},     {"dec", Type::numeric},
-    {"float", Type::float8}, {"timestamp", Type::timestamp}, {"char varying", Type::varchar}};
+    {"float", Type::float8}, {"timestamp", Type::timestamp}, {"char varying", Type::varchar},
+    {"xid", Type::int8}};
 
 // Of two types of one category, the later one is their common type.
 constexpr Type widening[] = {Type::int2,     Type::int4,      Type::int8,        Type::oid,    Type::regtype,

@@ -2,14 +2,15 @@
 // empty. They report no keys, because a DEDUP KEY is unique only for a time.
 #include "base/number_text.h"
 #include "pgsql/detail/translator.h"
+#include "record/time.h"
 
 #include <algorithm>
 
 namespace weir::pgsql::detail {
 namespace {
 
-// In `from`, $1 is type_table(), $2 `of_columns` and $3 the settings. In `columns`, $1 is the database and $2 the
-// user. A column that it does not name is NULL, but in pg_catalog 0 or false if its type has that.
+// In `from`, $1 is type_table(), $2 `of_columns`, $3 the settings and $4 `activity_table`. In `columns`, $1 is the
+// database and $2 the user. A column that it does not name is NULL, but in pg_catalog 0 or false if its type has that.
 struct Filled {
     std::string_view name;
     std::string_view from;
@@ -23,6 +24,10 @@ constexpr std::string_view of_columns =
     "FROM sys.columns) AS r";
 constexpr std::string_view of_namespaces =
     "(VALUES (11, 'pg_catalog'), (2200, 'public'), (2201, 'sys'), (2202, 'information_schema'))";
+
+// The catalog has no transactions. Each row claims to come from the newest one, whose number is the present second, so
+// a tool that asks only for what has changed reads everything again.
+constexpr std::string_view newest_transaction = "(epoch_ms(now()) / 1000)";
 
 constexpr Filled filled_relations[] = {
     {"pg_class", "$2 GROUP BY rel",
@@ -39,6 +44,12 @@ constexpr Filled filled_relations[] = {
      "typcategory=column5;typisdefined=true;typdelim=',';typelem=column6;typarray=column7;typinput=column8 || 'in';"
      "typoutput=column8 || 'out';typreceive=column8 || 'recv';typsend=column8 || 'send';typalign='i';"
      "typstorage=iif(column4 < 0, 'x', 'p');typtypmod=-1"},
+    {"pg_proc", "$1 GROUP BY column8",
+     "oid=column8 || 'recv';proname=column8 || 'recv';pronamespace=11;proowner=10;prokind='f'"},
+    {"pg_stat_activity", "$4",
+     "datid=5;datname=\"database\";pid=pid;leader_pid=NULL;usesysid=10;usename=user_name;application_name=application;"
+     "client_addr=host;client_port=port;backend_start=started_at;query_start=statement_at;state_change=changed_at;"
+     "state=state;backend_xid=NULL;backend_xmin=NULL;query_id=NULL;query=statement;backend_type='client backend'"},
     {"pg_database", "(SELECT 1)",
      "oid=5;datname=$1;datdba=10;encoding=6;datlocprovider='c';datallowconn=true;datconnlimit=-1;datcollate='C';"
      "datctype='C'"},
@@ -49,6 +60,8 @@ constexpr Filled filled_relations[] = {
      "reset_val=column2"},
     {"pg_tables", "$2 WHERE position = 1 AND NOT is_view", "schemaname='public';tablename=rel;tableowner=$2"},
     {"pg_views", "$2 WHERE position = 1 AND is_view", "schemaname='public';viewname=rel;viewowner=$2"},
+    {"information_schema.character_sets", "(SELECT 1)",
+     "character_set_name='UTF8';character_repertoire='UCS';form_of_use='UTF8';default_collate_catalog=$1"},
     {"information_schema.schemata", of_namespaces, "catalog_name=$1;schema_name=column2;schema_owner=$2"},
     {"information_schema.tables", "$2 WHERE position = 1",
      "table_catalog=$1;table_schema='public';table_name=rel;table_type=iif(is_view, 'VIEW', 'BASE TABLE');"
@@ -166,13 +179,17 @@ std::optional<Source> Translator::catalog_source(std::string_view name, const st
     if (const std::size_t same = line->find('='); same != std::string_view::npos)
         line = find_catalog_relation(line->substr(same + 1));
     const Filled* rows = std::ranges::find(filled_relations, name, &Filled::name);
-    Source out{.is_empty = rows == std::end(filled_relations)};
+    // Drivers tell arrays from other types by the name of their receive function. Other queries about functions need
+    // much that we lack, so they must find pg_proc empty. A function is its name here, also in the column oid.
+    const auto is_receive = [](const syntax::Token& token) { return token.is_word("typreceive"); };
+    const bool is_procs = name == "pg_proc", has_procs = is_procs && std::ranges::any_of(tree_.tokens, is_receive);
+    Source out{.is_empty = rows == std::end(filled_relations) || (is_procs && !has_procs)};
     const std::string database = syntax::quote_string(session_.database), user = syntax::quote_string(session_.user);
     for (std::string_view columns = line->substr(line->find(' ') + 1); !columns.empty();) {
         const std::string_view entry = types::take_word(columns);
         const std::string column(entry.substr(0, entry.find(':')));
-        const Type type =
-            column == entry ? Type::text : Type{leading_number<std::uint32_t>(entry.substr(column.size() + 1))};
+        Type type = column == entry ? Type::text : Type{leading_number<std::uint32_t>(entry.substr(column.size() + 1))};
+        if (has_procs && column == "oid") type = Type::regproc;
         std::string_view value = out.is_empty ? "" : given_value(rows->columns, column);
         if (value.empty() && name.starts_with("pg_") && (type == Type::boolean || is_integer(type)))
             value = type == Type::boolean ? "false" : "0";
@@ -181,15 +198,49 @@ std::optional<Source> Translator::catalog_source(std::string_view name, const st
         if (!value.empty())
             out.sql += concat(out.sql.empty() ? "(SELECT " : ", ", fill(value, {database, user}), " AS ", printed);
     }
+    if (name.starts_with("pg_"))
+        out.fields.push_back({"", "xmin", made(std::string(newest_transaction), Type::int8), false, true});
     if (out.is_empty) return out;
     std::string settings;
     for (const auto& [key, value] : session_.settings)
         settings += concat(", (", syntax::quote_string(key), ", ", syntax::quote_string(value), ")");
     out.sql += " FROM " +
-               fill(rows->from, {type_table(), fill(of_columns, {column_type_oid()}),
-                                 "(VALUES " + (settings.empty() ? "(NULL, NULL)" : settings.substr(2)) + ")"}) +
+               fill(rows->from,
+                    {type_table(), fill(of_columns, {column_type_oid()}),
+                     "(VALUES " + (settings.empty() ? "(NULL, NULL)" : settings.substr(2)) + ")", activity_table}) +
                ")";
     return out;
+}
+
+// PostgreSQL has a function behind some of its views.
+std::optional<Source> Translator::catalog_function_source(std::string_view name, const std::string& alias) const {
+    if (name == "pg_show_all_settings") return catalog_source("pg_settings", alias);
+    return name.starts_with("pg_") ? catalog_source(name, alias) : std::nullopt;
+}
+
+std::optional<Value> Translator::catalog_call(const Expr& expr, const Values& args) {
+    const std::string& name = expr.text;
+    if (args.empty() && name == "txid_current") return made(std::string(newest_transaction), Type::int8);
+    if (args.empty() && name == "pg_is_wal_replay_paused") return made("false", Type::boolean);
+    if (args.empty() && (name == "pg_postmaster_start_time" || name == "pg_conf_load_time"))
+        return literal(record::format_rfc3339(session_.server_started_at_ms), Type::timestamptz, expr.token);
+    if (args.size() != 1) return std::nullopt;
+    if (name == "age" && is_integer(args[0].type))
+        return made(fill("($1 - $2)", {newest_transaction, args[0].sql}), Type::int8);
+    if (name == "pg_cancel_backend" || name == "pg_terminate_backend") return signal(expr, args[0]);
+    return std::nullopt;
+}
+
+Value Translator::signal(const Expr& expr, const Value& pid) {
+    if (root_ != nullptr && root_->selects.size() == 1) {
+        const auto& items = root_->selects[0]->items;
+        for (std::size_t i = 0; i < items.size() && items[i].value != nullptr; ++i) {
+            if (&items[i].value->bare() != &expr) continue;
+            signals_.push_back({i, expr.text == "pg_terminate_backend"});
+            return made(coerce(pid, Type::int4).sql, Type::boolean);
+        }
+    }
+    return fail(expr.token, "0A000", expr.text + "() is supported only as a whole column of the result, before any *");
 }
 
 }  // namespace weir::pgsql::detail

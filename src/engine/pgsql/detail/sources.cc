@@ -168,6 +168,7 @@ Source Translator::named_source(const Table& table, Scope& scope, const std::str
 const Relation* Translator::stored_relation(const std::string& name, std::size_t token) {
     const Relation* relation = find_relation(name.starts_with("public.") ? without_schema(name) : name);
     if (relation == nullptr) fail(token, "42P01", "relation \"" + name + "\" does not exist");
+    reads_streams_ = reads_streams_ || !name.starts_with("sys.");
     return relation;
 }
 
@@ -205,6 +206,7 @@ std::optional<Source> Translator::function_source(const std::string& name, Value
         if (args.size() == 3) ends.push_back(coerce(args[2], is_moment(type) ? Type::interval : type));
         return Source{"generate_series(" + joined(ends) + ")", {{"", "", made(value, type)}}, is_empty};
     }
+    if (std::optional<Source> rows = args.empty() ? catalog_function_source(name, alias) : std::nullopt) return rows;
     if (name == "pg_get_keywords") {
         const std::string words =
             fill(R"('["' || replace($1, ' ', '","') || '"]')", {syntax::quote_string(reserved_words)});

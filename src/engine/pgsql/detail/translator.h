@@ -214,6 +214,9 @@ class Translator {
 
     // catalog.cc
     std::optional<Source> catalog_source(std::string_view name, const std::string& alias) const;
+    std::optional<Source> catalog_function_source(std::string_view name, const std::string& alias) const;
+    std::optional<Value> catalog_call(const Expr& expr, const Values& args);
+    Value signal(const Expr& expr, const Value& pid);
     Value relation_oid(const Value& name, bool must_exist);
 
     const syntax::Tree& tree_;
@@ -223,6 +226,9 @@ class Translator {
     std::deque<Relation> described_;
     std::optional<Problem> error_, lack_;
     std::vector<std::pair<std::string, std::string>> settings_;
+    const syntax::Query* root_ = nullptr;  // null: the statement is a change
+    std::vector<Signal> signals_;
+    bool reads_streams_ = false;
     std::string kept_name_;  // of the relation that is printed without an alias
     std::size_t aliases_ = 0, depth_ = 0, printed_bytes_ = 0;
 };
