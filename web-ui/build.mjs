@@ -95,6 +95,10 @@ for (const file of result.outputFiles) {
 }
 for (const name of ["index.html", "icon.svg"]) fs.copyFileSync(path.join(here, "src", name), path.join(to, name));
 
+const api = await build({ absWorkingDir: here, entryPoints: ["api/openapi.ts"], bundle: true, format: "esm", write: false });
+const { description } = await import(`data:text/javascript,${encodeURIComponent(api.outputFiles[0].text)}`);
+fs.writeFileSync(path.join(to, "openapi.json"), `${JSON.stringify(description)}\n`);
+
 const licences = ["preact", "@preact/signals", "@preact/signals-core", "uplot"].map((name) => {
   const folder = path.join(here, "node_modules", name);
   const { version } = JSON.parse(fs.readFileSync(path.join(folder, "package.json"), "utf8"));

@@ -3,10 +3,12 @@
 #include "auth/api_key.h"
 #include "auth/scram.h"
 #include "base/encodings.h"
+#include "base/json_text.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
 #include "cli/shell/sql_command.h"
 #include "os/digest.h"
+#include "server/root_key.h"
 #include "server/setting_values.h"
 
 #include <cstdio>
@@ -17,25 +19,42 @@ namespace weir::cli {
 namespace {
 
 struct NewKey {
-    std::string name, role;
+    std::string name, role, token_file;
     std::optional<std::string> streams;
     std::vector<std::pair<std::string, std::string>> parameters;  // the other options of `add`
 };
 
-Result<Exit> run_key_add(const Asking& ask, const NewKey& key) {
-    TRY(auth::check_key_name(key.name));
+Result<Client::Outcome> ask_for_first_key(Client& client, const NewKey& key) {
+    if (key.role != "admin" || key.streams || !key.parameters.empty())
+        return Error{Errc::invalid_argument,
+                     "the first key needs --role admin, and can have no limits and no expiry; it then adds other keys"};
+    const Result<std::string> token = server::read_key_file(key.token_file);
+    if (!token) return make_error(Errc::invalid_argument, "--token-file: ", token.error().detail);
+    return client.post("/v1/first-key", "application/json",
+                       json_object({{"name", key.name}, {"token", token.value()}}));
+}
+
+Result<Client::Outcome> ask_for_key(Client& client, const NewKey& key) {
     std::string path = concat("/v1/keys/", key.name, "?role=", percent_encoded(key.role));
     if (key.streams) path += "&streams=" + percent_encoded(*key.streams);
     for (const auto& [name, value] : key.parameters)
         path += '&' + name + '=' +
                 (name == "bytes_per_second" ? std::to_string(TRY(server::parse_size(value))) : percent_encoded(value));
-    const Client::Outcome answer = ask.client.post(path, "text/plain", "");
+    return client.post(path, "text/plain", "");
+}
+
+Result<Exit> run_key_add(const Asking& ask, const NewKey& key) {
+    TRY(auth::check_key_name(key.name));
+    const Client::Outcome answer =
+        TRY(key.token_file.empty() ? ask_for_key(ask.client, key) : ask_for_first_key(ask.client, key));
     if (!answer.ok()) return report(ask.console, answer.problem);
     const Json added = TRY(parse_json(answer.answer.body));
     if (ask.format != OutputFormat::table)
         return print_rows(ask.console, TRY(parse_object(answer.answer.body)), ask.format);
     print_text(ask.console, printable(string_of(member(added, "key"))) + '\n');
     ask.console.say("That is the key: keep it now, the server stores only its digest.");
+    const std::string warning = string_of(member(added, "warning"));
+    if (!warning.empty()) ask.console.say("warning: " + printable(warning));
     return Exit::ok;
 }
 
@@ -105,11 +124,12 @@ Result<Exit> run_key_create(const Console& console, const std::string& name, con
 void declare_key(Command& weir) {
     Command& key = weir.add("key", "add, list and remove API keys");
     key.help = {"add NAME --role ROLE | ls | rm NAME | create NAME ... | scram",
-                "  weir key create ops --role admin\n"
+                "  weir key add ops --role admin --token-file weir-data/weir.token\n"
                 "  weir key add shop --role reader --streams 'shop_*' --expires 90d\n"
                 "  weir key rm shop\n",
-                "`create` makes the first admin key. It asks no server, and prints the key and a line for `keys`\n"
-                "under [auth] in the configuration file. That admin can then `add` keys, for all nodes at once.\n"};
+                "The first key is an admin's, and senders without a key stop when it exists. On a single node, `add`\n"
+                "makes it with --token-file. For a cluster, `create` prints a key and a line for `keys` under [auth]\n"
+                "in the configuration file. That admin can then `add` keys, for all nodes at once.\n"};
     auto& said = key.keep<NewKey>();
     Command& add = key.add("add", "store a new key in the cluster, and print it", Effect::write);
     key.add("ls", "list the keys").with_output().asks(run_key_list);
@@ -131,6 +151,7 @@ void declare_key(Command& weir) {
     pass("--events-per-second", "events_per_second", "N", "limit what it may send to each node");
     pass("--bytes-per-second", "bytes_per_second", "SIZE", "the same in bytes: 10MiB");
     pass("--expires", "expires", "WHEN", "a duration such as 90d, or a date (default: never)");
+    add.option("--token-file", &said.token_file, "FILE", "for the first key: weir.token in the data directory");
     add.with_output().asks([&said](const Asking& ask) { return run_key_add(ask, said); });
     remove.asks([&said](const Asking& ask) { return run_key_remove(ask, said.name); });
     create.with_output("table (default); json, ndjson, csv: name, role, key and sha256");

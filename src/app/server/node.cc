@@ -12,6 +12,7 @@
 #include "os/heap.h"
 #include "os/priority.h"
 #include "os/process.h"
+#include "server/first_key.h"
 #include "server/identity.h"
 #include "server/server_tables.h"
 #include "shard/copy.h"
@@ -332,9 +333,10 @@ void Node::make_services(const Opening& opening) {
     activity_->set_audits_reads(now->settings.audits_reads);
     activity_writer_ = std::make_unique<ActivityWriter>(*activity_, *catalog_, clock(), self_.name);
     if (!opening.settings.traces_to.empty()) tracer_ = std::make_unique<Tracer>(settings_, *metrics_, clock());
+    first_key_ = std::make_unique<FirstKeyOffer>(*disk_, now->settings);
     const auto trusted = [this] {
         const auto loaded = settings_.now();
-        return login::Trusted{loaded->settings.door.keys, loaded->settings.door.oidc};
+        return login::Trusted{loaded->settings.door.keys, loaded->settings.door.oidc, first_key_name(loaded->settings)};
     };
     keyring_ =
         std::make_unique<login::Keyring>(login::Parts{*catalog_, shards(), *activity_, *metrics_, clock(), self_.name,
@@ -383,6 +385,14 @@ Status Node::open_doors(Opening& opening) {
     http.cluster_state = doors.cluster_state;
     http.shards = shards();
     http.keyring = keyring_.get();
+    http.first_key_token_file = [this] { return first_key_->token_file(settings_.now()->settings); };
+    http.make_first_key = [this](std::string_view token, const std::string& name) {
+        return first_key_->redeem(settings_.now()->settings, token, name, *keyring_, [this]() -> Status {
+            TRY(reloader_->reload());
+            if (!settings_.now()->settings.door.keys.empty()) return {};
+            return Error{Errc::conflict, "auth.mode or node.data_dir has changed in the settings; restart the server"};
+        });
+    };
     if (member_) http.cluster_command = [this](const auto& command) { return shards()->run(command); };
     http.scrub = [this](shard::ScrubAsk why) { shard_->scrub(why); };
     http.reload = [this] { return reloader_->reload(); };
@@ -405,6 +415,7 @@ void Node::change_access(const login::InForce& now) {
     const auto loaded = settings_.now();
     if (const Status noted = note_stored_keys(*disk_, loaded->settings, now); !noted)
         obs::log(obs::Level::warning, "stored_keys_not_noted", {{"error", noted.error().detail}});
+    first_key_->follow(loaded->settings);
     for (const auth::ApiKey& key : keys_)
         if (!auth::is_still_valid(key.name, keys_, now.keys)) queries_->log().disown(key.name);
     keys_ = now.keys;
@@ -419,9 +430,10 @@ void Node::change_access(const login::InForce& now) {
 
 Status Node::serve() {
     const cluster::ReadState state = [this] { return cluster_state(); };
-    alerts_ = std::make_shared<alert::Alerts>(alert::Parts{
-        *statements_, *alert_queries_, *shard_, feed_, *metrics_, *disk_, self_.name, state,
-        [this] { return alert_settings(settings_.now()->settings); }, connect::connector_tables(connector_parts())});
+    alerts_ = std::make_shared<alert::Alerts>(
+        alert::Parts{*statements_, *alert_queries_, *shard_, feed_, *metrics_, *disk_, self_.name, state,
+                     [this] { return alert_settings(settings_.now()->settings); },
+                     connect::connector_tables(connector_parts()), [this] { return shard_->logged_bytes(); }});
     register_cluster_metrics(*metrics_, self_.name, state);
     register_cluster_events(*metrics_, *shard_, shards());
     register_shard_states(*metrics_, [this] { return shard_states(); });

@@ -51,6 +51,8 @@ class SchemaCopier;
 
 namespace weir::server {
 
+class FirstKeyOffer;
+
 class Node {
   public:
     // Opens everything and listens; reads its log in the background: ready() says when it serves.
@@ -116,7 +118,8 @@ class Node {
     std::shared_ptr<connect::MemoryBudget> sink_memory_;
     std::shared_ptr<connect::Connectors> connectors_;  // sinks and sources, while this node leads
     std::unique_ptr<login::Keyring> keyring_;          // changes the doors' keys
-    std::vector<auth::ApiKey> keys_;                   // those that it told last; of its thread
+    std::unique_ptr<FirstKeyOffer> first_key_;
+    std::vector<auth::ApiKey> keys_;  // those that it told last; of its thread
     std::unique_ptr<auth::Authenticator> auth_;
     std::atomic<bool> stopping_{false};
     std::unique_ptr<statement::Context> statements_;  // for the doors, alerts and other shards

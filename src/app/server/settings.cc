@@ -6,6 +6,7 @@
 #include "os/address.h"
 #include "os/clock.h"
 #include "os/usage.h"
+#include "server/first_key.h"
 #include "server/root_key.h"
 #include "server/settings_parts.h"
 #include "server/text_file.h"
@@ -285,6 +286,7 @@ class Loader {
             if (!root) return add(place_of("auth.root_key_file") + ": " + root.error().detail);
             settings.door.keys.push_back(std::move(root).value());
         }
+        if (!auth::has_unlimited_admin(settings.door.keys)) settle_first_key();
         if (settings.auth_mode == AuthMode::keys && settings.door.keys.empty())
             add(place_of("auth.mode") + " is keys, but no key is configured: set auth.keys or auth.root_key_file");
         if (!settings.door.keys.empty() && !auth::has_unlimited_admin(settings.door.keys))
@@ -293,6 +295,21 @@ class Loader {
                 " has no admin key without `streams` and `groups`, so `weir key add`, stored keys and "
                 "single sign-on will not work; without an admin for all streams, neither will backups, "
                 "node commands and `weir config reload` (SIGHUP still reloads)");
+    }
+
+    void settle_first_key() {
+        Settings& settings = loaded_.settings;
+        const Result<std::optional<auth::ApiKey>> first = read_first_key(settings.data_dir);
+        if (!first) return add(first.error().detail);
+        const std::optional<auth::ApiKey>& key = first.value();
+        if (!key) return;
+        if (std::ranges::count(settings.door.keys, key->name, &auth::ApiKey::name) > 0)
+            return add(concat(place_of("auth.keys"), ": ", key->name, " is the name of this server's first key"));
+        if (settings.is_clustered())
+            return add(concat("only this node has the first key (", key->name,
+                              "), so the other nodes of a cluster would be open: put an admin key from "
+                              "`weir key create` into the settings of every node"));
+        settings.door.keys.push_back(*key);
     }
 
     void settle_tls() {

@@ -22,7 +22,8 @@ bool changes_nothing(const Call& call, const Parameters& parameters, const Answe
         case RouteId::sql:
         case RouteId::test_connection:
         case RouteId::iceberg:
-        case RouteId::sso:  // these two know their caller only in the handler
+        case RouteId::first_key:  // these three know their caller only in the handler
+        case RouteId::sso:
         case RouteId::logout:
             return true;
         case RouteId::registry:  // look-ups and compatibility checks are POSTs too

@@ -46,6 +46,7 @@ constexpr std::string_view home_text =
     "  GET  /v1/metrics/history              metrics of the last hour and day\n"
     "  GET  /metrics                         for Prometheus\n"
     "  GET  /livez, /readyz                  for orchestrators\n"
+    "  GET  /openapi.json                    all routes, as an OpenAPI description\n"
     "\n"
     "  In a browser this address shows the page: streams, live events, metrics, SQL.\n"
     "\n"
@@ -371,6 +372,8 @@ void Loop::probe(Connection& c) {
         reply = page_shell(head, head.path());
     } else if (c.route->id == RouteId::asset) {
         reply = page_asset(head, head.path());
+    } else if (c.route->id == RouteId::openapi) {
+        reply = api_description(options_.version);
     } else if (c.route->id == RouteId::home) {
         reply.headers = "Vary: Accept\r\n";
         reply.body =

@@ -59,6 +59,7 @@ struct Parts {
     cluster::ReadState cluster;
     std::function<Reloadable()> reloadable;
     std::vector<query::ServerTable> connector_tables;  // sys.sinks and sys.sources are among them
+    std::function<std::uint64_t()> logged_bytes;       // what this node has written to its WAL since the start
 };
 
 class Watcher;

@@ -273,12 +273,17 @@ Result<std::string> Keyring::add_key(const auth::Caller& by, auth::ApiKey key, s
         if (own.key.limit != auth::RateLimit())
             return make_error(Errc::forbidden, "this key (", by.name, ") has a rate limit, so it cannot add keys");
     }
+    return store_key(key, expires_at_ms, by.name);
+}
+
+Result<std::string> Keyring::store_key(auth::ApiKey& key, std::int64_t expires_at_ms, const std::string& made_by) {
+    const Trusted trusted = parts_.settings();
     Error taken{Errc::already_exists, "key " + key.name + " already exists; remove it, or choose another name"};
     if (std::ranges::count(trusted.keys, key.name, &auth::ApiKey::name) > 0) return taken;
     std::string secret = os::random_secret();
     key.sha256 = os::Sha256().of(secret);
     key.scram = TRY(auth::make_scram_verifier(secret));
-    apply::ObjectBody body = key_body(key, expires_at_ms, by.name, lowest_format(parts_));
+    apply::ObjectBody body = key_body(key, expires_at_ms, made_by, lowest_format(parts_));
     if (const Status put = change(Step::put, key_kind, key.name, std::move(body)); !put)
         return put.error().code == Errc::conflict ? taken : put.error();
     spread();
@@ -286,6 +291,10 @@ Result<std::string> Keyring::add_key(const auth::Caller& by, auth::ApiKey key, s
 }
 
 Result<Keyring::Removed> Keyring::remove_key(const std::string& name) {
+    if (!name.empty() && name == parts_.settings().first_key)
+        return make_error(Errc::conflict, "key ", name,
+                          " is the first key, and the other keys work only while it exists: put an admin key from "
+                          "`weir key create` into the settings, run `weir config reload`, and then remove it");
     Removed removed;
     const auto present = now();
     for (const Listed& one : present->listed)

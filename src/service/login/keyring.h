@@ -50,9 +50,11 @@ class Keyring {
     bool has_started() const { return has_started_; }  // the doors have the stored keys, or shard 0 did not answer
     void reload() { (void)wish(true); }                // the settings have changed; on_change has run when it returns
 
-    // Errors of all five: those of Catalog::put_object(); not_leader, if shard 0 does not answer.
+    // Errors of all six: those of Catalog::put_object(); not_leader, if shard 0 does not answer.
     // Returns the secret. `expires_at_ms` 0: never. Errors: already_exists, conflict, forbidden.
     Result<std::string> add_key(const auth::Caller& by, auth::ApiKey key, std::int64_t expires_at_ms);
+    // The same without asking who may. It gives `key` its digest and verifier.
+    Result<std::string> store_key(auth::ApiKey& key, std::int64_t expires_at_ms, const std::string& made_by);
     struct Removed {
         std::vector<std::string> behind;     // the nodes that may not know yet
         std::vector<std::string> keys_made;  // the stored keys that it has added. They stay, since senders may use them

@@ -43,7 +43,7 @@ void add_stored_keys(const Trusted& trusted, const Stored& stored, std::int64_t 
     const bool has_admin = auth::has_unlimited_admin(trusted.keys);
     for (const auto& [name, object] : stored) {
         const auto key = name.first == key_kind ? key_of(name.second, object->body) : std::nullopt;
-        if (!key) continue;
+        if (!key || key->name == trusted.first_key) continue;
         Listed row{.key = *key, .origin = "catalog", .created_at_ms = object->created_at_ms};
         row.made_by = key_detail(object->body, "made_by");
         row.expires_at_ms = leading_number<std::int64_t>(object->body[6]);
@@ -96,7 +96,7 @@ InForce in_force(const Trusted& trusted, const Stored& stored, std::int64_t now_
     InForce out;
     out.keys = trusted.keys;
     for (const auth::ApiKey& key : trusted.keys)
-        out.listed.push_back({key, "settings"});
+        out.listed.push_back({key, key.name == trusted.first_key ? "first" : "settings"});
     add_stored_keys(trusted, stored, now_ms, out);
     add_logins(trusted, stored, now_ms, out);
     return out;

@@ -24,12 +24,13 @@ using Stored = std::vector<apply::NamedObject>;  // all keys, then all logins, e
 struct Trusted {
     std::vector<auth::ApiKey> keys;
     auth::Provider provider;
+    std::string first_key = {};  // the one of `keys` that is also stored (server/first_key.h); "": none
 };
 
 // A row of sys.keys: a key, or a user of single sign-on who is logged in.
 struct Listed {
     auth::ApiKey key;
-    std::string origin;  // settings, catalog or oidc
+    std::string origin;  // settings, first, catalog or oidc
     std::string state = "active";
     std::string user = {};
     std::int64_t created_at_ms = 0, expires_at_ms = 0;  // 0: none

@@ -48,6 +48,20 @@ TEST_CASE("a disk alerts by its trend, but not for one large file") {
     CHECK(disk(0.25, 0, firing) == "ok");
 }
 
+TEST_CASE("a disk that other programs fill alerts only shortly before it is full") {
+    const auto disk = [](double used_mib_a_check, double logged_mib_a_check) {
+        Health health;
+        for (int i = 0; i <= 30; ++i) {
+            health.free_bytes.emplace_back(i * 10'000, (73 * 1024 + (30 - i) * used_mib_a_check) * (1 << 20));
+            health.logged_bytes.push_back(i * logged_mib_a_check * (1 << 20));
+        }
+        return verdict("sys.disk_space", health, {});
+    };
+    CHECK(disk(200, 1) == "ok");
+    CHECK(disk(200, 100).find("will be full in 1 h") != std::string::npos);
+    CHECK(disk(1000, 1).find("will be full in 12 m") != std::string::npos);
+}
+
 TEST_CASE("an old transaction alerts with its id") {
     Health health;
     CHECK(verdict("sys.transaction_open", health) == "ok");

@@ -168,6 +168,9 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
                                               {RouteId::backup, "a"},
                                               {RouteId::add_key, "a"},
                                               {RouteId::remove_key, "a"},
+                                              {RouteId::first_key_offer, "r"},
+                                              {RouteId::first_key, "all"},
+                                              {RouteId::openapi, "all"},
                                               {RouteId::login, "r"},
                                               {RouteId::logout, "cookie"},
                                               {RouteId::sso, "cookie"},
@@ -233,11 +236,11 @@ TEST_CASE("a sender and a limited admin get only the routes that are listed for 
     Authenticator auth({key("s", Role::sender, "sender"), limited}, metrics, clock);
     const std::set<RouteId> of_a_stream{RouteId::ingest, RouteId::resend,    RouteId::stream, RouteId::events,
                                         RouteId::event,  RouteId::histogram, RouteId::tail};
-    const std::set<RouteId> filtered{RouteId::sql,         RouteId::streams,    RouteId::views,   RouteId::view_tail,
-                                     RouteId::socket,      RouteId::queries,    RouteId::query,   RouteId::cluster,
-                                     RouteId::dashboards,  RouteId::dashboard,  RouteId::get_sql, RouteId::otlp,
-                                     RouteId::elastic,     RouteId::influx,     RouteId::groups,  RouteId::group,
-                                     RouteId::reset_group, RouteId::drop_group, RouteId::login};
+    const std::set<RouteId> filtered{
+        RouteId::sql,     RouteId::streams,     RouteId::views,      RouteId::view_tail,  RouteId::socket,
+        RouteId::queries, RouteId::query,       RouteId::cluster,    RouteId::dashboards, RouteId::dashboard,
+        RouteId::get_sql, RouteId::otlp,        RouteId::elastic,    RouteId::influx,     RouteId::groups,
+        RouteId::group,   RouteId::reset_group, RouteId::drop_group, RouteId::login,      RouteId::first_key_offer};
     for (const Route& route : routes) {
         if (route.needs == Permission::open || route.needs == Permission::any_key) continue;
         const auto status = [&](const std::string& secret, const char* name) {

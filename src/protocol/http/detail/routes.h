@@ -1,5 +1,6 @@
 // The one table of routes: what there is, who may use it, where it runs and what handles it. A new route is a RouteId,
-// a Handler and a row; the loop, the pool, keys, metrics and `Allow` all read the row.
+// a Handler and a row; the loop, the pool, keys, metrics and `Allow` all read the row. It also needs an operation in
+// web-ui/api/, the OpenAPI description.
 #pragma once
 
 #include "base/limits.h"
@@ -63,6 +64,8 @@ enum class RouteId : std::uint8_t {
     test_connection,
     add_key,
     remove_key,
+    first_key_offer,
+    first_key,
     login,
     logout,
     sso,
@@ -73,6 +76,7 @@ enum class RouteId : std::uint8_t {
     history,
     livez,
     readyz,
+    openapi,
     home,
     shell,
     asset,
@@ -125,7 +129,7 @@ Handler handle_cluster, handle_add_node, handle_remove_node, handle_replace_node
 Handler handle_add_shard, handle_remove_shard;
 Handler handle_groups, handle_group, handle_reset_group, handle_drop_group;
 Handler handle_reload, handle_test_connection;
-Handler handle_add_key, handle_remove_key;
+Handler handle_add_key, handle_remove_key, handle_first_key_offer, handle_first_key;
 Handler handle_login_ways, handle_log_in, handle_log_out, handle_begin_sso, handle_finish_sso, handle_leave_sso;
 Handler handle_registry, handle_iceberg;
 Handler handle_metrics, handle_history;
@@ -241,6 +245,11 @@ inline constexpr auto routes = std::to_array<Route>({
                 handle_test_connection),
     admin_route(RouteId::add_key, "add_key", "POST", "/v1/keys/{key}", handle_add_key),
     admin_route(RouteId::remove_key, "remove_key", "DELETE", "/v1/keys/{key}", handle_remove_key),
+    {RouteId::first_key_offer, "first_key_offer", "GET", "/v1/first-key", Permission::read, Scope::filtered,
+     Place::pool, handle_first_key_offer},
+    // The handler checks the token.
+    {RouteId::first_key, "first_key", "POST", "/v1/first-key", Permission::open, Scope::filtered, Place::pool,
+     handle_first_key, limits::kib},
     {RouteId::login, "login", "GET", "/login", Permission::open, Scope::filtered, Place::pool, handle_login_ways},
     {RouteId::login, "login", "POST", "/login", Permission::read, Scope::filtered, Place::pool, handle_log_in},
     {RouteId::logout, "logout", "DELETE", "/login", Permission::open, Scope::filtered, Place::pool, handle_log_out},
@@ -269,6 +278,7 @@ inline constexpr auto routes = std::to_array<Route>({
     {RouteId::socket, "socket", "GET", "/v1/ws", Permission::read, Scope::filtered, Place::live},
     open_route(RouteId::livez, "livez", "/livez"),
     open_route(RouteId::readyz, "readyz", "/readyz"),
+    open_route(RouteId::openapi, "openapi", "/openapi.json"),
     open_route(RouteId::home, "home", "/"),
     // The page: each of its views has an address (web-ui/src/pages.ts).
     open_route(RouteId::asset, "asset", "/assets/*"),

@@ -1,7 +1,10 @@
-// POST and DELETE /v1/keys/{key}. sys.keys lists them.
+// POST and DELETE /v1/keys/{key}, and /v1/first-key. sys.keys lists them.
+#include "auth/activity.h"
+#include "base/ascii.h"
 #include "base/json_text.h"
 #include "base/text.h"
 #include "http/detail/call.h"
+#include "http/detail/json_object.h"
 #include "http/detail/read_wait.h"
 #include "login/keyring.h"
 #include "record/time.h"
@@ -42,12 +45,55 @@ Result<std::int64_t> expiry_parameter(const Parameters& parameters, std::int64_t
     return bad_input("expires must be a duration such as 30d, or a date or time, within the next 100 years");
 }
 
+Result<std::string> first_key_token_file(const RouteContext& context) {
+    if (!context.options.first_key_token_file) return Error{Errc::conflict, "this server offers no first key"};
+    return context.options.first_key_token_file();
+}
+
 }  // namespace
+
+Result<Answer> handle_first_key_offer(const RouteContext& context, const Call&, const Parameters& parameters, Reply&) {
+    TRY(check_known(parameters, {}));
+    const std::string file = TRY(first_key_token_file(context));
+    return json_answer({{"token_file", file}});
+}
+
+// The token is in the body, because proxies and the audit trail record addresses.
+Result<Answer> handle_first_key(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    constexpr const char* wanted = R"(the body must be {"name": "...", "token": "..."})";
+    auth::Authenticator& keys = context.statements.auth;
+    TRY(check_known(parameters, {}));
+    TRY(keys.check_changes(call.caller, call.route->pattern));
+    const Json body = TRY(read_json_object(call.body, wanted));
+    const auto name_at = body.find("name"), token_at = body.find("token");
+    if (name_at == body.end() || token_at == body.end() || !name_at->is_string() || !token_at->is_string())
+        return bad_input(wanted);
+    const std::string name = name_at->get<std::string>(), token = token_at->get<std::string>();
+    TRY(auth::check_key_name(name));
+    TRY(first_key_token_file(context));
+    const Result<std::string> secret = context.options.make_first_key(trimmed(token), name);
+    if (!secret && secret.error().code == Errc::forbidden)
+        keys.note(auth::Failure::wrong_key, call.caller, call.route->pattern);
+    if (!secret) return secret.error();
+    keys.activity().note_change({call.caller.peer, name, auth::Role::admin}, "first_key", name, "POST /v1/first-key");
+    keys.activity().store();
+    return json_answer({{"name", name},
+                        {"role", "admin"},
+                        {"key", secret.value()},
+                        {"warning", "from now on, senders and readers without a key are refused"}});
+}
 
 Result<Answer> handle_add_key(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
     TRY(check_known(parameters, {"role", "streams", "groups", "events_per_second", "bytes_per_second", "expires"}));
     login::Keyring& keyring = *TRY(keyring_for(context, call));
     TRY(auth::check_key_name(call.parameter));
+    if (call.rules->keys.empty()) {
+        const std::string file = TRY(first_key_token_file(context));
+        return make_error(Errc::conflict,
+                          "this server has no key yet. The first one is an admin's, and senders without a key will "
+                          "stop when it exists. To make it, run on the server's machine: weir key add ",
+                          call.parameter, " --role admin --token-file ", file);
+    }
     const auto role = auth::parse_role(parameter(parameters, "role").value_or(""));
     if (!role) return bad_input("role must be sender, reader, writer or admin");
     auth::ApiKey key{call.parameter, {}, *role, TRY(scope_parameter(parameters, "streams", {}))};

@@ -80,6 +80,12 @@ Answer page_shell(const RequestHead& head, std::string_view path) {
             .body = with_replaced(inflated(*index), placeholder, folder)};
 }
 
+Answer api_description(std::string_view version) {
+    const page::File* file = page::find("openapi.json");
+    CHECK(file != nullptr);
+    return {.content_type = file->content_type, .body = with_replaced(inflated(*file), "@version@", version)};
+}
+
 Answer page_asset(const RequestHead& head, std::string_view path) {
     CHECK(path.starts_with(assets));
     path.remove_prefix(assets.size());

@@ -26,5 +26,7 @@ bool wants_html(std::string_view accept);
 Answer page_shell(const RequestHead& head, std::string_view path);
 // A file; `path` is "/assets/VERSION/NAME". Another version, or no such name: 404.
 Answer page_asset(const RequestHead& head, std::string_view path);
+// The OpenAPI description, which is built with the page from web-ui/api/. `version` is the program's.
+Answer api_description(std::string_view version);
 
 }  // namespace weir::http

@@ -19,6 +19,8 @@ using Found = std::vector<Finding>;
 
 constexpr double free_bytes_min = 512 << 20;
 constexpr double full_within_ms = 4 * 3'600'000;
+constexpr double full_by_others_within_ms = 20 * 60'000;
+constexpr double stored_per_logged_max = 20;  // segments, dedup ids, views and derived streams together
 constexpr std::int64_t certificate_within_ms = 7 * std::int64_t{86'400'000};
 constexpr std::int64_t bad_events_min = 10;  // and one in a hundred
 constexpr std::int64_t hot_factor = 4;       // times the average of the other partitions, and one event a millisecond
@@ -92,7 +94,8 @@ Findings check_majority(const Health& health, const State&) {
 }
 
 // One large file is no trend, so both halves of the span must predict it. Once it is found, it stays until the
-// prediction for the whole span has doubled.
+// prediction for the whole span has doubled. Ingest goes on for hours, but a build or a download on the same disk
+// soon ends, so what ingest cannot explain is predicted less far ahead.
 Findings check_disk(const Health& health, const State& state) {
     const auto& samples = health.free_bytes;
     if (samples.empty()) return std::nullopt;
@@ -109,9 +112,13 @@ Findings check_disk(const Health& health, const State& state) {
         return left / used * static_cast<double>(samples[to].first - samples[from].first);
     };
     const std::size_t middle = trend_checks / 2;
+    const auto& logged = health.logged_bytes;
+    const bool is_by_others =
+        !logged.empty() && (logged.back() - logged.front()) * stored_per_logged_max < samples.front().second - left;
+    const double within_ms = is_by_others ? full_by_others_within_ms : full_within_ms;
     const bool fills = state.instances.empty()
-                           ? std::max(full_in_ms(0, middle), full_in_ms(middle, trend_checks)) < full_within_ms
-                           : full_in_ms(0, trend_checks) < 2 * full_within_ms;
+                           ? std::max(full_in_ms(0, middle), full_in_ms(middle, trend_checks)) < within_ms
+                           : full_in_ms(0, trend_checks) < 2 * within_ms;
     return fills ? finding(", and will be full in " + people_duration_ms(full_in_ms(0, trend_checks))) : Found();
 }
 

@@ -164,9 +164,14 @@ void read_node_health(const Parts& parts, Health& health) {
     health.reloadable = parts.reloadable();
     health.cluster = parts.cluster();
     health.leaderless = leaderless_shards(parts.statements.shards);
-    if (const auto free_bytes = parts.disk.free_bytes(parts.own_shard.data_dir()))
+    if (const auto free_bytes = parts.disk.free_bytes(parts.own_shard.data_dir())) {
         health.free_bytes.emplace_back(monotonic_ms, static_cast<double>(free_bytes.value()));
-    if (health.free_bytes.size() > trend_checks + 1) health.free_bytes.pop_front();
+        health.logged_bytes.push_back(static_cast<double>(parts.logged_bytes()));
+    }
+    if (health.free_bytes.size() > trend_checks + 1) {
+        health.free_bytes.pop_front();
+        health.logged_bytes.pop_front();
+    }
     auto& unapplied = health.unapplied;
     if (unapplied.size() < unapplied_max) unapplied.emplace_back(monotonic_ms, parts.own_shard.committed());
     while (!unapplied.empty() && unapplied.front().second <= parts.own_shard.visible())

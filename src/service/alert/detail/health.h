@@ -62,6 +62,7 @@ struct Health {
     cluster::ClusterState cluster;
     std::vector<cluster::ClusterState> leaderless;           // other shards, if this is the first one that has a leader
     std::deque<std::pair<std::int64_t, double>> free_bytes;  // with their monotonic ms; oldest first
+    std::deque<double> logged_bytes;                         // by this node, at the same times
     std::deque<std::pair<std::int64_t, LogIndex>> unapplied;  // what was committed at these times, and is not visible
     std::int64_t query_lag_ms = 0;
 

@@ -1,0 +1,238 @@
+// The routes that applications use: events, SQL, streams, views, saved queries, dashboards and consumer groups.
+import { anyObject, type Bodies, bytes, choice, count, flag, header, integer, json, list, object, ok, operationsOf, orNull, type Paths, problem, query, ref, response, segment, text } from "./parts.ts";
+import { appliedIndex } from "./schemas.ts";
+
+const events = operationsOf("Events");
+const sql = operationsOf("SQL");
+const streams = operationsOf("Streams and views");
+const saved = operationsOf("Saved queries and dashboards");
+const groups = operationsOf("Consumer groups");
+
+const stream = segment("stream", "The stream's name.", "orders");
+const savedQuery = segment("query", "The saved query's name.", "revenue");
+const dashboard = segment("dashboard", "The dashboard's name.", "shop");
+const group = segment("group", "The group's name.", "billing");
+const where = query("where", "An SQL condition that the events must satisfy.");
+const from = query("from", "A cursor, beginning, end, or an RFC 3339 time.", text(), "beginning");
+const moment = "An RFC 3339 time, milliseconds since 1970, or an age such as 15m.";
+const lastEventId = header("Last-Event-ID", "The id of the last message that was received. It replaces from.");
+const eventStream: Bodies = { "text/event-stream": text() };
+
+const sqlOptions = [
+  query("format", "The form of the result. Without it, the result is a SqlResult.", choice(["ndjson", "csv", "excel", "parquet", "JSON", "JSONEachRow", "CSVWithNames"])),
+  query("timeout_ms", "The time limit. A JSON body has it as a member instead.", count(1)),
+  query("max_rows", "The row limit. A JSON body has it as a member instead.", count(1)),
+  query("min_index", "Waits until the server has applied this applied_index. A JSON body has it as a member instead."),
+];
+const sqlResult = {
+  200: response(
+    "The result. Rows are streamed, and an error in the middle breaks the connection.",
+    { ...json({ anyOf: [ref("SqlResult"), ref("SqlObjects")] }), "application/x-ndjson": text(), "text/csv": text(), "application/vnd.apache.parquet": bytes },
+    { "X-Truncated": "In formats that have only rows: there were more than max_rows.", "X-Warning": "In those formats: a warning." },
+  ),
+};
+
+export const dataPaths: Paths = {
+  "/v1/streams/{stream}/events": {
+    post: events({
+      id: "sendEvents",
+      summary: "Store events",
+      about: "It answers when they are on disk. The first event creates a stream that does not exist. A body can have 64 MiB, and may be compressed with gzip or zstd.",
+      role: "sender",
+      parameters: [
+        stream,
+        query("dry_run", "Says what would happen, and stores nothing.", flag()),
+        query("each", "The path of an array, such as $.metrics. Each of its elements becomes an event."),
+        header("Idempotency-Key", "For 24 hours, the same key with the same body returns the first response again.", text(undefined, { minLength: 1, maxLength: 256 })),
+      ],
+      body: {
+        ...json({ anyOf: [anyObject("One event."), list(anyObject(), "A batch of events.")] }),
+        "application/x-ndjson": text("One object on each line."),
+        "text/csv": text("A header, and one event in each row."),
+        "application/cloudevents+json": anyObject(),
+        "application/cloudevents-batch+json": list(anyObject()),
+      },
+      responses: {
+        200: response("Everything that was not rejected is on disk. Look at rejected.", json(ref("IngestResult")), { "Idempotency-Replayed": "This is the response to an earlier request." }),
+        400: response("All events were rejected, or the request itself is wrong.", { ...json(ref("IngestResult")), ...problem }),
+        409: response("With Retry-After: a request with this Idempotency-Key is still running. Otherwise the name belongs to something that takes no events.", problem),
+        422: response("This Idempotency-Key was used for another body.", problem),
+        504: response("Some or all events may be stored. Send them again if they have ids or the request has an Idempotency-Key.", problem),
+      },
+      fails: [404, 429],
+    }),
+    get: events({
+      id: "readEvents",
+      summary: "Read events from a cursor on",
+      role: "reader",
+      parameters: [stream, from, query("limit", "The most events to return.", count(1, 10_000)), query("last", "Returns the newest events. It does not go with where.", count(1, 10_000)), where],
+      responses: ok(ref("EventPage")),
+      fails: [404, 504],
+    }),
+  },
+  "/v1/streams/{stream}/event": {
+    get: events({
+      id: "readEvent",
+      summary: "Read the bytes of one event",
+      role: "reader",
+      parameters: [stream, query("partition!", "Its partition.", count(0), 0), query("offset!", "Its offset.", count(0), 0), query("bytes", "Returns only the first ones.", count(0))],
+      responses: { 200: response("The bytes that were sent.", { "application/octet-stream": bytes }, { "Weir-Event-Bytes": "The event's whole size.", "Weir-Append-Time": "When it arrived." }) },
+      fails: [404],
+    }),
+  },
+  "/v1/streams/{stream}/tail": {
+    get: events({
+      id: "followStream",
+      summary: "Follow events as they arrive",
+      role: "reader",
+      parameters: [stream, from, where, lastEventId],
+      responses: { 200: response("Server-sent events, without an end.", eventStream) },
+      fails: [404],
+    }),
+  },
+  "/v1/ws": {
+    get: events({
+      id: "openWebSocket",
+      summary: "Follow many streams and views over one WebSocket",
+      role: "reader",
+      responses: { 101: response("The connection is a WebSocket now.") },
+      fails: [426],
+    }),
+  },
+  "/v1/streams/{stream}/histogram": {
+    get: events({
+      id: "countEventsOverTime",
+      summary: "Count events by their time of arrival",
+      role: "reader",
+      parameters: [stream, query("from", moment, text(), "15m"), query("to", moment), query("buckets", "How many buckets to aim for.", count(1, 1000))],
+      responses: ok(ref("Histogram")),
+      fails: [404],
+    }),
+  },
+  "/v1/streams/{stream}/dead-letters/resend": {
+    post: events({
+      id: "resendDeadLetters",
+      summary: "Correct dead letters and send them again",
+      about: "One request handles up to 500.",
+      role: "writer",
+      parameters: [stream],
+      body: json(ref("ResendRequest")),
+      responses: ok(ref("ResendResult")),
+      fails: [404, 409, 504],
+    }),
+  },
+  "/v1/sql": {
+    post: sql({
+      id: "runStatement",
+      summary: "Run a statement",
+      about: "INSERT needs a writer, and CREATE, ALTER and DROP need an admin.",
+      role: "reader",
+      parameters: sqlOptions,
+      body: { ...json(ref("SqlRequest")), "text/plain": text("The statement.", { examples: ["SELECT count(*) FROM orders"] }) },
+      responses: sqlResult,
+      fails: [404, 409, 504],
+    }),
+    get: sql({
+      id: "runQuery",
+      summary: "Run a query",
+      role: "reader",
+      parameters: [query("query!", "A statement that only reads.", text(), "SELECT * FROM orders"), ...sqlOptions],
+      responses: sqlResult,
+      fails: [404, 409, 504],
+    }),
+  },
+  "/v1/streams": {
+    get: streams({
+      id: "listStreams",
+      summary: "List streams",
+      role: "reader",
+      parameters: [
+        query("prefix", "Only names that begin with this."),
+        query("sort", "The order; - is for descending.", choice(["name", "events", "bytes", "created_at"].flatMap((by) => [by, `-${by}`]))),
+        query("limit", "The size of a page.", count(1, 10_000, 100)),
+        query("after", "The next of the page before."),
+        query("fields", "The members to return, with commas between them.", text(), "name,events"),
+        query("partial", "Names shards that are down in missing_shards, instead of failing.", flag()),
+      ],
+      responses: ok(object({ streams: list(ref("ListedStream")), "missing_shards?": list(integer()), next: orNull(text()) })),
+    }),
+  },
+  "/v1/streams/{stream}": {
+    get: streams({ id: "getStream", summary: "Get a stream's columns, settings and counters", role: "reader", parameters: [stream], responses: ok(ref("Stream")), fails: [404] }),
+  },
+  "/v1/views": {
+    get: streams({ id: "listViews", summary: "List views", role: "reader", responses: ok(object({ views: list(anyObject("A row of sys.views.")) })) }),
+  },
+  "/v1/views/{view}/tail": {
+    get: streams({
+      id: "followView",
+      summary: "Follow a view's rows as they change",
+      role: "reader",
+      parameters: [segment("view", "The view's name.", "per_minute"), query("from", "The id of a message, beginning, or end."), lastEventId],
+      responses: { 200: response("Server-sent events, without an end.", eventStream) },
+      fails: [404],
+    }),
+  },
+  "/v1/queries": {
+    get: saved({ id: "listQueries", summary: "List saved queries", role: "reader", responses: ok(object({ queries: list(ref("SavedQuery")) })) }),
+  },
+  "/v1/queries/{query}": {
+    get: saved({ id: "getQuery", summary: "Get a saved query", role: "reader", parameters: [savedQuery], responses: ok(ref("SavedQuery")), fails: [404] }),
+    put: saved({ id: "saveQuery", summary: "Save a query", role: "writer", parameters: [savedQuery], body: json(ref("QueryDefinition")), responses: ok(ref("Changed")), fails: [404, 409, 504] }),
+    delete: saved({ id: "deleteQuery", summary: "Delete a saved query", role: "writer", parameters: [savedQuery], responses: ok(ref("Changed")), fails: [404, 504] }),
+  },
+  "/v1/dashboards": {
+    get: saved({ id: "listDashboards", summary: "List dashboards", role: "reader", responses: ok(object({ dashboards: list(ref("ListedDashboard")) })) }),
+  },
+  "/v1/dashboards/{dashboard}": {
+    get: saved({ id: "getDashboard", summary: "Get a dashboard", role: "reader", parameters: [dashboard], responses: ok(ref("Dashboard")), fails: [404] }),
+    put: saved({ id: "saveDashboard", summary: "Save a dashboard", role: "writer", parameters: [dashboard], body: json(ref("DashboardDefinition")), responses: ok(ref("Changed")), fails: [404, 409, 504] }),
+    delete: saved({ id: "deleteDashboard", summary: "Delete a dashboard", role: "writer", parameters: [dashboard], responses: ok(ref("Changed")), fails: [404, 504] }),
+  },
+  "/v1/dashboards/{dashboard}/link": {
+    post: saved({
+      id: "shareDashboard",
+      summary: "Create or replace a dashboard's link",
+      role: "admin",
+      parameters: [dashboard],
+      responses: ok(object({ name: text(), link: text("The link's secret."), applied_index: appliedIndex })),
+      fails: [404, 409, 504],
+    }),
+    delete: saved({ id: "unshareDashboard", summary: "Revoke a dashboard's link", role: "admin", parameters: [dashboard], responses: ok(ref("Changed")), fails: [404, 504] }),
+  },
+  "/v1/dashboards/{dashboard}/shared": {
+    get: saved({
+      id: "openSharedDashboard",
+      summary: "Open a dashboard by its link",
+      role: "none",
+      parameters: [dashboard, query("link!", "The link's secret."), query("tile", "Returns this tile's result instead.", count(0))],
+      responses: ok({ anyOf: [ref("Dashboard"), ref("SqlResult")] }),
+      fails: [404, 504],
+    }),
+  },
+  "/v1/groups": {
+    get: groups({ id: "listGroups", summary: "List consumer groups with their lag", role: "reader", responses: ok(object({ groups: list(ref("Group")) })) }),
+  },
+  "/v1/groups/{group}": {
+    get: groups({ id: "getGroup", summary: "Get a group's members and offsets", role: "reader", parameters: [group], responses: ok(ref("GroupDetails")), fails: [404] }),
+    delete: groups({ id: "deleteGroup", summary: "Delete a group that has no members", role: "writer", parameters: [group], responses: ok(object({ name: text() })), fails: [404, 409, 504] }),
+  },
+  "/v1/groups/{group}/reset": {
+    post: groups({
+      id: "resetGroup",
+      summary: "Set the offsets of a group that has no members",
+      about: "Give either to or offset.",
+      role: "writer",
+      parameters: [
+        group,
+        query("to", "beginning, end, a time, or an age such as 15m.", text(), "beginning"),
+        query("offset", "The offset to commit.", count(0)),
+        query("stream", "Only this stream.", text(), "orders"),
+        query("partition", "Only this partition.", count(0)),
+        query("dry_run", "Says what would happen, and changes nothing.", flag()),
+      ],
+      responses: ok(object({ offsets: list(object({ stream: text(), partition: integer(), before: orNull(integer()), committed: integer(), lag: integer() })) })),
+      fails: [404, 409, 504],
+    }),
+  },
+};
