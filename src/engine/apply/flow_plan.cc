@@ -624,18 +624,15 @@ Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& 
     return plan;
 }
 
-Status check_decimal_sources(int semantics, const std::string& stream, const std::vector<sql::Join>& joins,
-                             std::string_view text, const sql::FindStream& find) {
+Status check_decimal_sources(int semantics, const std::vector<sql::ColumnRead>& reads, const sql::FindStream& find) {
     if (semantics == 0 || semantics >= 5) return {};
-    std::vector<record::StreamPtr> sources{find(stream)};
-    for (const Join& join : joins)
-        sources.push_back(find(join.name));
-    std::erase(sources, nullptr);
-    for (const record::StreamPtr& source : sources)
-        for (const record::Column& column : source->schema.columns)
-            if (column.is_exact() && sql::may_read(text, column.name))
-                return refusal_at(-1, "column ", column.name, " of ", source->name,
-                                  " is a DECIMAL, which needs SEMANTICS 5: leave SEMANTICS out");
+    for (const sql::ColumnRead& read : reads) {
+        const record::StreamPtr source = find(read.table);
+        const int column = source == nullptr ? -1 : source->schema.column(read.column);
+        if (column >= 0 && source->schema.columns[static_cast<std::size_t>(column)].is_exact())
+            return refusal_at(-1, "column ", read.column, " of ", read.table,
+                              " is a DECIMAL, which needs SEMANTICS 5: leave SEMANTICS out");
+    }
     return {};
 }
 
@@ -643,9 +640,8 @@ Result<sql::CreateStream> settle_flow(const sql::CreateStream& statement, const 
                                       const sql::FindStream& find, Format in_force) {
     const int needed = statement.query->semantics, said = statement.query->is_semantics_implied ? 0 : needed;
     if (needed >= 4) TRY(require_format(in_force, static_cast<Format>(needed), concat("SEMANTICS ", needed)));
-    const std::string text = statement.query->is_from_topic ? "" : sql::query_text(*statement.query);  // it only copies
-    for (const sql::FlowQuery* select : statement.query->selects())
-        TRY(check_decimal_sources(said, select->stream, select->joins, text, find));
+    if (said != 0 && !statement.query->is_from_topic)  // that only copies
+        TRY(check_decimal_sources(said, TRY(sql::flow_reads(*statement.query, find)), find));
     if (said != 0) return settled_as(said, statement, present, find);
     const int newest = std::max(sql::newest_semantics(in_force), 3);
     const int before = present != nullptr && present->query ? std::max(present->query->semantics, 3) : newest;

@@ -6,6 +6,7 @@
 #include "base/result.h"
 #include "record/stream.h"
 #include "sql/joined_row.h"
+#include "sql/reads.h"
 #include "sql/row_plan.h"
 #include "sql/statement.h"
 #include "stream/aggregation.h"
@@ -73,10 +74,9 @@ struct FlowPlan {
 Result<FlowPlan> plan_flow(const sql::CreateStream& statement, const sql::FindStream& find);
 Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& statement, const sql::FindStream& find);
 
-// Refuses a new flow that asks for a SEMANTICS before 5, if its `text` may read an exact DECIMAL. 0: it asks for none.
+// Refuses a new flow that asks for a SEMANTICS before 5, if it reads an exact DECIMAL. 0: it asks for none.
 // Errors: invalid_argument.
-Status check_decimal_sources(int semantics, const std::string& stream, const std::vector<sql::Join>& joins,
-                             std::string_view text, const sql::FindStream& find);
+Status check_decimal_sources(int semantics, const std::vector<sql::ColumnRead>& reads, const sql::FindStream& find);
 
 // CREATE ... AS SELECT as it was sent, to the definition that is stored: with its columns, and with what it takes over
 // from its source. `present`: the definition that it replaces, or null. Errors: as plan_flow(); recovering (it

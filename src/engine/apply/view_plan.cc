@@ -258,6 +258,12 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
         input.sql = concat("CASE WHEN (", expressions.back().sql, "\n) THEN (", input.sql, "\n) END");
         return {};
     };
+    const auto called = [&stream](std::string_view function, const stream::Input& input) {
+        const auto column = static_cast<std::size_t>(input.column);
+        return stream::Input{
+            -1, sql::call_with(function,
+                               input.column < 0 ? input.sql : sql::quoted_name(stream.schema.columns[column].name))};
+    };
     const auto told_type = [&](const std::string& text) { return flow.type_of(text, shape); };
 
     std::vector<SlotType> slot_types;
@@ -284,24 +290,17 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
         bool has_by = item.aggregate == sql::AggregateKind::arg_max || item.aggregate == sql::AggregateKind::arg_min;
         std::string by_type;
         if (has_by) aggregate.by = TRY(input_of(item.second_sql, item.second_places, by_type));
-        // As in a query, text from JSON that says a number is ordered as that number.
-        const bool is_extreme = item.aggregate == sql::AggregateKind::min || item.aggregate == sql::AggregateKind::max;
         const std::string told = is_distinct ? "" : told_type(item.argument_sql);
-        const std::string ordered = has_by ? told_type(item.second_sql) : is_extreme ? told : "";
-        if (statement.semantics >= 3 && (ordered == sql::some_json || ordered == sql::some_document)) {
-            aggregate.by.sql =
-                (has_by ? "weir_json_order(" + aggregate.by.sql : "weir_json_key(" + aggregate.input.sql) + "\n)";
+        const sql::AggregateArguments taken = sql::aggregate_arguments(
+            item.aggregate, told, has_by ? told_type(item.second_sql) : "", statement.semantics);
+        if (!taken.order.empty()) {  // the operator then keeps the value of the least or greatest key
+            aggregate.by = called(taken.order, has_by ? aggregate.by : aggregate.input);
             if (item.aggregate == sql::AggregateKind::min) aggregate.kind = stream::Aggregate::arg_min;
             if (item.aggregate == sql::AggregateKind::max) aggregate.kind = stream::Aggregate::arg_max;
             has_by = true;
         }
-        aggregate.is_exact = sql::sums_exactly(item.aggregate, told);
-        const int column = aggregate.input.column;
-        const std::string given = column < 0
-                                      ? aggregate.input.sql
-                                      : sql::quoted_name(stream.schema.columns[static_cast<std::size_t>(column)].name);
-        if (std::string converted = sql::aggregate_argument(item.aggregate, told, given); converted != given)
-            aggregate.input = {-1, std::move(converted)};
+        if (!taken.convert.empty()) aggregate.input = called(taken.convert, aggregate.input);
+        aggregate.is_exact = taken.is_exact;
         if (aggregate.is_exact) type.clear();
         if (aggregate.kind == stream::Aggregate::count_star && !item.filter_sql.empty()) {
             aggregate.kind = stream::Aggregate::count;

@@ -1,6 +1,9 @@
 // ALTER COLUMN, RENAME COLUMN and DROP COLUMN. A column is only a way to read events, so no stored byte changes.
+#include "sql/alter_columns.h"
+
 #include "record/time_rule.h"
 #include "sql/detail/parsers.h"
+#include "sql/reads.h"
 
 #include <algorithm>
 
@@ -9,25 +12,26 @@ namespace {
 
 using ChangeKind = AlterStream::ColumnChange::Kind;
 
-// The tokens of `text` that may name this column.
-std::vector<Token> mentions(std::string_view text, std::string_view column) {
-    std::vector<Token> found;
-    bool is_alias = false;
-    for (Token token = next_token(text, 0); token.kind != TokenKind::end;) {
-        const Token next = next_token(text, token.end());
-        if (token.is_name() && !is_alias && !next.is("(") && same_word(token_value(token), column))
-            found.push_back(token);
-        is_alias = token.is_word("AS");
-        token = next;
-    }
-    return found;
+std::vector<NamedShape> check_sources(const CreateStream& stream) {
+    TableShape shape = stream_shape(stream.name, stream.schema);
+    for (auto& column : shape.columns)  // a CHECK reads no members by their bare names
+        column.second.clear();
+    return {{stream.name, std::move(shape)}};
 }
 
-void rename_in(std::string& text, const std::string& from, const std::string& to) {
-    const std::string before = text;
-    const std::vector<Token> tokens = mentions(before, from);
-    for (auto token = tokens.rbegin(); token != tokens.rend(); ++token)
-        text.replace(token->position, token->text.size(), quoted_if_needed(to));
+Status rename_in_checks(CreateStream& stream, const std::string& from, const std::string& to, std::int64_t position) {
+    const std::vector<NamedShape> sources = check_sources(stream);
+    for (record::Column& column : stream.schema.columns) {
+        for (std::string* check : {&column.check_sql, &column.check_as_written}) {
+            if (check->empty()) continue;
+            auto renamed = renamed_in_expression(*check, sources, {stream.name, {{from, to}}});
+            if (!renamed)
+                return error_at(position, concat("the CHECK of column ", column.name, ": ", renamed.error().detail),
+                                renamed.error().code);
+            *check = std::move(renamed).value();
+        }
+    }
+    return {};
 }
 
 // Empty: the column does not decide where an event is stored.
@@ -41,11 +45,13 @@ Status drop_column(CreateStream& stream, int index, std::int64_t position) {
     record::Schema& schema = stream.schema;
     const std::string name = schema.columns[static_cast<std::size_t>(index)].name;
     if (schema.columns.size() == 1) return error_at(position, "a stream needs at least one column");
+    const std::vector<NamedShape> sources = check_sources(stream);
     schema.columns.erase(schema.columns.begin() + index);
     stream.check_places.erase(stream.check_places.begin() + index);
     stream.default_places.erase(stream.default_places.begin() + index);
     for (const record::Column& other : schema.columns)
-        if (!mentions(other.stated_check(), name).empty())
+        if (!other.stated_check().empty() &&
+            find_named(TRY(expression_reads(other.stated_check(), sources)).columns, name, &ColumnRead::column))
             return error_at(
                 position,
                 concat("the CHECK of column ", other.name, " reads ", name, ": drop or change that CHECK first"),
@@ -134,10 +140,8 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
         case ChangeKind::name:
             if (const int other = schema.column(to.name); other >= 0 && other != index)
                 return error_at(change.to.position, "there is a column " + to.name + " already");
+            TRY(rename_in_checks(stream, before.name, to.name, change.to.position));
             column.name = to.name;
-            for (record::Column& any : schema.columns)
-                for (std::string* check : {&any.check_sql, &any.check_as_written})
-                    rename_in(*check, before.name, to.name);
             return {};
         case ChangeKind::drop:
             break;
@@ -167,15 +171,6 @@ std::vector<std::string> changed_columns(const record::Schema& from, const recor
         if (now == to.columns.end() || !reads_alike(column, *now)) names.push_back(column.name);
     }
     return names;
-}
-
-bool may_read(std::string_view text, std::string_view column) {
-    bool begins_item = false;
-    for (Token token = next_token(text, 0); token.kind != TokenKind::end; token = next_token(text, token.end())) {
-        if ((token.is("*") && begins_item) || token.is_word("NATURAL")) return true;
-        begins_item = token.is_one_of({"SELECT", "DISTINCT", "ALL"}) || token.is(",") || token.is(".");
-    }
-    return !mentions(text, column).empty();
 }
 
 }  // namespace weir::sql

@@ -101,14 +101,27 @@ std::string aggregate_type(AggregateKind kind, const std::string& argument, int 
     return is_number ? argument : std::string(some_number);
 }
 
-bool sums_exactly(AggregateKind kind, std::string_view argument) {
-    return (kind == AggregateKind::sum || kind == AggregateKind::avg) &&
-           (is_decimal_type(argument) || old_decimal_named(argument));
+AggregateArguments aggregate_arguments(AggregateKind kind, std::string_view value_type, std::string_view second_type,
+                                       int semantics) {
+    using enum AggregateKind;
+    if (kind == arg_max || kind == arg_min) return {.order = sort_function(second_type, semantics)};
+    if (kind == min || kind == max)
+        return {.order = sort_function(value_type, semantics).empty() ? "" : "weir_json_key"};
+    const bool sums = kind == sum || kind == avg;
+    if (!sums && kind < approx_quantile) return {};
+    if (is_decimal_type(value_type)) return {.convert = sums ? "" : "weir_exact_real", .is_exact = sums};
+    if (sums && old_decimal_named(value_type)) return {.convert = "weir_exact", .is_exact = true};
+    return {.may_be_text = value_type != "INTEGER" && value_type != "REAL"};
 }
 
-std::string aggregate_argument(AggregateKind kind, std::string_view argument, const std::string& sql) {
-    if (!is_decimal_type(argument)) return sums_exactly(kind, argument) ? "weir_exact(" + sql + "\n)" : sql;
-    return kind >= AggregateKind::approx_quantile ? "weir_exact_real(" + sql + "\n)" : sql;
+std::string_view sort_function(std::string_view type, int semantics) {
+    // Before SEMANTICS 5, flows sort a declared JSON column as text.
+    const bool is_json = type == some_json || type == some_document || (type == "JSON" && semantics >= 5);
+    return is_json && semantics >= 3 ? "weir_json_order" : "";
+}
+
+std::string call_with(std::string_view function, const std::string& sql) {
+    return function.empty() ? sql : concat(function, "(", sql, "\n)");
 }
 
 std::string value_for_column(const record::Column& column, std::string_view type, const std::string& sql) {

@@ -51,10 +51,22 @@ std::string stored_type(std::string_view type);
 std::string view_column_type(const std::string& type, int semantics);
 // Of an aggregate over values of this type, as in a TableShape.
 std::string aggregate_type(AggregateKind kind, const std::string& argument, int semantics);
-// Returns whether the aggregate is a sum or an average that is computed as a DECIMAL.
-bool sums_exactly(AggregateKind kind, std::string_view argument);
-// Converts a bound value of the type `argument` to what the aggregate takes, if that type is a DECIMAL or an old one.
-std::string aggregate_argument(AggregateKind kind, std::string_view argument, const std::string& sql);
+// How an aggregate takes its arguments. The names are those of SQL functions; empty: none is needed.
+struct AggregateArguments {
+    std::string_view convert = {};  // gives the value that it takes
+    // Gives what min and max compare in the place of that value, and arg_min and arg_max in the place of their second
+    // argument. So text from JSON that says a number is ordered as that number.
+    std::string_view order = {};
+    bool may_be_text = false;  // it needs numbers, and an engine that does not read them from text calls weir_number
+    bool is_exact = false;     // it is a sum or an average that is computed as a DECIMAL
+};
+// The one rule for queries, views, row views and OVER. The types are those of a TableShape.
+AggregateArguments aggregate_arguments(AggregateKind kind, std::string_view value_type, std::string_view second_type,
+                                       int semantics);
+// Returns the function that gives what values of this type are sorted by. Empty: they are sorted as they are.
+std::string_view sort_function(std::string_view type, int semantics);
+// Returns the call of `function` with a bound value, or the value alone if there is no function.
+std::string call_with(std::string_view function, const std::string& sql);
 // Converts a bound value of this type for a column of another type, if only one of them is a DECIMAL.
 std::string value_for_column(const record::Column& column, std::string_view type, const std::string& sql);
 

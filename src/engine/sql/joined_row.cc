@@ -220,6 +220,15 @@ std::vector<Placed> conjuncts(const Placed& condition) {
     return found;
 }
 
+std::optional<std::int64_t> collate_position(const Placed& expression) {
+    const auto parsed = tree_of(expression.sql);
+    if (!parsed) return std::nullopt;
+    const syntax::Tree& tree = parsed.value().tree;
+    const auto found = std::ranges::find(tree.exprs, syntax::Kind::collate, &syntax::Expr::kind);
+    if (found == tree.exprs.end()) return std::nullopt;
+    return origin_of(expression.places, static_cast<std::int64_t>(tree.tokens[found->token].position));
+}
+
 std::optional<Comparison> comparison(const Placed& condition) {
     const auto parsed = tree_of(condition.sql);
     if (!parsed) return std::nullopt;

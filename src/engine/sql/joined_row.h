@@ -61,6 +61,9 @@ class JoinedRow {
 // The conditions that AND joins, without parentheses around them.
 std::vector<Placed> conjuncts(const Placed& condition);
 
+// Returns where the first COLLATE of an expression stands in the statement. Nothing: it has none.
+std::optional<std::int64_t> collate_position(const Placed& expression);
+
 struct Comparison {
     Placed left, right;
     std::string op;  // "=", "<", "<=", ">" or ">="

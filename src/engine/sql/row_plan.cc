@@ -145,9 +145,8 @@ class RowViewPlanner {
 
     static TypedTerm raw_term(const std::string& sql) { return {{-1, sql}, {}, sql}; }
 
-    // As in a query, text from JSON that says a number is ordered as that number.
-    static TypedTerm in_order(const TypedTerm& term, const char* function = "weir_json_order(") {
-        return term.type == some_json || term.type == some_document ? raw_term(function + term.sql + ")") : term;
+    static TypedTerm called(std::string_view function, const TypedTerm& term) {
+        return function.empty() ? term : raw_term(call_with(function, term.sql));
     }
 
     // ---- Steps
@@ -184,7 +183,8 @@ class RowViewPlanner {
     Result<std::vector<RowSort>> sorts_of(RowScope& scope, const std::vector<syntax::Sort>& sorts, Mapping& map) {
         std::vector<RowSort> all;
         for (const syntax::Sort& sort : sorts) {
-            const std::size_t column = place(map, in_order(TRY(exact_term(scope, *sort.value))));
+            const TypedTerm term = TRY(exact_term(scope, *sort.value));
+            const std::size_t column = place(map, called(sort_function(term.type, expressions_.semantics()), term));
             all.push_back({column, sort.is_descending, sort.has_nulls_first.value_or(!sort.is_descending)});
         }
         return all;
@@ -233,13 +233,9 @@ class RowViewPlanner {
         return windowed.window;
     }
 
-    // A stream may gain columns, which must not change what a star or a name means.
     std::size_t width_of(const record::Stream& source) {
-        const std::size_t now = source.schema.columns.size() - (source.is_table() ? 1 : 0);
         const std::string what = "(width) " + source.name;
-        const auto stored = std::ranges::find(view_.printed, what, &Printed::written);
-        const std::size_t width =
-            stored == view_.printed.end() ? now : std::min(now, number_from<std::size_t>(stored->type).value_or(now));
+        const std::size_t width = planned_width(view_, source);
         if (std::ranges::count(plan_.printed, what, &Printed::written) == 0) note(what, std::to_string(width));
         return width;
     }
@@ -437,17 +433,14 @@ class RowViewPlanner {
         TypedTerm value = TRY(term_of(scope, argument, kind == count_distinct ? Role::distinct : Role::value));
         if (kind == count || kind == count_distinct) return AggregateInputs{value, value};
         const std::string type = aggregate_type(kind, value.type, view_semantics);
-        made.is_exact = sums_exactly(kind, value.type);
-        if (const std::string converted = aggregate_argument(kind, value.type, value.sql); converted != value.sql)
-            value = raw_term(converted);
-        else if (!made.is_exact && (kind == sum || kind == avg || kind >= approx_quantile) && value.type != "INTEGER" &&
-                 value.type != "REAL")
-            value = raw_term("weir_number(" + value.sql + ")");
         const bool has_by = kind == arg_max || kind == arg_min;
-        const TypedTerm by = has_by ? in_order(TRY(exact_term(scope, *call.args[1]))) : value;
+        const TypedTerm second = has_by ? TRY(exact_term(scope, *call.args[1])) : TypedTerm();
+        const AggregateArguments taken = aggregate_arguments(kind, value.type, second.type, expressions_.semantics());
+        made.is_exact = taken.is_exact;
+        value = called(taken.may_be_text ? "weir_number" : taken.convert, value);
+        const TypedTerm by = has_by ? called(taken.order, second) : value;
         if (has_by || kind == min || kind == max)
-            made.order = {
-                {place(map, has_by ? by : in_order(value, "weir_json_key(")), kind == max || kind == arg_max}};
+            made.order = {{place(map, has_by ? by : called(taken.order, value)), kind == max || kind == arg_max}};
         return AggregateInputs{value, by, type == "TEXT" ? std::string(some_text) : type};
     }
 
@@ -686,6 +679,12 @@ class RowViewPlanner {
 
 Result<RowPlan> plan_rows(const CreateView& view, const FindStream& find, const CheckExpression& check) {
     return with_origin(RowViewPlanner(view, TRY(tokenize(view.query.sql)), find, check).plan(), view.query.places);
+}
+
+std::size_t planned_width(const CreateView& view, const record::Stream& source) {
+    const std::size_t now = source.schema.columns.size() - (source.is_table() ? 1 : 0);
+    const auto stored = std::ranges::find(view.printed, "(width) " + source.name, &Printed::written);
+    return stored == view.printed.end() ? now : std::min(now, number_from<std::size_t>(stored->type).value_or(now));
 }
 
 record::Column column_of_type(const std::string& name, const std::string& type) {

@@ -93,6 +93,9 @@ Result<RowPlan> plan_rows(const CreateView& view, const FindStream& find, const 
 // number of the column that shows it, or empty.
 constexpr std::string_view printed_column = "(column) ", printed_key = "(key) ";
 
+// Returns how many columns of this source the view sees: a later one must not change what a star or a name means.
+std::size_t planned_width(const CreateView& view, const record::Stream& source);
+
 // A column for values of this type of a TableShape.
 record::Column column_of_type(const std::string& name, const std::string& type);
 // Any view as other flows read it, without its id.

@@ -196,6 +196,7 @@ struct AlterStream {
         std::string name;
         NewColumn to = {};  // has the part that `kind` names, and the position
         bool if_exists = false;
+        bool from_now = false;  // of a DEFAULT: stored events keep the one that they have
     };
     struct Setting {
         std::int64_t value = 0;
@@ -219,7 +220,9 @@ struct AlterStream {
     std::optional<std::vector<record::Mask>> masks = {};
     std::string new_name = {};  // of RENAME TO or SWAP WITH, which stand alone
     bool is_swap = false;
-    bool compacts = false;  // COMPACT, which stands alone too
+    bool compacts = false;       // COMPACT, which stands alone too
+    bool is_table = false;       // ALTER TABLE
+    bool keeps_numbers = false;  // of columns. settle_stream() sets it if the format in force stores them
 };
 
 struct Insert {
@@ -335,10 +338,6 @@ Result<CreateStream> altered(CreateStream present, const AlterStream& statement)
 // Whether a stream of the one definition may have the other from an entry on. Its identity (keys, event time) stays.
 // Without `changes_columns`, so do its columns and its MASK. Errors: conflict, says which part may not change and why.
 Status check_change(const CreateStream& from, const CreateStream& to, bool changes_columns = false);
-// The columns of `from` that `to` lacks, or reads in another way.
-std::vector<std::string> changed_columns(const record::Schema& from, const record::Schema& to);
-// Whether SQL may read this column. It goes by the words, so a column of the same name elsewhere counts too.
-bool may_read(std::string_view text, std::string_view column);
 // Why the other definition would lose events that the one keeps (a shorter RETAIN, a lower MAX); empty: it does not.
 std::string loss_text(const CreateStream& from, const CreateStream& to);
 

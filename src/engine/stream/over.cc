@@ -13,6 +13,7 @@
 #include "record/json.h"
 #include "record/json_string.h"
 #include "store/exact_sum.h"
+#include "store/json_key.h"
 #include "store/value.h"
 #include "stream/detail/aggregate.h"
 #include "stream/detail/aggregate_value.h"
@@ -148,7 +149,8 @@ class Frame {
         if (call_.function == OverFunction::lag && rows_ <= static_cast<std::uint64_t>(call_.preceding))
             return fallback;
         const std::optional<Timeline::Item> item = TRY(first());
-        return item ? value_of_item(*item) : Value::null();
+        if (!item) return Value::null();
+        return call_.is_keyed ? store::value_of_json_key(value_of_item(*item).text) : value_of_item(*item);
     }
 
     std::int64_t last_ms() const { return last_ms_; }

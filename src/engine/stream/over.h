@@ -31,6 +31,7 @@ struct OverPlan {
         bool is_range = false;        // the frame counts milliseconds, and has all events of the current time
         std::int64_t preceding = -1;  // rows or milliseconds; -1: unbounded. Of lag: its distance
         bool is_exact = false;        // a sum or an average of DECIMALs
+        bool is_keyed = false;        // min or max of what weir_json_key() gives: the result is the key's value
     };
     record::Schema source;
     std::string where_sql;  // empty: all

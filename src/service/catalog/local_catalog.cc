@@ -613,8 +613,9 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
         if (stream == nullptr)
             return Error{Errc::not_found, "there is no stream named " + statement.stream, 0, statement.stream_position};
         if (!statement.is_row_view) TRY(check_time_column(*stream, statement.window));
-        TRY(apply::check_decimal_sources(sent.is_semantics_implied ? 0 : sent.semantics, statement.stream,
-                                         statement.joins, sql::canonical(as_written), streams_of(*present)));
+        if (sent.semantics != 0 && !sent.is_semantics_implied)
+            TRY(apply::check_decimal_sources(sent.semantics, TRY(sql::flow_reads(as_written, streams_of(*present))),
+                                             streams_of(*present)));
         TRY(settle_view(*present, *stream, statement, sent.semantics != 0));
         const std::uint64_t epoch = TRY(claim({{}, statement.name, apply::NameType::view},
                                               present->views.find(statement.name) != nullptr, statement.if_not_exists));

@@ -1,5 +1,6 @@
 #include "statement/visible.h"
 
+#include "apply/plain_view.h"
 #include "apply/tables.h"
 #include "base/ascii.h"
 #include "base/json.h"
@@ -25,6 +26,16 @@ bool has_from(const std::string& query) {
 }
 
 }  // namespace
+
+std::vector<std::string> tables_behind(const std::string& query, const apply::ObjectMap& objects) {
+    std::vector<std::string> names = table_names(query);
+    for (std::size_t i = 0; i < names.size(); ++i) {
+        const std::optional<apply::PlainView> view = apply::find_plain_view(objects, names[i]);
+        for (std::string& name : view ? table_names(view->sql) : std::vector<std::string>())
+            if (!sql::find_named(names, name)) names.push_back(std::move(name));
+    }
+    return names;
+}
 
 Result<VisibleTables> VisibleTables::of(const Context& context, const auth::Caller& caller) {
     const Request request{.text = "SHOW TABLES", .rows_max = INT32_MAX, .arrived_us = context.clock.monotonic_us()};

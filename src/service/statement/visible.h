@@ -9,8 +9,12 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir::statement {
+
+// Returns the tables that a query names, and those that the plain views among them read in turn.
+std::vector<std::string> tables_behind(const std::string& query, const apply::ObjectMap& objects);
 
 class VisibleTables {
   public:

@@ -156,7 +156,9 @@ struct SectionFields {
     void operator()(Of<CatalogDrop>& s) { wire(s.id); }
     void operator()(Of<DefineStream>& s) {
         wire(s.id, s.version, s.name, s.statement);
+        CHECK(s.readers.empty() || !s.author.text.empty());
         author(s.author);
+        rest(s.readers, [&](auto& reader) { wire(reader.flow, reader.name, reader.version, reader.text); });
     }
     void operator()(Of<RenameStream>& s) {
         wire(s.id, s.version, s.name, s.other, s.claim_epoch);

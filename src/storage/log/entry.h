@@ -110,12 +110,20 @@ struct Author {
     std::string key;   // its name; "": unknown, or the server has no keys
     std::string text;  // as it was sent, cut to text_bytes_max; "": nothing is recorded
 };
+// The definition of a flow or a plain view, with the new names of the columns that it reads.
+struct Restated {
+    ObjectId flow;  // null: it is a plain view
+    std::string name;
+    std::uint64_t version = 0;  // that a derived stream or a table, or the revision that a plain view, must still have
+    std::string text;           // the flow's statement, or the plain view's query
+};
 struct DefineStream {
     ObjectId id;
     std::uint32_t version = 1;
     std::string name;
     std::string statement;
     Author author = {};
+    std::vector<Restated> readers = {};  // needs format 5
 };
 // Needs format 4.
 struct RenameStream {

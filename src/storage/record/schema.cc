@@ -70,6 +70,11 @@ std::uint64_t SchemaIdentity::next() noexcept {
     return last.fetch_add(1, std::memory_order_relaxed) + 1;
 }
 
+int Schema::numbered(std::uint32_t number) const {
+    const auto found = std::ranges::find(columns, number, &Column::number);
+    return found == columns.end() ? -1 : static_cast<int>(found - columns.begin());
+}
+
 int Schema::column(std::string_view name) const {
     for (std::size_t i = 0; i < columns.size(); ++i)
         if (columns[i].name == name) return static_cast<int>(i);

@@ -59,6 +59,14 @@ class TimeRule;
 // The part of a record that a column reads.
 enum class ColumnSource : std::uint8_t { value, key, header, timestamp };
 
+// A DEFAULT that was changed with FROM NOW. Stored events before these offsets still have it.
+struct EarlierDefault {
+    std::string sql;  // empty: there was none
+    // By partition; one that is not listed has no such events. Empty until apply has come to the change.
+    std::vector<std::int64_t> end_offsets = {};
+    bool operator==(const EarlierDefault&) const = default;
+};
+
 struct Column {
     std::string name;
     ColumnType type = ColumnType::text;
@@ -80,6 +88,10 @@ struct Column {
     std::uint8_t precision = 0, scale = 0;  // of a decimal, as in DecimalType
     bool names_digits = true;               // false: the statement says only DECIMAL
     bool keeps_places = false;              // a key, or a computed column: its scale rounds nothing
+    // From format 5 on, it stays through every ALTER and is never used again. Numbers rise with the position. 0: it is
+    // `_deleted`, or no column of a definition.
+    std::uint32_t number = 0;
+    std::vector<EarlierDefault> earlier_defaults = {};  // the oldest first
 
     bool is_exact() const { return subtype == Subtype::exact_decimal; }
     bool rounds() const { return is_exact() && precision != 0 && !keeps_places; }
@@ -136,6 +148,7 @@ struct Schema {
     std::vector<Mask> masks = {};
     // How often ALTER has changed or dropped columns. What was derived under another revision is outdated.
     std::uint32_t revision = 0;
+    std::uint32_t last_number = 0;  // the highest that a column has had
 
     bool keeps_all() const { return on_error == OnError::keep; }
     bool reads_only_value() const;
@@ -146,6 +159,7 @@ struct Schema {
 
     // Index or -1. An exact match first, then one that differs only in the case of ASCII letters, as SQL names do.
     int column(std::string_view name) const;
+    int numbered(std::uint32_t number) const;  // the index of the column with this number, or -1
 };
 
 }  // namespace weir::record

@@ -16,6 +16,7 @@
 #include "base/wire.h"
 #include "store/detail/function_table.h"
 #include "store/detail/real_text.h"
+#include "store/json_key.h"
 #include "store/native_functions.h"
 #include "syntax/tokens.h"
 
@@ -93,16 +94,9 @@ void json_key(sqlite3_context* context, int, sqlite3_value** arguments) {
 }
 
 void json_key_value(sqlite3_context* context, int, sqlite3_value** arguments) {
-    std::string_view key = argument_text(arguments[0]);
-    if (key.starts_with('n')) key.remove_prefix(std::min(key.size(), 1 + 2 * key_word_size));
-    if (key.empty()) return;
-    const std::string_view bytes = key.substr(1);
-    if (key[0] == 't') return give_string(context, bytes);
-    if (key[0] == 'x') return set_result(context, {ValueType::blob, 0, 0, bytes});
-    std::uint64_t word = 0;
-    std::from_chars(bytes.data(), bytes.data() + bytes.size(), word, 16);
-    if (key[0] == 'i') sqlite3_result_int64(context, static_cast<std::int64_t>(word));
-    if (key[0] == 'r') sqlite3_result_double(context, std::bit_cast<double>(word));
+    const Value value = value_of_json_key(argument_text(arguments[0]));
+    if (value.type == ValueType::text) return give_string(context, value.text);
+    set_result(context, value);
 }
 
 void json_like_other(sqlite3_context* context, int, sqlite3_value** arguments) {
@@ -201,3 +195,19 @@ Status register_value_functions(sqlite3* db, Warnings* warnings) {
 }
 
 }  // namespace weir::store::detail
+
+namespace weir::store {
+
+Value value_of_json_key(std::string_view key) {
+    if (key.starts_with('n')) key.remove_prefix(std::min(key.size(), 1 + 2 * detail::key_word_size));
+    if (key.empty()) return Value::null();
+    const std::string_view bytes = key.substr(1);
+    if (key[0] == 't') return Value::of(bytes);
+    if (key[0] == 'x') return Value::of_blob(bytes);
+    std::uint64_t word = 0;
+    std::from_chars(bytes.data(), bytes.data() + bytes.size(), word, 16);
+    if (key[0] == 'i') return Value::of(static_cast<std::int64_t>(word));
+    return key[0] == 'r' ? Value::of(std::bit_cast<double>(word)) : Value::null();
+}
+
+}  // namespace weir::store

@@ -2,8 +2,8 @@
 
 #include "base/ascii.h"
 #include "base/number_text.h"
+#include "sql/join_interval.h"
 #include "sql/rewrite.h"
-#include "sql/tokens.h"
 #include "store/expression.h"
 
 #include <algorithm>
@@ -19,12 +19,6 @@ namespace {
 using record::ColumnType;
 
 constexpr std::int64_t interval_ms_max = 36'500LL * 86'400'000;  // a century, as for every duration
-
-// An event time plus a constant.
-struct ShiftedTime {
-    std::size_t side = 0;
-    std::int64_t by_ms = 0;
-};
 
 class StreamJoinPlanner {
   public:
@@ -56,19 +50,19 @@ class StreamJoinPlanner {
         if (plan_.sides[stream::left_side].keys.empty())
             return refusal_at(on, "a join of two streams needs an equality of a value of each, such as ", right_.alias,
                               ".id = ", row_.sources()[0].alias, ".id, joined to the rest of ON by AND");
-        if (!lower_ms_ || !upper_ms_) {
+        if (!interval_.lower_ms || !interval_.upper_ms) {
             return refusal_at(on, "a join of two streams must limit how long an event waits: add AND ", time_name(1),
                               " BETWEEN ", time_name(0), " - 5s AND ", time_name(0), " + 1h");
         }
-        if (*lower_ms_ > *upper_ms_)
+        if (*interval_.lower_ms > *interval_.upper_ms)
             return refusal_at(on, "no two times are within this interval: put its start first");
         if (!query_.lateness_ms) {
             return refusal_at(join_.position,
                               "a join of two streams needs LATENESS, such as LATENESS 10m at the end: how "
                               "far behind its stream an event may be and still find its partners");
         }
-        plan_.lower_ms = *lower_ms_;
-        plan_.upper_ms = *upper_ms_;
+        plan_.lower_ms = *interval_.lower_ms;
+        plan_.upper_ms = *interval_.upper_ms;
         plan_.lateness_ms = *query_.lateness_ms;
         return std::move(plan_);
     }
@@ -96,55 +90,15 @@ class StreamJoinPlanner {
         return concat(row_.sources()[side].alias, ".", row_.own_name(static_cast<std::size_t>(time_column(side))));
     }
 
-    // `time`, `time + 5s` or `time - INTERVAL '1 hour'`.
-    std::optional<ShiftedTime> shifted_time(std::string_view text) const {
-        const sql::Token name = sql::next_token(text, 0);
-        const int column = row_.column_of(name.text);
-        if (column != time_column(stream::left_side) && column != time_column(stream::right_side)) return std::nullopt;
-        const std::size_t side = column == time_column(stream::left_side) ? stream::left_side : stream::right_side;
-        const sql::Token sign = sql::next_token(text, name.end());
-        if (sign.kind == sql::TokenKind::end) return ShiftedTime{side, 0};
-        const sql::Token length = sql::next_token(text, sign.end());
-        const bool is_alone = sql::next_token(text, length.end()).kind == sql::TokenKind::end;
-        if ((!sign.is("+") && !sign.is("-")) || (!is_alone && !length.is_word("INTERVAL"))) return std::nullopt;
-        const std::optional<std::int64_t> ms = constant_ms(concat("0 ", text.substr(sign.position)));
-        return ms && constant_ms(std::string(text.substr(sign.end()))) ? std::optional(ShiftedTime{side, *ms})
-                                                                       : std::nullopt;
-    }
-
-    // Narrows the interval by `a <= b`, or by `a < b`.
-    void narrow(ShiftedTime a, ShiftedTime b, bool is_strict) {
-        const std::int64_t most_ms = b.by_ms - a.by_ms - (is_strict ? 1 : 0);  // of a's time minus b's
-        if (a.side == stream::right_side) {
-            upper_ms_ = std::min(upper_ms_.value_or(most_ms), most_ms);
-        } else {
-            lower_ms_ = std::max(lower_ms_.value_or(-most_ms), -most_ms);
-        }
-    }
-
-    // True: the condition is a BETWEEN or an inequality of the two event times.
+    // True: the condition only bounds the distance between the two event times.
     bool take_interval(const sql::Placed& condition) {
-        if (const std::optional<sql::Comparison> compared = sql::comparison(condition)) {
-            const auto a = shifted_time(compared->left.sql), b = shifted_time(compared->right.sql);
-            if (!a || !b || a->side == b->side || compared->op == "=") return false;
-            narrow(compared->op[0] == '<' ? *a : *b, compared->op[0] == '<' ? *b : *a, compared->op.size() == 1);
-            return true;
-        }
-        const std::string_view text = condition.sql;
-        std::vector<std::optional<ShiftedTime>> times;
-        std::size_t from = 0;
-        for (sql::Token token = sql::next_token(text, 0); times.size() < 2;
-             token = sql::next_token(text, token.end())) {
-            if (token.kind == sql::TokenKind::end) return false;
-            if (!token.is_word(times.empty() ? "BETWEEN" : "AND")) continue;
-            times.push_back(shifted_time(text.substr(from, token.position - from)));
-            from = token.end();
-        }
-        const auto time = times[0], first = times[1], last = shifted_time(text.substr(from));
-        if (!time || !first || !last || first->side == time->side || last->side == time->side) return false;
-        narrow(*first, *time, false);
-        narrow(*time, *last, false);
-        return true;
+        const auto column = [this](std::size_t side) {
+            return row_.schema().columns[static_cast<std::size_t>(time_column(side))].name;
+        };
+        const std::optional<sql::JoinInterval> bounds = sql::join_interval(
+            condition.sql, {column(stream::left_side), column(stream::right_side), semantics_, constant_ms});
+        if (bounds) interval_.narrow(*bounds);
+        return bounds.has_value();
     }
 
     // Nothing: an expression or an untyped column decides row by row.
@@ -214,7 +168,7 @@ class StreamJoinPlanner {
     const int semantics_;
     const PlanExpression& expression_;
     stream::IntervalJoinPlan plan_;
-    std::optional<std::int64_t> lower_ms_, upper_ms_;
+    sql::JoinInterval interval_;
 };
 
 }  // namespace
@@ -232,12 +186,8 @@ Result<sql::BoundExpression> bind_checked(sql::FlowExpressions& expressions, con
 }
 
 Status refuse_collation(const sql::Placed& value, const char* why) {
-    for (sql::Token token = sql::next_token(value.sql, 0); token.kind != sql::TokenKind::end;
-         token = sql::next_token(value.sql, token.end())) {
-        if (token.is_word("COLLATE"))
-            return refusal_at(sql::origin_of(value.places, static_cast<std::int64_t>(token.position)), why);
-    }
-    return {};
+    const std::optional<std::int64_t> position = sql::collate_position(value);
+    return position ? refusal_at(*position, why) : Status();
 }
 
 types::Type column_type(const std::string& bound_type) {

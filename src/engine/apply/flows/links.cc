@@ -2,6 +2,8 @@
 #include "apply/flows/flows.h"
 #include "apply/tables.h"
 #include "base/limits.h"
+#include "sql/alter_columns.h"
+#include "sql/reads.h"
 #include "sql/statement.h"
 
 #include <algorithm>
@@ -17,18 +19,16 @@ constexpr const char* table_letter = "T";
 constexpr const char* overlay_letter = "O";
 
 // Errors: conflict.
-Status check_unchanged(const std::string& flow, const std::string& statement, const std::vector<std::string>& changed) {
+Status check_unchanged(const std::string& flow, const std::string& statement, const std::string& source,
+                       const std::vector<std::string>& changed, const sql::FindStream& find) {
     const sql::Statement parsed = TRY(sql::parse(statement));
     const auto* derived = std::get_if<sql::CreateStream>(&parsed);
-    std::string text = derived != nullptr && derived->query ? sql::query_text(*derived->query) : statement;
-    if (derived != nullptr && derived->query && derived->query->is_from_topic) {
-        text.clear();
-        for (const sql::FlowItem& item : derived->query->items)
-            text += item.value.sql + " ";
-    }
-    for (const std::string& column : changed)
-        if (sql::may_read(text, column))
-            return make_error(Errc::conflict, flow, " reads the column ", column, ": drop ", flow,
+    const std::vector<sql::ColumnRead> reads =
+        TRY(derived != nullptr ? sql::flow_reads(derived->query.value_or(sql::FlowQuery()), find)
+                               : sql::flow_reads(TRY(sql::stored_view(statement)), find));
+    for (const sql::ColumnRead& read : reads)
+        if (read.table == source && std::ranges::count(changed, read.column) > 0)
+            return make_error(Errc::conflict, flow, " reads the column ", read.column, ": drop ", flow,
                               " first, and create it again afterwards");
     return {};
 }
@@ -265,7 +265,8 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
     const bool is_revised = def->schema.revision != old.revision;
     for (const View* reader : stream.views) {
         if (is_revised)
-            TRY(check_unchanged(reader->name, reader->statement, sql::changed_columns(old, def->schema)));
+            TRY(check_unchanged(reader->name, reader->statement, def->name, sql::changed_columns(old, def->schema),
+                                find_by_name()));
         else if (reader->is_plain_view() || def->schema.columns.size() == old.columns.size())
             continue;
         const Result<FlowPlan> plan =

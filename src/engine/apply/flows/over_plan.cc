@@ -25,6 +25,15 @@ constexpr auto over_functions =
                                                               {"min", OverFunction::min},
                                                               {"max", OverFunction::max}});
 
+// Functions that pass a value on take it as first() does.
+sql::AggregateKind aggregate_kind(OverFunction function) {
+    if (function == OverFunction::sum) return sql::AggregateKind::sum;
+    if (function == OverFunction::avg) return sql::AggregateKind::avg;
+    if (function == OverFunction::min) return sql::AggregateKind::min;
+    if (function == OverFunction::max) return sql::AggregateKind::max;
+    return function == OverFunction::count ? sql::AggregateKind::count : sql::AggregateKind::first;
+}
+
 class OverPlanner {
   public:
     OverPlanner(const sql::JoinedRow& row, sql::FlowExpressions& expressions)
@@ -63,19 +72,23 @@ class OverPlanner {
         const sql::BoundExpression bound = TRY(bind(argument));
         const Type given = column_type(bound.type);
         const bool sums = call.function == OverFunction::sum || call.function == OverFunction::avg;
-        const auto kind = call.function == OverFunction::avg ? sql::AggregateKind::avg : sql::AggregateKind::sum;
-        call.is_exact = sums && sql::sums_exactly(kind, bound.type);
-        if (sums && !call.is_exact && given != Type::integer && given != Type::real && given != Type::boolean &&
-            given != Type::any)
+        const sql::AggregateKind kind = aggregate_kind(call.function);
+        const int semantics = expressions_.semantics();
+        const sql::AggregateArguments taken = sql::aggregate_arguments(kind, bound.type, {}, semantics);
+        const bool reads_numbers = sums && (given == Type::any || (semantics >= 5 && taken.may_be_text &&
+                                                                   (given == Type::text || given == Type::json)));
+        call.is_exact = taken.is_exact;
+        call.is_keyed = !taken.order.empty() && semantics >= 5;  // earlier flows compare such text as text
+        if (sums && !call.is_exact && !reads_numbers && given != Type::integer && given != Type::real &&
+            given != Type::boolean)
             return refusal(written.function + "() with OVER needs numbers: CAST its argument to INTEGER or REAL");
         call.argument = TRY(value(argument));
-        if (sums && given == Type::any)
-            call.argument = input({-1, "weir_number(" + TRY(bind(argument)).text.sql + "\n)"});
-        if (call.is_exact && given != Type::decimal)
-            call.argument = input({-1, sql::aggregate_argument(kind, bound.type, bound.text.sql)});
+        const std::string_view function = reads_numbers ? "weir_number" : call.is_keyed ? taken.order : taken.convert;
+        if (!function.empty()) call.argument = input({-1, sql::call_with(function, bound.text.sql)});
         const Type type = call.function == OverFunction::count ? Type::integer
                           : call.function == OverFunction::avg ? Type::real
                           : sums && given == Type::boolean     ? Type::integer
+                          : reads_numbers                      ? Type::any
                                                                : given;
         // Beyond 64 bits it is a REAL, which must reach the projection to become a dead letter there.
         const bool may_overflow = type == Type::integer && call.function != OverFunction::count &&
@@ -86,8 +99,7 @@ class OverPlanner {
         if (call.is_exact || type == Type::decimal)
             types::copy_type(
                 column,
-                sql::column_of_type(
-                    {}, call.is_exact ? sql::aggregate_type(kind, bound.type, expressions_.semantics()) : bound.type));
+                sql::column_of_type({}, call.is_exact ? sql::aggregate_type(kind, bound.type, semantics) : bound.type));
         types::copy_type(plan.joined.columns.back(), column);
         if (may_overflow) types::set_type(plan.joined.columns.back(), Type::any);
         plan.calls.push_back(std::move(call));

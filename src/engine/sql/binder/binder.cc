@@ -1,6 +1,7 @@
 #include "sql/binder/binder.h"
 
 #include "base/ascii.h"
+#include "record/path.h"
 #include "sql/binder/decimals.h"
 #include "sql/binder/inference.h"
 #include "sql/binder/scope.h"
@@ -10,7 +11,9 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -61,6 +64,25 @@ bool has_one_row(const Query& query) {
 bool never_equal(TypeSet a, TypeSet b) {
     const auto is_text = [](TypeSet type) { return type.is(of::text | of::moment | of::json | of::date); };
     return (a.is(of::stamp) && is_text(b)) || (b.is(of::stamp) && is_text(a));
+}
+
+// Returns the member that a path of ->, ->> or json_extract() names, such as "user.id". Empty: it names an element.
+std::string member_named(const std::string& path) {
+    if (!path.starts_with('$')) return path;
+    const auto steps = record::parse_path(path);
+    std::string name;
+    for (const record::PathStep& step : steps ? steps.value() : std::vector<record::PathStep>()) {
+        if (step.index >= 0) return {};
+        append_all(name, name.empty() ? "" : ".", step.name);
+    }
+    return name;
+}
+
+// Whether it gives the number or the text that a member of its first operand holds.
+bool gives_member_value(const Node& node) {
+    if (node.kind != Kind::call) return node.is(Op::member_value);
+    const types::Alias* alias = types::find_alias(node.text, node.args.size());
+    return node.text == "json_extract" || (alias != nullptr && alias->form == "(($1) ->> ($2))");
 }
 
 // What a SELECT, or a row of VALUES, gives.
@@ -143,7 +165,77 @@ class Binder {
         return print_in_place(expr, *import(expr.bare(), scope));
     }
 
+    Reads reads_of(const Query& whole, bool is_view) {
+        reads_.emplace();
+        is_view_ = is_view;
+        Outputs outputs;
+        query(whole, nullptr, outputs);
+        return std::move(*reads_);
+    }
+
+    Reads reads_of(const Expr& expr, Scope& scope) {
+        reads_.emplace();
+        reads_members_ = true;
+        converts_ = false;
+        import(expr.bare(), scope);
+        return std::move(*reads_);
+    }
+
   private:
+    // What is read.
+
+    TextSpan text_span(syntax::TokenSpan span) const {
+        return span.empty() ? TextSpan() : TextSpan{tree_.begin(span), tree_.end(span)};
+    }
+
+    void note_read(const Source& source, const Column& column, ColumnRead::By by, syntax::TokenSpan span) {
+        if (reads_) reads_->columns.push_back({source.table, source.qualifier, column.name, by, text_span(span)});
+    }
+
+    void note_name(const Node& node, const Expr& written, const Resolved& found) {
+        if (!reads_ || found.column == nullptr || result_names_.contains(&written)) return;
+        const std::size_t token = written.span.last - 1 - 2 * (written.path.size() - 1 - found.part);
+        note_read(*found.source, *found.column, found.names_column ? ColumnRead::By::name : ColumnRead::By::member,
+                  {token, found.names_column ? token + 1 : written.span.last});
+        reads_->columns.back().member = found.member ? found.member->name : "";
+        reads_->columns.back().value = text_span(written.span);
+        read_of_[&node] = reads_->columns.size() - 1;
+    }
+
+    // Narrows the read of a column to the member that `node` takes out of it.
+    void note_member(const Node& node) {
+        const bool gives_value = gives_member_value(node);
+        if (node.args.size() != 2 || (!gives_value && !node.is(Op::member))) return;
+        const auto document = read_of_.find(node.args[0]);
+        if (document == read_of_.end()) return;
+        const std::string name = member_named(literal_of(*node.args[1]).value_or(""));
+        if (name.empty()) return;
+        ColumnRead& read = reads_->columns[document->second];
+        append_all(read.member, read.member.empty() ? "" : ".", name);
+        read.value = gives_value ? text_span(node.written->span) : TextSpan();
+        read_of_[&node] = document->second;
+    }
+
+    // In QUALIFY, and in a view also in HAVING and ORDER BY, the alias of an aggregate or of a window function hides a
+    // column of its name.
+    void note_result_names(const Expr* clause, const Select& one) {
+        if (clause == nullptr) return;
+        const auto is_result = [](const Expr& part) { return part.over != nullptr || is_aggregate(part); };
+        syntax::walk(*clause, [&](const Expr& part) {
+            const syntax::Item* item = one.aliased(part);
+            if (item != nullptr && contains(*item->value, is_result)) result_names_.insert(&part);
+            return !is_result(part);
+        });
+    }
+
+    // A query that is run has these no more (detail/restructure.h).
+    void read_other_clauses(const Select& one, Scope& scope, Node& owner) {
+        note_result_names(one.qualify, one);
+        condition(one.qualify, scope, owner);
+        for (const Expr* term : one.distinct_on)
+            if (one.aliased(*term) == nullptr) expression(*term, scope, owner);
+    }
+
     Result<Placed> print_in_place(const Expr& expr, Node& value) {
         Node* whole = typed_.part(expr.span);
         whole->holes = {{tree_.text(expr.bare().span), &value}};
@@ -214,8 +306,11 @@ class Binder {
             if (operand.written == nullptr && is_member(operand) && takes_json(node, i))
                 TypedTree::replace(operand, *typed_.formed("$1 -> $2", operand, operand.args));
         }
+        if (reads_) note_member(node);
         if (node.kind != Kind::column) return;
-        const std::optional<Member> member = resolve(typed_, scope, node, reads_members_);
+        const Resolved found = resolve(typed_, scope, node, reads_members_);
+        const std::optional<Member>& member = found.member;
+        note_name(node, written, found);
         if (node.type.has(of::decimal) && typed_.semantics() < 5)
             typed_.fail_near(node, "a DECIMAL column needs SEMANTICS 5");
         if (member) member_names_.push_back(member->name.substr(0, member->name.find('.')));
@@ -312,8 +407,10 @@ class Binder {
             }
             if (common != nullptr && first == 0) define(*common, branches[0], true);
         }
-        for (const syntax::Sort& sort : whole.order_by)
+        for (const syntax::Sort& sort : whole.order_by) {
+            if (is_view_) note_result_names(sort.value, *whole.selects[0]);
             sort_term(*sort.value, scopes.front(), branches, owner);
+        }
         Scope outside{parent};
         for (const Expr* count : {whole.limit, whole.offset})
             if (count != nullptr) decimal_to_real(typed_, expression(*count, outside, owner));
@@ -513,7 +610,9 @@ class Binder {
         }
         scope.aliases = std::move(aliases);
         scope.sees_aggregates = true;
+        if (is_view_) note_result_names(one.having, one);
         condition(one.having, scope, owner);
+        if (reads_) read_other_clauses(one, scope, owner);
         for (const syntax::Window* named : one.windows)
             window(*named, scope, owner);
         branches.push_back(std::move(outputs));
@@ -560,10 +659,13 @@ class Binder {
                 outputs.add({source.series_name, source.columns[0].type}, nullptr);
                 return put(one.span, source.series_column() + " AS " + quoted_name(source.series_name), owner);
             }
-            for (const Column& column : source.columns)
-                if (!column.is_hidden && !(column.is_merged && qualifier.empty()) &&
-                    outputs.columns.size() < outputs_max)
-                    outputs.add({column.name, column.type, false, false, column.stream}, nullptr);
+            for (const Column& column : source.columns) {
+                if (column.is_hidden || (column.is_merged && qualifier.empty()) ||
+                    outputs.columns.size() >= outputs_max)
+                    continue;
+                outputs.add({column.name, column.type, false, false, column.stream}, nullptr);
+                note_read(source, column, ColumnRead::By::star, one.span);
+            }
         }
         outputs.is_whole = outputs.is_whole && is_found;
         if (is_found && one.table.size() > 1) put(one.span, quoted_name(qualifier) + ".*", owner);
@@ -576,7 +678,8 @@ class Binder {
     Source source(const Table& table, Scope& scope, Node& owner) {
         Source found;
         if (table.form == Table::Form::name) found = named_source(table, owner);
-        if (table.form == Table::Form::function) found = function_source(table, scope, owner);
+        if (table.form == Table::Form::function)
+            found = is_view_ && is_window(table) ? window_source(table, owner) : function_source(table, scope, owner);
         if (table.form == Table::Form::query) {
             Outputs outputs;
             owner.holes.push_back({tree_.text(table.query->span), query(*table.query, scope.parent, outputs)});
@@ -606,6 +709,7 @@ class Binder {
                             "too many tables of this WITH read later ones: put each after those that it reads");
             return commons_[index].source;
         }
+        if (reads_ && !find_named(reads_->tables, table.name)) reads_->tables.push_back(table.name);
         const TableShape* shape = (*find_)(table.name);
         if (shape == nullptr) return {table.name, {}, false};
         if (++mentions_ > tables_max)
@@ -613,6 +717,16 @@ class Binder {
         if (std::ranges::count(out_.tables, shape->name) == 0) out_.tables.push_back(shape->name);
         put(table.span, quoted_if_needed(shape->name), owner);
         return source_of(*shape);
+    }
+
+    static bool is_window(const Table& table) {
+        return (same_word(table.name, "tumble") || same_word(table.name, "hop")) && !table.args.empty();
+    }
+
+    Source window_source(const Table& table, Node& owner) {
+        Source found = named_source({.span = table.args[0]->span, .name = dotted_name(table.args[0]->path)}, owner);
+        found.columns.insert(found.columns.end(), {{"window_start", of::timestamp}, {"window_end", of::timestamp}});
+        return found;
     }
 
     Source function_source(const Table& table, Scope& scope, Node& owner) {
@@ -654,6 +768,8 @@ class Binder {
                 if (left == nullptr || (table.is_natural && left->is_hidden) || std::exchange(column.is_merged, true))
                     continue;
                 const std::size_t word = table.is_natural ? table.join_span.first : table.end;
+                note_read(source, *left, ColumnRead::By::join, table.join_span);
+                note_read(right, column, ColumnRead::By::join, table.join_span);
                 if (left->type.has(of::decimal) != column.type.has(of::decimal))
                     typed_.fail(word,
                                 concat("column ", column.name, " is a DECIMAL on only one side: write ON a.",
@@ -724,6 +840,10 @@ class Binder {
     std::size_t mentions_ = 0, forward_reads_ = 0;
     std::vector<std::string> shown_;
     RewrittenQuery out_;
+    std::optional<Reads> reads_;  // set: it only finds what is read
+    bool is_view_ = false;
+    std::map<const Node*, std::size_t> read_of_;  // the nodes that are a column or a member of one: which of reads_
+    std::set<const Expr*> result_names_;
 };
 
 }  // namespace
@@ -746,6 +866,17 @@ Result<Placed> bind_members(const syntax::Tree& tree, const Expr& expr, std::spa
     for (const std::string& name : aliases)
         scope.aliases.push_back({name, of::unknown, true});
     return Binder(tree, view_semantics, nullptr).members(expr, scope);
+}
+
+Reads query_reads(const syntax::Tree& tree, const Query& query, const FindShape& find, bool is_view) {
+    return Binder(tree, view_semantics, &find).reads_of(query, is_view);
+}
+
+Reads expression_reads(const syntax::Tree& tree, const Expr& expr, std::span<const NamedShape> sources) {
+    Scope scope;
+    for (const NamedShape& source : sources)
+        scope.sources.emplace_back(source_of(source.shape)).qualifier = source.qualifier;
+    return Binder(tree, view_semantics, nullptr).reads_of(expr, scope);
 }
 
 }  // namespace weir::sql::binder

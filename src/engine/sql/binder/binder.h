@@ -5,6 +5,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "sql/reads.h"
 #include "sql/rewrite.h"
 #include "syntax/tree.h"
 
@@ -21,5 +22,9 @@ Result<BoundExpression> bind_expression(const syntax::Tree& tree, const syntax::
 // Only writes out the names that read members. `aliases` are names outside of aggregates.
 Result<Placed> bind_members(const syntax::Tree& tree, const syntax::Expr& expr, std::span<const TableShape> sources,
                             std::span<const std::string> aliases);
+
+// These only tell what is read, also where binding fails. `is_view`: the query is that of a materialized view.
+Reads query_reads(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find, bool is_view);
+Reads expression_reads(const syntax::Tree& tree, const syntax::Expr& expr, std::span<const NamedShape> sources);
 
 }  // namespace weir::sql::binder

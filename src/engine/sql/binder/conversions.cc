@@ -4,6 +4,7 @@
 #include "sql/binder/early_rules.h"
 #include "sql/binder/inference.h"
 #include "sql/binder/steps.h"
+#include "sql/flow_expressions.h"
 #include "sql/tokens.h"
 #include "types/functions.h"
 
@@ -228,8 +229,9 @@ class Conversions {
     void extreme(Node& node) {
         if (std::ranges::none_of(node.args, [](const Node* value) { return value->type.is_json(); })) return;
         const TypeSet type = infer(typed_, node) | of::computed;
+        const AggregateArguments taken = aggregate_arguments(AggregateKind::max, some_json, {}, typed_.semantics());
         for (Node* value : node.args)
-            typed_.apply(*value, "weir_json_key($1)", shown_text);
+            typed_.apply(*value, concat(taken.order, "($1)"), shown_text);
         typed_.apply(node, "weir_json_value($1)", type.is(of::json) ? of::any : type);
     }
 
@@ -364,7 +366,7 @@ void convert_condition(TypedTree& typed, Node& condition) {
 }
 
 void convert_sort_key(TypedTree& typed, Node& key) {
-    if (key.type.is_json()) typed.apply(key, "weir_json_order($1)", of::any);
+    if (key.type.is_json()) typed.apply(key, concat(sort_function(some_json, typed.semantics()), "($1)"), of::any);
 }
 
 void promote(TypedTree& typed, Node& number) {

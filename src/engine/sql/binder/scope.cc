@@ -27,20 +27,20 @@ class Resolver {
           path_(reference.written->path),
           reads_members_(reads_members) {}
 
-    std::optional<Member> run() {
-        if (names_series()) return std::nullopt;
+    Resolved run() {
+        if (names_series()) return {};
         for (const Scope* scope = &scope_; scope != nullptr; scope = scope->parent)
             for (const Source& source : scope->sources)
                 for (std::size_t parts = 1; parts < std::min<std::size_t>(path_.size(), 4); ++parts)
                     if (same_word(source.qualifier, dotted_name(path_.first(parts))) && qualified(source, parts))
-                        return member_;
+                        return found_;
         if (const std::optional<TypeSet> type = unqualified(path_[0].text)) {
             if (path_.size() == 1) node_.give_type(typed_.is_early() ? early::type_of_column(*type) : *type);
             if (path_.size() > 1 && type->is_json()) read(quoted_if_needed(path_[0].text), path_.subspan(1), nullptr);
         } else if (may_be_member()) {
             event_member();
         }
-        return member_;
+        return found_;
     }
 
   private:
@@ -63,11 +63,13 @@ class Resolver {
     bool qualified(const Source& source, std::size_t parts) {
         const std::string of = quoted_if_needed(source.qualifier) + ".";
         const Column* column = source.find(path_[parts].text);
+        if (column != nullptr) found_ = {&source, column, parts};
         const bool is_last = parts + 1 == path_.size();
         if (column != nullptr && !is_last) {
             if (column->type.is_json()) read(of + quoted_if_needed(column->name), path_.subspan(parts + 1), column);
         } else if (const Column* event = event_of(source);
                    column == nullptr && event != nullptr && source.is_known && !is_own_word(path_[parts].text)) {
+            found_ = {&source, event, parts, false};
             read(of + event->name, path_.subspan(parts), event);
         } else if (is_last) {
             if (parts > 1)
@@ -75,13 +77,17 @@ class Resolver {
             if (column != nullptr)
                 node_.give_type(typed_.is_early() ? early::type_of_column(column->type) : column->type);
         }
-        return column != nullptr || is_last || member_;
+        return column != nullptr || is_last || found_.member;
     }
 
-    std::optional<TypeSet> unqualified(std::string_view name) const {
+    std::optional<TypeSet> unqualified(std::string_view name) {
         for (const Scope* scope = &scope_; scope != nullptr; scope = scope->parent) {
-            for (const Source& source : scope->sources)
-                if (const Column* column = source.find(name)) return column->type;
+            for (const Source& source : scope->sources) {
+                const Column* column = source.find(name);
+                if (column == nullptr) continue;
+                found_ = {&source, column};
+                return column->type;
+            }
             for (const Scope::Alias& alias : scope->aliases)
                 if (path_.size() == 1 && same_word(alias.name, name) && (scope->sees_aggregates || !alias.is_aggregate))
                     return alias.type;
@@ -115,6 +121,7 @@ class Resolver {
                                           first->qualifier, ".", name, " or ", second->qualifier, ".", name));
             const bool is_alone = (scope == &scope_ && scope->sources.size() == 1) || first->qualifier.empty();
             const Column* event = event_of(*first);
+            found_ = {&*first, event, 0, false};
             return read((is_alone ? "" : quoted_if_needed(first->qualifier) + ".") + event->name, path_, event);
         }
     }
@@ -128,7 +135,7 @@ class Resolver {
         }
         Node* from = typed_.leaf(Kind::column, node_, document);
         from->give_type(of::json);
-        member_ = Member{column == nullptr ? "" : column->stream, dotted_name(steps)};
+        found_.member = Member{column == nullptr ? "" : column->stream, dotted_name(steps)};
         TypedTree::replace(node_, *typed_.formed("$1 ->> $2", node_, {from, typed_.leaf(Kind::string, node_, path)}));
     }
 
@@ -137,13 +144,14 @@ class Resolver {
     Node& node_;
     const Path path_;
     const bool reads_members_;
-    std::optional<Member> member_;
+    Resolved found_;
 };
 
 }  // namespace
 
 Source source_of(const TableShape& shape) {
     Source source{shape.name, {}, !shape.columns.empty(), shape.hidden > 0, shape.event_time};
+    source.table = shape.name;
     source.columns.reserve(shape.columns.size());
     for (const auto& [name, type] : shape.columns) {
         const bool is_hidden = source.columns.size() + shape.hidden >= shape.columns.size();
@@ -169,7 +177,7 @@ std::string Scope::event_order() const {
     return {};
 }
 
-std::optional<Member> resolve(TypedTree& typed, const Scope& scope, Node& reference, bool reads_members) {
+Resolved resolve(TypedTree& typed, const Scope& scope, Node& reference, bool reads_members) {
     return Resolver(typed, scope, reference, reads_members).run();
 }
 

@@ -29,6 +29,7 @@ struct Source {
     bool is_stream = false;
     std::string event_time = {};
     std::string series_name = {};  // of generate_series() AS g or AS g(i): another name for its column
+    std::string table = {};        // its name in the catalog; empty: a subquery, a WITH or a function
 
     const Column* find(std::string_view name) const { return find_named(columns, name, &Column::name); }
     // As SQLite calls it.
@@ -51,8 +52,17 @@ struct Scope {
     std::string event_order() const;
 };
 
-// Gives a column reference its type. One that names a member becomes `payload ->> '$.name'`, and is returned. Whatever
-// is left, SQLite reports.
-std::optional<Member> resolve(TypedTree& typed, const Scope& scope, Node& reference, bool reads_members);
+// What a name turned out to mean.
+struct Resolved {
+    const Source* source = nullptr;  // with `column`; null: an alias, or nothing that is known
+    const Column* column = nullptr;
+    std::size_t part = 0;      // of the name, at which the column stands, or else the member begins
+    bool names_column = true;  // false: it is the bare name of a member
+    std::optional<Member> member = {};
+};
+
+// Gives a column reference its type. One that names a member becomes `payload ->> '$.name'`. Whatever is left, SQLite
+// reports.
+Resolved resolve(TypedTree& typed, const Scope& scope, Node& reference, bool reads_members);
 
 }  // namespace weir::sql::binder

@@ -63,16 +63,14 @@ Result<StoredDashboard> called_dashboard(const RouteContext& context, const Call
     return stored;
 }
 
-// The views that a query names. The page runs it again when one of them changes.
-std::set<std::string> views_named_in(const std::string& text, const catalog::CatalogSnapshot& snapshot,
-                                     const cluster::Shards* shards) {
+// Returns the views that a query reads, also through plain views. The page runs it again when one of them changes.
+std::set<std::string> views_read_by(const std::string& text, const catalog::CatalogSnapshot& snapshot,
+                                    const cluster::Shards* shards) {
     std::set<std::string> names;
     const auto directory = cluster::is_sharded(shards) ? shards->directory() : nullptr;
-    for (sql::Token token = sql::next_token(text, 0); token.kind != sql::TokenKind::end;
-         token = sql::next_token(text, token.end())) {
-        const auto* view = token.is_name() ? snapshot.views.find(sql::token_value(token)) : nullptr;
-        if (view != nullptr) names.insert(view->name);
-        const auto* other = directory && token.is_name() ? directory->names.find(sql::token_value(token)) : nullptr;
+    for (const std::string& table : statement::tables_behind(text, *snapshot.objects)) {
+        if (const auto* view = snapshot.views.find(table)) names.insert(view->name);
+        const auto* other = directory ? directory->names.find(table) : nullptr;
         if (other != nullptr && other->value.type != apply::NameType::stream) names.insert(other->name);
     }
     return names;
@@ -95,7 +93,7 @@ Answer whole_dashboard(const RouteContext& context, const std::string& name, con
     Json views = Json::array();
     const Json tiles = stored.tiles();
     for (const Json& tile : tiles) {
-        std::set<std::string> named = views_named_in(tile.value("sql", ""), *stored.snapshot, context.options.shards);
+        std::set<std::string> named = views_read_by(tile.value("sql", ""), *stored.snapshot, context.options.shards);
         std::erase_if(named, [&](const std::string& view) { return stored.visible && !stored.visible->has(view); });
         views.push_back(Json(named));
     }
@@ -123,8 +121,7 @@ Result<std::string> tile_request(const StoredDashboard& stored, const std::strin
     std::string query = concat(query::QueryLog::page_mark, ' ');
     Json params = Json::array();
     std::size_t copied = 0;
-    for (sql::Token token = sql::next_token(text, 0); token.kind != sql::TokenKind::end;
-         token = sql::next_token(text, token.end())) {
+    for (const sql::Token& token : TRY(sql::tokenize(text))) {
         if (token.kind != sql::TokenKind::parameter) continue;
         const auto value = values.find(std::string(token.text));
         if (value == values.end())

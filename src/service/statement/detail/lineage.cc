@@ -1,8 +1,8 @@
 // Which columns of flows repeat those of one relation. A name alone does not say so: sum(total) AS total is no event's
 // total, and the id of a join may be that of the other side.
 #include "base/ascii.h"
+#include "sql/reads.h"
 #include "sql/row_plan.h"
-#include "sql/tokens.h"
 #include "statement/detail/delete_search.h"
 
 #include <algorithm>
@@ -29,7 +29,8 @@ void share_origin(std::string& a, std::string& b) {
 class FromOrigins {
   public:
     FromOrigins(const apply::Definitions& all, const KnownOrigins& known, const std::string& stream,
-                const std::string& alias, const std::vector<sql::Join>& joins) {
+                const std::string& alias, const std::vector<sql::Join>& joins)
+        : shapes_(sql::flow_sources(stream, alias, joins, [&all](std::string_view name) { return all.source(name); })) {
         const auto add = [&](const record::StreamPtr& relation, const std::string& name) {
             sources_.push_back({name, relation, origins_in(known, relation)});
         };
@@ -73,37 +74,31 @@ class FromOrigins {
         bool is_called(const std::string& name) const { return name.empty() || same_text(name, alias); }
     };
 
-    // Of `name`, `alias.name` and `payload ->> '$.name'`. Null: the expression is something else.
+    // Returns the origin of the column or member that the expression is. Null: it computes something.
     std::string* find(std::string_view expression) {
-        sql::Token token = sql::next_token(expression, 0), next = sql::next_token(expression, token.end());
-        std::string alias;
-        if (next.is(".")) {
-            alias = sql::token_value(token);
-            token = sql::next_token(expression, next.end());
-            next = sql::next_token(expression, token.end());
-        }
-        if (!token.is_name()) return nullptr;
-        std::string name = lower_ascii(sql::token_value(token));
-        const bool is_member = name == "payload" && next.is("->>");
-        if (is_member) {
-            token = sql::next_token(expression, next.end());
-            next = sql::next_token(expression, token.end());
-            name = lower_ascii(sql::token_value(token));
-            if (name.starts_with("$.")) name.erase(0, 2);
-        }
-        if (next.kind != sql::TokenKind::end) return nullptr;
-        for (Source& source : sources_)
-            if (!is_member && source.relation != nullptr && source.is_called(alias) &&
-                source.relation->schema.column(name) >= 0)
-                return &source.origins.columns[name];
+        const std::optional<sql::ColumnRead> read = sql::copied_column(expression, shapes_);
+        if (!read) return nullptr;
+        const auto source = std::ranges::find(sources_, read->qualifier, &Source::alias);
+        if (source == sources_.end() || source->relation == nullptr) return nullptr;
+        if (read->member.empty()) return &source->origins.columns[lower_ascii(read->column)];
         // A query may name a member of the event as if it were a column.
-        Source& first = sources_[0];
-        if (!first.is_called(alias) || first.origins.of("payload") != "payload") return nullptr;
-        return &first.origins.columns.try_emplace(name, name).first->second;
+        if (source->origins.of(read->column) != "payload") return nullptr;
+        const std::string name = lower_ascii(read->member);
+        return &source->origins.columns.try_emplace(name, name).first->second;
     }
 
+    const std::vector<sql::NamedShape> shapes_;
     std::vector<Source> sources_;
 };
+
+// `in` has the origins of the step's input.
+std::string term_origin(const sql::RowStep& step, const sql::RowTerm& term, const OriginList& in) {
+    if (term.column >= 0) return in[static_cast<std::size_t>(term.column)];
+    const sql::NamedShape input{"", sql::stream_shape("", step.schema)};
+    const std::optional<sql::ColumnRead> read = sql::copied_column(term.sql, {&input, 1});
+    const int column = read ? step.schema.column(read->column) : -1;
+    return read && column >= 0 && in[static_cast<std::size_t>(column)] == "payload" ? lower_ascii(read->member) : "";
+}
 
 OriginList step_origins(const sql::RowStep& step, const std::vector<OriginList>& earlier, const KnownOrigins& known) {
     using Kind = sql::RowStep::Kind;
@@ -115,7 +110,7 @@ OriginList step_origins(const sql::RowStep& step, const std::vector<OriginList>&
             out.push_back(origins.of(step.source->schema.columns[c].name));
     } else if (step.kind == Kind::map) {
         for (const sql::RowTerm& term : step.terms)
-            out.push_back(term.column < 0 ? "" : in[static_cast<std::size_t>(term.column)]);
+            out.push_back(term_origin(step, term, in));
     } else if (step.kind == Kind::group) {
         for (const std::size_t key : step.keys)
             out.push_back(in[key]);

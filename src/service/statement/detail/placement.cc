@@ -3,6 +3,7 @@
 #include "apply/tables.h"
 #include "base/ascii.h"
 #include "query/explain.h"
+#include "sql/reads.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
 #include "statement/other_shards.h"
@@ -204,16 +205,8 @@ class ChangePlacer {
 std::vector<std::string> table_names(const std::string& text) {
     const auto explain = query::read_explain(text);
     if (explain && (explain->is_view || explain->is_describe)) return {explain->text};
-    // Binding may fail for lack of columns, but it asks for all tables.
-    std::vector<std::string> names;
-    sql::TableShape last;
-    (void)sql::rewrite_query(explain ? explain->text : text, [&](std::string_view name) {
-        const auto is_it = [name](const std::string& other) { return sql::same_word(other, name); };
-        if (std::ranges::none_of(names, is_it)) names.emplace_back(name);
-        last.name = name;
-        return &last;
-    });
-    return names;
+    auto reads = sql::query_reads(explain ? explain->text : text, [](std::string_view) { return nullptr; });
+    return reads ? std::move(reads).value().tables : std::vector<std::string>();
 }
 
 bool is_placed_table(const Run& run, std::string_view name) {

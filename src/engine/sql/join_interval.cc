@@ -1,0 +1,102 @@
+#include "sql/join_interval.h"
+
+#include "sql/tokens.h"
+#include "syntax/parser.h"
+
+#include <algorithm>
+
+namespace weir::sql {
+namespace {
+
+using syntax::Op;
+
+// So many times each of the two event times, plus a constant.
+struct TimeSum {
+    int left = 0, right = 0;
+    std::int64_t ms = 0;
+
+    TimeSum plus(const TimeSum& other, int sign) const {
+        return {left + sign * other.left, right + sign * other.right, ms + sign * other.ms};
+    }
+};
+
+bool adds_or_subtracts(const syntax::Expr& expr) {
+    return expr.is(Op::add) || expr.is(Op::subtract);
+}
+
+class IntervalReader {
+  public:
+    IntervalReader(const syntax::Tree& tree, const JoinTimes& times) : tree_(tree), times_(times) {}
+
+    std::optional<JoinInterval> of(const syntax::Expr& test) {
+        bool is_interval = false;
+        if (test.kind == syntax::Kind::between && !test.is_negated)
+            is_interval = at_most(*test.args[1], *test.args[0], false) && at_most(*test.args[0], *test.args[2], false);
+        if (test.is(Op::less) || test.is(Op::less_equal))
+            is_interval = at_most(*test.args[0], *test.args[1], test.is(Op::less));
+        if (test.is(Op::greater) || test.is(Op::greater_equal))
+            is_interval = at_most(*test.args[1], *test.args[0], test.is(Op::greater));
+        return is_interval ? std::optional(interval_) : std::nullopt;
+    }
+
+  private:
+    // Narrows the interval by `a <= b`, or by `a < b`. False: that is no bound of it.
+    bool at_most(const syntax::Expr& a, const syntax::Expr& b, bool is_strict) {
+        if (times_.semantics < 5 && (!is_early_form(a) || !is_early_form(b))) return false;
+        const bool is_distance = a.bare().is_call("abs") && a.bare().args.size() == 1;
+        const std::optional<TimeSum> less = sum_of(is_distance ? *a.bare().args[0] : a), more = sum_of(b);
+        if (!less || !more) return false;
+        return not_negative(more->plus(*less, -1), is_strict) &&
+               (!is_distance || not_negative(more->plus(*less, 1), is_strict));
+    }
+
+    bool not_negative(const TimeSum& sum, bool is_strict) {
+        if (sum.left != -sum.right || (sum.right != 1 && sum.right != -1)) return false;
+        const std::int64_t ms = sum.ms - (is_strict ? 1 : 0);
+        interval_.narrow(sum.right == 1 ? JoinInterval{.lower_ms = -ms} : JoinInterval{.upper_ms = ms});
+        return true;
+    }
+
+    // NOLINTNEXTLINE(misc-no-recursion): at most syntax::height_max deep
+    std::optional<TimeSum> sum_of(const syntax::Expr& written) const {
+        const syntax::Expr& expr = written.bare();
+        if (expr.path.size() == 1 && same_word(expr.path[0].text, times_.left)) return TimeSum{.left = 1};
+        if (expr.path.size() == 1 && same_word(expr.path[0].text, times_.right)) return TimeSum{.right = 1};
+        if (!contains(expr, [](const syntax::Expr& part) { return part.kind == syntax::Kind::column; })) {
+            const std::optional<std::int64_t> ms = times_.constant_ms(std::string(tree_.text(expr.span)));
+            return ms ? std::optional(TimeSum{.ms = *ms}) : std::nullopt;
+        }
+        if (!adds_or_subtracts(expr)) return std::nullopt;
+        const std::optional<TimeSum> first = sum_of(*expr.args[0]), second = sum_of(*expr.args[1]);
+        return first && second ? std::optional(first->plus(*second, expr.is(Op::add) ? 1 : -1)) : std::nullopt;
+    }
+
+    // Whether it is `time`, `time + 5s`, or a time and a sum that begins with INTERVAL.
+    bool is_early_form(const syntax::Expr& side) const {
+        const syntax::Expr* time = &side;
+        while (adds_or_subtracts(*time))
+            time = time->args[0];
+        const std::size_t tokens = side.span.last - side.span.first;
+        const auto is_other_column = [time](const syntax::Expr& part) { return !part.path.empty() && &part != time; };
+        return time->path.size() == 1 && !contains(side, is_other_column) &&
+               (tokens <= 3 || tree_.tokens[side.span.first + 2].is_word("INTERVAL"));
+    }
+
+    const syntax::Tree& tree_;
+    const JoinTimes& times_;
+    JoinInterval interval_;
+};
+
+}  // namespace
+
+void JoinInterval::narrow(const JoinInterval& other) {
+    if (other.lower_ms) lower_ms = std::max(lower_ms.value_or(*other.lower_ms), *other.lower_ms);
+    if (other.upper_ms) upper_ms = std::min(upper_ms.value_or(*other.upper_ms), *other.upper_ms);
+}
+
+std::optional<JoinInterval> join_interval(std::string_view condition, const JoinTimes& times) {
+    const auto parsed = syntax::read_expression(condition, syntax::Grammar::weir);
+    return parsed ? IntervalReader(parsed.value().tree, times).of(*parsed.value().root) : std::nullopt;
+}
+
+}  // namespace weir::sql

@@ -1,0 +1,212 @@
+#include "sql/reads.h"
+
+#include "sql/binder/binder.h"
+#include "sql/detail/edits.h"
+#include "sql/row_plan.h"
+#include "sql/tokens.h"
+#include "syntax/parser.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+namespace weir::sql {
+namespace {
+
+using By = ColumnRead::By;
+
+// Flows before SEMANTICS 3 have SQLite's grammar, which takes a few more words for names.
+Result<syntax::Parsed<syntax::Expr>> stored_expression(std::string_view text) {
+    auto parsed = syntax::read_expression(text, syntax::Grammar::weir);
+    if (parsed) return parsed;
+    return syntax::read_expression(text, syntax::Grammar::sqlite);
+}
+
+// A table's rows have neither `_deleted` nor the hidden columns of a stream.
+TableShape source_shape(const record::Stream& source) {
+    TableShape shape = stream_shape(source.name, source.schema);
+    if (source.is_table()) shape.columns.resize(shape.columns.size() - std::exchange(shape.hidden, 0) - 1);
+    return shape;
+}
+
+TableShape with_new_names(TableShape shape, const Renaming& renaming) {
+    for (auto& column : shape.columns)
+        if (const std::string* name = renaming.new_name({shape.name, {}, column.first})) column.first = *name;
+    return shape;
+}
+
+// Checks that a text reads, after the renaming, exactly the columns that it read before.
+Status check_same_reads(std::vector<ColumnRead> before, const std::vector<ColumnRead>& after,
+                        const Renaming& renaming) {
+    for (ColumnRead& read : before)
+        if (const std::string* name = renaming.new_name(read)) read.column = *name;
+    const auto is_same = [](const ColumnRead& a, const ColumnRead& b) {
+        return a.table == b.table && a.qualifier == b.qualifier && a.column == b.column && a.member == b.member;
+    };
+    if (std::ranges::equal(before, after, is_same)) return {};
+    return Error{Errc::conflict, "the new name already means something else there"};
+}
+
+std::vector<Edit> name_edits(const std::vector<ColumnRead>& reads, const Renaming& renaming) {
+    std::vector<Edit> edits;
+    for (const ColumnRead& read : reads) {
+        const std::string* name = renaming.new_name(read);
+        if (name == nullptr) continue;
+        if (read.by == By::name)
+            edits.push_back({Edit::Order::opens, read.name.from, read.name.to, quoted_if_needed(*name)});
+        if (read.by == By::member)  // only the columns of `payload` can be named without it
+            edits.push_back({Edit::Order::opens, read.name.from, read.name.from, quoted_if_needed(*name) + "."});
+    }
+    return edits;
+}
+
+// Whether a name in HAVING stands for an item of the view, and not for the column that is spelled like it.
+bool names_item(const CreateView& view, const ColumnRead& read) {
+    if (view.having.empty() || view.having[0].places.empty() || read.value != read.name) return false;
+    const std::string_view name =
+        std::string_view(view.having_sql).substr(read.name.from, read.name.to - read.name.from);
+    const std::size_t place = view.having[0].places[0].second + read.name.from;
+    const auto is_there = [place](const RowPiece& piece) {
+        return !piece.places.empty() && piece.places[0].second == place;
+    };
+    const auto is_that_name = [name](const ViewKey& key) { return same_word(key.sql, name); };
+    return std::ranges::any_of(view.having, is_there) && std::ranges::none_of(view.keys, is_that_name);
+}
+
+// Returns the expressions of a flow as its definition has them.
+std::vector<std::string*> texts_of(FlowQuery& select) {
+    std::vector<std::string*> texts{&select.where.sql, &select.delete_when.sql};
+    for (FlowItem& item : select.items)
+        texts.push_back(&item.value.sql);
+    for (Join& join : select.joins)
+        texts.push_back(&join.on.sql);
+    std::erase_if(texts, [](const std::string* text) { return text->empty(); });
+    return texts;
+}
+
+std::vector<std::string*> texts_of(CreateView& view) {
+    std::vector<std::string*> texts{&view.having_sql, &view.where_sql};
+    for (ViewKey& key : view.keys)
+        if (key.kind == ViewKey::Kind::expression) texts.push_back(&key.sql);
+    for (ViewItem& item : view.items)
+        texts.insert(texts.end(), {&item.argument_sql, &item.second_sql, &item.filter_sql, &item.computed_sql});
+    for (Join& join : view.joins)
+        texts.push_back(&join.on.sql);
+    std::erase_if(texts, [](const std::string* text) { return text->empty(); });
+    return texts;
+}
+
+// `text` is one of the view's own.
+Result<std::vector<ColumnRead>> reads_in_view(const CreateView& view, const std::string& text,
+                                              std::span<const NamedShape> sources) {
+    std::vector<ColumnRead> reads = TRY(expression_reads(text, sources)).columns;
+    if (&text == &view.having_sql)
+        std::erase_if(reads, [&view](const ColumnRead& read) { return names_item(view, read); });
+    return reads;
+}
+
+// Returns the shapes that a row view was planned with: without the columns that its sources have gained since.
+std::vector<TableShape> planned_shapes(const CreateView& view, const FindStream& find) {
+    std::vector<TableShape> shapes;
+    const auto add = [&](const std::string& name) {
+        const record::StreamPtr source = find(name);
+        if (source == nullptr) return;
+        shapes.push_back(source_shape(*source));
+        shapes.back().columns.resize(planned_width(view, *source));
+        shapes.back().hidden = 0;
+    };
+    add(view.stream);
+    for (const Join& join : view.joins)
+        add(join.name);
+    return shapes;
+}
+
+FindShape finder_of(const std::vector<TableShape>& shapes) {
+    return [&shapes](std::string_view name) { return find_named(shapes, name, &TableShape::name); };
+}
+
+}  // namespace
+
+Result<Reads> query_reads(std::string_view text, const FindShape& find) {
+    const auto parsed = TRY(read_query(text, syntax::Grammar::weir));
+    return binder::query_reads(parsed.tree, *parsed.root, find, false);
+}
+
+Result<Reads> expression_reads(std::string_view text, std::span<const NamedShape> sources) {
+    const auto parsed = TRY(stored_expression(text));
+    return binder::expression_reads(parsed.tree, *parsed.root, sources);
+}
+
+std::optional<ColumnRead> copied_column(std::string_view text, std::span<const NamedShape> sources) {
+    const auto parsed = stored_expression(text);
+    if (!parsed) return std::nullopt;
+    const syntax::Tree& tree = parsed.value().tree;
+    const syntax::Expr& whole = parsed.value().root->bare();
+    const Reads reads = binder::expression_reads(tree, whole, sources);
+    if (reads.columns.size() != 1 || reads.columns[0].value != TextSpan{tree.begin(whole.span), tree.end(whole.span)})
+        return std::nullopt;
+    return reads.columns[0];
+}
+
+std::vector<NamedShape> flow_sources(const std::string& stream, const std::string& alias,
+                                     const std::vector<Join>& joins, const FindStream& find) {
+    const auto shape_of = [&find](const std::string& name) {
+        const record::StreamPtr source = find(name);
+        return source == nullptr ? TableShape() : source_shape(*source);
+    };
+    const TableShape each{"", {{"key", std::string(some_json)}, {"value", std::string(some_json)}, {"type", "TEXT"}}};
+    std::vector<NamedShape> sources{{alias.empty() ? stream : alias, shape_of(stream)}};
+    for (const Join& join : joins)
+        sources.push_back({join.alias, join.kind == Join::Kind::each ? each : shape_of(join.name)});
+    return sources;
+}
+
+Result<std::vector<ColumnRead>> flow_reads(const FlowQuery& query, const FindStream& find) {
+    std::vector<ColumnRead> reads;
+    FlowQuery own = query;
+    for (FlowQuery* select : own.selects()) {
+        const std::vector<NamedShape> sources = flow_sources(select->stream, select->alias, select->joins, find);
+        for (const std::string* text : texts_of(*select))
+            std::ranges::move(TRY(expression_reads(*text, sources)).columns, std::back_inserter(reads));
+        for (const FlowItem& item : select->items) {
+            for (const auto& [qualifier, shape] : sources) {
+                if (!item.is_star || (!item.name.empty() && !same_word(item.name, qualifier))) continue;
+                for (std::size_t c = 0; c + shape.hidden < shape.columns.size(); ++c)
+                    reads.push_back({shape.name, qualifier, shape.columns[c].first, By::star});
+            }
+        }
+    }
+    return reads;
+}
+
+Result<std::vector<ColumnRead>> flow_reads(const CreateView& view, const FindStream& find) {
+    if (view.is_row_view) {
+        const auto parsed = TRY(read_query(view.query.sql, syntax::Grammar::weir));
+        return binder::query_reads(parsed.tree, *parsed.root, finder_of(planned_shapes(view, find)), true).columns;
+    }
+    std::vector<ColumnRead> reads;
+    CreateView own = view;
+    const std::vector<NamedShape> sources = flow_sources(view.stream, view.alias, view.joins, find);
+    for (const std::string* text : texts_of(own))
+        std::ranges::move(TRY(reads_in_view(own, *text, sources)), std::back_inserter(reads));
+    return reads;
+}
+
+const std::string* Renaming::new_name(const ColumnRead& read) const {
+    const Column* renamed = read.table == table ? find_named(columns, read.column, &Column::from) : nullptr;
+    return renamed == nullptr ? nullptr : &renamed->to;
+}
+
+Result<std::string> renamed_in_expression(std::string_view text, std::span<const NamedShape> sources,
+                                          const Renaming& renaming) {
+    const Reads before = TRY(expression_reads(text, sources));
+    std::vector<Edit> edits = name_edits(before.columns, renaming);
+    std::string renamed = apply_edits(text, 0, text.size(), edits).sql;
+    std::vector<NamedShape> later(sources.begin(), sources.end());
+    for (NamedShape& source : later)
+        source.shape = with_new_names(source.shape, renaming);
+    TRY(check_same_reads(before.columns, TRY(expression_reads(renamed, later)).columns, renaming));
+    return renamed;
+}
+
+}  // namespace weir::sql

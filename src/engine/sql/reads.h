@@ -1,0 +1,81 @@
+// What a query, an expression or a flow reads: tables, their columns, and members of those, with their places in the
+// text. The binder finds them, so a keyword, a type or an alias that is spelled like a column is not among them.
+#pragma once
+
+#include "base/result.h"
+#include "sql/joined_row.h"
+#include "sql/rewrite.h"
+#include "sql/statement.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::sql {
+
+// Bytes [from, to) of a text.
+struct TextSpan {
+    std::size_t from = 0, to = 0;
+    bool operator==(const TextSpan&) const = default;
+};
+
+struct ColumnRead {
+    enum class By : std::uint8_t {
+        name,
+        member,  // the bare name of a member, which reads `payload`
+        star,
+        join,  // USING or NATURAL
+    };
+    std::string table;      // as its TableShape has it; empty: a column of a subquery, of WITH or of a function
+    std::string qualifier;  // what the text calls that table
+    std::string column;
+    By by = By::name;
+    TextSpan name = {};       // the column's name without its qualifier, or else the member, the star or the JOIN
+    std::string member = {};  // "user.id", if only that member of the column is read
+    TextSpan value = {};      // the expression that is the column or the member; empty: the member stays JSON
+};
+
+struct Reads {
+    std::vector<std::string> tables;  // as they are written, each once, without the names that WITH defines
+    std::vector<ColumnRead> columns;
+};
+
+// Tables that `find` does not know are listed without columns. Errors: those of the parser.
+Result<Reads> query_reads(std::string_view text, const FindShape& find);
+
+// An entry of FROM, for an expression that stands alone.
+struct NamedShape {
+    std::string qualifier;
+    TableShape shape;
+};
+Result<Reads> expression_reads(std::string_view text, std::span<const NamedShape> sources);
+// Returns the column or member whose value the whole expression is. Nothing: it computes something.
+std::optional<ColumnRead> copied_column(std::string_view text, std::span<const NamedShape> sources);
+
+// Returns what FROM and JOIN give to the expressions of a derived stream, a table, or a view that groups a stream.
+std::vector<NamedShape> flow_sources(const std::string& stream, const std::string& alias,
+                                     const std::vector<Join>& joins, const FindStream& find);
+// Returns all that a flow reads. Spans are within its single expressions. Errors: those of the parser.
+Result<std::vector<ColumnRead>> flow_reads(const FlowQuery& query, const FindStream& find);
+Result<std::vector<ColumnRead>> flow_reads(const CreateView& view, const FindStream& find);
+
+// Gives each of these columns of a table another name, all at once.
+struct Renaming {
+    struct Column {
+        std::string from, to;
+    };
+    std::string table;
+    std::vector<Column> columns;
+
+    const std::string* new_name(const ColumnRead& read) const;  // null: that column keeps its name
+};
+// Returns the expression with the new names. `sources` has the old ones. Errors: those of the parser; conflict (a name
+// would then mean something else).
+Result<std::string> renamed_in_expression(std::string_view text, std::span<const NamedShape> sources,
+                                          const Renaming& renaming);
+
+}  // namespace weir::sql
