@@ -61,6 +61,10 @@ struct Settings {
         std::string to;  // a connection; "": none
         std::int64_t every_ms = 0, lag_ms = 0, silent_after_ms = 0;
     } alerts;
+    struct Archive {
+        std::string to;  // a connection; "": there is no archive
+        std::int64_t keep_ms = 0, every_ms = 0;
+    } archive;
     std::uint64_t memory_bytes = 0;
     std::uint64_t dedup_memory_bytes = 0;  // a quarter of memory_bytes unless told
     std::uint64_t query_memory_bytes = 0, query_spill_bytes = 0;

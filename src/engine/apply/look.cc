@@ -90,6 +90,7 @@ Status look_at_parts(os::Disk& disk, std::uint64_t map_bytes, Parts& parts) {
         TRY(put_back(disk, lock, shared));
         TRY(std::move(looked));
     }
+    parts.is_restored = is_restored_at(disk, parts.dir, parts.checkpoint);
     const std::string database = parts.dir + "/view.db";
     // A rollback journal stands beside it only while it is made; who opens it for writing rolls that back.
     if (TRY(bytes_in(disk, database)) > 0 && !TRY(disk.exists(database + "-journal"))) {

@@ -15,6 +15,11 @@ Status advised(const Status& status, const char* what_to_do) {
 
 }  // namespace
 
+bool is_restored_at(os::Disk& disk, const std::string& shard_dir, LogIndex checkpoint) {
+    const auto text = os::read_file(disk, concat(shard_dir, '/', restored_file), limits::kib);
+    return text && text.value() == std::to_string(checkpoint.value);
+}
+
 Status check_parts_agree(const Parts& parts) {
     if (parts.rows < parts.checkpoint) {
         return make_error(Errc::corrupt, parts.dir, "/view.db is at index ", parts.rows.value,
@@ -37,7 +42,7 @@ Status check_parts_agree(const Parts& parts) {
 
 Status check_engine(const Parts& parts) {
     const std::string now = store::Database::engine_version();
-    if (parts.engine == now || !parts.has_views || parts.log_end <= parts.checkpoint) return {};
+    if (parts.engine == now || parts.is_restored || !parts.has_views || parts.log_end <= parts.checkpoint) return {};
     return make_error(Errc::unsupported, parts.dir, " was left by a server with SQLite ", parts.engine,
                       " that did not shut down cleanly; this one has SQLite ", now, ", and ",
                       parts.log_end.value - parts.checkpoint.value,

@@ -84,15 +84,15 @@ Status Applier::recover() {
     TRY(open_database());
     TRY(flows_->find_seeds());
     // Before any file is removed: what looks unlisted may be listed in the part that is missing.
-    TRY(may_start(
-        {.dir = options_.dir,
-         .wal_dir = options_.wal_dir,
-         .log_end = options_.last_at_start,
-         .log_checkpoint = options_.wal_checkpoint,
-         .checkpoint = checkpointed_,
-         .rows = rows_index_,
-         .engine = engine,
-         .has_views = std::ranges::any_of(views_, [](const auto& view) { return !view.second->stopped(); })}));
+    TRY(may_start({.dir = options_.dir,
+                   .wal_dir = options_.wal_dir,
+                   .log_end = options_.last_at_start,
+                   .log_checkpoint = options_.wal_checkpoint,
+                   .checkpoint = checkpointed_,
+                   .rows = rows_index_,
+                   .engine = engine,
+                   .has_views = std::ranges::any_of(views_, [](const auto& view) { return !view.second->stopped(); }),
+                   .is_restored = is_restored_at(disk_, options_.dir, checkpointed_)}));
     if (const std::string now = store::Database::engine_version(); engine != now) {
         obs::log(obs::Level::warning, "sqlite_version_changed",
                  {{"checkpoint", engine},

@@ -124,6 +124,8 @@ class Applier::Sections {
         return {};
     }
 
+    Status operator()(const log::Mark&) { return {}; }
+
     Status operator()(const log::NewProducer&) { return answer({}); }
 
     Status operator()(const log::Trim& trim) { return answer(self_.trim(trim, append_ms_)); }

@@ -45,6 +45,11 @@ struct Context;
 
 namespace weir::http {
 
+// Something that starts when the hold of a restored shard ends.
+struct HeldBack {
+    std::string kind, name, effect;
+};
+
 struct ServerOptions {
     cluster::ReadState cluster_state;            // empty: this node is alone
     cluster::RunCommand cluster_command;         // the same
@@ -64,6 +69,10 @@ struct ServerOptions {
     // Reads the settings again, on a thread of the pool; empty: there are none. Errors: invalid_argument, with a line a
     // mistake: nothing has changed then; deadline, shutting_down.
     std::function<Result<Reloaded>()> reload = {};
+    // Says what the end of a restored shard's hold would start, and ends the hold if `is_confirmed`. It runs on a
+    // thread of the pool; empty: this server has no archive. Errors: conflict (there is no hold), and those of the
+    // catalog.
+    std::function<Result<std::vector<HeldBack>>(const auth::Caller& caller, bool is_confirmed)> resume = {};
     // Returns what it found out, on a thread of the pool; empty: this server has no connectors.
     std::function<Result<std::string>(const std::string& name)> test_connection = {};
     // The same; it returns the sink's Iceberg table for the catalog (connect::Connectors::load_table()).

@@ -294,6 +294,14 @@ replica::message::KeepLog ClusterView::log_to_keep() const {
     return keep;
 }
 
+// A leader whose settings have no archive will never upload, so nothing is kept for it.
+LogIndex ClusterView::archived() const {
+    const SeenNode* leading = node(leader);
+    if (leading == nullptr || !leading->report.leads) return {};
+    const shard::ArchiveState& archive = leading->report.archive;
+    return archive.phase == shard::ArchiveState::Phase::off ? leading->report.committed : LogIndex(archive.uploaded);
+}
+
 LogIndex ClusterView::others_applied() const {
     std::optional<LogIndex> applied;
     for (const SeenNode& one : nodes)
@@ -395,6 +403,7 @@ ClusterState ClusterView::state() const {
                                .sqlite = report.sqlite,
                                .scrub = report.scrub});
     }
+    if (const SeenNode* leading = node(leader)) state.archive = leading->report.archive;
     state.format = std::ranges::max(state.nodes, {}, &NodeState::format).format;
     if (state.format < format_newest) state.format_waits_for = format_waits_for();
     for (const SeenNode& one : strangers)

@@ -99,6 +99,7 @@ void Controller::tick() {
     const ClusterView cluster_view = take_view();
     if (shard != nullptr) {
         shard->tell(cluster_view.log_to_keep());
+        shard->tell(replica::message::Archived{cluster_view.archived()});
         shard->others_applied(cluster_view.others_applied());
         if (shard->raft().leads()) lead(cluster_view);
         stop_if_removed(cluster_view);
@@ -128,6 +129,7 @@ void Controller::update_report() {
     report_.is_disk_full = shard.disk_full();
     report_.scrub = shard.scrub_state();
     report_.history = shard.history();
+    report_.archive = shard.archive_state();
     report_.leads = shard.raft().leads();
     report_.applied = shard.visible();
     report_.committed = shard.committed();

@@ -19,15 +19,20 @@ void report_fields(auto& wire, auto& report) {
     if (wire.goes_on()) wire(report.sqlite);
 }
 
+void archive_fields(auto& wire, auto& archive) {
+    wire(archive.phase, archive.uploaded, archive.lag_ms, archive.error);
+}
+
 }  // namespace
 
 std::string Report::encode() const {
     std::string bytes;
     MessageWriter out(bytes);
     report_fields(out, *this);
-    if (scrub == shard::ScrubState() && history == log::History()) return bytes;
+    if (scrub == shard::ScrubState() && history == log::History() && archive == shard::ArchiveState()) return bytes;
     shard::scrub_fields(out, scrub);
     history.encode(out);
+    archive_fields(out, archive);
     return bytes;
 }
 
@@ -37,6 +42,7 @@ Result<Report> Report::decode(std::string_view bytes) {
     report_fields(in, report);
     if (in.goes_on()) shard::scrub_fields(in, report.scrub);
     report.history = log::History::decode(in);
+    if (in.goes_on()) archive_fields(in, report.archive);
     TRY(Status(in.status()));
     if (!in.ok() || report.phase > Phase::serving) return Error{Errc::corrupt, "a node's report cannot be read"};
     return report;

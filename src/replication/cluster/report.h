@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "consensus/group.h"
 #include "log/history.h"
+#include "shard/archive_state.h"
 #include "shard/scrub_state.h"
 
 #include <cstdint>
@@ -50,6 +51,8 @@ struct Report {
     std::string sqlite = {};  // its version of SQLite
     shard::ScrubState scrub = {};
     log::History history = {};
+    // Programs that read up to format 4 end here.
+    shard::ArchiveState archive = {};
 
     std::string encode() const;
     static Result<Report> decode(std::string_view bytes);  // errors: corrupt

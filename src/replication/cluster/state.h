@@ -4,6 +4,7 @@
 #include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "shard/archive_state.h"
 #include "shard/scrub_state.h"
 
 #include <cstdint>
@@ -68,6 +69,7 @@ struct ClusterState {
     std::uint64_t election_count = 0;          // changes of the term since this node first saw a leader
     std::uint64_t replication_sent_bytes = 0;  // consensus messages of this node, after compression
     std::uint32_t spare_voters = 0;            // how many more can fail before writes stop
+    std::optional<shard::ArchiveState> archive = std::nullopt;  // as the leader reports it; nullopt: there is no leader
 };
 
 // One shard of several. A ClusterState is always about one shard.

@@ -23,6 +23,9 @@ constexpr std::int64_t clock_look_every_us = 1'000'000;
 constexpr std::int64_t share_every_us = 500'000;
 constexpr std::int64_t disk_look_every_us = 100'000;
 constexpr const char* another_term = "the request was sent to the leader of another term; nothing was stored";
+constexpr const char* held_detail =
+    "this shard was restored from the archive and is on hold; nothing was stored: run `weir archive resume` to let it "
+    "take events";
 // What an id costs from its admission until a run holds it: its slots in the tables, half empty at worst. Twice as many
 // as the checkpoint waits for (apply), so that one can be written while the next collects.
 constexpr std::size_t table_bytes_an_id = 128;
@@ -300,11 +303,12 @@ std::int64_t Admission::step() {
         (void)clock_.now_ms();
         if (clock_.has_leapt()) open_pending();
     }
-    if (!stopping_ && now_us >= next_expiry_us_) {
+    const bool follows_clock = !stopping_ && !board_->is_held;
+    if (follows_clock && now_us >= next_expiry_us_) {
         next_expiry_us_ = now_us + expiry_every_us;
         expire();
     }
-    if (!stopping_ && next_tick_ms_ != INT64_MAX) tick();
+    if (follows_clock && next_tick_ms_ != INT64_MAX) tick();
     for (; !controls_.empty() && !(pending_ && pending_->closed); controls_.pop_front()) {
         message::Control& control = controls_.front();
         if (is_of_another_term(control.relay)) {
@@ -348,7 +352,8 @@ std::int64_t Admission::step() {
     board_->idle = !pending_ && counts_since_us_ < 0 && requests_.empty() && controls_.empty() &&
                    next_index_.value == committed_.value + 1;
     std::int64_t wait_us = counts_since_us_ >= 0 ? 200'000 : 1'000'000;
-    if (next_tick_ms_ != INT64_MAX && !pending_)  // what is pending goes with the next commit, and a tick after it
+    // What is pending goes with the next commit, and a tick after it.
+    if (next_tick_ms_ != INT64_MAX && !pending_ && !board_->is_held)
         wait_us = std::clamp<std::int64_t>(std::min<std::int64_t>(next_tick_ms_ - clock_.published_ms(), 1'000) * 1000,
                                            1'000, wait_us);
     return wait_us;
@@ -389,6 +394,10 @@ bool Admission::may_propose() const {
 
 void Admission::add_control(message::Control&& control) {
     open_pending();
+    if (const std::size_t mark_bytes = log::leading_mark_bytes(control.section); mark_bytes > 0) {
+        pending_->add_section(control.section.substr(0, mark_bytes));
+        control.section.erase(0, mark_bytes);
+    }
     if (const auto step = log::staging_step_in(control.section)) (void)staging_.take(*step);  // apply gives the answer
     pending_->add_section(std::move(control.section));
     pending_->followed.controls.push_back(std::move(control.applied));
@@ -442,6 +451,7 @@ void Admission::admit(IngestRequest&& request) {
         return refuse(std::move(request),
                       {Errc::recovering, "the partition is still being created; nothing was stored"});
     if (request.dry_run) return try_out(*state, std::move(request));
+    if (board_->is_held) return refuse(std::move(request), {Errc::recovering, held_detail});
     if (request.key && was_answered(request)) return;
     const Readers readers = readers_of(request);
     // Views mostly write far less than they might.

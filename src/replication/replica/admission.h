@@ -161,6 +161,11 @@ struct AdmissionBoard {
     std::atomic<bool> idle{true};
     // Written from outside: how far the most advanced other voter has applied the log. UINT64_MAX: none is in reach.
     std::atomic<std::uint64_t> others_applied{UINT64_MAX};
+    // Written from outside: the shard is on hold after a restore. It takes no events, and neither expires nor ticks.
+    std::atomic<bool> is_held{false};
+    // What was appended before this is older than AdmissionOptions::archive_keep_ms. It stands still while expiry is
+    // paused.
+    std::atomic<std::int64_t> archive_expired_ms{INT64_MIN};
 };
 
 // The flows that the events of a stream reach, directly or through others.
@@ -177,6 +182,7 @@ struct AdmissionOptions {
     // The bytes that new events may still take on the disk. Both are null, or neither.
     std::function<std::uint64_t()> disk_room = nullptr;
     std::function<Readers(ObjectId stream)> readers_of = nullptr;
+    std::int64_t archive_keep_ms = 0;
 };
 
 class Admission {

@@ -22,6 +22,7 @@ void Admission::expire() {
             {{"why", "the wall clock is an hour ahead of the log's, or the last append was more than 30 days ago"}});
     }
     if (paused) return;
+    board_->archive_expired_ms = clock_.older_than(options_.archive_keep_ms, now_ms);
     for (auto& [id, state] : streams_) {
         log::Retain retain;
         retain.stream = id;

@@ -12,9 +12,10 @@
 namespace weir::replica {
 namespace {
 
-// Entries that are kept for peers, whatever they take: each costs some 40 bytes of memory.
+// Entries that are kept for peers or the archive, whatever they take: each costs some 50 bytes of memory.
 constexpr std::size_t kept_max = 500'000;
 constexpr std::size_t kept_for_copy_max = 4 * kept_max;
+constexpr std::size_t listed_entries_max = 50'000;  // so that a list does not hold up the loop
 constexpr std::uint64_t view_every_ms = 20;
 constexpr std::uint32_t commit_notice_ms = 2;
 // Consensus repeats a probe with every heartbeat. A large one is still on its way then.
@@ -275,8 +276,8 @@ void RaftLoop::deliver_committed(LogIndex up_to) {
         auto flight = std::move(in_flight_.front());
         in_flight_.pop_front();
         CHECK(flight.index.value > committed_.load());
-        if (options_.keep_bytes > 0) {
-            kept_.push_back({flight.term, flight.place});
+        if (keeps_log()) {
+            kept_.push_back({flight.term, flight.place, flight.type});
             kept_bytes_ += flight.place.length;
         }
         if (flight.type == consensus::EntryType::change) {
@@ -326,16 +327,19 @@ void RaftLoop::decide_lost(LogIndex index, Term committed) {
     }
 }
 
-// The log goes back as far as peers may need it, and the checkpoint allows.
+// The log goes back as far as peers or the archive may need it, and the checkpoint allows.
 void RaftLoop::cut_log(Term checkpointed_term) {
     LogIndex to = start_.checkpoint_index;
     Term term = start_.checkpoint_term;
-    if (options_.keep_bytes == 0) {
+    if (!keeps_log()) {
         to = checkpointed_;
         term = checkpointed_term;
     }
     const auto is_spare = [&] {
-        if (to < dropped_up_to_) return true;
+        if (options_.archive_bytes > 0 && to >= archived_ && kept_bytes_ <= options_.archive_bytes &&
+            kept_.size() <= kept_max)
+            return false;
+        if (to < dropped_up_to_ || options_.keep_bytes == 0) return true;
         if (keep_from_.value != 0 && to >= keep_from_) return kept_.size() > kept_for_copy_max;
         return kept_bytes_ > options_.keep_bytes || kept_.size() > kept_max;
     };
@@ -352,6 +356,20 @@ void RaftLoop::cut_log(Term checkpointed_term) {
     start_.membership = group_->membership_at(to).encode();
     hard_states_begun_++;
     outputs_.flush({options_.shard, /*hard_state=*/true, start_, {}});
+}
+
+std::vector<log::RecoveredEntry> RaftLoop::list_committed(LogIndex from, std::uint64_t bytes_max) const {
+    const std::uint64_t end = committed_.load() + 1, first = end - kept_.size();
+    std::vector<log::RecoveredEntry> entries;
+    std::uint64_t bytes = 0;
+    for (std::uint64_t index = std::max(from.value, first); index < end && entries.size() < listed_entries_max;
+         index++) {
+        const Kept& kept = kept_[index - first];
+        bytes += kept.place.length;
+        if (bytes > bytes_max && !entries.empty()) break;
+        entries.push_back({LogIndex(index), kept.term, static_cast<std::uint8_t>(kept.type), kept.place});
+    }
+    return entries;
 }
 
 void RaftLoop::on_message(RaftMessage&& any) {
@@ -438,7 +456,13 @@ void RaftLoop::on_message(RaftMessage&& any) {
                 to = std::min({to, self.peers_have_, self.keep_from_.value == 0 ? to : self.keep_from_});
             if (m.spares_absent_peers) to = std::min(to, self.all_have_);
             self.dropped_up_to_ = std::max(self.dropped_up_to_, to);
-            if (self.options_.keep_bytes > 0) self.cut_log({});
+            if (self.keeps_log()) self.cut_log({});
+        }
+        void operator()(message::ListCommitted&& m) const { m.done(self.list_committed(m.from, m.bytes_max)); }
+        void operator()(message::Archived&& m) const {
+            if (self.options_.archive_bytes == 0 || m.index <= self.archived_) return;
+            self.archived_ = m.index;
+            self.cut_log({});
         }
         void operator()(message::GiveUp&&) const {
             const Error unknown{Errc::timed_out,

@@ -92,6 +92,16 @@ struct Change {  // of the membership: see consensus::Group::add_learner()
 struct ListUncommitted {  // `done` gets the commit index, and the entries after it that are on this node's disk
     std::function<void(LogIndex, std::vector<log::RecoveredEntry>)> done;
 };
+// `done` gets the committed entries from `from` on, or from the first that the log still has. They take at most
+// `bytes_max`, unless there is only one. Only a log that is kept has any.
+struct ListCommitted {
+    LogIndex from;
+    std::uint64_t bytes_max = 0;
+    std::function<void(std::vector<log::RecoveredEntry>)> done;
+};
+struct Archived {  // the archive has the entries up to here, or has to do without them
+    LogIndex index;
+};
 struct KeepLog {               // for peers that come back
     std::uint64_t bytes = 1;   // in the place of Options::keep_bytes; above 0
     LogIndex from;             // and everything after this, for a node that gets a copy; 0: there is none
@@ -110,10 +120,10 @@ struct Checkpointed {  // apply: everything up to here is in the checkpoint
 };
 }  // namespace message
 
-using RaftMessage =
-    std::variant<message::Propose, message::WaitOn, message::Persisted, message::Checkpointed, message::FromPeer,
-                 message::Confirm, message::HandOver, message::Abstain, message::Change, message::KeepLog,
-                 message::DropKept, message::GiveUp, message::ListUncommitted>;
+using RaftMessage = std::variant<message::Propose, message::WaitOn, message::Persisted, message::Checkpointed,
+                                 message::FromPeer, message::Confirm, message::HandOver, message::Abstain,
+                                 message::Change, message::KeepLog, message::DropKept, message::GiveUp,
+                                 message::ListUncommitted, message::ListCommitted, message::Archived>;
 
 // The group as the raft loop saw it a few milliseconds ago, for other threads.
 struct RaftView {
@@ -153,6 +163,8 @@ class RaftLoop {
         // Log that is kept behind the checkpoint, for peers that come back. Equal on all nodes: a new leader has what
         // the one before could still send. 0: none.
         std::uint64_t keep_bytes = 0;
+        // Log that is kept until the archive has it, even if DropKept wants it gone. 0: there is no archive.
+        std::uint64_t archive_bytes = 0;
     };
     // `recovered`: what the write-ahead log holds of this shard.
     // Errors: corrupt (a hole in the log, an unreadable membership), conflict (`self` is no member).
@@ -195,7 +207,9 @@ class RaftLoop {
     void decide_lost(LogIndex index, Term committed);
     void send_due();
     void answer_confirmed(std::uint64_t round);
+    bool keeps_log() const { return options_.keep_bytes > 0 || options_.archive_bytes > 0; }
     void cut_log(Term checkpointed_term);
+    std::vector<log::RecoveredEntry> list_committed(LogIndex from, std::uint64_t bytes_max) const;
     Result<std::string> payload_at(LogIndex index) const;
 
     struct InFlight {
@@ -207,9 +221,10 @@ class RaftLoop {
         log::WalPlace place = {};
         Followed followed = {};
     };
-    struct Kept {  // committed, and still in the log for peers
+    struct Kept {  // committed, and still in the log for peers or the archive
         Term term;
         log::WalPlace place;
+        consensus::EntryType type = consensus::EntryType::command;
     };
     struct Outgoing {
         std::uint64_t after_hard_state = 0;  // leaves once so many are durable
@@ -242,7 +257,7 @@ class RaftLoop {
     std::uint64_t view_due_ms_ = 0;
     consensus::NodeId self_ = 1;
     LogIndex last_at_start_, readable_from_;
-    LogIndex keep_from_, peers_have_, all_have_, dropped_up_to_;
+    LogIndex keep_from_, peers_have_, all_have_, dropped_up_to_, archived_;
     LogIndex checkpointed_;  // by apply; the log goes back to start_.checkpoint_index
     std::uint64_t leadership_id_ = 0;
     std::atomic<std::uint64_t> committed_{0}, term_{0}, leader_{0};

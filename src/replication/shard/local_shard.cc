@@ -1,5 +1,6 @@
 #include "shard/local_shard.h"
 
+#include "apply/archive_objects.h"
 #include "apply/look.h"
 #include "apply/parts.h"
 #include "base/limits.h"
@@ -63,6 +64,8 @@ constexpr std::int64_t disk_space_log_every_us = 60'000'000;
 constexpr std::int64_t reads_expected_us = 3'000'000;  // after the last one
 constexpr std::chrono::milliseconds drain_max{5'000};
 constexpr std::int64_t compactions_every_us = 1'000'000;
+// How long the log is kept for the archive, although a DELETE wants it gone, or the disk is full.
+constexpr std::int64_t deletion_waits_for_archive_us = 60'000'000, full_disk_waits_for_archive_us = 5'000'000;
 constexpr std::size_t copy_requests_max = 16;
 constexpr std::chrono::milliseconds final_checkpoint_max{20'000};
 
@@ -189,6 +192,13 @@ class Shard final : public LocalShard {
     void scrub(ScrubAsk why) override { scrubber_->ask(why); }
     void suspect(const Error& error) override { scrubber_->suspect(error); }
     ScrubState scrub_state() const override;
+    void set_archive_state(ArchiveState state) override {
+        if (state.uploaded != archive_state_.get()->uploaded)
+            tell(replica::message::Archived{LogIndex(state.uploaded)});
+        archive_state_.set(std::make_shared<ArchiveState>(std::move(state)));
+    }
+    ArchiveState archive_state() const override { return *archive_state_.get(); }
+    std::int64_t archive_expired_ms() const override { return admission_->board().archive_expired_ms; }
     apply::LastRemoval last_removal(ObjectId relation) const override { return applier_->last_removal(relation); }
     void ask_for_copy(std::string_view request, const std::function<void(Result<std::string>)>& answer) override;
     void watch(log::Watch&& watch) override { (void)apply_inbox_.post(ApplyMessage(std::move(watch))); }
@@ -214,6 +224,7 @@ class Shard final : public LocalShard {
     void copy_thread();
     void drive_flusher();
     void flusher_thread();
+    bool clear_log(LogIndex purge, bool is_urgent);
     void apply_thread();
     Status run_apply();
     bool is_awaited() const { return awaited_ > visible().value; }
@@ -272,6 +283,10 @@ class Shard final : public LocalShard {
     LogIndex applied_before_;        // this start
     std::uint64_t state_bytes_ = 0;  // of data.mdb, which never shrinks; the checkpoint thread's
     Logs logs_;
+    os::Snapshot<ArchiveState> archive_state_{std::make_shared<ArchiveState>(
+        ArchiveState{options_.archive_wal_bytes > 0 ? ArchiveState::Phase::starting : ArchiveState::Phase::off})};
+    LogIndex deletion_;  // whose purge waits for the log, since the time below; the apply thread's
+    std::int64_t deletion_since_us_ = 0;
     os::Bell raft_bell_, flusher_bell_;
     os::Progress visible_;
     std::atomic<std::int64_t> last_append_ms_{0};
@@ -334,6 +349,7 @@ Status Shard::open(obs::Metrics& metrics,
         return free_bytes.value() - std::min(free_bytes.value(), options_.disk_reserve_bytes / 3);
     };
     admission.readers_of = [this](ObjectId stream) { return readers_of(stream); };
+    admission.archive_keep_ms = options_.archive_keep_ms;
     replica::Leadership::Outputs led;
     led.admission.propose = [this](replica::Proposal&& proposal) {
         (void)raft_inbox_.post(replica::message::Propose{std::move(proposal)});
@@ -350,6 +366,7 @@ Status Shard::open(obs::Metrics& metrics,
 
     replica::RaftLoop::Options raft{
         .shard = options_.shard, .incarnation = options_.incarnation, .seed = options_.seed};
+    raft.archive_bytes = options_.archive_wal_bytes;
     if (options_.replication) {
         raft.self = options_.replication->self;
         raft.applied = applied_before_;
@@ -381,7 +398,11 @@ Status Shard::open(obs::Metrics& metrics,
             .flushed = [this](std::int64_t us) { flush_seconds_.observe(static_cast<double>(us) / 1e6); },
             .fatal = [](const Error& error) { end_process("write-ahead log", error); },
             .before_format = options_.before_format,
-            .log_is_damaged = [drop_log] { drop_log(false); },
+            .log_is_damaged =
+                [this, drop_log] {
+                    tell(replica::message::Archived{committed()});
+                    drop_log(false);
+                },
             .log_is_unwanted =
                 [this, drop_log](bool is_urgent) {
                     is_urgent ? drop_log(true) : tell(replica::message::DropKept{true, /*spares_absent_peers=*/true});
@@ -457,6 +478,7 @@ apply::Applier::Outputs Shard::applier_outputs(
     out.definitions = [this, pass_on = std::move(on_definitions)](std::shared_ptr<const apply::Definitions> present) {
         const Format now = present->format;
         definitions_.set(present);
+        admission_->hold(apply::is_held(*present->objects));
         pass_on(std::move(present));
         if (format_.exchange(now) < now) obs::log(obs::Level::info, "format_raised", {{"to", format_text(now)}});
     };
@@ -517,13 +539,23 @@ apply::Applier::Outputs Shard::applier_outputs(
             apply_inbox_.interrupt();
         });
     };
-    out.clear_log = [this](LogIndex purge, bool is_urgent) { return flusher_->clear_log(purge, is_urgent); };
+    out.clear_log = [this](LogIndex purge, bool is_urgent) { return clear_log(purge, is_urgent); };
     out.repair_run = [this](apply::RepairJob&& job) {
         repair_thread_ = os::start_thread("weir-repair", [this, job = std::move(job)] {
             wake_apply(apply::repair_run(disk_, job, [this] { return !finish_; }));
         });
     };
     return out;
+}
+
+// A DELETE must not depend on the archive: after a while, the archive gets a gap instead.
+bool Shard::clear_log(LogIndex purge, bool is_urgent) {
+    if (is_urgent && options_.archive_wal_bytes > 0) {
+        const std::int64_t now_us = clock_.monotonic_us();
+        if (std::exchange(deletion_, purge) != purge) deletion_since_us_ = now_us;
+        if (now_us - deletion_since_us_ >= deletion_waits_for_archive_us) tell(replica::message::Archived{committed()});
+    }
+    return flusher_->clear_log(purge, is_urgent);
 }
 
 // Before the entry is written, because that may need the reserve already. A large entry has events, so there was room.
@@ -753,8 +785,15 @@ void Shard::copy_thread() {
 }
 
 void Shard::flusher_thread() {
+    LogIndex committed_earlier;
+    std::int64_t next_look_us = 0;
     while (!finish_) {
         drive_flusher();
+        if (options_.archive_wal_bytes > 0 && clock_.monotonic_us() >= next_look_us) {
+            next_look_us = clock_.monotonic_us() + full_disk_waits_for_archive_us;
+            if (disk_full()) tell(replica::message::Archived{committed_earlier});
+            committed_earlier = committed();
+        }
         flusher_bell_.wait_for(std::chrono::microseconds(flusher_wait_us_));
     }
 }
@@ -849,7 +888,7 @@ Status Shard::run_apply() {
 void Shard::propose_compactions() {
     if (!admission_->ready() || compactions_proposed_ > 0 || clock_.monotonic_us() < compactions_due_us_) return;
     compactions_due_us_ = clock_.monotonic_us() + compactions_every_us;
-    if (disk_full()) return;
+    if (disk_full() || admission_->board().is_held) return;
     for (const log::Compact& compact : applier_->due_compactions(append_clock_ms())) {
         compactions_proposed_++;
         tell_admission(replica::message::Control{log::encode_section(compact),

@@ -16,6 +16,7 @@
 #include "obs/metrics.h"
 #include "os/disk.h"
 #include "replica/raft_loop.h"
+#include "shard/archive_state.h"
 #include "shard/copy.h"
 #include "shard/handle.h"
 #include "shard/scrub_state.h"
@@ -80,6 +81,8 @@ struct LocalShardOptions {
     std::function<Status(Format)> before_format = {};  // see replica::Flusher::Outputs
     bool scrubs = false;
     std::function<Status()> heal_identity = {};  // a scrub calls it
+    std::uint64_t archive_wal_bytes = 0;         // log that is kept until the archive has it; 0: there is no archive
+    std::int64_t archive_keep_ms = 0;
 };
 
 class LocalShard : public shard::Handle {
@@ -111,6 +114,10 @@ class LocalShard : public shard::Handle {
     virtual void scrub(ScrubAsk why) = 0;
     virtual void suspect(const Error& error) = 0;
     virtual ScrubState scrub_state() const = 0;
+    // This node's own uploads to the archive. Setting the state releases the log up to its `uploaded`.
+    virtual void set_archive_state(ArchiveState state) = 0;
+    virtual ArchiveState archive_state() const = 0;
+    virtual std::int64_t archive_expired_ms() const = 0;  // see replica::AdmissionBoard
 };
 
 }  // namespace weir::shard

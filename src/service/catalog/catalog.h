@@ -68,6 +68,9 @@ class Catalog {
     virtual Result<record::StreamPtr> ensure_stream(std::string_view name, Undeclared kind) = 0;
 };
 
+// Returns what to put in front of the first section of a DROP or DELETE. It is empty if the shard has no archive.
+std::string mark_for_archive(const CatalogSnapshot& present, const log::Mark& mark);
+
 // A catalog object of a connector or an alert. A write must have the next revision.
 struct Revised {
     std::int64_t revision = 0;  // 0: there is no such object

@@ -1,5 +1,6 @@
 #include "catalog/local_catalog.h"
 
+#include "apply/archive_objects.h"
 #include "apply/flow_plan.h"
 #include "base/ascii.h"
 #include "base/encodings.h"
@@ -330,16 +331,21 @@ void LocalCatalog::release_dropped(const CatalogSnapshot& before) {
     claims_.release(dropped);
 }
 
-bool LocalCatalog::propose(const log::Section& section, std::function<void(LogIndex, Status)> applied) {
+bool LocalCatalog::propose(const log::Section& section, std::function<void(LogIndex, Status)> applied,
+                           const std::string& mark) {
     const bool gives_id = std::holds_alternative<log::CatalogPut>(section);
-    return shard_->propose({log::encode_section(section), std::move(applied), gives_id});
+    return shard_->propose({mark + log::encode_section(section), std::move(applied), gives_id});
 }
 
-void LocalCatalog::propose_step(const log::Section& section, const Promise& promise, ObjectId id, const Next& next) {
-    const bool taken = propose(section, [promise, id, next](LogIndex index, const Status& status) {
-        if (status && next) return next(promise, index);
-        promise->set_value(status ? Result<Changed>(Changed{true, id, index}) : status.error());
-    });
+void LocalCatalog::propose_step(const log::Section& section, const Promise& promise, ObjectId id, const Next& next,
+                                const std::string& mark) {
+    const bool taken = propose(
+        section,
+        [promise, id, next](LogIndex index, const Status& status) {
+            if (status && next) return next(promise, index);
+            promise->set_value(status ? Result<Changed>(Changed{true, id, index}) : status.error());
+        },
+        mark);
     if (!taken) promise->set_value(server_is_stopping());
 }
 
@@ -386,10 +392,11 @@ void LocalCatalog::resume(const CatalogSnapshot& present, const std::vector<Loos
     }
 }
 
-Result<Changed> LocalCatalog::change(const log::Section& section, ObjectId id, const Next& next) {
+Result<Changed> LocalCatalog::change(const log::Section& section, ObjectId id, const Next& next,
+                                     const std::string& mark) {
     const Promise promise = new_promise();
     auto future = promise->get_future();
-    propose_step(section, promise, id, next);
+    propose_step(section, promise, id, next, mark);
     if (future.wait_for(statement_wait) != std::future_status::ready) {
         return Error{Errc::timed_out,
                      "the statement did not finish within 30 s and may still take effect; check SHOW STREAMS before "
@@ -648,9 +655,9 @@ Result<Changed> LocalCatalog::drop(const sql::DropObject& statement) {
     const auto view = present->view(statement.name);
     const std::string wanted = statement.is_view ? "view" : statement.is_table ? "table" : "stream";
     const std::string is = stream ? (stream->is_table() ? "table" : "stream") : view ? "view" : "";
+    const char* const word = is == "view" ? "MATERIALIZED VIEW " : is == "table" ? "TABLE " : "STREAM ";
     if (is != wanted) {
         if (statement.if_exists) return Changed{false, {}, shard_->visible()};
-        const char* const word = is == "view" ? "MATERIALIZED VIEW " : is == "table" ? "TABLE " : "STREAM ";
         return make_error(Errc::not_found, "there is no ", wanted, " named ", statement.name,
                           is.empty() ? "" : concat("; it is a ", is, ", so use DROP ", word, statement.name));
     }
@@ -673,10 +680,13 @@ Result<Changed> LocalCatalog::drop(const sql::DropObject& statement) {
     if (statement.is_view &&
         !(statement.cascade && std::any_of(present->views.begin(), present->views.end(), reads_it)))
         section = log::DropView{id, author_of(statement.sent, "DROP VIEW " + sql::quoted_if_needed(view->name))};
-    const Changed dropped = TRY(change(section, id, [this, id](const Promise& promise, LogIndex index) {
+    const auto finish = [this, id](const Promise& promise, LogIndex index) {
         // Definitions were told before, of whatever else the entry took.
         finish_drops(promise, {true, id, index}, true);
-    }));
+    };
+    const log::Mark mark{log::Mark::Kind::drop, concat("DROP ", word, sql::quoted_if_needed(statement.name),
+                                                       statement.cascade ? " CASCADE" : "")};
+    const Changed dropped = TRY(change(section, id, finish, mark_for_archive(*present, mark)));
     // Its replacement may have taken the name just before the entry.
     const auto successor = statement.is_view ? snapshot()->view(statement.name) : nullptr;
     if (successor != nullptr && successor->id == view->replacement) return drop(statement);
@@ -742,6 +752,10 @@ Revised find_object(const apply::ObjectMap& objects, const char* kind, const std
     if (at == objects.end()) return {};
     const apply::ObjectBody& body = at->second->body;
     return {leading_number<std::int64_t>(body[0]), body[1], body[2]};
+}
+
+std::string mark_for_archive(const CatalogSnapshot& present, const log::Mark& mark) {
+    return apply::archive_history(*present.objects) ? log::encode_section(mark) : std::string();
 }
 
 Result<Changed> put_revised(Catalog& catalog, const char* kind, const std::string& name, const Revised& object) {

@@ -58,16 +58,19 @@ class LocalCatalog final : public Catalog {
     Status check_shard(const CatalogSnapshot& present, const sql::CreateStream& statement) const;
     Result<std::uint64_t> claim(apply::Claim wanted, bool is_present, bool is_optional);
     void release_dropped(const CatalogSnapshot& before);
-    // Waits for propose_step(). Errors: those of its answer.
-    Result<Changed> change(const log::Section& section, ObjectId id = {}, const Next& next = {});
+    // Waits for propose_step(). `mark`: see mark_for_archive(). Errors: those of its answer.
+    Result<Changed> change(const log::Section& section, ObjectId id = {}, const Next& next = {},
+                           const std::string& mark = {});
     Result<Changed> replace(const record::Stream& stream, const sql::CreateStream& statement);
     Result<Changed> redefine(const record::Stream& stream, sql::CreateStream next, const sql::Sent& sent);
     Result<Changed> rename(const record::Stream& stream, const sql::AlterStream& statement);
     Result<Changed> create_object(log::CatalogPut put, ObjectId stream, const sql::Sent& sent);
     Status wait_settled(std::string_view name) const;
-    bool propose(const log::Section& section, std::function<void(LogIndex, Status)> applied);
+    bool propose(const log::Section& section, std::function<void(LogIndex, Status)> applied,
+                 const std::string& mark = {});
     // One entry of a statement about `id`. Its outcome is the statement's, unless it succeeds and there is a `next`.
-    void propose_step(const log::Section& section, const Promise& promise, ObjectId id, const Next& next = {});
+    void propose_step(const log::Section& section, const Promise& promise, ObjectId id, const Next& next = {},
+                      const std::string& mark = {});
     // The second half of CREATE: the definition from the catalog's entry; taken back where it cannot be applied.
     void define(ObjectId id, const log::CatalogPut& put, ObjectId stream, const sql::Sent& sent,
                 const Promise& promise);

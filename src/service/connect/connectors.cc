@@ -1,5 +1,6 @@
 #include "connect/connectors.h"
 
+#include "apply/archive_objects.h"
 #include "connect/detail/dead_letter.h"
 #include "connect/detail/recent_tables.h"
 #include "connect/detail/runner.h"
@@ -51,7 +52,8 @@ class Connectors::Supervisor {
   private:
     void run() {
         for (; !is_closing; bell.wait_for(supervise_every)) {
-            const bool leads = shard_.ready();  // first, so that the snapshot has everything
+            // ready() comes first, so that the snapshot has everything.
+            const bool leads = shard_.ready() && !apply::is_held(*parts.catalog.snapshot()->objects);
             const auto objects = leads ? parts.catalog.snapshot()->objects : nullptr;
             if (objects != objects_) definitions_ = leads ? definitions_in(*objects) : std::vector<Definition>();
             objects_ = objects;
@@ -153,6 +155,7 @@ Result<std::string> Connectors::test(const std::string& connection) {
 
 Result<std::string> Connectors::load_table(const sql::ChangeConnector& sink, std::int64_t written,
                                            std::int64_t deadline_us) {
+    TRY(check_not_archive(supervisor_->parts, sink.connection));
     const connection::Connection to = TRY(supervisor_->parts.connections()->named(sink.connection));
     RecentTables::Key key{to, sink.target, written};
     const std::int64_t now_us = supervisor_->parts.clock.monotonic_us();

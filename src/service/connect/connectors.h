@@ -42,6 +42,7 @@ struct Parts {
     std::shared_ptr<MemoryBudget> memory;
     // The last entry of a DELETE from a relation, and whether this node's readers still find what it removes.
     std::function<std::pair<LogIndex, bool>(ObjectId relation)> last_removal = {};
+    std::string archive_connection = {};  // no sink or source may use it
 };
 
 // sys.sinks, sys.sources, sys.connections, and the tables of their errors, dead letters and verifications.

@@ -1,5 +1,6 @@
 #include "login/stored.h"
 
+#include "apply/archive_objects.h"
 #include "base/ascii.h"
 #include "base/json.h"
 #include "base/json_text.h"
@@ -104,10 +105,12 @@ InForce in_force(const Trusted& trusted, const Stored& stored, std::int64_t now_
 
 Stored stored_in(const apply::ObjectMap& objects) {
     Stored stored;
-    for (const std::string_view kind : {key_kind, login_kind})
+    for (const std::string_view kind : {key_kind, login_kind}) {
+        if (kind == key_kind && apply::is_held(objects)) continue;
         for (auto at = objects.lower_bound({std::string(kind), {}}); at != objects.end() && at->first.first == kind;
              ++at)
             stored.push_back(*at);
+    }
     return stored;
 }
 

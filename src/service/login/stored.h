@@ -46,6 +46,7 @@ struct InForce {
 };
 InForce in_force(const Trusted& trusted, const Stored& stored, std::int64_t now_ms);
 
+// It leaves out the keys of a shard that is on hold, because some of them may have been removed since.
 Stored stored_in(const apply::ObjectMap& objects);
 std::string encode(const Stored& stored);
 Result<Stored> decode(std::string_view bytes);  // errors: corrupt

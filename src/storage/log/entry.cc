@@ -17,7 +17,7 @@ constexpr std::uint8_t entry_magic = 'E';
 constexpr std::size_t section_head_bytes = 8;
 constexpr std::size_t batch_head_bytes = 8 + 4 + 4 + 4 + 4 + 8 + 8 + 8;
 
-constexpr std::uint8_t batch_type = 1, staging_step_type = 64;
+constexpr std::uint8_t batch_type = 1, staging_step_type = 64, mark_type = 72;
 // Other forms of ObjectPut and ObjectDrop.
 constexpr std::uint8_t save_query_type = 13, drop_query_type = 14, claimed_object_put_type = 20;
 
@@ -61,7 +61,8 @@ constexpr std::array section_types{stored_as<BatchSection>(batch_type),
                                    stored_as<Remove>(65),
                                    stored_as<Compact>(66),
                                    stored_as<ActivityRows>(70),
-                                   stored_as<Erase>(71)};
+                                   stored_as<Erase>(71),
+                                   stored_as<Mark>(mark_type)};
 static_assert(section_types.size() == std::variant_size_v<Section>);
 
 // Whether format 2 can say it. Those sections are used whenever they can, so the encoder need not know the format.
@@ -248,6 +249,10 @@ struct SectionFields {
         refuse_if(s.step > Erase::Step::hidden_events || !std::ranges::is_sorted(s.keys),
                   "an entry deletes rows in an unknown way");
     }
+    void operator()(Of<Mark>& s) {
+        wire(s.kind, s.statement);
+        refuse_if(s.kind > Mark::Kind::deletion, "an entry has a mark of an unknown kind");
+    }
     void operator()(Of<Leap>& s) {
         wire(s.to_ms, s.by_ms);
         refuse_if(!s.is_possible(), "an entry has an impossible clock jump");
@@ -345,6 +350,12 @@ std::optional<StagingStep> staging_step_in(std::string_view section) {
     if (section.size() < section_head_bytes || section[0] != staging_step_type) return std::nullopt;
     Result<StagingStep> step = StagingStep::decode(section.substr(section_head_bytes));
     return step ? std::optional(std::move(step).value()) : std::nullopt;
+}
+
+std::size_t leading_mark_bytes(std::string_view sections) {
+    if (sections.size() < section_head_bytes || sections[0] != mark_type) return 0;
+    const std::size_t bytes = section_head_bytes + WireReader(sections.substr(section_head_bytes - sizeof(le32))).u32();
+    return bytes < sections.size() ? bytes : 0;
 }
 
 std::string encode_batch_head(const BatchSection& s) {

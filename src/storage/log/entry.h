@@ -39,6 +39,7 @@
 //   transaction, staging step: see log/transactions.h
 //   activity:      node | run u64 | number u64 | count u32 | {kind u8 | time i64 | action | key | address | object |
 //                  detail | count i64}... | {key | events, bytes, queries, query us, throttled u64}...
+//   mark:          kind u8 | statement     a DROP or DELETE begins with the next section
 //   raise format:  format u32     the entries after this one may use it (base/format.h)
 //
 // All little-endian. A section of an unknown type makes the entry unreadable: replicas must not guess.
@@ -253,6 +254,13 @@ struct ActivityRows {
     std::vector<UsageRow> usage;
 };
 
+// Tells the archive where a DROP or DELETE begins. Apply ignores it, and gives it no answer. Needs format 5.
+struct Mark {
+    enum class Kind : std::uint8_t { drop, deletion };
+    Kind kind = Kind::drop;
+    std::string statement;  // without its values
+};
+
 struct RaiseFormat {
     Format to = format_newest;
 };
@@ -282,7 +290,7 @@ inline Leaps followed(std::vector<Leap> leaps, std::int64_t append_ms) {
 using Section = std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream,
                              DropView, RenameStream, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap,
                              Relayed, Produced, NewProducer, Trim, Remove, Compact, RaiseFormat, GroupGeneration,
-                             GroupEpoch, GroupCommit, GroupDrop, Transaction, StagingStep, ActivityRows, Erase>;
+                             GroupEpoch, GroupCommit, GroupDrop, Transaction, StagingStep, ActivityRows, Erase, Mark>;
 
 struct Entry {
     std::int64_t append_time_ms = 0;
@@ -297,6 +305,10 @@ Result<Entry> decode_entry(const EntryBuffer& buffer);
 
 // What encode_section() has made, if it is a step.
 std::optional<StagingStep> staging_step_in(std::string_view section);
+
+// A control section can be proposed with an encoded Mark in front, so that both get into one entry. This returns the
+// size of that mark, or 0 if there is none.
+std::size_t leading_mark_bytes(std::string_view sections);
 
 // One section, framed. A batch section's batch bytes are appended too.
 std::string encode_section(const Section& section);

@@ -192,6 +192,7 @@ Result<std::string> Doctor::check_checkpoint() {
     state_ = std::move(state);
     parts_.checkpoint = records_.applied.index;
     parts_.engine = records_.applied.engine;
+    parts_.is_restored = apply::is_restored_at(disk_, parts_.dir, parts_.checkpoint);
     parts_.has_views =
         std::ranges::any_of(records_.views, [](const auto& view) { return !view.second.state.starts_with("stopped"); });
     return concat("index ", records_.applied.index.value, ", ", people_count_of(std::ssize(records_.streams), "stream"),

@@ -128,6 +128,7 @@ struct SectionWords {
     std::string operator()(const log::Erase& s) const {
         return concat("delete ", s.keys.size(), " keys of ", s.flow.file_text());
     }
+    std::string operator()(const log::Mark& s) const { return "mark: " + out.shown(s.statement); }
     std::string operator()(const log::Tick& s) const { return "tick of " + s.stream.file_text(); }
     std::string operator()(const log::Flush& s) const { return "flush " + s.view.file_text(); }
     std::string operator()(const log::ObjectPut& s) const {

@@ -15,6 +15,7 @@ CatalogKinds dashboard_kinds();
 CatalogKinds revised_kinds();
 CatalogKinds plain_view_kinds();
 CatalogKinds key_kinds();
+CatalogKinds archive_kinds();
 CatalogKinds registry_kinds();   // in apply/registry.cc
 CatalogKinds directory_kinds();  // of shards, in apply/claims.cc
 CatalogKinds deletion_kinds();   // in apply/purge.cc

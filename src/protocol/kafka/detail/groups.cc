@@ -1,5 +1,6 @@
 #include "kafka/detail/groups.h"
 
+#include "apply/archive_objects.h"
 #include "kafka/detail/broker.h"
 #include "kafka/detail/consumer_bytes.h"
 #include "os/clock.h"
@@ -174,6 +175,7 @@ void Groups::on_tick() {
 }
 
 void Groups::drop_expired() {
+    if (apply::is_held(*broker_.parts.catalog.snapshot()->objects)) return;
     broker_.read(
         [this, asker = std::weak_ptr(coordinator_), now_ms = broker_.home().append_clock_ms()](Tables& tables) {
             auto expired = read_expired(tables, now_ms);

@@ -1,5 +1,6 @@
 #include "alert/detail/watcher.h"
 
+#include "apply/archive_objects.h"
 #include "obs/log.h"
 #include "os/thread.h"
 
@@ -71,8 +72,10 @@ void Watcher::step() {
     reloadable_ = parts_.reloadable();
     moment_ = {parts_.statements.clock.wall_ms(), parts_.node, reloadable_.label};
     const bool is_built_in_due = has_come(built_in_checked_us_ + reloadable_.settings.every_ms * 1000);
-    const bool led = std::exchange(leads_, parts_.own_shard.ready());  // first, so that the snapshot has everything
+    const bool is_ready = parts_.own_shard.ready();  // first, so that the snapshot has everything
     const auto before = std::exchange(catalog_, parts_.statements.catalog.snapshot());
+    const bool is_held = apply::is_held(*catalog_->objects);  // a restored copy must not alert production's people
+    const bool led = std::exchange(leads_, is_ready && !is_held);
     if (catalog_ != before || leads_ != led || is_built_in_due) reconcile();
     for (auto& [name, alert] : tracked_) {
         follow_log(name, alert);
@@ -92,7 +95,7 @@ void Watcher::step() {
         const Tracked& alert = item.second;
         return alert.is_gone() && alert.state.outbox.empty() && alert.revision == 0 && *alert.write == Write::none;
     });
-    begin_deliveries();
+    if (!is_held) begin_deliveries();
     begin_check();
 }
 

@@ -63,6 +63,13 @@ Result<os::Child> start_worker() {
         {.program = "/proc/self/exe", .arguments = {"weir", "connector-worker"}, .nice = worker_niceness});
 }
 
+Status check_not_archive(const Parts& parts, const std::string& connection) {
+    if (parts.archive_connection.empty() || connection != parts.archive_connection) return {};
+    return make_error(
+        Errc::invalid_argument, "connection ", connection,
+        " belongs to the archive, so sinks and sources cannot use it. Add one with another folder or prefix");
+}
+
 Result<std::string> outcome_of(const Message& end, const connection::Connection& connection) {
     std::string text = printable(connection.without_secrets(end.text(1)).substr(0, error_bytes_max));
     if (end.text(0).empty()) return text;
@@ -144,6 +151,7 @@ void Runner::record_failure(const Error& failure) {
 
 Error Runner::run_once() {
     if (!connection_) return connection::no_connection(definition_.said.connection);
+    TRY(check_not_archive(parts_, definition_.said.connection));
     if (definition_.said.is_source) return serve(*std::make_unique<News>());
     if (definition_.log != current_log(shard_.logs()))
         return make_error(

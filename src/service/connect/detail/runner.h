@@ -27,6 +27,8 @@ namespace weir::connect {
 
 // The calling thread must outlive the process.
 Result<os::Child> start_worker();
+// Errors: invalid_argument, if `connection` is the archive's. A source could read all data there, and a sink spoil it.
+Status check_not_archive(const Parts& parts, const std::string& connection);
 // What an `end` message says, without secrets.
 Result<std::string> outcome_of(const Message& end, const connection::Connection& connection);
 

@@ -1,9 +1,11 @@
 #include "connect/detail/statements.h"
 
+#include "apply/archive_objects.h"
 #include "base/ascii.h"
 #include "base/format.h"
 #include "connect/detail/dead_letter.h"
 #include "connect/detail/model.h"
+#include "connect/detail/runner.h"
 #include "os/bell.h"
 #include "record/json.h"
 #include "sql/settle_stream.h"
@@ -177,6 +179,7 @@ Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Defi
 
 Result<Kind> kind_of_endpoint(const Parts& parts, const Change& said) {
     const Kind kind = TRY(parts.connections()->named(said.connection)).kind;
+    TRY(check_not_archive(parts, said.connection));
     TRY(check_endpoint(said, kind));
     return kind;
 }
@@ -256,6 +259,12 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
     TRY(parts.catalog.home().catch_up(leader_patience));
     const auto catalog = parts.catalog.snapshot();
     TRY(check_format(statement, catalog->format));
+    const bool is_held = apply::is_held(*catalog->objects);
+    if (is_held &&
+        ((statement.is_source && statement.from == Change::From::now) || statement.verb == Change::Verb::verify))
+        return Error{Errc::conflict,
+                     "this needs a running sink or source, and the shard is on hold after a restore: run `weir archive "
+                     "resume` first"};
     const Revised present = find_object(*catalog->objects, definition_kind, statement.name);
     Definition definition = decode_definition(present.text);
     const bool exists = present.revision > 0 && definition.said.is_source == statement.is_source;
@@ -271,7 +280,8 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
     } else if (statement.verb == Change::Verb::drop) {
         const catalog::Changed dropped =
             TRY(parts.catalog.drop_object(*apply::find_catalog_kind(definition_kind), statement.name));
-        if (!definition.slot.empty()) TRY(drop_slot_of(ask, definition));
+        // The slot of a restored copy's source may still be production's.
+        if (!definition.slot.empty() && !is_held) TRY(drop_slot_of(ask, definition));
         return dropped;
     } else if (statement.verb == Change::Verb::verify) {
         return request_verification(parts, definition);

@@ -3,6 +3,7 @@
 // its files (apply/purge.h), and it waits for that.
 //
 // The entries are not one transaction. After a failure the same statement finds and removes the rest.
+#include "apply/archive_objects.h"
 #include "apply/tables.h"
 #include "base/json_text.h"
 #include "base/utf8.h"
@@ -60,6 +61,10 @@ class Deletion {
             wait_for_nodes(index);
         }
         add_note("backups", "backup", "not reached: earlier backups keep the data. Delete again after a restore");
+        if (apply::archive_history(*all_->objects))
+            add_note("archive", "archive",
+                     "not reached: it keeps the data for archive.keep and about a day, and in ended histories. Delete "
+                     "again after a restore");
         return answer(index);
     }
 
@@ -332,7 +337,7 @@ class Deletion {
         const auto applied = [promise](LogIndex index, const Status& status) {
             promise->set_value(status ? Result<LogIndex>(index) : status.error());
         };
-        if (!home_.propose({log::encode_section(section), applied, /*gives_id=*/true}))
+        if (!home_.propose({std::exchange(mark_, {}) + log::encode_section(section), applied, /*gives_id=*/true}))
             return Error{Errc::shutting_down, "the server is stopping"};
         if (outcome.wait_for(deletion_entry_patience) != std::future_status::ready)
             return Error{Errc::timed_out, "the log did not take an entry within 30 s"};
@@ -368,6 +373,8 @@ class Deletion {
 
     Result<LogIndex> carry_out() {
         has_changed_ = true;
+        const std::string text(cut_utf8(sql::without_literals(run_.request.text), log::Author::text_bytes_max));
+        mark_ = catalog::mark_for_archive(*all_, {log::Mark::Kind::deletion, text});
         std::int64_t deleted = 0;
         // The target is last, and its events before its rows: a second try finds each by what is left of the other.
         for (auto part = parts_.rbegin(); part != parts_.rend(); ++part) {
@@ -391,7 +398,6 @@ class Deletion {
             }
             deleted += part.doomed.count.value_or(0);
         }
-        const std::string text(cut_utf8(sql::without_literals(run_.request.text), log::Author::text_bytes_max));
         const Doomed& target = parts_[0].doomed;
         const apply::ViewPtr flow = all_->flow(streams_.empty() ? target.name : streams_[0]);
         const bool is_view = flow != nullptr && flow->id == target.id && flow->kind == apply::FlowKind::view;
@@ -452,6 +458,7 @@ class Deletion {
     std::vector<Part> parts_;           // the target's is the first
     std::vector<ObjectId> reached_;     // the target, and the flows below it
     std::vector<std::string> streams_;  // that lose events or dead letters
+    std::string mark_;                  // for the next entry
     bool has_changed_ = false;
 };
 

@@ -25,7 +25,8 @@
 namespace weir::target {
 namespace {
 
-constexpr std::size_t s3_read_bytes_max = 64 * limits::mib;  // of a listing's page, or a file that is read into memory
+// Of a listing's page, or a file that is read into memory. An object of the archive can have the largest entry.
+constexpr std::size_t s3_read_bytes_max = limits::entry_bytes_max + 16 * limits::mib;
 constexpr std::uint64_t scratch_reserve_bytes = 1ull << 30;  // a download leaves this much of the disk to the log
 
 // The text of the first such element, with its entities as they are.
