@@ -4,6 +4,7 @@
 // Owner: one loop thread that start() makes. start, stop and the constructor are for the main thread.
 #pragma once
 
+#include "auth/authenticator.h"
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/result.h"
