@@ -150,7 +150,7 @@ def test_postgres_port_has_transactions_as_a_state() -> None:
                 ("SET LOCAL statement_timeout = '40s'", None), ("COMMIT", None),
                 ("BEGIN READ ONLY", None), ("CREATE STREAM t (id INTEGER)", "25006"), ("COMMIT", None),
                 ("DECLARE c CURSOR FOR SELECT 1", "25P01"), ("FETCH c", "34000"), ("UPDATE s SET id = 1", "0A000"),
-                ("COPY s FROM STDIN", "0A000"), ("SET nothing = 1", "42704"), ("SET DateStyle = German", "22023"),
+                ("COPY s FROM '/s.csv'", "0A000"), ("SET nothing = 1", "42704"), ("SET DateStyle = German", "22023"),
                 ("SET client_encoding = LATIN1", "22023"), ("CREATE STREAM s (id INTEGER)", "42P07"), (";", None)]:
             assert state(session, statement) == want, statement
         assert session.info.parameter_status("application_name") == "kept"

@@ -351,6 +351,9 @@ void Node::make_services(const Opening& opening) {
                                  bool is_dry_run) {
         return intake::insert({*catalog_, *metrics_, clock()}, stream, std::move(body), from, is_dry_run);
     };
+    statements_->decode = [this](const record::StreamPtr& stream, std::string lines) {
+        return intake::decode_lines({*catalog_, *metrics_, clock()}, stream, std::move(lines), true);
+    };
     statements_->connectors_of = [this](ObjectId id) { return connect::copies_in_connectors(*catalog_, id); };
     statements_->cluster_state = [this] { return cluster_state(); };
 }

@@ -38,6 +38,11 @@ Result<CreatePlainView> parse_plain_view(Cursor& cursor, bool or_replace) {
         view.columns += ")";
     }
     TRY(cursor.expect({"AS"}));
+    if (view.columns.empty() && cursor.accept({"FIELDS"})) {
+        TRY(cursor.expect({"OF"}));
+        view.fields_of = TRY(cursor.name("a stream after FIELDS OF"));
+        return view;
+    }
     if (!begins_query(cursor)) return cursor.unexpected({"SELECT", "WITH", "VALUES"});
     const Token& first = cursor.peek();
     int depth = 0;

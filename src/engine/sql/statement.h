@@ -165,6 +165,7 @@ struct CreatePlainView {
     std::string columns;  // "(a, b)"; empty: not said
     std::string query;
     std::int64_t query_position = 0;  // in the statement that was parsed
+    std::string fields_of;            // AS FIELDS OF this stream, in the place of a query
 };
 
 struct DropObject {

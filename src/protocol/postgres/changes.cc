@@ -1,6 +1,10 @@
 // Our own statements in a session, and the rows of INSERTs that wait for the end of their transaction or batch.
+#include "base/limits.h"
 #include "base/text.h"
 #include "postgres/session.h"
+#include "sql/flow.h"
+#include "sql/tokens.h"
+#include "statement/packed_values.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,6 +12,54 @@
 namespace weir::postgres {
 
 using statement::HeldRows;
+
+namespace {
+
+Checked<std::shared_ptr<Spool>> spooled(SpoolSpace& space, Budget& memory, std::size_t width, std::string_view values) {
+    auto spool = std::make_shared<Spool>(space, memory, width);
+    std::vector<store::Value> row(width);
+    for (WireReader in(values); in.ok() && !in.at_end();) {
+        for (store::Value& value : row)
+            value = statement::unpack_value(in);
+        TRY(spool->add(row));
+    }
+    TRY(spool->end_block());
+    return spool;
+}
+
+std::string listed_changes(const std::vector<std::pair<std::string, std::int64_t>>& changes) {
+    std::string list;
+    for (const auto& [what, rows] : changes)
+        append_all(list, list.empty() ? "" : ", ", what, rows > 0 ? " (" + people_count_of(rows, "row") + ")" : "");
+    return list;
+}
+
+}  // namespace
+
+Checked<std::vector<pgsql::Column>> Session::columns_of_items(const Command& command, std::vector<std::string>& names) {
+    const Job job = TRY(begin_job());
+    const pgsql::Relation relation = TRY(engine_->relation(job, command.table));
+    std::vector<pgsql::Column> columns;
+    for (const Command::Item& item : command.items) {
+        std::span<const pgsql::Column> meant = relation.columns;
+        const pgsql::Column deleted{std::string(sql::deleted_column), pgsql::Type::boolean};  // a table hides it
+        if (!item.name.empty()) {
+            const auto exact = std::ranges::find(meant, item.name, &pgsql::Column::name);
+            const pgsql::Column* one =
+                exact != meant.end() ? &*exact : sql::find_named(meant, item.name, &pgsql::Column::name);
+            if (one == nullptr && item.name != deleted.name)
+                return Problem{"42703",
+                               concat("column \"", item.name, "\" of relation \"", relation.name, "\" does not exist")};
+            meant = {one != nullptr ? one : &deleted, 1};
+        }
+        for (const pgsql::Column& column : meant) {
+            names.push_back(column.name);
+            columns.push_back({item.alias.empty() ? column.name : item.alias, column.type});
+        }
+        if (columns.size() > 2 * limits::columns_max) return Problem{"54011", "the statement lists too many columns"};
+    }
+    return columns;
+}
 
 // If the translation keeps its error, the statement is as the client wrote it, and runs with our meaning.
 Checked<pgsql::Translation> Session::translate_change(const Prepared& prepared,
@@ -47,7 +99,7 @@ Checked<> Session::describe_parameters(Prepared& prepared) {
 
 Checked<> Session::check_may_change(const Command& command) const {
     const std::string verb = command.is_insert() ? "INSERT" : command.tag;  // its tag has a number
-    if (command.kind == Command::Kind::own_change && command.tag != "CANCEL" &&
+    if (command.kind != Command::Kind::own_read && command.tag != "CANCEL" &&
         variables_.value("transaction_read_only") == "on")
         return Problem{"25006", "cannot execute " + verb + " in a read-only transaction"};
     if (command.is_destructive && caller_.role == auth::Role::reader)
@@ -62,7 +114,8 @@ Checked<> Session::check_may_change(const Command& command) const {
 Checked<> Session::run_own(Portal& portal, std::string& tag) {
     const Command& command = portal.prepared->command;
     TRY(check_may_change(command));
-    const Job job = TRY(begin_job());
+    const bool is_quick = tag == "SHOW" || tag == "CANCEL" || (command.has_values && !command.has_subquery);
+    const Job job = TRY(begin_job(!is_quick));
     Engine& engine = *std::exchange(engine_, nullptr);
     for (const std::string& notice : portal.translation.notices)
         notify("NOTICE", "00000", notice);
@@ -73,7 +126,8 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
                            .is_translated = command.is_translated && !portal.translation.error,
                            .time_zone = zone == "UTC" ? "" : zone,
                            .held = command.has_values ? &rows : nullptr,
-                           .must_hold = command.has_values && !savepoints_.empty()};
+                           .returning = portal.returning,
+                           .must_hold = command.is_returning() || (command.has_values && !savepoints_.empty())};
     Answer answer = TRY(located(engine.run_own(job, command, own), own.text, portal.prepared->text_character));
     began_us_.reset();
     const bool has_changed =
@@ -85,6 +139,8 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     for (std::string& warning : answer.warnings)
         notify("NOTICE", "00000", std::move(warning));
     if (has_changed) note_done(command.is_insert() ? "INSERT" : tag, answer.changed);
+    if (command.is_returning())
+        portal.rows = TRY(spooled(commons_.space, memory_, portal.returning.size(), std::exchange(rows.returned, {})));
     if (rows.count > 0) answer.changed = TRY(hold(engine, job, std::move(rows))).value_or(answer.changed);
     if (command.is_insert() || tag == "DELETE") tag += concat(' ', answer.changed);
     if (command.kind != Command::Kind::own_read) return {};
@@ -141,17 +197,24 @@ void Session::notify_of_held_rows() {
 
 void Session::note_done(const std::string& what, std::int64_t rows) {
     constexpr std::size_t listed_max = 8;
-    const std::string name = done_.size() < listed_max ? what : "more";
-    auto same = std::ranges::find_if(done_, [&](const auto& one) { return one.first == what || one.first == name; });
-    if (same == done_.end()) same = done_.emplace(same, name, 0);
-    same->second += rows;
+    for (Done* list : {&done_, &lasting_}) {
+        const std::string name = list->size() < listed_max ? what : "more";
+        auto same =
+            std::ranges::find_if(*list, [&](const auto& one) { return one.first == what || one.first == name; });
+        if (same == list->end()) same = list->emplace(same, name, 0);
+        same->second += rows;
+    }
+    last_change_ = ++last_number_;
 }
 
 std::string Session::done_text() const {
-    std::string list;
-    for (const auto& [what, rows] : done_)
-        append_all(list, list.empty() ? "" : ", ", what, rows > 0 ? " (" + people_count_of(rows, "row") + ")" : "");
-    return list.empty() ? list : ". This was done before the error, and stays: " + list;
+    return done_.empty() ? "" : ". This was done before the error, and stays: " + listed_changes(done_);
+}
+
+void Session::warn_of_changes_after(std::uint64_t number) {
+    if (lasting_.empty() || last_change_ < number) return;
+    // client_min_messages must not hide that something stays.
+    put_problem(output, "WARNING", {"01000", "ROLLBACK cannot undo this, so it stays: " + listed_changes(lasting_)});
 }
 
 }  // namespace weir::postgres

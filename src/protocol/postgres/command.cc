@@ -27,6 +27,7 @@ class Words {
     bool is_any(std::initializer_list<std::string_view> words) const {
         return std::ranges::any_of(words, [this](std::string_view word) { return is(word); });
     }
+    bool is_name() const { return sort_ == Sort::word || sort_ == Sort::name; }
     bool at_end() const { return sort_ == Sort::end || is(";"); }
 
     // Moves on, and returns the token that it leaves: a word in lower case, and others without their quotes.
@@ -35,7 +36,7 @@ class Words {
     bool take_any(std::initializer_list<std::string_view> words) { return is_any(words) && !next().empty(); }
     Checked<> expect(std::string_view word) { return take(word) ? Checked<>() : unexpected(); }
     Checked<std::string> name() {
-        if (sort_ != Sort::word && sort_ != Sort::name) return unexpected();
+        if (!is_name()) return unexpected();
         return next();
     }
     Checked<std::string> value() {  // a name, a string, or a number with its sign
@@ -181,9 +182,7 @@ class CommandParser {
     }
 
     Problem not_for_writing() const {
-        return in_.here("0A000",
-                        "the PostgreSQL port changes rows only with INSERT and DELETE ... WHERE; send many events over "
-                        "HTTP, TCP or the Kafka port");
+        return in_.here("0A000", "the PostgreSQL port changes rows only with INSERT, COPY and DELETE ... WHERE");
     }
 
     Checked<> own(const std::string& verb) {
@@ -197,13 +196,44 @@ class CommandParser {
         if (verb == "insert") command_.tag += " 0";
         command_.is_translated = verb == "insert" || verb == "delete" || (verb == "explain" && !is_read);
         bool has_values = false, has_query = false;  // outside of parentheses
+        if (verb == "insert" && in_.take("into"))
+            if (Checked<std::string> table = table_name()) command_.table = std::move(table.value());
         for (int depth = 0; !in_.at_end(); in_.next()) {
+            if (verb == "insert" && depth == 0 && in_.is("returning")) break;
             command_.has_subquery |= in_.is("select") || (verb == "insert" && in_.is("table"));
             depth += in_.is("(") ? 1 : in_.is(")") ? -1 : 0;
             has_values |= depth == 0 && in_.is("values");
             has_query |= depth == 0 && in_.is_any({"select", "table", "union", "except", "intersect"});
         }
         command_.has_values = verb == "insert" && has_values && !has_query;
+        return in_.at_end() ? Checked<>() : returning();
+    }
+
+    // The schema public is left out, and so is a database before it.
+    Checked<std::string> table_name() {
+        std::string name = TRY(in_.name());
+        for (int part = 0; in_.take("."); ++part) {
+            const bool is_schema = part < 2 && (name == "public" || (part == 1 && name.ends_with(".public")));
+            name = (is_schema ? "" : name + '.') + TRY(in_.name());
+        }
+        return name;
+    }
+
+    Checked<> returning() {
+        if (!command_.has_values) return in_.here("0A000", "RETURNING is supported only with INSERT ... VALUES");
+        command_.text = text_.substr(0, in_.position());
+        do {
+            in_.next();
+            if (in_.at_end()) return in_.unexpected();
+            Problem refused = in_.here("0A000", "RETURNING supports only columns and *, not expressions");
+            Command::Item& item = command_.items.emplace_back();
+            do {
+                if (!in_.is("*") && !in_.is_name()) return refused;
+                item.name = in_.take("*") ? "" : in_.next();
+            } while (!item.name.empty() && in_.take("."));
+            if (!item.name.empty() && (in_.take("as") || in_.is_name())) item.alias = TRY(in_.name());
+            if (!in_.at_end() && !in_.is(",")) return refused;
+        } while (!in_.at_end());
         return {};
     }
 
@@ -299,7 +329,9 @@ class CommandParser {
         std::string name = TRY(variable_name());
         in_.take_any({"to", "="});
         std::optional<std::string> value;
-        if (!in_.take("default") && !(name == "timezone" && in_.take("local"))) {
+        if (name == "timezone" && in_.take("interval")) {
+            value = TRY(zone_of_interval());
+        } else if (!in_.take("default") && !(name == "timezone" && in_.take("local"))) {
             std::string list = TRY(in_.value());
             while (in_.take(","))
                 list += ", " + TRY(in_.value());
@@ -307,6 +339,17 @@ class CommandParser {
         }
         command_.variables.emplace_back(std::move(name), std::move(value));
         return {};
+    }
+
+    // INTERVAL '+05:30' HOUR TO MINUTE counts to the east. The result is POSIX's form, which counts to the west.
+    Checked<std::string> zone_of_interval() {
+        if (in_.sort() != Words::Sort::string) return in_.unexpected();
+        std::string offset = in_.next();
+        if (in_.take("hour") && in_.take("to")) TRY(in_.expect("minute"));
+        const bool is_west = offset.starts_with('-');
+        if (is_west || offset.starts_with('+')) offset.erase(0, 1);
+        if (is_digits(offset)) offset += ":00";
+        return concat(is_west ? "<-" : "<+", offset, is_west ? ">+" : ">-", offset);
     }
 
     Checked<> declare() {
@@ -364,18 +407,39 @@ class CommandParser {
             command_.text = TRY(in_parentheses());
         } else {
             const std::size_t begin = in_.position();
-            TRY(in_.name());
-            while (in_.take("."))
-                TRY(in_.name());
+            command_.table = TRY(table_name());
             const std::string table(text_.substr(begin, in_.position() - begin));
+            const Words before_columns = in_;
             command_.text_position = -1;
             command_.text = concat("SELECT ", in_.take("(") ? TRY(in_parentheses()) : "*", " FROM ", table);
+            if (in_.is("from")) {
+                in_ = before_columns;
+                return copy_in();
+            }
         }
-        if (in_.is("from")) return not_for_writing();
         TRY(in_.expect("to"));
         if (!in_.take("stdout")) return in_.here("0A000", "COPY only writes to STDOUT; in psql, use \\copy");
         command_.copy = TRY(copy_options());
         return {};
+    }
+
+    Checked<> copy_in() {
+        command_.kind = Kind::copy_in;
+        command_.text.clear();
+        if (in_.take("(")) {
+            do {
+                Problem unnamed = in_.unexpected();
+                command_.items.push_back({TRY(in_.name())});
+                if (command_.items.back().name.empty()) return unnamed;
+            } while (in_.take(","));
+            TRY(in_.expect(")"));
+        } else {
+            command_.items.emplace_back();
+        }
+        TRY(in_.expect("from"));
+        if (!in_.take("stdin")) return in_.here("0A000", "COPY only reads from STDIN; in psql, use \\copy");
+        command_.copy = TRY(copy_options());
+        return in_.is("where") ? in_.here("0A000", "COPY ... WHERE is not supported") : Checked<>();
     }
 
     Checked<CopyOptions> copy_options() {
@@ -385,16 +449,18 @@ class CommandParser {
         std::optional<std::string> null;
         in_.take("with");
         const bool is_list = in_.take("(");
-        for (; !in_.at_end() && !in_.is(")"); in_.take(",")) {
+        for (; !in_.at_end() && !in_.is_any({")", "where"}); in_.take(",")) {
             Problem refused = in_.here("0A000", "this option of COPY, or its value, is not supported");
             std::string name = TRY(in_.name()), value;
             in_.take("as");
             if (name == "force" && in_.take("quote")) name = "force_quote";
+            if (in_.is("(") || name == "force" || name == "freeze") return refused;
             if (!is_list && (name == "csv" || name == "binary"))
                 value = std::exchange(name, "format");
             else if (name != "header" || (is_list && !in_.is_any({",", ")"})))
                 value = in_.is("*") ? in_.next() : TRY(in_.value());
             const std::string word = lower_ascii(value);
+            options.matches_header |= name == "header" && word == "match";
             if (name == "format" && (word == "text" || word == "csv" || word == "binary"))
                 options.format = word == "text" ? Format::text : word == "csv" ? Format::csv : Format::binary;
             else if (name == "header")
@@ -415,6 +481,7 @@ class CommandParser {
         options.delimiter = delimiter.value_or(is_csv ? ',' : '\t');
         options.escape = escape.value_or(options.quote);
         options.null = null.value_or(is_csv ? "" : "\\N");
+        options.has_header &= options.format != Format::binary;
         const char mark = options.delimiter;
         const bool is_escape = mark == '\\' || mark == '.' || is_digit(mark) || (mark >= 'a' && mark <= 'z');
         if (mark == '\n' || mark == '\r' || (is_csv ? mark == options.quote : is_escape) || options.null.size() > 100)

@@ -20,7 +20,7 @@ inline constexpr std::int64_t all_rows = INT64_MAX;
 
 struct CopyOptions {
     enum class Format : std::uint8_t { text, csv, binary } format = Format::text;
-    bool has_header = false, quotes_all = false;
+    bool has_header = false, matches_header = false, quotes_all = false;
     char delimiter = '\t', quote = '"', escape = '"';
     std::string null = "\\N";
 };
@@ -29,7 +29,8 @@ struct Command {
     enum class Kind : std::uint8_t {
         empty,
         query,
-        copy,
+        copy,     // TO STDOUT
+        copy_in,  // FROM STDIN
         declare,
         own_read,  // SHOW STREAMS, EXPLAIN, DESCRIBE
         own_change,
@@ -59,6 +60,13 @@ struct Command {
     bool has_values = false;         // INSERT ... VALUES, whose rows can be held
     std::optional<CopyOptions> copy = std::nullopt;
 
+    struct Item {
+        std::string name;  // of a column; empty: all of them
+        std::string alias = {};
+    };
+    std::string table = {};        // of INSERT and COPY FROM
+    std::vector<Item> items = {};  // the columns of RETURNING, which `text` leaves out, or those of COPY FROM
+
     // Of SET and BEGIN. No value: the default. SET without any is RESET ALL.
     std::vector<std::pair<std::string, std::optional<std::string>>> variables = {};
     bool is_local = false, is_chained = false;
@@ -67,6 +75,7 @@ struct Command {
     std::int64_t count = 1;                   // of FETCH and MOVE; -1: back to the beginning
 
     bool is_insert() const { return tag.starts_with("INSERT"); }
+    bool is_returning() const { return is_insert() && !items.empty(); }
     bool has_query() const { return kind == Kind::query || kind == Kind::copy || kind == Kind::declare; }
 };
 

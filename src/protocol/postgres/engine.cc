@@ -14,6 +14,8 @@
 namespace weir::postgres {
 namespace {
 
+constexpr std::int64_t quick_query_ms = 1000;  // SHOW and translations wait for the same worker
+
 // Gives each row to a function, which may refuse it. A row that comes in parts is put together first.
 class JobSink final : public query::ResultSink {
   public:
@@ -121,8 +123,9 @@ Checked<std::vector<std::string>> run_request(const statement::Context& context,
     request.on_read = [&](const statement::Freshness& freshness, std::int64_t) { is_behind = !freshness.is_current(); };
     statement::Outcome outcome = statement::execute(context, job.caller, request, sink);
     if (outcome.elsewhere && must_hold) {
-        const Status can_hold = require_format(context.catalog.snapshot()->format, Format::v5,
-                                               "inside a transaction block, an INSERT into another shard");
+        const Status can_hold =
+            require_format(context.catalog.snapshot()->format, Format::v5,
+                           "inside a transaction block or with RETURNING, an INSERT into another shard");
         if (!can_hold) return Problem{"25001", can_hold.error().detail};
     }
     if (const std::optional<ShardId> shard = outcome.elsewhere)
@@ -275,8 +278,8 @@ Checked<pgsql::Translation> Engine::translate(const Job& job, const Command& com
 }
 
 Checked<pgsql::Relation> Engine::relation(const Job& job, std::string_view name) {
-    TRY(read_relations(job, false));
-    if (const pgsql::Relation* known = sql::find_named(relations_, name, &pgsql::Relation::name)) return *known;
+    if (read_relations(job, false))  // it fails if any shard is down
+        if (const pgsql::Relation* known = sql::find_named(relations_, name, &pgsql::Relation::name)) return *known;
     auto described = describe_relation(context_, job, name);
     if (!described && described.error().state == "42P01") return no_relation(name);
     return described;
@@ -290,10 +293,27 @@ Checked<std::int64_t> Engine::count_rows(const Job& job, std::string query) {
 
 Checked<Answer> Engine::run_query(const Job& job, const std::string& text, const pgsql::Translation& translation) {
     Answer answer{translation.columns, std::make_shared<Spool>(space_, job.memory, translation.columns.size())};
-    JobSink sink(job, [&answer](const JobSink::Row& row) { return answer.rows->add(row); });
+    JobSink sink(job, [&](const JobSink::Row& row) {
+        if (translation.signals.empty()) return answer.rows->add(row);
+        JobSink::Row answered = row;
+        for (const pgsql::Signal& signal : translation.signals)
+            if (store::Value& pid = answered.at(signal.column); pid.type != store::ValueType::null)
+                pid = store::Value::of(std::int64_t{backends_.signal(job.caller, pid.integer, signal.terminates)});
+        return answer.rows->add(answered);
+    });
     statement::Request request = request_for(context_, job, translation.sql);
     request.logged_text = text;
-    answer.warnings = TRY(run_request(context_, job, std::move(request), sink, true));
+    std::optional<query::TableRows> activity;
+    if (query::mentions_table(request.text, pgsql::activity_table))
+        request.table = &activity.emplace(backends_.table(job.caller));
+    if (is_quick_) {
+        request.pool = &context_.own_queries;
+        const std::int64_t waited_ms = (context_.clock.monotonic_us() - job.began_us) / 1000;
+        request.timeout_ms = std::min(job.timeout_ms, waited_ms + quick_query_ms);
+    }
+    auto warnings = run_request(context_, job, std::move(request), sink, true);
+    if (!warnings && is_quick_ && warnings.error().state == "57014" && !job.is_cancelled) return Problem();
+    answer.warnings = TRY(std::move(warnings));
     TRY(answer.rows->end_block());
     return answer;
 }
@@ -309,6 +329,8 @@ Checked<Answer> Engine::run_own(const Job& job, const Command& command, const Ow
     request.may_pass = request.has_no_rows = command.kind == Command::Kind::own_change;
     request.time_zone = own.time_zone;
     request.held = own.held;
+    request.returning = own.returning;
+    if (is_quick_) request.pool = &context_.own_queries;
     auto warnings = run_request(context_, job, std::move(request), sink, false, own.must_hold);
     if (!warnings && own.is_translated) warnings.error().position = -1;
     answer.warnings = TRY(std::move(warnings));

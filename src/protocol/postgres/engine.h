@@ -5,6 +5,7 @@
 
 #include "auth/authenticator.h"
 #include "pgsql/translate.h"
+#include "postgres/backends.h"
 #include "postgres/command.h"
 #include "postgres/spool.h"
 
@@ -46,12 +47,18 @@ struct OwnStatement {
     bool is_translated = false;           // the client has not written `text`
     std::string time_zone = {};           // as in statement::Request
     statement::HeldRows* held = nullptr;  // as there, but it stays empty if another shard has stored the rows at once
-    bool must_hold = false;               // so the statement fails instead
+    std::vector<std::string> returning = {};  // as there
+    bool must_hold = false;                   // so the statement fails instead
 };
 
 class Engine {
   public:
-    Engine(const statement::Context& context, SpoolSpace& space) : context_(context), space_(space) {}
+    // A quick engine serves sessions while they get no turn. It takes none of the users' query workers.
+    Engine(const statement::Context& context, SpoolSpace& space, const Backends& backends, bool is_quick)
+        : context_(context), space_(space), backends_(backends), is_quick_(is_quick) {}
+
+    bool is_quick() const { return is_quick_; }
+    const statement::Context& context() const { return context_; }
 
     // In a cluster another node may have changed a stream, so the next translation asks for the columns again.
     void begin_turn();
@@ -60,6 +67,7 @@ class Engine {
     Checked<pgsql::Translation> translate(const Job& job, const Command& command, pgsql::Session session,
                                           std::span<const pgsql::Parameter> parameters,
                                           const std::function<bool(std::string_view)>& is_hidden = {});
+    // A quick engine gives up after a second, with an empty problem.
     Checked<Answer> run_query(const Job& job, const std::string& text, const pgsql::Translation& translation);
     Checked<Answer> run_own(const Job& job, const Command& command, const OwnStatement& own);
     Checked<> check_held(const statement::HeldRows& rows) const;
@@ -74,6 +82,8 @@ class Engine {
 
     const statement::Context& context_;
     SpoolSpace& space_;
+    const Backends& backends_;
+    const bool is_quick_;
     // What the last caller may read, and when that was so.
     std::vector<pgsql::Relation> relations_;
     sql::StreamScope scope_;

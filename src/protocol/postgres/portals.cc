@@ -44,7 +44,12 @@ Checked<> Session::check_not_failed(const Command& command) const {
 }
 
 pgsql::Session Session::dialect_session() const {
-    return {variables_.value("session_authorization"), database_, variables_.zone().name, pid_, variables_.all()};
+    return {.user = backend_->user,
+            .database = backend_->database,
+            .time_zone = variables_.zone().name,
+            .backend_pid = backend_->pid,
+            .settings = variables_.all(),
+            .server_started_at_ms = commons_.started_at_ms};
 }
 
 Checked<pgsql::Translation> Session::translate(const Prepared& prepared, std::span<const pgsql::Parameter> parameters) {
@@ -63,7 +68,7 @@ Checked<std::optional<Columns>> Session::columns_without_query(const Command& co
                                : Columns{{"name"}, {"setting"}, {"description"}};
     } else if (command.kind == Verb::own_read && !script_) {
         // Only its result tells. It is cheap, and changes nothing.
-        const Job job = TRY(begin_job());
+        const Job job = TRY(begin_job(command.tag != "SHOW"));
         columns = TRY(located(engine_->run_own(job, command, {command.text}), command.text, 0)).columns;
     }
     return columns;
@@ -72,14 +77,21 @@ Checked<std::optional<Columns>> Session::columns_without_query(const Command& co
 Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<const Prepared>& prepared,
                                                         std::span<const pgsql::Parameter> parameters) {
     const Command& command = prepared->command;
+    show_activity(&command);
     pgsql::Translation translation;
     std::optional<Columns> columns = prepared->columns;
+    std::vector<std::string> returning;
     if (command.has_query()) {
         translation = TRY(translate(*prepared, parameters));
         if (columns && !have_same_types(*columns, translation.columns)) return changed_columns();
         if (command.kind == Verb::query) columns = translation.columns;
     } else if (command.kind == Verb::own_change) {
         translation = TRY(translate_change(*prepared, parameters));
+        if (command.is_returning()) {
+            Columns now = TRY(columns_of_items(command, returning));
+            if (columns && !have_same_types(*columns, now)) return changed_columns();
+            columns = std::move(now);
+        }
     } else if (!columns) {
         columns = TRY(columns_without_query(command));
     }
@@ -90,6 +102,7 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
                                            .share = std::move(share),
                                            .translation = std::move(translation),
                                            .columns = std::move(columns),
+                                           .returning = std::move(returning),
                                            .number = ++last_number_});
 }
 
@@ -119,10 +132,10 @@ Checked<> Session::execute(const std::shared_ptr<Portal>& portal, std::int64_t r
         portal->has_run = true;
         commons_.statements.add();
     }
-    if (portal->rows == nullptr)
-        put_texts(output, 'C', {tag});
-    else
+    if (portal->rows != nullptr)
         sending_ = Sending{portal, portal->columns ? rows_max : all_rows};
+    else if (!copying_)
+        put_texts(output, 'C', {tag});
     return {};
 }
 
@@ -133,6 +146,8 @@ Checked<> Session::run(Portal& portal, std::string& tag) {
         case Verb::copy:
         case Verb::declare:
             return run_query(portal);
+        case Verb::copy_in:
+            return begin_copy(command);
         case Verb::own_read:
         case Verb::own_change:
             return run_own(portal, tag);
@@ -179,8 +194,10 @@ Checked<> Session::run_query(Portal& portal) {
         if (savepoints_.empty() && !command.is_held) return needs_transaction(command.tag);
         if (portals_.contains(name)) return Problem{"42P03", "cursor \"" + name + "\" already exists"};
     }
-    const Job job = TRY(begin_job());
-    Answer answer = TRY(std::exchange(engine_, nullptr)->run_query(job, command.text, portal.translation));
+    const Job job = TRY(begin_job(portal.translation.reads_streams));
+    Checked<Answer> answered = std::exchange(engine_, nullptr)->run_query(job, command.text, portal.translation);
+    if (!answered && answered.error().state.empty()) wanted_ = Need::turn;
+    Answer answer = TRY(std::move(answered));
     began_us_.reset();
     for (const auto& [variable, value] : portal.translation.settings)
         TRY(variables_.set(variable, value, false));
@@ -255,6 +272,7 @@ Checked<> Session::run_transaction(const Command& command, std::string& tag) {
     Checked<> stored = tag == "COMMIT" ? store_held() : Checked<>();
     if (!stored && stored.error().state.empty()) return stored;
     if (savepoints_.empty()) notify("WARNING", "25P01", "there is no transaction in progress");
+    if (tag == "ROLLBACK") warn_of_changes_after(0);
     const std::string is_read_only = variables_.value("transaction_read_only");
     if ((tag == "ROLLBACK" || !stored) && !savepoints_.empty()) roll_back_to(savepoints_.front());
     end_transaction();
@@ -271,10 +289,12 @@ Checked<> Session::run_savepoint(const Command& command) {
         return Problem{"3B001", "savepoint \"" + command.name.value_or("") + "\" does not exist"};
     while (savepoints_.back().name != command.name)
         savepoints_.pop_back();
-    if (command.kind == Verb::release)
+    if (command.kind == Verb::release) {
         savepoints_.pop_back();
-    else
-        roll_back_to(savepoints_.back());
+        return {};
+    }
+    warn_of_changes_after(savepoints_.back().number);
+    roll_back_to(savepoints_.back());
     return {};
 }
 
@@ -295,6 +315,7 @@ void Session::roll_back_to(const Savepoint& savepoint) {
 
 void Session::end_transaction() {
     savepoints_.clear();
+    lasting_.clear();
     held_.go_back_to({});
     variables_.end_transaction();
     std::erase_if(portals_,

@@ -52,6 +52,7 @@ class NameCheck {
         : engine_(engine), job_(job), session_(session) {}
 
     Checked<> check(const Command& command) {
+        if (command.kind == Command::Kind::copy_in) return only_of_names(require(command.table));
         std::string text = command.text;
         if (command.has_query() || command.is_translated) {
             bool reads_changed = false;
@@ -153,7 +154,8 @@ class NameCheck {
     Checked<> check_names(const sql::FlushView& flush) { return require(flush.name); }
     Checked<> check_names(const sql::DropObject& drop) { return drop.if_exists ? Checked<>() : require(drop.name); }
     Checked<> check_names(const sql::CreatePlainView& view) {
-        return view.if_not_exists ? Checked<>() : compile("DESCRIBE ", view.query);
+        if (view.if_not_exists) return {};
+        return view.fields_of.empty() ? compile("DESCRIBE ", view.query) : require(view.fields_of);
     }
     Checked<> check_names(const sql::CreateView& view) {
         return view.if_not_exists ? Checked<>() : require_sources(view.stream, view.joins);
@@ -222,9 +224,23 @@ void ScriptCursor::next() {
 }
 
 Checked<> check_syntax(ScriptCursor script) {
+    std::optional<Problem> not_undone;  // for a ROLLBACK that follows
+    bool is_in_block = false;           // there the statement itself is refused
     for (; !script.at_end(); script.next()) {
         const Command command = TRY(located(parse_command(script.statement()), script.statement(), script.character()));
         TRY(in_script(check_command(command), command, script));
+        const Command::Kind kind = command.kind;
+        if (kind == Command::Kind::rollback && not_undone) return *not_undone;
+        if (kind == Command::Kind::begin || kind == Command::Kind::commit || kind == Command::Kind::rollback) {
+            is_in_block = kind == Command::Kind::begin || command.is_chained;
+            not_undone.reset();
+        } else if (command.is_destructive && !command.has_values && !is_in_block && !not_undone) {
+            not_undone = {"25001",
+                          concat("the ROLLBACK in this query could not undo the ",
+                                 command.is_insert() ? "INSERT" : command.tag, " before it, so nothing has run",
+                                 command.tag == "DELETE" ? "; EXPLAIN DELETE shows what would be deleted" : ""),
+                          script.character()};
+        }
     }
     return {};
 }

@@ -27,6 +27,7 @@ class ScriptCursor {
     std::int64_t character_;
 };
 
+// It also refuses a ROLLBACK without BEGIN after a statement that would have destroyed something by then.
 Checked<> check_syntax(ScriptCursor script);
 
 // Checks the names in the statements after the cursor's, as they will be when the statements before each have run. The

@@ -22,7 +22,7 @@
 namespace weir::postgres {
 namespace {
 
-constexpr std::size_t query_threads = 4, session_threads = 2;
+constexpr std::size_t query_threads = 4, quick_threads = 2, session_threads = 2;
 constexpr std::size_t free_buffer_bytes = 128 << 10;  // a connection pays for more out of Commons::memory
 constexpr std::size_t read_ahead_bytes = 16 << 10;    // while a session is at work, so that its end is noticed
 constexpr std::int64_t login_us_max = 60'000'000, stall_us_max = 600'000'000;
@@ -59,7 +59,7 @@ class Port final : public Server, private net::Protocol {
           catalog_(statements.catalog),
           auth_(options_.keys, metrics, clock_, &statements.auth.activity()),
           space_{disk, options_.spool_folder, {options_.listener.spool_bytes}, {options_.files_max / 5}},
-          commons_{clock_, space_, options_.listener.timeout_ms},
+          commons_{clock_, space_, options_.listener.timeout_ms, clock_.wall_ms()},
           refused_(
               metrics.counter("weir_postgres_refused_total", "Connections that ended without a login, by an error.")),
           session_count_(metrics.gauge("weir_postgres_sessions", "Open sessions on the PostgreSQL port.")),
@@ -70,8 +70,8 @@ class Port final : public Server, private net::Protocol {
         commons_.errors =
             metrics.counter("weir_postgres_errors_total", "Statements that failed on the PostgreSQL port.");
         commons_.rows = metrics.counter("weir_postgres_rows_total", "Rows sent to PostgreSQL clients.");
-        for (std::size_t i = 0; i < query_threads; ++i)
-            engines_.emplace_back(statements, space_);
+        for (std::size_t i = 0; i < query_threads + quick_threads; ++i)
+            engines_.emplace_back(statements, space_, backends_, i >= query_threads);
     }
     ~Port() override { stop(0); }
 
@@ -107,6 +107,7 @@ class Port final : public Server, private net::Protocol {
         for (auto& [id, client] : clients_)
             if (client.session) client.session->has_left = true;
         queries_.stop();
+        quick_.stop();
         others_.stop();
     }
 
@@ -117,7 +118,7 @@ class Port final : public Server, private net::Protocol {
         Client& client = clients_.try_emplace(connection.id(), commons_.memory).first->second;
         client.connection = &connection;
         client.id = connection.id();
-        client.pid = static_cast<std::int32_t>(connection.id() % INT32_MAX);
+        client.pid = static_cast<std::int32_t>((first_pid_ + connection.id()) % INT32_MAX) + 1;
         client.secret = static_cast<std::int32_t>(os::random_u64());
         client.started_at_ms = clock_.wall_ms();
         client.since_us = clock_.monotonic_us();
@@ -157,10 +158,16 @@ class Port final : public Server, private net::Protocol {
             if (client.connection == nullptr) continue;
             if (client.session && client.connection->unsent_bytes() == 0) client.since_us = now_us;
             if (now_us - client.since_us > (client.session ? stall_us_max : login_us_max)) client.connection->close();
+            if (!client.session || !client.connection->is_open()) continue;
+            const Backend& backend = *client.session->backend();
+            if (backend.is_terminated)
+                end(client, {"57P01", "terminating connection due to administrator command"});
+            else if (client.place == Client::Place::loop && client.need == Session::Need::pause)
+                lend(client, nullptr);
             if (client.place != Client::Place::queue) continue;
-            if (!client.session->is_cancelled && now_us < client.session->deadline_us()) continue;
+            if (!backend.is_cancelled && now_us < client.session->deadline_us()) continue;
             std::erase(queue_, &client);
-            lend(client, false);  // the session reports it
+            lend(client, nullptr);  // the session reports it
         }
         spool_bytes_.set(static_cast<double>(space_.file_bytes.used));
         if (has_changed_) show_sessions();
@@ -189,23 +196,23 @@ class Port final : public Server, private net::Protocol {
         const std::size_t held = (is_here ? client.session->input.size() : 0) + connection.unsent_bytes();
         if (is_here && !client.buffers.resize(held > free_buffer_bytes ? held : 0))
             return end(client, {"53200", "large messages of all sessions take too much memory; try again later"});
-        if (is_here && client.need == Session::Need::input) {
-            auto size = message_size(client.session->input, true, message_bytes_max);
-            if (size && size.value() == 0) {
-                if (is_draining_ && connection.unsent_bytes() == 0)
-                    return end(client, {"57P01", "terminating connection because the server is stopping"});
-                return client.has_ended ? connection.finish() : connection.set_reading(true);
-            }
+        const bool is_paused = is_here && client.need == Session::Need::pause;  // until the next tick
+        if (is_paused || (is_here && client.need == Session::Need::input && !client.session->has_input())) {
+            if (is_draining_ && connection.unsent_bytes() == 0)
+                return end(client, {"57P01", "terminating connection because the server is stopping"});
+            if (is_paused) return connection.set_reading(client.input.size() < read_ahead_bytes);
+            return client.has_ended ? connection.finish() : connection.set_reading(true);
         }
         const bool waits_for_client = is_here && connection.unsent_bytes() > 0;
         connection.set_reading(!waits_for_client && client.input.size() < read_ahead_bytes);
         if (!is_here || waits_for_client) return;
         client.since_us = clock_.monotonic_us();
         if (client.need == Session::Need::end) return connection.finish();
-        if (client.need != Session::Need::engine) return lend(client, false);
+        if (client.need != Session::Need::engine && client.need != Session::Need::turn) return lend(client, nullptr);
         client.place = Client::Place::queue;
         queue_.push_back(&client);
         start_queries();
+        if (client.need == Session::Need::engine && std::erase(queue_, &client) > 0) lend(client, &quick_);
     }
 
     Checked<> log_in(Client& client) {
@@ -263,8 +270,15 @@ class Port final : public Server, private net::Protocol {
     static std::string peer_of(const Client& client) { return client.connection->peer().host_port().text(); }
 
     void begin_session(Client& client, const Login& login, auth::Caller caller) {
-        client.session =
-            std::make_unique<Session>(commons_, std::move(caller), login.database, client.pid, login.variables);
+        auto backend = std::make_shared<Backend>();
+        backend->pid = client.pid;
+        backend->key = caller.name;
+        backend->user = login.user;
+        backend->database = login.database;
+        backend->peer = client.connection->peer().host_port();
+        backend->started_at_ms = client.started_at_ms;
+        client.session = std::make_unique<Session>(commons_, std::move(caller), std::move(backend), login.variables);
+        list_backends();  // at once, because the session may look for itself
         std::string& out = client.session->output;
         put_message(out, 'R', std::string_view("\0\0\0\0", 4));
         std::string key;
@@ -280,8 +294,9 @@ class Port final : public Server, private net::Protocol {
     void cancel(const Startup& request) {
         for (auto& [id, client] : clients_) {
             if (!client.session || client.pid != request.pid || client.secret != request.secret) continue;
-            if (client.place != Client::Place::loop || client.need != Session::Need::input)
-                client.session->is_cancelled = true;
+            if (client.place != Client::Place::loop || client.need != Session::Need::input ||
+                client.session->is_copying())
+                client.session->backend()->is_cancelled = true;
         }
     }
 
@@ -294,25 +309,28 @@ class Port final : public Server, private net::Protocol {
             Client& client = **next;
             queue_.erase(next);
             running_.insert(client.session->caller().name);
-            lend(client, true);
+            lend(client, &queries_);
         }
     }
 
-    void lend(Client& client, bool has_engine) {
+    // `engines` is the pool of threads that have one, or null.
+    void lend(Client& client, os::TaskPool* engines) {
         client.place = Client::Place::thread;
         has_changed_ = true;
-        (has_engine ? queries_ : others_).post([this, session = client.session.get(), id = client.id, has_engine] {
-            Engine* engine = has_engine ? &engines_[os::TaskPool::thread_index()] : nullptr;
+        (engines != nullptr ? *engines : others_).post([this, session = client.session.get(), id = client.id, engines] {
+            const bool has_turn = engines == &queries_;
+            const std::size_t index = os::TaskPool::thread_index() + (has_turn ? 0 : query_threads);
+            Engine* engine = engines != nullptr ? &engines_[index] : nullptr;
             if (engine != nullptr) engine->begin_turn();
             const Session::Need need = session->advance(engine);
-            loop_->post([this, id, need, has_engine] { on_returned(id, need, has_engine); });
+            loop_->post([this, id, need, has_turn] { on_returned(id, need, has_turn); });
         });
     }
 
-    void on_returned(std::uint64_t id, Session::Need need, bool had_engine) {
+    void on_returned(std::uint64_t id, Session::Need need, bool had_turn) {
         Client& client = clients_.at(id);
         Session& session = *client.session;
-        if (had_engine) running_.erase(running_.find(session.caller().name));
+        if (had_turn) running_.erase(running_.find(session.caller().name));
         has_changed_ = true;
         client.place = Client::Place::loop;
         client.need = need;
@@ -320,7 +338,8 @@ class Port final : public Server, private net::Protocol {
         client.state = session.state();
         client.portals = session.portal_count();
         client.held_rows = session.held_rows();
-        if (need == Session::Need::input && client.input.empty()) session.is_cancelled = false;
+        if (need == Session::Need::input && client.input.empty() && !session.is_copying())
+            session.backend()->is_cancelled = false;
         if (client.connection == nullptr) {
             clients_.erase(id);
         } else {
@@ -330,7 +349,8 @@ class Port final : public Server, private net::Protocol {
         start_queries();
     }
 
-    void end(Client& client, const Problem& problem) {
+    void end(Client& client, Problem problem) {
+        if (client.session && client.place != Client::Place::thread) problem.message += client.session->copy_progress();
         if (client.session) client.session->has_left = true;
         if (client.connection == nullptr) return;
         if (std::erase(queue_, &client) > 0) client.place = Client::Place::loop;
@@ -340,7 +360,15 @@ class Port final : public Server, private net::Protocol {
         client.connection->finish();
     }
 
+    void list_backends() {
+        Backends::List list;
+        for (const auto& [id, client] : clients_)
+            if (client.session && client.connection != nullptr) list.push_back(client.session->backend());
+        backends_.set(std::move(list));
+    }
+
     void show_sessions() {
+        list_backends();
         const auto text = query::text_or_null;
         const auto number = query::number_or_null;
         auto rows = std::make_shared<query::OwnedRows>();
@@ -367,6 +395,9 @@ class Port final : public Server, private net::Protocol {
     auth::Authenticator auth_;
     SpoolSpace space_;
     Commons commons_;
+    Backends backends_;
+    // Behind a load balancer, a client may cancel on another node, where its pid must not be another session's.
+    const std::uint64_t first_pid_ = os::random_u64() % 1'000'000'000;
     obs::Counter refused_;
     obs::Gauge session_count_, spool_bytes_;
     os::HostPort address_;
@@ -375,9 +406,10 @@ class Port final : public Server, private net::Protocol {
     std::multiset<std::string> running_;       // the keys of those that have one
     bool is_draining_ = false, has_changed_ = false;
     os::Snapshot<query::OwnedRows> shown_{std::make_shared<const query::OwnedRows>()};
-    std::deque<Engine> engines_;  // one for each thread of `queries_`
+    std::deque<Engine> engines_;  // one for each thread of `queries_`, and then of `quick_`
     std::unique_ptr<net::Loop> loop_;
     os::TaskPool queries_{"weir-pg-query", {.threads = query_threads, .starts_on_demand = true}};
+    os::TaskPool quick_{"weir-pg-quick", {.threads = quick_threads, .starts_on_demand = true}};
     os::TaskPool others_{"weir-pg-session", {.threads = session_threads, .starts_on_demand = true}};
     std::jthread thread_;
 };

@@ -1,9 +1,10 @@
-// The PostgreSQL port: clients read streams and views with PostgreSQL's protocol and PostgreSQL's meaning of SQL.
+// The PostgreSQL port: clients read and write with PostgreSQL's protocol and PostgreSQL's meaning of SQL.
 //
 //   net/ --> login --> session --> engine --> pgsql/ translates, statement/ runs --> spool --> wire --> net/
 //
 // The loop has the sockets and the logins. It lends each session to a thread that may block: to weir-pg-query for a
-// statement, and to weir-pg-session for everything else, so that BEGIN and FETCH do not wait behind scans.
+// statement, and to weir-pg-session for everything else, so that BEGIN and FETCH do not wait behind scans. While a
+// session gets no turn there, weir-pg-quick translates its statements, and runs those that read no stream.
 //
 // Owner: the thread weir-postgres. open(), start() and stop() are for the main thread.
 #pragma once

@@ -1,5 +1,6 @@
 #include "postgres/session.h"
 
+#include "base/utf8.h"
 #include "record/json.h"
 
 #include <algorithm>
@@ -10,10 +11,10 @@ namespace {
 
 constexpr std::size_t output_bytes_enough = 64 << 10, session_bytes_max = 24 << 20;
 
-Problem out_of_memory() {
-    return {"53200",
-            "prepared statements, cursors, savepoints and the rows of open transactions take too much memory; close "
-            "some of them"};
+// Says whether the head of a CopyData is there. Its body may have any size, so it is read in pieces.
+bool begins_copy_data(std::string_view bytes) {
+    Reader in(bytes);
+    return in.take(1) == "d" && in.integer(4) >= 4;
 }
 
 Checked<> check_encoding(std::string_view text) {
@@ -23,41 +24,52 @@ Checked<> check_encoding(std::string_view text) {
 
 }  // namespace
 
-Session::Session(Commons& commons, auth::Caller caller, std::string database, std::int32_t pid, Variables variables)
+Problem out_of_memory() {
+    return {"53200",
+            "prepared statements, cursors, savepoints and rows that wait to be stored take too much memory; close "
+            "some of them"};
+}
+
+Session::Session(Commons& commons, auth::Caller caller, std::shared_ptr<Backend> backend, Variables variables)
     : commons_(commons),
       caller_(std::move(caller)),
-      database_(std::move(database)),
-      pid_(pid),
+      backend_(std::move(backend)),
       memory_{session_bytes_max, &commons.memory},
       variables_(std::move(variables)) {}
 
 Session::Need Session::advance(Engine* engine) {
     engine_ = engine;
+    wanted_ = Need::engine;
     std::size_t used = 0;
     Need need = Need::room;
     while (need == Need::room && output.size() < output_bytes_enough) {
         Checked<> done;
         std::size_t size = 0;
+        const std::string_view rest = std::string_view(input).substr(used);
         if (sending_) {
             done = send_rows(*sending_);
-        } else if (script_) {
+        } else if (copying_ && copying_->is_due) {
+            done = store_copied(*copying_);
+        } else if (script_ && !copying_) {
             done = run_script(*script_);
-        } else if (auto whole = message_size(std::string_view(input).substr(used), true, message_bytes_max); !whole) {
+        } else if (copy_data_left_ > 0 ? !rest.empty() : begins_copy_data(rest)) {
+            done = on_copy_data(rest, size);
+        } else if (auto whole = message_size(rest, true, message_bytes_max); !whole) {
             put_problem(output, "FATAL", whole.error());
             need = Need::end;
         } else if (size = whole.value(); size == 0) {
             began_us_.reset();
             need = Need::input;
-        } else if (auto message = parse_message(std::string_view(input).substr(used, size)); !message) {
+        } else if (auto message = parse_message(rest.substr(0, size)); !message) {
             put_problem(output, "FATAL", message.error());
             need = Need::end;
         } else if (message.value().type == 'X') {
             need = Need::end;
         } else if (!awaits_sync_ || message.value().type == 'S') {
             ends_batch_ = used + size < input.size() && input[used + size] == 'S';
-            done = handle(message.value());
+            done = copying_ ? handle_in_copy(*copying_, message.value()) : handle(message.value());
         }
-        if (!done && done.error().state.empty()) need = Need::engine;
+        if (!done && done.error().state.empty()) need = wanted_;
         if (need != Need::room) break;
         used += size;
         if (!done) fail(done.error());
@@ -65,6 +77,28 @@ Session::Need Session::advance(Engine* engine) {
     input.erase(0, used);
     input.shrink_to_fit();
     return need;
+}
+
+bool Session::has_input() const {
+    if (copy_data_left_ > 0) return !input.empty();
+    auto size = message_size(input, true, message_bytes_max);
+    return begins_copy_data(input) || !size || size.value() > 0;
+}
+
+void Session::show_activity(const Command* running) {
+    constexpr std::size_t shown_bytes_max = 1023;  // as in PostgreSQL
+    auto now = std::make_shared<Backend::Activity>(*backend_->activity.get());
+    now->state = running != nullptr ? "active" : state();
+    now->application = application();
+    now->changed_at_ms = commons_.clock.wall_ms();
+    if (running != nullptr) {
+        // The text of a change may have values that a MASK or a DELETE is to hide.
+        now->statement = running->has_query()   ? cut_utf8(running->text, shown_bytes_max)
+                         : running->is_insert() ? "INSERT"
+                                                : std::string_view(running->tag);
+        now->statement_at_ms = now->changed_at_ms;
+    }
+    backend_->activity.set(std::move(now));
 }
 
 Checked<> Session::handle(const Message& message) {
@@ -96,7 +130,7 @@ Checked<> Session::handle(const Message& message) {
         case 'p':
             script_ = Script();  // no Sync will follow
             return Problem{"0A000", "function calls and large objects are not supported"};
-        default:  // Flush, which happens anyway, and the rest of a COPY FROM
+        default:  // Flush, which happens anyway, and the end of a COPY FROM that has failed
             return {};
     }
 }
@@ -108,7 +142,7 @@ Checked<> Session::run_script(Script& script) {
         put_ready();
         return {};
     }
-    if (is_cancelled.exchange(false)) return cancelled_by_client();
+    if (backend_->is_cancelled.exchange(false)) return cancelled_by_client();
     const std::string_view text = cursor.statement();
     const std::shared_ptr<Portal> portal = TRY(bind(TRY(prepare(text, cursor.character())), {}));
     const Command& command = portal->prepared->command;
@@ -155,6 +189,8 @@ Checked<> Session::on_parse(const Message& message) {
         if (command.kind == Command::Kind::query) prepared->columns = std::move(translation.columns);
     } else if (command.kind == Command::Kind::own_change) {
         TRY(describe_parameters(*prepared));
+        if (std::vector<std::string> names; command.is_returning())
+            prepared->columns = TRY(columns_of_items(command, names));
     } else if (command.kind != Command::Kind::fetch) {
         prepared->columns = TRY(columns_without_query(command));
     }
@@ -225,11 +261,11 @@ Checked<> Session::on_describe(const Message& message) {
 }
 
 Checked<> Session::send_rows(Sending& sending) {
-    if (is_cancelled.exchange(false)) return cancelled_by_client();
+    if (backend_->is_cancelled.exchange(false)) return cancelled_by_client();
     Portal& portal = *sending.portal;
     const Command& command = portal.prepared->command;
     const RowWriter writer{portal.columns ? *portal.columns : portal.translation.columns, portal.binary, command.copy,
-                           variables_.zone()};
+                           variables_.text_style()};
     if (sending.sent == 0) writer.begin_copy(output);
     std::vector<store::Value> row;
     const std::int64_t before = sending.sent;
@@ -258,11 +294,15 @@ Checked<> Session::send_rows(Sending& sending) {
 
 void Session::fail(Problem problem) {
     commons_.errors.add();
-    problem.message += done_text();
+    problem.message += copy_progress() + done_text();
+    if (copying_) {
+        copying_->target->fail({problem.state == "57014" ? Errc::cancelled : Errc::invalid_argument, problem.message});
+        end_copy();
+    }
     if (savepoints_.empty()) held_.go_back_to({});
     put_problem(output, "ERROR", problem);
     has_failed_ = !savepoints_.empty();
-    is_cancelled = false;
+    backend_->is_cancelled = false;
     sending_.reset();
     awaits_sync_ = true;
     if (script_) put_ready();
@@ -284,10 +324,12 @@ void Session::put_ready() {
     for (std::size_t i = 0; i < now.size(); ++i)
         if (reported_.empty() || reported_[i] != now[i]) put_texts(output, 'S', {now[i].first, now[i].second});
     reported_ = std::move(now);
+    show_activity(nullptr);
     put_message(output, 'Z', savepoints_.empty() ? "I" : has_failed_ ? "E" : "T");
 }
 
 const char* Session::state() const {
+    if (copying_) return "active";
     return savepoints_.empty() ? "idle" : has_failed_ ? "idle in transaction (aborted)" : "idle in transaction";
 }
 
@@ -297,13 +339,15 @@ std::int64_t Session::timeout_ms() const {
     return caller_.role == auth::Role::admin ? asked_ms : std::min(asked_ms, commons_.timeout_ms);
 }
 
-Checked<Job> Session::begin_job() {
+Checked<Job> Session::begin_job(bool needs_turn) {
     const std::int64_t now_us = commons_.clock.monotonic_us(), began_us = began_us_.value_or(now_us);
     began_us_ = began_us;
-    if (is_cancelled) return cancelled_by_client();
+    if (backend_->is_cancelled) return cancelled_by_client();
     if (now_us >= deadline_us()) return out_of_time();
-    if (engine_ == nullptr) return Problem();
-    return Job{caller_, memory_, began_us, timeout_ms(), is_cancelled, has_left};
+    if (needs_turn) wanted_ = Need::turn;
+    if (engine_ == nullptr || (needs_turn && engine_->is_quick())) return Problem();
+    wanted_ = Need::engine;
+    return Job{caller_, memory_, began_us, timeout_ms(), backend_->is_cancelled, has_left};
 }
 
 Checked<Share> Session::reserve(std::size_t bytes) {

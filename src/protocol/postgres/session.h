@@ -1,21 +1,24 @@
 // A client's session after its login: messages in, messages out. session.cc has the flow of messages, portals.cc
-// what each command does, and changes.cc our own statements.
+// what each command does, changes.cc our own statements, and copying.cc COPY FROM.
 //
 // A simple query is a Parse, a Bind, a Describe and an Execute for each of its statements. A cursor is a portal. A
 // transaction does not isolate: every statement reads the newest data. It only holds the rows of its INSERTs. So does a
 // batch without BEGIN, which ends with a Sync or with its simple query.
 //
-// Owner: one thread at a time, which may block. The two flags are for any thread.
+// Owner: one thread at a time, which may block. The flag and the backend are for any thread.
 #pragma once
 
 #include "auth/authenticator.h"
 #include "base/clock.h"
 #include "obs/metrics.h"
+#include "postgres/backends.h"
+#include "postgres/copy_reader.h"
 #include "postgres/engine.h"
 #include "postgres/held_inserts.h"
 #include "postgres/script.h"
 #include "postgres/variables.h"
 #include "postgres/wire.h"
+#include "statement/copy_in.h"
 
 #include <atomic>
 #include <cstddef>
@@ -34,8 +37,8 @@ namespace weir::postgres {
 struct Commons {
     Clock& clock;
     SpoolSpace& space;
-    std::int64_t timeout_ms = 0;
-    Budget memory{64 << 20};  // prepared statements, portals, savepoints, held rows and large messages
+    std::int64_t timeout_ms = 0, started_at_ms = 0;
+    Budget memory{64 << 20};  // prepared statements, portals, savepoints, rows that wait, and large messages
     obs::Counter statements = {}, errors = {}, rows = {};
 };
 
@@ -46,15 +49,22 @@ class Session {
         input,
         room,    // the output has to leave first
         engine,  // or a call without one, after a cancel or the deadline
+        turn,    // the same, and a quick engine will not do
+        pause,   // a call after a moment
         end,
     };
 
-    Session(Commons& commons, auth::Caller caller, std::string database, std::int32_t pid, Variables variables);
+    Session(Commons& commons, auth::Caller caller, std::shared_ptr<Backend> backend, Variables variables);
 
     // Handles the messages in `input`, and removes them. It runs at most one statement on `engine`, which may be null.
     Need advance(Engine* engine);
     void put_ready();  // ReadyForQuery
 
+    bool has_input() const;  // with Need::input: `input` has something to handle
+    bool is_copying() const { return copying_.has_value(); }
+    std::string copy_progress() const;  // for the end of an error's message; empty: no COPY is running
+
+    const std::shared_ptr<Backend>& backend() const { return backend_; }
     const auth::Caller& caller() const { return caller_; }
     std::int64_t deadline_us() const { return began_us_.value_or(0) + timeout_ms() * 1000; }  // with Need::engine
     const char* state() const;  // while it needs input, as pg_stat_activity names it
@@ -63,7 +73,7 @@ class Session {
     std::int64_t held_rows() const { return held_.count(); }
 
     std::string input, output;
-    std::atomic<bool> is_cancelled{false}, has_left{false};
+    std::atomic<bool> has_left{false};
 
   private:
     struct Prepared {
@@ -79,6 +89,7 @@ class Session {
         Share share;
         pgsql::Translation translation = {};
         std::optional<std::vector<pgsql::Column>> columns = std::nullopt;
+        std::vector<std::string> returning = {};  // the stream's names of those columns
         std::vector<bool> binary = {};
         std::shared_ptr<Spool> rows = nullptr;  // those of a FETCH are its cursor's
         std::int64_t rows_left = all_rows;
@@ -102,8 +113,20 @@ class Session {
         std::int64_t character = 0;  // the same place
         bool has_checked_names = false;
     };
+    struct Copying {
+        std::string stream;
+        CopyReader reader;
+        std::unique_ptr<statement::CopyIn> target;
+        Share share;
+        std::size_t name_bytes = 0;  // what the names of the columns add to each event
+        std::int64_t began_us = 0;
+        std::string batch = {};  // the rows that are read and not stored
+        bool is_due = false, has_ended = false;
+    };
+    using Done = std::vector<std::pair<std::string, std::int64_t>>;  // changes, and their rows
 
     // session.cc
+    void show_activity(const Command* running);  // null: it is idle
     Checked<> handle(const Message& message);
     Checked<> run_script(Script& script);
     Checked<> on_parse(const Message& message);
@@ -115,7 +138,7 @@ class Session {
     void notify(const char* severity, const char* state, std::string message);
     std::int64_t timeout_ms() const;
     // Without an engine it fails with an empty problem, and the step is repeated. So call it before changing anything.
-    Checked<Job> begin_job();
+    Checked<Job> begin_job(bool needs_turn = false);
     Checked<Share> reserve(std::size_t bytes);
 
     // portals.cc
@@ -152,12 +175,22 @@ class Session {
     Checked<std::int64_t> store_held(Engine& engine, const Job& job);
     void notify_of_held_rows();  // for a statement that reads
     void note_done(const std::string& what, std::int64_t rows);
-    std::string done_text() const;  // for the end of an error's message
+    std::string done_text() const;                     // for the end of an error's message
+    void warn_of_changes_after(std::uint64_t number);  // for a ROLLBACK
+    // Looks up Command::items. `names` gets what the stream calls them.
+    Checked<std::vector<pgsql::Column>> columns_of_items(const Command& command, std::vector<std::string>& names);
+
+    // copying.cc
+    Checked<> begin_copy(const Command& command);
+    // Handles the beginning of `bytes`, which is CopyData or a part of it. `size` gets how much that was.
+    Checked<> on_copy_data(std::string_view bytes, std::size_t& size);
+    Checked<> handle_in_copy(Copying& copying, const Message& message);
+    Checked<> store_copied(Copying& copying);
+    void end_copy();
 
     Commons& commons_;
     const auth::Caller caller_;
-    const std::string database_;
-    const std::int32_t pid_;
+    const std::shared_ptr<Backend> backend_;
     Budget memory_;
     Variables variables_;
     std::vector<Variables::Pair> reported_;
@@ -165,13 +198,17 @@ class Session {
     std::map<std::string, std::shared_ptr<Portal>, std::less<>> portals_;
     std::vector<Savepoint> savepoints_;  // empty: no transaction is open
     HeldInserts held_{memory_};
-    std::vector<std::pair<std::string, std::int64_t>> done_;  // the changes of this batch, and their rows
-    bool ends_batch_ = false;                                 // the present statement is known to be its last
+    Done done_, lasting_;            // of this batch, and of this transaction
+    std::uint64_t last_change_ = 0;  // its number among portals and savepoints
+    bool ends_batch_ = false;        // the present statement is known to be its last
     std::uint64_t last_number_ = 0;
     bool has_failed_ = false;   // the open transaction
     bool awaits_sync_ = false;  // after an error in the extended protocol
     std::optional<Script> script_;
     std::optional<Sending> sending_;
+    std::optional<Copying> copying_;
+    std::size_t copy_data_left_ = 0;        // of the CopyData that has begun. After an error it is dropped
+    Need wanted_ = Need::engine;            // by a step that has failed with an empty problem
     Engine* engine_ = nullptr;              // during advance()
     std::optional<std::int64_t> began_us_;  // since when the present statement has wanted an engine
 };
@@ -180,5 +217,6 @@ inline constexpr pgsql::Type type_named_unknown{705};
 
 bool have_same_types(const std::vector<pgsql::Column>& a, const std::vector<pgsql::Column>& b);
 Problem changed_columns();
+Problem out_of_memory();
 
 }  // namespace weir::postgres

@@ -1,9 +1,9 @@
 #include "postgres/spool.h"
 
 #include "base/wire.h"
+#include "statement/packed_values.h"
 
 #include <array>
-#include <bit>
 #include <utility>
 
 namespace weir::postgres {
@@ -27,18 +27,9 @@ Spool::Spool(SpoolSpace& space, Budget& memory, std::size_t width)
       buffered_(memory) {}
 
 Checked<> Spool::add(const std::vector<store::Value>& row) {
-    WireWriter out(buffer_);
-    if (width_ == 0) out.u8(0);
-    for (std::size_t i = 0; i < width_; ++i) {
-        const store::Value& value = row.at(i);
-        out.u8(static_cast<std::uint8_t>(value.type));
-        if (value.type == store::ValueType::integer)
-            out.i64(value.integer);
-        else if (value.type == store::ValueType::real)
-            out.i64(std::bit_cast<std::int64_t>(value.real));
-        else if (value.type != store::ValueType::null)
-            out.bytes(value.text);
-    }
+    if (width_ == 0) buffer_ += '\0';
+    for (std::size_t i = 0; i < width_; ++i)
+        statement::pack_value(buffer_, row.at(i));
     return buffer_.size() < block_bytes ? Checked<>() : end_block();
 }
 
@@ -93,16 +84,8 @@ Checked<bool> Spool::next(std::vector<store::Value>& row) {
     WireReader in(unread_);
     if (width_ == 0) in.u8();
     row.resize(width_);
-    for (store::Value& value : row) {
-        value = {};
-        value.type = static_cast<store::ValueType>(in.u8());
-        if (value.type == store::ValueType::integer)
-            value.integer = in.i64();
-        else if (value.type == store::ValueType::real)
-            value.real = std::bit_cast<double>(in.i64());
-        else if (value.type != store::ValueType::null)
-            value.text = in.bytes();
-    }
+    for (store::Value& value : row)
+        value = statement::unpack_value(in);
     unread_.remove_prefix(unread_.size() - in.left());
     return true;
 }

@@ -1,9 +1,8 @@
 // The rows of one result, between the query and the client. A query runs to its end at once, so that cursors and slow
 // clients hold no worker. The first MiB stays in memory, and the rest goes into a file without a name.
 //
-// Rows are kept as our engine gives them, because the format is only known when they are fetched.
-//
-//   block   whole rows, about 64 KiB      value   type:1 | nothing, or number:8, or size:4 and bytes
+// Rows are kept as our engine gives them, because the format is only known when they are fetched. A block has
+// whole rows, about 64 KiB of them, as statement/packed_values.h writes them.
 //
 // Owner: one thread at a time, which may block.
 #pragma once

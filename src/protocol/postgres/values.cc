@@ -140,6 +140,18 @@ void put_interval(std::string& out, std::int64_t us) {
     put_clock(out, std::abs(us % day_us));
 }
 
+void put_iso_interval(std::string& out, std::int64_t us) {
+    const std::int64_t hours = us % day_us / (3600 * second_us), minutes = us / (60 * second_us) % 60;
+    out += 'P';
+    if (us / day_us != 0) append_all(out, us / day_us, 'D');
+    if (us % day_us != 0 || us == 0) out += 'T';
+    if (hours != 0) append_all(out, hours, 'H');
+    if (minutes != 0) append_all(out, minutes, 'M');
+    if (us % (60 * second_us) == 0 && us != 0) return;
+    put_real(out, static_cast<double>(us % (60 * second_us)) / 1e6, std::nullopt);
+    out += 'S';
+}
+
 void put_element(std::string& out, std::string_view text) {
     const bool needs_quotes =
         text.empty() || same_text(text, "null") || text.find_first_of("{},\"\\ \t\n\r\v\f") != std::string_view::npos;
@@ -235,7 +247,7 @@ Value element_value(Type type, std::string& json) {
     return Value::of(std::string_view(json));
 }
 
-bool put_text_array(std::string& out, Type type, const Value& value, const TimeZone& zone) {
+bool put_text_array(std::string& out, Type type, const Value& value, const TextStyle& style) {
     auto elements = json_elements(value);
     if (!elements) return false;
     out += '{';
@@ -244,7 +256,7 @@ bool put_text_array(std::string& out, Type type, const Value& value, const TimeZ
         std::string text;
         if (json == "null")
             out += "NULL";
-        else if (put_text_value(text, type, element_value(type, json), zone))
+        else if (put_text_value(text, type, element_value(type, json), style))
             put_element(out, text);
         else
             return false;
@@ -391,7 +403,7 @@ std::optional<TimeZone> TimeZone::parse(std::string_view text) {
     return zone.offset_ms == 0 ? TimeZone() : zone;
 }
 
-bool put_text_value(std::string& out, Type type, const Value& value, const TimeZone& zone) {
+bool put_text_value(std::string& out, Type type, const Value& value, const TextStyle& style) {
     switch (type) {
         case Type::boolean:
         case Type::int2:
@@ -419,8 +431,8 @@ bool put_text_value(std::string& out, Type type, const Value& value, const TimeZ
         case Type::timestamptz:
         case Type::interval: {
             const auto us = as_microseconds(type, value);
-            if (us && type == Type::interval) put_interval(out, *us);
-            if (us && type != Type::interval) put_time(out, type, *us, zone);
+            if (us && type == Type::interval) (style.has_iso_intervals ? put_iso_interval : put_interval)(out, *us);
+            if (us && type != Type::interval) put_time(out, type, *us, style.zone);
             return us.has_value();
         }
         case Type::bytea:
@@ -429,7 +441,7 @@ bool put_text_value(std::string& out, Type type, const Value& value, const TimeZ
         case Type::text:
             break;
         default:
-            if (pgsql::is_array(type)) return put_text_array(out, pgsql::element_of(type), value, zone);
+            if (pgsql::is_array(type)) return put_text_array(out, pgsql::element_of(type), value, style);
     }
     if (value.type == ValueType::integer) append_integer(out, value.integer);
     if (value.type == ValueType::real) put_real(out, value.real, 1e15);

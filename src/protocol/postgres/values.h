@@ -23,8 +23,14 @@ struct TimeZone {
     static std::optional<TimeZone> parse(std::string_view text);
 };
 
+// What a session's parameters say about the text format.
+struct TextStyle {
+    TimeZone zone = {};
+    bool has_iso_intervals = false;  // P1DT2H
+};
+
 // Appends a value that is not NULL. False: the type has no such value.
-bool put_text_value(std::string& out, pgsql::Type type, const store::Value& value, const TimeZone& zone);
+bool put_text_value(std::string& out, pgsql::Type type, const store::Value& value, const TextStyle& style);
 bool put_binary_value(std::string& out, pgsql::Type type, const store::Value& value);
 
 // A parameter in the text format.

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::size_t variables_bytes_max = 16 << 10;
 
-enum class Rule : std::uint8_t { fixed, any, boolean, encoding, date_style, zone, duration, isolation };
+enum class Rule : std::uint8_t { fixed, any, boolean, encoding, date_style, zone, duration, isolation, interval_style };
 
 struct Variable {
     std::string_view name, initial;
@@ -37,7 +37,7 @@ constexpr std::array known_variables{
     Variable{"idle_in_transaction_session_timeout", "0", Rule::duration},
     Variable{"in_hot_standby", "off", Rule::fixed, true},
     Variable{"integer_datetimes", "on", Rule::fixed, true},
-    Variable{"IntervalStyle", "postgres", Rule::fixed, true},
+    Variable{"IntervalStyle", "postgres", Rule::interval_style, true},
     Variable{"is_superuser", "off", Rule::fixed, true},
     Variable{"jit", "off", Rule::boolean},
     Variable{"lc_collate", "C", Rule::fixed},
@@ -65,8 +65,67 @@ constexpr std::array known_variables{
     Variable{"work_mem", "4MB"},
 };
 
+// These are about plans, memory, logs and what we do not have, so they change no answer. SHOW ALL leaves them out until
+// they are set.
+constexpr auto harmless_variables = std::to_array<Variable>({
+    {"check_function_bodies", "on"},
+    {"client_connection_check_interval", "0"},
+    {"constraint_exclusion", "partition"},
+    {"cpu_index_tuple_cost", "0.005"},
+    {"cpu_operator_cost", "0.0025"},
+    {"cpu_tuple_cost", "0.01"},
+    {"cursor_tuple_fraction", "0.1"},
+    {"deadlock_timeout", "1s"},
+    {"default_statistics_target", "100"},
+    {"default_tablespace", ""},
+    {"default_text_search_config", "pg_catalog.simple"},
+    {"default_with_oids", "off"},
+    {"effective_cache_size", "4GB"},
+    {"effective_io_concurrency", "1"},
+    {"enable_bitmapscan", "on"},
+    {"enable_hashagg", "on"},
+    {"enable_hashjoin", "on"},
+    {"enable_indexonlyscan", "on"},
+    {"enable_indexscan", "on"},
+    {"enable_material", "on"},
+    {"enable_mergejoin", "on"},
+    {"enable_nestloop", "on"},
+    {"enable_partition_pruning", "on"},
+    {"enable_sort", "on"},
+    {"escape_string_warning", "on"},
+    {"from_collapse_limit", "8"},
+    {"geqo", "on"},
+    {"idle_session_timeout", "0"},
+    {"join_collapse_limit", "8"},
+    {"lc_numeric", "C"},
+    {"lc_time", "C"},
+    {"log_duration", "off"},
+    {"log_min_duration_statement", "-1"},
+    {"log_min_error_statement", "error"},
+    {"log_min_messages", "warning"},
+    {"log_statement", "none"},
+    {"maintenance_work_mem", "64MB"},
+    {"max_parallel_workers", "8"},
+    {"max_parallel_workers_per_gather", "2"},
+    {"plan_cache_mode", "auto"},
+    {"random_page_cost", "4"},
+    {"seq_page_cost", "1"},
+    {"ssl_renegotiation_limit", "0"},
+    {"synchronize_seqscans", "on"},
+    {"tcp_keepalives_count", "0"},
+    {"tcp_keepalives_idle", "0"},
+    {"tcp_keepalives_interval", "0"},
+    {"tcp_user_timeout", "0"},
+    {"temp_buffers", "8MB"},
+    {"temp_file_limit", "-1"},
+    {"temp_tablespaces", ""},
+    {"xmlbinary", "base64"},
+    {"xmloption", "content"},
+});
+
 const Variable* find_variable(std::string_view name) {
-    return sql::find_named(known_variables, name, &Variable::name);
+    const Variable* known = sql::find_named(known_variables, name, &Variable::name);
+    return known != nullptr ? known : sql::find_named(harmless_variables, name, &Variable::name);
 }
 
 Problem unknown_variable(std::string_view name) {
@@ -114,6 +173,9 @@ std::optional<std::string> settled_value(Rule rule, const std::string& value, co
                 const std::string text = *ms == 0 ? "0" : record::format_duration(*ms);
                 return text.ends_with('m') ? text + "in" : text;
             }
+            break;
+        case Rule::interval_style:
+            if (word == "postgres" || word == "iso_8601") return word;
             break;
         case Rule::isolation:
             if (is_among(word, {"read uncommitted", "read committed", "repeatable read", "serializable"})) return word;
@@ -167,7 +229,8 @@ std::vector<Variables::Pair> Variables::all() const {
     Values own;
     for (const Values* values : {&local_, &session_, &initial_})
         own.insert(values->begin(), values->end());
-    std::erase_if(own, [](const auto& one) { return find_variable(one.first) != nullptr; });
+    for (const Variable& known : known_variables)
+        own.erase(lower_ascii(known.name));
     std::vector<Pair> pairs(own.begin(), own.end());
     for (const Variable& known : known_variables)
         pairs.emplace_back(known.name, value(known.name));
@@ -183,6 +246,10 @@ std::vector<Variables::Pair> Variables::reported() const {
 
 TimeZone Variables::zone() const {
     return TimeZone::parse(value("timezone")).value_or(TimeZone());
+}
+
+TextStyle Variables::text_style() const {
+    return {zone(), value("intervalstyle") == "iso_8601"};
 }
 
 std::int64_t Variables::timeout_ms() const {

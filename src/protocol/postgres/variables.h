@@ -35,6 +35,7 @@ class Variables {
     std::vector<Pair> all() const;
     std::vector<Pair> reported() const;  // those whose changes the client is told of
     TimeZone zone() const;
+    TextStyle text_style() const;
     std::int64_t timeout_ms() const;  // 0: none is set
     std::size_t bytes() const;
 

@@ -116,6 +116,7 @@ Checked<Message> parse_message(std::string_view bytes) {
     switch (message.type) {
         case 'Q':
         case 'p':
+        case 'f':
             message.text = in.text();
             break;
         case 'P':
@@ -148,9 +149,8 @@ Checked<Message> parse_message(std::string_view bytes) {
         case 'H':
         case 'X':
             break;
-        case 'd':  // the rest of a COPY FROM, which a client may send before it has read the refusal
+        case 'd':  // CopyData, which the session reads in pieces
         case 'c':
-        case 'f':
         case 'F':  // a function call, which the session refuses
             return message;
         default:
@@ -255,7 +255,7 @@ Checked<> RowWriter::put_row(std::string& out, std::span<const store::Value> val
         if (line != nullptr) {
             if (i > 0) out += line->delimiter;
             field.clear();
-            fits = is_null || put_text_value(field, type, values[i], zone);
+            fits = is_null || put_text_value(field, type, values[i], style);
             if (is_null)
                 out += line->null;
             else
@@ -265,7 +265,7 @@ Checked<> RowWriter::put_row(std::string& out, std::span<const store::Value> val
             put32(out, -1);
             if (is_null) continue;
             fits = copy || is_binary(binary, i) ? put_binary_value(out, type, values[i])
-                                                : put_text_value(out, type, values[i], zone);
+                                                : put_text_value(out, type, values[i], style);
             set_length(out, at);
         }
         if (fits) continue;

@@ -39,7 +39,7 @@ struct Message {
     char target = 0;                  // of Describe and Close: 'S' for a statement, 'P' for a portal
     std::string_view statement = {};  // a name
     std::string_view portal = {};
-    std::string_view text = {};  // SQL, or a password
+    std::string_view text = {};  // SQL, a password, or why the client gives up a COPY
     std::vector<pgsql::Type> types = {};
     std::vector<std::optional<std::string_view>> values = {};
     std::vector<bool> binary_values = {}, binary_columns = {};  // none: all are text; one: it stands for all
@@ -57,6 +57,7 @@ class Reader {
     explicit Reader(std::string_view bytes) : rest_(bytes) {}
     bool ok() const { return ok_; }
     bool at_end() const { return rest_.empty(); }
+    std::size_t left() const { return rest_.size(); }
     std::string_view take(std::size_t size);
     std::int64_t integer(std::size_t size);  // signed, of 1 to 8 bytes
     std::size_t count() { return static_cast<std::uint16_t>(integer(2)); }
@@ -87,7 +88,7 @@ struct RowWriter {
     std::span<const pgsql::Column> columns;
     const std::vector<bool>& binary;
     const std::optional<CopyOptions>& copy;
-    TimeZone zone;
+    TextStyle style;
 
     void begin_copy(std::string& out) const;
     // Errors: a value does not fit its column's type. Nothing is appended then.

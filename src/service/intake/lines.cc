@@ -124,9 +124,9 @@ Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::str
 }  // namespace
 
 Result<std::optional<replica::IngestRequest>> decode_lines(const Parts& parts, const record::StreamPtr& stream,
-                                                           std::string lines) {
+                                                           std::string lines, bool is_dry_run) {
     Work work;
-    return decode_ndjson(parts, stream, work, std::move(lines), false);
+    return decode_ndjson(parts, stream, work, std::move(lines), is_dry_run);
 }
 
 Result<std::optional<replica::IngestRequest>> decode_copied_batch(const Parts& parts, const record::StreamPtr& stream,

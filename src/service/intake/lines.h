@@ -13,7 +13,7 @@ namespace weir::intake {
 
 // `lines` is NDJSON. Nothing: it has no event. Errors: those of a Receipt about the body or the stream.
 Result<std::optional<replica::IngestRequest>> decode_lines(const Parts& parts, const record::StreamPtr& stream,
-                                                           std::string lines);
+                                                           std::string lines, bool is_dry_run = false);
 // `batch` has Kafka records that a source has copied. Unlike a producer, it cannot correct them. So max.message.bytes
 // does not apply, and a time that is too far ahead counts as it does over HTTP.
 Result<std::optional<replica::IngestRequest>> decode_copied_batch(const Parts& parts, const record::StreamPtr& stream,

@@ -11,6 +11,7 @@
 
 #include <atomic>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -57,6 +58,9 @@ struct Context {
     std::function<replica::IngestOutcome(const record::StreamPtr&, std::string body,
                                          std::span<const PartitionNo> partitions, bool is_dry_run)>
         insert = {};
+    // intake::decode_lines() for a dry run. It is set if `insert` is.
+    std::function<Result<std::optional<replica::IngestRequest>>(const record::StreamPtr&, std::string lines)> decode =
+        {};
     // For DELETE; both may be empty.
     std::function<std::vector<ConnectorCopies>(ObjectId relation)> connectors_of = {};
     cluster::ReadState cluster_state = {};

@@ -90,7 +90,7 @@ std::optional<Outcome> check_shard(const Run& run, const sql::Statement& stateme
 }  // namespace
 
 Outcome execute(const Context& context, const auth::Caller& caller, const Request& request, query::ResultSink& sink) {
-    const Run run{context, caller, request, sink};
+    const Run run{.context = context, .caller = caller, .request = request, .sink = sink, .table = request.table};
     sql::Statement parsed = TRY(parse_one(request.text));
     if (auto refused = check_role(run, parsed)) return std::move(*refused);
     if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);

@@ -29,6 +29,8 @@ struct HeldRows {
     ObjectId id = {};
     std::string lines = {};  // NDJSON
     std::int64_t count = 0;
+    // For Request::returning, the values of each row that is neither rejected nor a duplicate (packed_values.h).
+    std::string returned = {};
 };
 
 struct Request {
@@ -41,7 +43,8 @@ struct Request {
     LogIndex committed = {};      // of the home shard, at arrival
     // Called before a read's first column. From `deadline_us` on, the sink must not wait for its client any more.
     std::function<void(const Freshness&, std::int64_t deadline_us)> on_read = {};
-    query::Pool* pool = nullptr;  // runs a SELECT in the place of the users' workers, and outside of the query log
+    query::Pool* pool =
+        nullptr;  // runs a query in the place of the users' workers, and a SELECT outside of the query log
     // With several shards (other_shards.h). Without `may_pass`, a query for another shard gets its result from there,
     // up to 64 MiB, and any other statement runs here.
     bool may_pass = false;        // the caller acts on Outcome::elsewhere
@@ -56,6 +59,8 @@ struct Request {
     // Gets the rows, which are then not stored, and the summary counts those that would be. It stays empty if the
     // statement fails. A statement whose rows are all rejected still stores its dead letters.
     HeldRows* held = nullptr;
+    std::vector<std::string> returning = {};  // with `held`: the columns of RETURNING
+    const query::TableRows* table = nullptr;  // a SELECT may read it besides the others
 
     std::int64_t deadline_us() const { return arrived_us + timeout_ms * 1000; }
 };

@@ -1,6 +1,6 @@
 // Between shards:
 //
-//   call:    the caller | step u8 | text | zone | timeout ms i64 | the held rows
+//   call:    the caller | step u8 | text | zone | timeout ms i64 | the columns of RETURNING | the held rows
 //   answer:  rows i64 | index u64 | warnings | the held rows
 #include "statement/held_rows.h"
 
@@ -15,18 +15,19 @@ namespace weir::statement {
 namespace {
 
 struct InsertCall {
-    enum class Step : std::uint8_t { run, hold, store } step = Step::run;
+    InsertStep step = InsertStep::run;
     std::string text = {}, time_zone = {};
     std::int64_t timeout_ms = limits::sql_timeout_ms_default;
+    std::vector<std::string> returning = {};
     HeldRows rows = {};
 };
 
 void held_fields(auto& wire, auto& rows) {
-    wire(rows.stream, rows.id, rows.lines, rows.count);
+    wire(rows.stream, rows.id, rows.lines, rows.count, rows.returned);
 }
 
 void insert_call_fields(auto& wire, auto& call) {
-    wire(call.step, call.text, call.time_zone, call.timeout_ms);
+    wire(call.text, call.time_zone, call.timeout_ms, call.returning);
     held_fields(wire, call.rows);
 }
 
@@ -41,13 +42,10 @@ Result<query::QuerySummary> send_insert(cluster::Shards& shards, ShardId shard, 
     std::string bytes;
     MessageWriter out(bytes);
     write_caller(out, caller);
+    out(call.step);
     insert_call_fields(out, call);
-    const Result<std::string> node = shards.node_of(shard);
-    const Result<std::string> answer =
-        node ? shards.ask(node.value(), cluster::ShardCall::insert, bytes, insert_patience) : node.error();
-    if (!answer)
-        return answer.error().code == Errc::timed_out ? answer.error() : cluster::failed_in(shard, answer.error());
-    MessageReader in(answer.value());
+    const std::string answer = TRY(ask_to_insert(shards, shard, bytes));
+    MessageReader in(answer);
     query::QuerySummary summary;
     insert_answer_fields(in, summary, held);
     if (!in.ok()) return malformed_call();
@@ -63,6 +61,14 @@ Result<query::QuerySummary> store_here(const Context& context, const auth::Calle
 
 }  // namespace
 
+Result<std::string> ask_to_insert(cluster::Shards& shards, ShardId shard, const std::string& call) {
+    const Result<std::string> node = shards.node_of(shard);
+    Result<std::string> answer =
+        node ? shards.ask(node.value(), cluster::ShardCall::insert, call, insert_patience) : node.error();
+    if (answer || answer.error().code == Errc::timed_out) return answer;
+    return cluster::failed_in(shard, answer.error());
+}
+
 Status check_held(const Context& context, const HeldRows& rows) {
     if (rows.id.shard != context.catalog.home().id()) return {};
     const record::StreamPtr now = context.catalog.snapshot()->stream(rows.stream);
@@ -73,8 +79,7 @@ Result<query::QuerySummary> store_held(const Context& context, const auth::Calle
     const ShardId shard = rows.id.shard;
     if (shard == context.catalog.home().id()) return store_here(context, caller, std::move(rows));
     HeldRows none;
-    return send_insert(*context.shards, shard, caller, {.step = InsertCall::Step::store, .rows = std::move(rows)},
-                       none);
+    return send_insert(*context.shards, shard, caller, {.step = InsertStep::store, .rows = std::move(rows)}, none);
 }
 
 Result<query::QuerySummary> insert_in_shard(const Context& context, ShardId shard, const auth::Caller& caller,
@@ -86,9 +91,10 @@ Result<query::QuerySummary> insert_in_shard(const Context& context, ShardId shar
                 "until data format 5 is in force, a stream of another shard reads a time without an offset as UTC");
         return summary;
     }
-    const auto step = request.held != nullptr ? InsertCall::Step::hold : InsertCall::Step::run;
+    const auto step = request.held != nullptr ? InsertStep::hold : InsertStep::run;
     HeldRows none;
-    return send_insert(*context.shards, shard, caller, {step, request.text, request.time_zone, request.timeout_ms},
+    return send_insert(*context.shards, shard, caller,
+                       {step, request.text, request.time_zone, request.timeout_ms, request.returning},
                        request.held != nullptr ? *request.held : none);
 }
 
@@ -96,8 +102,10 @@ Result<std::string> answer_insert(const Context& context, std::string_view bytes
     MessageReader in(bytes);
     const auth::Caller caller = TRY(read_caller(in));
     InsertCall call;
+    in(call.step);
+    if (call.step == InsertStep::copy) return answer_copy(context, caller, in);
     insert_call_fields(in, call);
-    if (!in.is_whole() || call.step > InsertCall::Step::store) return malformed_call();
+    if (!in.is_whole() || call.step > InsertStep::store) return malformed_call();
     HeldRows held;
     const Request request{.text = std::move(call.text),
                           .timeout_ms = call.timeout_ms,
@@ -105,11 +113,12 @@ Result<std::string> answer_insert(const Context& context, std::string_view bytes
                           .committed = context.catalog.home().committed(),
                           .has_own_limits = true,
                           .time_zone = std::move(call.time_zone),
-                          .held = call.step == InsertCall::Step::hold ? &held : nullptr};
+                          .held = call.step == InsertStep::hold ? &held : nullptr,
+                          .returning = std::move(call.returning)};
     EachRow none;
     const query::QuerySummary summary =
-        TRY(call.step == InsertCall::Step::store ? store_here(context, caller, std::move(call.rows))
-                                                 : execute(context, caller, request, none).summary);
+        TRY(call.step == InsertStep::store ? store_here(context, caller, std::move(call.rows))
+                                           : execute(context, caller, request, none).summary);
     std::string answer;
     MessageWriter out(answer);
     insert_answer_fields(out, summary, held);

@@ -16,7 +16,7 @@ using namespace std::string_view_literals;
 
 std::string shown_value(Type type, const Value& value, const TimeZone& zone = {}) {
     std::string out;
-    return put_text_value(out, type, value, zone) ? out : "does not fit";
+    return put_text_value(out, type, value, {zone}) ? out : "does not fit";
 }
 
 Value whole_value(std::int64_t value) {

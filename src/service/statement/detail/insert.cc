@@ -6,20 +6,16 @@
 #include "auth/meter.h"
 #include "base/encodings.h"
 #include "base/json_cursor.h"
-#include "base/json_text.h"
 #include "base/text.h"
 #include "cluster/directory.h"
 #include "query/row_source.h"
 #include "record/batch.h"
-#include "record/json_look_up.h"
-#include "record/json_syntax.h"
-#include "record/time.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
 #include "statement/detail/arrival_order.h"
 #include "statement/detail/replacing.h"
+#include "statement/detail/row_events.h"
 #include "statement/detail/run.h"
-#include "statement/detail/session_zone.h"
 #include "statement/other_shards.h"
 
 #include <algorithm>
@@ -75,80 +71,6 @@ class RowTaker final : public query::ResultSink {
     std::function<bool()> is_wanted_;
     std::vector<query::OwnedValue> parts_;
 };
-
-// Where the columns that get values are in an event.
-struct EventMember {
-    std::string name;
-    std::vector<EventMember> members = {};
-    const record::Column* column = nullptr;  // null: it is an object of `members`
-    std::size_t value = 0;                   // the column's place in a row
-};
-
-Status add_member(EventMember& event, const record::Column& column, std::size_t value) {
-    const auto refuse = [&column](const std::string& why) {
-        return make_error(Errc::invalid_argument, "INSERT cannot write the column ", column.name, ", because ", why,
-                          ": list the columns after the name, and leave it out");
-    };
-    if (column.source != record::ColumnSource::value) return refuse("it is FROM " + column.path_text);
-    EventMember* at = &event;
-    for (const record::PathStep& step : column.path) {
-        if (step.index >= 0) return refuse("it reads an element of an array");
-        if (at->column != nullptr) break;
-        const auto found = std::ranges::find(at->members, step.name, &EventMember::name);
-        at = found != at->members.end() ? &*found : &at->members.emplace_back(EventMember{step.name});
-    }
-    if (at->column != nullptr || !at->members.empty()) return refuse("its path overlaps that of another column");
-    at->column = &column;
-    at->value = value;
-    return {};
-}
-
-// `type`: of the query's column.
-void append_inserted(std::string& out, const record::Column& column, const std::string& type, const Value& value,
-                     const std::optional<SessionZone>& zone) {
-    const bool is_boolean = type == "BOOLEAN" || column.type == record::ColumnType::boolean;
-    const bool is_number =
-        column.type == record::ColumnType::integer || column.written_type() == record::ColumnType::real;
-    const bool is_json = column.type == record::ColumnType::json && (!column.is_untyped || type == "JSON");
-    switch (value.type) {
-        case ValueType::null:
-            out += "null";
-            return;
-        case ValueType::integer:
-            if (type == "TIMESTAMP" && !is_number)
-                return append_json_string(out, record::format_rfc3339(value.integer));
-            if (is_boolean && !is_number && (value.integer == 0 || value.integer == 1))
-                out += value.integer == 1 ? "true" : "false";
-            else
-                out += std::to_string(value.integer);
-            return;
-        case ValueType::real:
-            return append_json_real(out, value.real);
-        case ValueType::text:
-            if (sql::is_decimal_type(type)) return append_all(out, value.text);
-            if (zone && column.type == record::ColumnType::timestamp && column.time_rule == nullptr)
-                if (const auto time = zone->with_offset(value.text)) return append_json_string(out, *time);
-            if (!is_json || !record::is_json(value.text)) return append_json_string(out, value.text, JsonStyle::stored);
-            out += record::compact_json(value.text);
-            return;
-        case ValueType::blob:
-            return append_json_string(out, to_base64(value.text));
-    }
-}
-
-// Recurses as deep as a path is long.
-void append_event(std::string& out, const EventMember& at, const std::vector<query::QueryColumn>& types,
-                  const std::vector<Value>& row, const std::optional<SessionZone>& zone) {
-    if (at.column != nullptr) return append_inserted(out, *at.column, types[at.value].type, row[at.value], zone);
-    out += '{';
-    for (const EventMember& member : at.members) {
-        append_comma(out);
-        append_json_string(out, member.name);
-        out += ':';
-        append_event(out, member, types, row, zone);
-    }
-    out += '}';
-}
 
 // Reads what the column _headers has: [["name", "text"], ["name", null], ["name", "AAE=", "base64"]].
 std::vector<record::Header> headers_in(std::string_view json, std::deque<std::string>& texts) {
@@ -264,8 +186,8 @@ class Inserter {
             request.arrived_us = run_.context.clock.monotonic_us();
             request.timeout_ms = std::max(request.timeout_ms, copy_page_ms);
         }
-        auto result =
-            read_rows({run_.context, run_.caller, request, rows}, run_.context.queries, std::move(text), rows);
+        query::Pool& pool = request.pool != nullptr ? *request.pool : run_.context.queries;
+        auto result = read_rows({run_.context, run_.caller, request, rows}, pool, std::move(text), rows);
         TRY(Status(rows.status));
         if (result && result.value().truncated) return Error{Errc::too_large, "the query has too many rows"};
         if (result && purpose != Purpose::look && !has_query_warnings_) {
@@ -280,18 +202,8 @@ class Inserter {
     }
 
     Status add_rows() {
-        const record::Schema& schema = stream_->schema;
-        EventMember event;
-        const std::size_t count =
-            !insert_.columns.empty() ? insert_.columns.size() : schema.columns.size() - (stream_->is_table() ? 1 : 0);
-        for (std::size_t i = 0; i < count; ++i) {
-            const int column = insert_.columns.empty() ? static_cast<int>(i) : schema.column(insert_.columns[i]);
-            if (column < 0)
-                return make_error(Errc::invalid_argument, stream_->name, " has no column ", insert_.columns[i]);
-            TRY(add_member(event, schema.columns[static_cast<std::size_t>(column)], i));
-        }
-        std::optional<SessionZone> zone;
-        if (!run_.request.time_zone.empty()) zone = TRY(SessionZone::of(run_.request.time_zone));
+        const RowEvents events = TRY(RowEvents::make(*stream_, insert_.columns, run_.request.time_zone));
+        const std::size_t count = events.columns().size();
         const bool holds = run_.request.held != nullptr;
         std::string lines;
         std::size_t waiting = 0;
@@ -300,8 +212,7 @@ class Inserter {
                 return make_error(Errc::invalid_argument, "INSERT has ",
                                   people_count_of(static_cast<std::int64_t>(count), "column"), ", and each row has ",
                                   people_count_of(std::ssize(row), "value"));
-            append_event(lines, event, rows.described, row, zone);
-            lines += '\n';
+            events.append(lines, rows.described, row);
             ++waiting;
             if (holds && lines.size() > HeldRows::bytes_max)
                 return make_error(Errc::too_large, "the rows of this INSERT have more than ",
@@ -322,7 +233,9 @@ class Inserter {
             rejected_ = 0;
             return store(std::move(lines));
         }
-        if (rejected_ == 0 || are_kept()) *run_.request.held = {stream_->name, stream_->id, std::move(lines), done()};
+        if (rejected_ > 0 && !are_kept()) return {};
+        std::string returned = TRY(returned_values(run_, stream_, lines, duplicates_ > 0));
+        *run_.request.held = {stream_->name, stream_->id, std::move(lines), done(), std::move(returned)};
         return {};
     }
 
@@ -469,6 +382,17 @@ Error lost_its_name(const std::string& stream) {
     return make_error(Errc::conflict, stream, " was dropped or renamed in the meantime");
 }
 
+Result<record::StreamPtr> writable_stream(const Context& context, const auth::Caller& caller, const std::string& said) {
+    const auto visible = catalog::within(context.catalog.snapshot(), caller.streams);
+    const std::string name = visible->declared_name(said);
+    record::StreamPtr stream = visible->stream(name);
+    if (stream == nullptr)
+        return make_error(Errc::not_found, "there is no stream or table named ", name,
+                          visible->view(name) != nullptr ? "; it is a view, which is computed" : "");
+    if (stream->is_derived) return apply::takes_no_events(*stream);
+    return stream;
+}
+
 Outcome store_rows(const Run& run, HeldRows rows) {
     TRY(wait_for_writes(run.context, run.request, run.request.timeout_ms));
     record::StreamPtr stream = catalog::within(run.context.catalog.snapshot(), run.caller.streams)->stream(rows.stream);
@@ -492,14 +416,7 @@ Outcome perform(const Run& run, const sql::Insert& insert) {
     if (!run.context.insert) return Error{Errc::unsupported, "this server has no INSERT"};
     // Another node may just have created or altered the stream.
     TRY(wait_for_writes(run.context, run.request, run.request.timeout_ms));
-    const auto visible = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
-    const std::string name = visible->declared_name(insert.name);
-    record::StreamPtr stream = visible->stream(name);
-    if (stream == nullptr)
-        return {make_error(Errc::not_found, "there is no stream or table named ", name,
-                           visible->view(name) != nullptr ? "; it is a view, which is computed" : "")};
-    if (stream->is_derived) return {apply::takes_no_events(*stream)};
-    Outcome outcome = Inserter(run, insert, std::move(stream)).run();
+    Outcome outcome = Inserter(run, insert, TRY(writable_stream(run.context, run.caller, insert.name))).run();
     if (outcome.summary && run.sink.columns({{"inserted", "INTEGER"}}))
         (void)run.sink.row({Value::of(outcome.summary.value().rows)});
     return outcome;

@@ -158,6 +158,7 @@ Error ExpandedQuery::in_own_text(Error error) const {
 }
 
 Outcome perform(const Run& run, const sql::CreatePlainView& create) {
+    if (!create.fields_of.empty()) return create_field_view(run, create);
     if (!run.caller.streams.has(create.name))
         return {run.context.auth.check_unlimited(run.caller, "the name " + create.name).error(), Cause::access};
     TRY(check_ready(run.context));

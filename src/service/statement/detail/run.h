@@ -2,6 +2,7 @@
 #pragma once
 
 #include "apply/plain_view.h"
+#include "base/message.h"
 #include "os/progress.h"
 #include "sql/statement.h"
 #include "statement/execute.h"
@@ -78,14 +79,26 @@ Outcome perform(const Run& run, const sql::ChangeAlert& change);
 // insert.cc. The caller is a writer. The result is one row: how many events were stored.
 Outcome perform(const Run& run, const sql::Insert& insert);
 Outcome store_rows(const Run& run, HeldRows rows);
+Result<record::StreamPtr> writable_stream(const Context& context, const auth::Caller& caller, const std::string& said);
 Error lost_its_name(const std::string& stream);         // conflict
 std::string without_values(const sql::Insert& insert);  // for logs, which no MASK or DELETE covers
+
+// returning.cc. Returns HeldRows::returned for these events.
+Result<std::string> returned_values(const Run& run, const record::StreamPtr& stream, const std::string& lines,
+                                    bool has_duplicates);
+
+// held_rows.cc and copy_in.cc. A call to insert in another shard begins with the caller and a step.
+enum class InsertStep : std::uint8_t { run, hold, store, copy };
+Result<std::string> ask_to_insert(cluster::Shards& shards, ShardId shard, const std::string& call);
+Result<std::string> answer_copy(const Context& context, const auth::Caller& caller, MessageReader& in);
 
 // delete.cc
 Outcome perform(const Run& run, const sql::DeleteRows& deletion);
 
 // plain_views.cc
 Outcome perform(const Run& run, const sql::CreatePlainView& create);
+// field_view.cc. Creates the view of AS FIELDS OF.
+Outcome create_field_view(const Run& run, sql::CreatePlainView create);
 
 // account.cc. After a change, it waits briefly until its audit row is stored.
 void account(const Run& run, const sql::Statement& statement, const Outcome& outcome, std::int64_t began_us);

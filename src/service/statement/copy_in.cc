@@ -1,0 +1,215 @@
+// A batch is decoded in the shard of its stream. One without rows only looks the stream up.
+//
+//   call:    the caller | InsertStep::copy | the target | the values
+//   answer:  the fields of CopiedBatch
+#include "statement/copy_in.h"
+
+#include "auth/activity.h"
+#include "auth/meter.h"
+#include "base/ascii.h"
+#include "base/message.h"
+#include "base/text.h"
+#include "record/json_syntax.h"
+#include "sql/tokens.h"
+#include "statement/detail/placement.h"
+#include "statement/detail/row_events.h"
+#include "statement/detail/run.h"
+#include "statement/other_shards.h"
+#include "statement/packed_values.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::statement {
+namespace {
+
+constexpr std::size_t copy_warnings_max = 8;
+
+struct CopiedBatch {
+    ObjectId id = {};
+    std::string busy = {};    // why the shard has taken nothing; empty: it has
+    bool is_refused = false;  // it has a row that ON ERROR REJECT does not keep, so nothing was stored
+    std::uint32_t stored = 0, duplicates = 0, rejected = 0, first_rejected = 0;
+    std::string first_rejection = {};
+    std::uint64_t bytes = 0;  // of its events
+    std::vector<std::string> warnings = {};
+};
+
+void copy_call_fields(auto& wire, auto& target, auto& values) {
+    wire(target.stream, target.columns, target.time_zone, target.id, values);
+}
+
+void copied_batch_fields(auto& wire, auto& batch) {
+    wire(batch.id, batch.busy, batch.is_refused, batch.stored, batch.duplicates, batch.rejected, batch.first_rejected,
+         batch.first_rejection, batch.bytes, batch.warnings);
+}
+
+std::string copy_text(const CopyTarget& target) {
+    return "COPY " + sql::quoted_if_needed(target.stream) + " FROM STDIN";
+}
+
+// Says whether the text is a number in JSON, and the column reads it as that number.
+bool is_number_for(const record::Column& column, std::string_view text) {
+    const bool takes_numbers =
+        column.type == record::ColumnType::integer || column.written_type() == record::ColumnType::real;
+    return takes_numbers && column.number_format == record::NumberFormat::plain && !text.empty() &&
+           (text[0] == '-' || is_digit(text[0])) && is_digit(text.back()) && record::is_json(text);
+}
+
+Result<std::string> events_of(const RowEvents& events, std::string_view values) {
+    const std::size_t width = events.columns().size();
+    std::vector<store::Value> row(width);
+    std::vector<query::QueryColumn> types(width);
+    std::string lines;
+    for (WireReader in(values); !in.at_end();) {
+        for (std::size_t i = 0; i < width; ++i) {
+            row[i] = unpack_value(in);
+            // The digits of a DECIMAL are written without quotes, so consumers of the events get numbers.
+            const std::string_view type = is_number_for(*events.columns()[i], row[i].text) ? "DECIMAL" : "";
+            if (types[i].type.size() != type.size()) types[i].type = type;
+        }
+        if (!in.ok() || width == 0) return malformed_call();
+        events.append(lines, types, row);
+    }
+    return lines;
+}
+
+Result<CopiedBatch> copy_here(const Context& context, const auth::Caller& caller, const CopyTarget& target,
+                              std::string_view values) {
+    if (values.empty()) {  // another node may just have created or altered the stream
+        const Request request{.text = {}, .committed = context.catalog.home().committed()};
+        TRY(wait_for_writes(context, request, request.timeout_ms));
+    }
+    const record::StreamPtr stream =
+        values.empty() ? TRY(writable_stream(context, caller, target.stream))
+                       : catalog::within(context.catalog.snapshot(), caller.streams)->stream(target.stream);
+    if (!values.empty() && (stream == nullptr || stream->id != target.id)) return lost_its_name(target.stream);
+    std::string lines = TRY(events_of(TRY(RowEvents::make(*stream, target.columns, target.time_zone)), values));
+    CopiedBatch batch{.id = stream->id, .bytes = lines.size()};
+    if (lines.empty()) return batch;
+    replica::IngestOutcome outcome;
+    if (stream->schema.on_error == record::OnError::reject) outcome = context.insert(stream, lines, {}, true);
+    batch.is_refused = outcome.rejected > 0;
+    if (outcome.status && !batch.is_refused) outcome = context.insert(stream, std::move(lines), {}, false);
+    if (!outcome.status && outcome.status.error().code != Errc::overloaded) return outcome.status.error();
+    if (!outcome.status) batch.busy = outcome.status.error().detail;
+    batch.stored = outcome.accepted;
+    batch.duplicates = outcome.duplicates;
+    batch.rejected = outcome.rejected;
+    batch.warnings = std::move(outcome.warnings);
+    if (!outcome.errors.empty()) {
+        batch.first_rejected = outcome.errors[0].index;
+        batch.first_rejection = outcome.errors[0].message;
+    }
+    return batch;
+}
+
+Result<CopiedBatch> copy_in_shard(const Context& context, ShardId shard, const auth::Caller& caller,
+                                  const CopyTarget& target, const std::string& values) {
+    if (shard == context.catalog.home().id()) return copy_here(context, caller, target, values);
+    std::string call;
+    MessageWriter out(call);
+    write_caller(out, caller);
+    out(InsertStep::copy);
+    copy_call_fields(out, target, values);
+    const std::string answer = TRY(ask_to_insert(*context.shards, shard, call));
+    MessageReader in(answer);
+    CopiedBatch batch;
+    copied_batch_fields(in, batch);
+    if (!in.ok()) return malformed_call();
+    return batch;
+}
+
+}  // namespace
+
+Result<std::string> answer_copy(const Context& context, const auth::Caller& caller, MessageReader& in) {
+    CopyTarget target;
+    std::string values;
+    copy_call_fields(in, target, values);
+    if (!in.is_whole()) return malformed_call();
+    const CopiedBatch batch = TRY(copy_here(context, caller, target, values));
+    std::string answer;
+    MessageWriter out(answer);
+    copied_batch_fields(out, batch);
+    return answer;
+}
+
+CopyIn::CopyIn(const Context& context, const auth::Caller& caller, CopyTarget target)
+    : context_(context),
+      caller_(caller),
+      target_(std::move(target)),
+      shard_(context.catalog.home().id()),
+      listed_(context.queries.log(), context.clock, asker_of(caller), copy_text(target_),
+              context.clock.monotonic_us()) {}
+
+CopyIn::~CopyIn() {
+    fail({Errc::cancelled, concat("the session ended after ", people_count_of(done(), "row"))});
+}
+
+Status CopyIn::open() {
+    TRY(context_.auth.check_changes(caller_, "COPY FROM"));
+    TRY(context_.auth.check_role(caller_, auth::Role::writer, "COPY FROM"));
+    if (cluster::is_sharded(context_.shards)) {
+        sql::Insert insert;
+        insert.name = target_.stream;
+        const Request request{.text = {}, .arrived_us = context_.clock.monotonic_us()};
+        EachRow none;
+        shard_ = TRY(place_statement({context_, caller_, request, none}, insert));
+    }
+    if (shard_ != context_.catalog.home().id())
+        TRY(require_format(context_.catalog.snapshot()->format, Format::v5, "COPY into another shard"));
+    target_.id = TRY(copy_in_shard(context_, shard_, caller_, target_, {})).id;
+    return {};
+}
+
+Status CopyIn::store(const std::string& values) {
+    if (listed_.is_cancelled()) return Error{Errc::cancelled, "CANCEL QUERY has stopped this COPY"};
+    if (values.empty()) return {};
+    const std::int64_t now_us = context_.clock.monotonic_us();
+    auth::Meter* meter = caller_.meter;
+    if (meter != nullptr && meter->wait_us(now_us) > 0) {
+        meter->count_throttled();
+        return make_error(Errc::overloaded, "API key ", caller_.name, " is above its rate limit");
+    }
+    Result<CopiedBatch> sent = copy_in_shard(context_, shard_, caller_, target_, values);
+    const bool has_changed = sent ? !sent.value().is_refused && sent.value().stored + sent.value().rejected > 0
+                                  : sent.error().code == Errc::timed_out;
+    if (has_changed && !std::exchange(is_audited_, true)) {
+        context_.auth.activity().note_change(caller_, "statement", target_.stream, copy_text(target_));
+        context_.auth.activity().store();
+    }
+    const CopiedBatch batch = TRY(std::move(sent));
+    if (!batch.busy.empty()) return Error{Errc::overloaded, batch.busy};
+    if (batch.rejected > 0 && rejected_ == 0)
+        first_rejection_ = concat(". The first: row ", done() + batch.first_rejected + 1, ": ", batch.first_rejection);
+    if (batch.is_refused)
+        return make_error(Errc::invalid_argument, target_.stream, " has rejected rows", first_rejection_);
+    const std::uint32_t count = batch.stored + batch.duplicates + batch.rejected;
+    if (meter != nullptr) meter->charge(count, batch.bytes, now_us);
+    for (std::uint32_t i = 0; i < count; ++i)
+        listed_.count_row();
+    stored_ += batch.stored;
+    duplicates_ += batch.duplicates;
+    rejected_ += batch.rejected;
+    for (const std::string& warning : batch.warnings)
+        if (warnings_.size() < copy_warnings_max && std::ranges::count(warnings_, warning) == 0)
+            warnings_.push_back(warning);
+    return {};
+}
+
+Result<std::vector<std::string>> CopyIn::finish() {
+    if (duplicates_ > 0) warnings_.push_back("dropped as duplicates: " + people_count_of(duplicates_, "row"));
+    if (rejected_ > 0)
+        warnings_.push_back(concat(people_count_of(rejected_, "row"), " of ", done(), " went to ", target_.stream,
+                                   "_dead_letters", first_rejection_));
+    if (rejected_ > 0 && rejected_ == done()) return Error{Errc::invalid_argument, warnings_.back()};
+    has_ended_ = true;
+    TRY(listed_.end({}));
+    return std::move(warnings_);
+}
+
+void CopyIn::fail(Error error) {
+    if (!std::exchange(has_ended_, true)) (void)listed_.end(std::move(error));
+}
+
+}  // namespace weir::statement

@@ -1,0 +1,131 @@
+// CREATE VIEW ... AS FIELDS OF: writes the SELECT that has a stream's columns, and in the place of `payload` a typed
+// column for each member that sys.fields knows. Only that SELECT is stored, so the view does not change by itself.
+#include "base/ascii.h"
+#include "base/json_cursor.h"
+#include "base/limits.h"
+#include "sql/tokens.h"
+#include "statement/detail/run.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace weir::statement {
+namespace {
+
+constexpr std::size_t field_view_bytes_max = limits::sql_bytes_max / 4;  // it counts towards each reader's query
+
+struct SampledField {
+    std::string path;             // $.user."first name"
+    std::set<std::string> types;  // of JSON, apart from null
+};
+
+// Returns the names of a path's steps with _ between them.
+std::string column_name_of(std::string_view path) {
+    std::string name;
+    for (path.remove_prefix(1); !path.empty();) {
+        path.remove_prefix(1);
+        std::size_t size = std::min(path.find('.'), path.size());
+        if (path.starts_with('"'))
+            for (size = 1; size < path.size() && path[size++] != '"';)
+                size += path[size - 1] == '\\' ? 1 : 0;
+        const std::string_view step = path.substr(0, size);
+        name += name.empty() ? "" : "_";
+        name += step.starts_with('"') ? JsonCursor(step).text().value_or("") : std::string(step);
+        path.remove_prefix(step.size());
+    }
+    return name.empty() ? "_" : name;
+}
+
+// The sample does not tell whole numbers from others, and a DECIMAL keeps both ids and fractions.
+std::string expression_of(const SampledField& field) {
+    const std::string path = sql::quote_string(field.path), value = "payload->>" + path;
+    const auto is_only = [&field](const char* type) { return field.types.size() == 1 && field.types.contains(type); };
+    if (is_only("number")) return "CAST(" + value + " AS DECIMAL)";
+    if (is_only("boolean")) return "CAST(" + value + " AS BOOLEAN)";
+    if (is_only("array") || is_only("object")) return "json(payload->" + path + ")";
+    if (!field.types.contains("boolean")) return "CAST(" + value + " AS TEXT)";
+    return concat("CASE json_type(payload, ", path, ") WHEN 'true' THEN 'true' WHEN 'false' THEN 'false' ELSE CAST(",
+                  value, " AS TEXT) END");
+}
+
+Status read_each(const Run& run, std::string text, EachRow::OnRow on_row) {
+    EachRow rows(std::move(on_row));
+    TRY(read_rows(run, run.context.own_queries, std::move(text), rows));
+    return {};
+}
+
+// The most frequent ones come first. An object whose members are known is left out.
+Result<std::vector<SampledField>> sampled_fields(const Run& run, const std::string& stream) {
+    std::vector<SampledField> fields;
+    std::set<std::string> paths;
+    TRY(read_each(run,
+                  "SELECT field, type FROM sys.fields WHERE stream = " + sql::quote_string(stream) +
+                      " ORDER BY sum(share) OVER (PARTITION BY field) DESC, field",
+                  [&](const auto& row) {
+                      if (paths.emplace(row[0].text).second) fields.push_back({std::string(row[0].text), {}});
+                      if (row[1].text != "null") fields.back().types.emplace(row[1].text);
+                  }));
+    std::erase_if(fields, [&paths](const SampledField& field) {
+        const auto member = paths.lower_bound(field.path + '.');
+        return field.types == std::set<std::string>{"object"} && member != paths.end() &&
+               member->starts_with(field.path + '.');
+    });
+    return fields;
+}
+
+}  // namespace
+
+Outcome create_field_view(const Run& run, sql::CreatePlainView create) {
+    const std::string said = std::exchange(create.fields_of, {});
+    std::string stream, list;
+    std::set<std::string> columns, taken;  // the latter in lower case
+    TRY(read_each(run,
+                  R"(SELECT "table", "column", type FROM sys.columns WHERE kind = 'stream' AND lower("table") = )" +
+                      sql::quote_string(lower_ascii(said)) + " ORDER BY position",
+                  [&](const auto& row) {
+                      if (row[1].text == "payload" && row[2].text == "JSON") {
+                          stream = row[0].text;
+                          return;
+                      }
+                      append_all(list, sql::quoted_name(row[1].text), ", ");
+                      columns.insert(concat("$.", row[1].text));
+                      taken.insert(lower_ascii(row[1].text));
+                  }));
+    // A stream of another shard is taken to have the whole event there.
+    const record::StreamPtr here = run.context.catalog.snapshot()->stream(stream);
+    const int payload = here == nullptr ? -1 : here->schema.column("payload");
+    if (stream.empty() || (payload >= 0 && !here->schema.columns[static_cast<std::size_t>(payload)].path.empty()))
+        return make_error(Errc::not_found, "there is no stream named ", said,
+                          " that has its whole events in a column payload, as an undeclared stream does; to add one, "
+                          "use ADD COLUMN payload JSON FROM '$'");
+    const std::vector<SampledField> fields = TRY(sampled_fields(run, stream));
+    if (fields.empty())
+        return make_error(Errc::conflict, "sys.fields knows no member of ", stream, " yet; send some events first");
+    std::size_t left_out = 0;
+    for (const SampledField& field : fields) {
+        if (columns.contains(field.path)) continue;
+        if (taken.size() >= limits::columns_max || list.size() > field_view_bytes_max) {
+            ++left_out;
+            continue;
+        }
+        const std::string plain = column_name_of(field.path);
+        std::string name = plain;
+        for (int number = 2; !taken.insert(lower_ascii(name)).second; ++number)
+            name = concat(plain, '_', number);
+        append_all(list, expression_of(field), " AS ", sql::quoted_name(name), ", ");
+    }
+    create.query = concat("SELECT ", list.substr(0, list.size() - 2), " FROM ", sql::quoted_name(stream));
+    Outcome outcome = perform(run, create);
+    if (!outcome.summary) {
+        Error error = outcome.summary.error();
+        error.position = -1;  // the caller has not written the query
+        return {std::move(error), outcome.cause};
+    }
+    if (left_out > 0)
+        outcome.summary.value().warnings.push_back(
+            concat("the view has no room for the ", left_out, " rarest members, which are left out"));
+    return outcome;
+}
+
+}  // namespace weir::statement

@@ -1,0 +1,107 @@
+#include "statement/detail/row_events.h"
+
+#include "base/encodings.h"
+#include "base/json_text.h"
+#include "record/json_look_up.h"
+#include "record/json_syntax.h"
+#include "record/time.h"
+#include "sql/rewrite.h"
+
+#include <algorithm>
+
+namespace weir::statement {
+namespace {
+
+using store::Value;
+using store::ValueType;
+
+Status add_member(EventMember& event, const record::Column& column, std::size_t value) {
+    const auto refuse = [&column](const std::string& why) {
+        return make_error(Errc::invalid_argument, "the column ", column.name, " cannot be written, because ", why,
+                          ": list the columns after the name, and leave it out");
+    };
+    if (column.source != record::ColumnSource::value) return refuse("it is FROM " + column.path_text);
+    EventMember* at = &event;
+    for (const record::PathStep& step : column.path) {
+        if (step.index >= 0) return refuse("it reads an element of an array");
+        if (at->column != nullptr) break;
+        const auto found = std::ranges::find(at->members, step.name, &EventMember::name);
+        at = found != at->members.end() ? &*found : &at->members.emplace_back(EventMember{step.name});
+    }
+    if (at->column != nullptr || !at->members.empty()) return refuse("its path overlaps that of another column");
+    at->column = &column;
+    at->value = value;
+    return {};
+}
+
+// `type`: of the query's column.
+void append_inserted(std::string& out, const record::Column& column, const std::string& type, const Value& value,
+                     const std::optional<SessionZone>& zone) {
+    const bool is_boolean = type == "BOOLEAN" || column.type == record::ColumnType::boolean;
+    const bool is_number =
+        column.type == record::ColumnType::integer || column.written_type() == record::ColumnType::real;
+    const bool is_json = column.type == record::ColumnType::json && (!column.is_untyped || type == "JSON");
+    switch (value.type) {
+        case ValueType::null:
+            out += "null";
+            return;
+        case ValueType::integer:
+            if (type == "TIMESTAMP" && !is_number)
+                return append_json_string(out, record::format_rfc3339(value.integer));
+            if (is_boolean && !is_number && (value.integer == 0 || value.integer == 1))
+                out += value.integer == 1 ? "true" : "false";
+            else
+                out += std::to_string(value.integer);
+            return;
+        case ValueType::real:
+            return append_json_real(out, value.real);
+        case ValueType::text:
+            if (sql::is_decimal_type(type)) return append_all(out, value.text);
+            if (zone && column.type == record::ColumnType::timestamp && column.time_rule == nullptr)
+                if (const auto time = zone->with_offset(value.text)) return append_json_string(out, *time);
+            if (!is_json || !record::is_json(value.text)) return append_json_string(out, value.text, JsonStyle::stored);
+            out += record::compact_json(value.text);
+            return;
+        case ValueType::blob:
+            return append_json_string(out, to_base64(value.text));
+    }
+}
+
+// Recurses as deep as a path is long.
+void append_event(std::string& out, const EventMember& at, const std::vector<query::QueryColumn>& types,
+                  const std::vector<Value>& row, const std::optional<SessionZone>& zone) {
+    if (at.column != nullptr) return append_inserted(out, *at.column, types[at.value].type, row[at.value], zone);
+    out += '{';
+    for (const EventMember& member : at.members) {
+        append_comma(out);
+        append_json_string(out, member.name);
+        out += ':';
+        append_event(out, member, types, row, zone);
+    }
+    out += '}';
+}
+
+}  // namespace
+
+Result<RowEvents> RowEvents::make(const record::Stream& stream, const std::vector<std::string>& names,
+                                  const std::string& time_zone) {
+    const record::Schema& schema = stream.schema;
+    RowEvents events;
+    const std::size_t count = !names.empty() ? names.size() : schema.columns.size() - (stream.is_table() ? 1 : 0);
+    for (std::size_t i = 0; i < count; ++i) {
+        const int column = names.empty() ? static_cast<int>(i) : schema.column(names[i]);
+        if (column < 0) return make_error(Errc::invalid_argument, stream.name, " has no column ", names[i]);
+        events.columns_.push_back(&schema.columns[static_cast<std::size_t>(column)]);
+        TRY(add_member(events.event_, *events.columns_.back(), i));
+    }
+    if (!time_zone.empty()) events.zone_ = TRY(SessionZone::of(time_zone));
+    return events;
+}
+
+void RowEvents::append(std::string& lines, const std::vector<query::QueryColumn>& types,
+                       const std::vector<Value>& row) const {
+    append_event(lines, event_, types, row, zone_);
+    lines += '\n';
+}
+
+}  // namespace weir::statement

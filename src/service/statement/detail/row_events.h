@@ -1,0 +1,44 @@
+// Turns rows of values for some columns of a stream into the JSON events that those columns read.
+#pragma once
+
+#include "base/result.h"
+#include "query/pool.h"
+#include "record/schema.h"
+#include "record/stream.h"
+#include "statement/detail/session_zone.h"
+#include "store/value.h"
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace weir::statement {
+
+// Where the columns that get values are in an event.
+struct EventMember {
+    std::string name;
+    std::vector<EventMember> members = {};
+    const record::Column* column = nullptr;  // null: it is an object of `members`
+    std::size_t value = 0;                   // the column's place in a row
+};
+
+class RowEvents {
+  public:
+    // Without `names`, a row has all columns. `stream` outlives the result. `time_zone`: see Request.
+    // Errors: invalid_argument (a column is unknown, or cannot be written).
+    static Result<RowEvents> make(const record::Stream& stream, const std::vector<std::string>& names,
+                                  const std::string& time_zone);
+
+    const std::vector<const record::Column*>& columns() const { return columns_; }
+    // Appends a line of NDJSON. `types` and `row` have an entry for each column.
+    void append(std::string& lines, const std::vector<query::QueryColumn>& types,
+                const std::vector<store::Value>& row) const;
+
+  private:
+    EventMember event_;
+    std::vector<const record::Column*> columns_;
+    std::optional<SessionZone> zone_;
+};
+
+}  // namespace weir::statement
