@@ -11,7 +11,7 @@ build_packages=(g++ cmake ninja-build ccache pkg-config libuv1-dev liblmdb-dev l
 backports_packages=(libraft-dev)
 run_packages=(curl jq)
 test_packages=(libhttp-parser-dev python3 strace zsh
-  flake8 mypy shellcheck git openssl kcat python3-confluent-kafka python3-psycopg postgresql-client python3-avro)
+  flake8 mypy shellcheck git openssl kcat python3-confluent-kafka python3-psycopg postgresql-client python3-avro golang-go)
 # For `tests/run.sh --deep`. Its findings and its layout belong to this version of clang, which only Debian 12 has.
 clang_packages=(clang-14 lld-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev)
 # Servers that some tests run next to Weirhouse. Debian also starts them as services, so they are only installed on request.

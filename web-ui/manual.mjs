@@ -72,3 +72,9 @@ export function manual(root) {
   if (missing.length > 0) throw new Error(`README.md's table of the manual lacks ${missing}`);
   return pages;
 }
+
+// Returns the programs of programs.md by their language.
+export function programs(root) {
+  const blocks = lexer(fs.readFileSync(path.join(root, "web-ui/manual/programs.md"), "utf8")).filter((token) => token.type === "code");
+  return Object.fromEntries(blocks.map((block) => [block.lang, `${block.text}\n`]));
+}

@@ -23,7 +23,7 @@ from harness import ROOT, Server, free_ports
 
 README = os.path.join(ROOT, "README.md")
 MANUAL = os.path.join(ROOT, "web-ui", "manual")
-HOWS = {"sh", "sh keeps running", "sh root", "sql", "text", "json", "toml", "nginx", "ini"}
+HOWS = {"sh", "sh keeps running", "sh root", "sql", "text", "json", "toml", "nginx", "ini", "js", "python", "go"}
 
 
 def pages():

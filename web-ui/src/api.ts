@@ -58,8 +58,16 @@ export const node = signal<NodeState>({ state: "unknown" });
 
 export const nodeName = signal(""); // once it is known
 
-function heard(skewMs: number) {
+// Returns how far the server's clock is ahead. Date has whole seconds, may be a second old, and was written at some time
+// between the question and the answer. So a slow answer, as on a busy machine, says nothing: undefined.
+function skewOf(date: number, askedAt: number, heardAt: number) {
+  if (!Number.isFinite(date) || (date <= heardAt && date + 2000 >= askedAt && heardAt - askedAt <= 1000)) return 0;
+  return heardAt - askedAt > 1000 ? undefined : date + 500 - heardAt;
+}
+
+function heard(measuredMs: number | undefined) {
   const now = node.peek();
+  const skewMs = measuredMs ?? (now.state === "up" ? now.skewMs : 0);
   if (now.state !== "up" || Math.abs(now.skewMs - skewMs) > 1000) node.value = { state: "up", skewMs };
 }
 
@@ -83,6 +91,7 @@ export async function ask(path: string, { body, type, method, idempotencyKey, si
   if (apiKey.peek()) headers["Authorization"] = `Bearer ${keyBytes()}`;
   if (type) headers["Content-Type"] = type;
   if (idempotencyKey) headers["Idempotency-Key"] = idempotencyKey;
+  const askedAt = Date.now();
   let response: Response;
   try {
     response = await fetch(base + path, { method: method ?? (body === undefined ? "GET" : "POST"), headers, body, signal: abort });
@@ -98,8 +107,7 @@ export async function ask(path: string, { body, type, method, idempotencyKey, si
     throw problem;
   }
   if (isOf(response, "text/html")) throw await problemOf(response); // a proxy's refusal, or its login
-  const date = Date.parse(response.headers.get("Date") ?? "");
-  heard(Number.isFinite(date) ? date + 500 - Date.now() : 0);
+  heard(skewOf(Date.parse(response.headers.get("Date") ?? ""), askedAt, Date.now()));
   return response;
 }
 

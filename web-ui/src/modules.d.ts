@@ -4,6 +4,10 @@ declare module "pages:loaders" {
   export const loaders: Record<string, (() => Promise<{ default: ComponentType<PageProps> }>) | undefined>;
 }
 declare module "*.css";
+declare module "manual:programs" {
+  const programs: Record<"js" | "python" | "go", string>;
+  export default programs;
+}
 declare module "manual:text" {
   export type ManualNode = string | [tag: string, properties: { id?: string; to?: string; how?: string }, ...nodes: ManualNode[]];
   export interface ManualPage {

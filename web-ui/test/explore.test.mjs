@@ -171,7 +171,7 @@ test("a CSV file becomes a chart, and a schema", async () => {
   await click("Send 30 events");
   await click("Country name");
   await click("Chart mean of total");
-  await page.getByRole("img", { name: /mean_total.*F;R/ }).waitFor();
+  await page.getByRole("img", { name: /Mean of total by Country name.*F;R/ }).waitFor();
   await page.goBack();
   await click("Declare columns");
   await page.getByText("ADD COLUMN country_name TEXT FROM '$.\"Country name\"'").waitFor();

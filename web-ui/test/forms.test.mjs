@@ -53,7 +53,8 @@ test("a spreadsheet with dates and money becomes a chart of sums", async () => {
   await page.getByRole("row", { name: /^North 12/ }).waitFor();
   await looks(page, "chart-by");
   await click("Chart sum of amount");
-  await page.getByRole("img", { name: /sum_amount.*<i>South's<\/i> 7.50 k to 9.50 k/ }).waitFor();
+  await page.getByRole("img", { name: /Sum of amount by region.*<i>South's<\/i> 7.50 k to 9.50 k/ }).waitFor();
+  assert.match(await page.locator(".legend").textContent(), /^total:.*South's<\/i> 102 k/);
   assert.doesNotMatch(new URL(page.url()).searchParams.get("q"), /ago\(/);
   await click("Add to dashboard");
   await click("Add");
@@ -77,7 +78,7 @@ test("a file whose rows do not fit stores nothing until it is sent again; an exi
   await closed();
   await click("order");
   await click("Chart sum of order");
-  await page.getByRole("img", { name: /sum_order 3.75/ }).waitFor();
+  await page.getByRole("img", { name: /Sum of order over time.*sum_order 3.75/ }).waitFor();
   assert.doesNotMatch(new URL(page.url()).searchParams.get("q"), /ago\(/);
   await page.goto(`${node.url}/s/stock/send`);
   await upload("more.csv", "column1,order\nB-1,4\n");

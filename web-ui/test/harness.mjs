@@ -249,7 +249,16 @@ export async function looks(page, name) {
   noFaults(page);
 }
 
-// The same of an address. `settle` waits for what must be there.
+// A quicker look, in one theme, for the steps of a longer story.
+export async function onPhoneAndLaptop(page, name) {
+  for (const size of [{ width: 390, height: 844 }, { width: 1360, height: 860 }]) {
+    await page.setViewportSize(size);
+    await shot(page, `${name}-${size.width}`);
+    await accessible(page);
+  }
+}
+
+// looks() of an address. `settle` waits for what must be there.
 export async function everyLook(url, name, settle, options = {}) {
   const page = await tab(url, options);
   await settle(page);

@@ -135,16 +135,28 @@ test("only a tile's own parameters are bound, and only a plain range follows the
 });
 
 test("what is typed into the filter is a condition, or a text to search for", async () => {
-  const { filterSql } = await load("stream/fields.ts");
+  const { filterSql } = await load("stream/search.ts");
   const fields = [["status", "INTEGER"], ["path", "TEXT"], ["error", "TEXT"], ["ok", "BOOLEAN"], ["http.status", "INTEGER", `payload ->> '$."http.status"'`]].map(([name, type, sql]) => ({ name, type, sql: sql ?? name }));
   const f = (typed, want = typed) => assert.equal(filterSql(typed, fields), want);
   for (const sql of ["status >= 500", "status >= 500 AND path = '/a:b'", "NOT ok", "path LIKE '/a%'", "path is not null", "status IN (1, 2)", "status BETWEEN 1 AND 2", "length(path)", 'path = "error"']) f(sql);
-  for (const text of ["not found", "it's", "user is not allowed", "timed out (30 s)", "error: no route", "12:30"]) f(text, `instr(_value, '${text.replace("'", "''")}') > 0`);
-  f('"a = b"', "instr(_value, 'a = b') > 0");
+  const word = (text) => `json_regexp_like(_value, '${text.replace("'", "''")}', 'i')`;
+  for (const text of ["not found", "it's", "user is not allowed", "error: no route", "12:30"]) f(text, text.split(" ").map(word).join(" AND "));
+  f("timed out (30 s)", `${word("timed")} AND ${word("out")} AND (${word("30")} AND ${word("s")})`);
+  f('"a = b"', word("a\\s+=\\s+b"));
+  f(`status = 1 OR path = 'a status:1'`);
+  f("status::text = '1'");
   f("status:500", "status = 500");
   f("path:500", "path = '500'");
   f('path = "it\'s"', "path = 'it''s'");
   f("http.status >= 500", `payload ->> '$."http.status"' >= 500`);
+});
+
+test("hits are the texts that the filter searches for, and a link cannot make them slow", async () => {
+  const { filterSql, hitsOf } = await load("stream/search.ts");
+  const hits = (typed, text) => text.split(hitsOf([filterSql(typed, [])]) ?? /(?!)/).filter((_, i) => i % 2 === 1);
+  assert.deepEqual(hits(`fatal "it's  a.b" NOT (debug OR x) time*out`, "FATAL debug x it's a.b it's axb timed_out"), ["FATAL", "it's a.b", "time", "out"]);
+  assert.deepEqual(hits("NOT debug (a) \\d", "debug a \\d 1"), ["a", "\\d"]);
+  for (const pattern of ["(a+)+$", "a*a*a*b", "\\s+\\s+x", "a\\s+\\s+x", "[", "\\"]) assert.equal(hitsOf([`regexp_like(m, '${pattern}', 'i')`]), undefined, pattern);
 });
 
 test("a file proposes its stream's name, and tells which columns are left out", async () => {

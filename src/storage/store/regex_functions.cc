@@ -2,12 +2,15 @@
 //
 //   regexp(pattern, text)                            what `text REGEXP pattern` calls: a match anywhere in the text
 //   regexp_like(text, pattern [, flags])
+//   json_regexp_like(json, pattern [, flags])        a match in any value, but not in a member's name
 //   regexp_extract(text, pattern [, group])          the match, or a group of it; NULL if there is none
 //   weir_regexp_substring(text, pattern)             the first group if the pattern has one, else the match
 //   regexp_replace(text, pattern, by [, flags])      `by` names groups as \1, and the match as \0
 //
 // Flags: i ignores case, g replaces every match, s lets the dot match a line break, m lets ^ and $ match at one.
+#include "base/json_cursor.h"
 #include "base/utf8.h"
+#include "record/json_syntax.h"
 #include "store/detail/function_table.h"
 #include "store/whole_match.h"
 
@@ -73,6 +76,38 @@ void regex_matches(sqlite3_context* context, int count, sqlite3_value** argument
     sqlite3_result_int(context, RE2::PartialMatch(piece_of(arguments[1 - pattern_index]), *regex->compiled) ? 1 : 0);
 }
 
+// Text that is not JSON counts as one value, so that a search also finds the records of a topic of plain text.
+bool has_matching_value(std::string_view json, const RE2& regex) {
+    const auto matches = [&regex](std::string_view text) {
+        return RE2::PartialMatch(re2::StringPiece(text.data(), text.size()), regex);
+    };
+    // Without escapes and anchors, a match in a value is also one in the whole text. That rules out most events at
+    // once.
+    const std::string& pattern = regex.pattern();
+    const bool has_anchor = pattern.find_first_of("^$") != pattern.npos || pattern.find("\\A") != pattern.npos ||
+                            pattern.find("\\z") != pattern.npos;
+    if (!has_anchor && json.find('\\') == json.npos && !matches(json)) return false;
+    if (!record::is_json(json)) return matches(json);
+    for (JsonCursor in(json); !in.at_end();) {
+        const char next = in.peek();
+        if (std::string_view("{}[],:").find(next) != std::string_view::npos) {
+            in.take(next);
+            continue;
+        }
+        const auto value = in.scalar();
+        if (!value) return false;
+        if (next != 'n' && in.peek() != ':' && matches(*value)) return true;
+    }
+    return false;
+}
+
+void regex_matches_in_json(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const auto regex = regex_argument(context, arguments, 1, count == 3 ? argument_text(arguments[2]) : "");
+    if (regex == nullptr) return;
+    sqlite3_result_int(context, has_matching_value(argument_text(arguments[0]), *regex->compiled) ? 1 : 0);
+}
+
 template <bool prefers_group>
 void regex_extract(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(count, arguments)) return;
@@ -124,6 +159,8 @@ void regex_replace(sqlite3_context* context, int count, sqlite3_value** argument
 
 Status register_regex_functions(sqlite3* db) {
     constexpr ScalarFunction functions[] = {
+        {"json_regexp_like", 2, regex_matches_in_json},
+        {"json_regexp_like", 3, regex_matches_in_json},
         {"regexp", 2, regex_matches<0>},
         {"regexp_extract", 2, regex_extract<false>},
         {"regexp_extract", 3, regex_extract<false>},

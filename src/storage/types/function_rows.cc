@@ -161,6 +161,8 @@ constexpr Function all[] = {
     {"json_object", many(0, of(text, json_value), 2), to_json, since_1, "name, value, ...", "an object"},
     {"json_patch", of(document, patch), to_json, since_1, "json, patch", "merged as in RFC 7396"},
     {"json_quote", of(json_value), to_json, since_1, "x", "x as JSON"},
+    {"json_regexp_like", at_least(2, of(text, text, text)), to_boolean, never, "json, pattern [, flags]",
+     "whether a part of any value matches; names of members do not count"},
     {"json_remove", many(1, of(document, text)), to_json, since_1, "json, path, ...", "without these members"},
     {"json_replace", of_edits, to_json, since_1, "json, path, value, ...", "with new values for members that it has"},
     {"json_set", of_edits, to_json, since_1, "json, path, value, ...", "with these members set"},

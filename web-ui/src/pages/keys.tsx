@@ -1,9 +1,10 @@
 // Who can use the server: the keys of the settings and the catalog, and the users of single sign-on.
-import { useSignal } from "@preact/signals";
-import { rows, text, useResource } from "../api.ts";
+import { signal, useSignal } from "@preact/signals";
+import { get, rows, setApiKey, text, useResource } from "../api.ts";
 import { parse } from "../json.ts";
 import { say } from "../say.ts";
-import { cliOf, Copy, CopyAs, curlOf } from "../ui/copy.tsx";
+import { logIn } from "../ui/account.tsx";
+import { cliOf, Copy, CopyAs, curlOf, shell } from "../ui/copy.tsx";
 import { Danger } from "../ui/danger.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
@@ -13,11 +14,15 @@ interface Key { name: string; role: string; streams: string | null; origin: stri
 
 const listing = "SELECT * FROM sys.keys ORDER BY name";
 const pathOf = (name: string) => `/v1/keys/${encodeURIComponent(name)}`;
-const origins: Record<string, string> = { settings: "in the settings", catalog: "stored", oidc: "single sign-on" };
+const origins: Record<string, string> = { settings: "in the settings", first: "the first key", catalog: "stored", oidc: "single sign-on" };
+
+// Outside the view, which the login replaces for a moment when the server begins to ask for keys.
+const firstSecret = signal("");
 
 export default function Keys() {
-  const list = useResource((signal) => rows<Key>(listing, { signal }), 10_000);
+  const list = useResource((abort) => rows<Key>(listing, { signal: abort }), 10_000);
   const adding = useSignal(false);
+  const isFirst = useSignal(false);
   const removing = useSignal("");
   const made = list.data.value?.filter((key) => key.made_by === removing.value).map((key) => key.name) ?? [];
   const remove = async () => {
@@ -35,7 +40,10 @@ export default function Keys() {
       </div>
       <Shown of={list} what="The list of keys">
         {(all) => all.length === 0 ? (
-          <Empty title="This server has no keys" icon="lock"><p>Everybody who can reach it is an admin. The first key goes into the settings: <code>weir key create ops --role admin</code></p></Empty>
+          <Empty title="This server has no keys" icon="lock">
+            <p>Everybody who can reach it is an admin.</p>
+            <button type="button" class="button primary" onClick={() => (isFirst.value = true)}>Make the first key</button>
+          </Empty>
         ) : (
           <ul class="access-list">
             {all.map((key) => (
@@ -46,7 +54,7 @@ export default function Keys() {
                   <span class="dim">{origins[key.origin]}{key.made_by && `, added by ${key.made_by}`}{key.expires_at && <>, until <Time at={key.expires_at} /></>}</span>
                   {key.state !== "active" && <Status tone="warn">{key.state}</Status>}
                   <span class="spring" />
-                  {key.origin !== "settings" && <button type="button" class="button quiet small" aria-label={`Remove ${key.name}`} onClick={() => (removing.value = key.name)}>Remove</button>}
+                  {key.origin !== "settings" && key.origin !== "first" && <button type="button" class="button quiet small" aria-label={`Remove ${key.name}`} onClick={() => (removing.value = key.name)}>Remove</button>}
                 </div>
               </li>
             ))}
@@ -54,6 +62,7 @@ export default function Keys() {
         )}
       </Shown>
       {adding.value && <NewKey close={() => (adding.value = false)} added={list.reload} />}
+      {(isFirst.value || firstSecret.value) && <FirstKey close={() => (isFirst.value = false)} />}
       {removing.value && (
         <Danger title={`Remove ${removing.value}?`} text={`weir key rm ${removing.value}`} verb="Remove it" close={() => (removing.value = "")} run={remove}>
           <p>Its logins and open connections end on all nodes. A user of single sign-on can log in again while the provider allows it.</p>
@@ -61,6 +70,49 @@ export default function Keys() {
         </Danger>
       )}
     </>
+  );
+}
+
+const Secret = ({ secret, close }: { secret: string; close: () => void }) => (
+  <div class="form">
+    <p role="status">Copy the key now. The server stores only its digest.</p>
+    <pre class="access-secret">{secret}</pre>
+    <div class="row"><Copy text={secret} label="Copy the key" /><button type="button" class="button primary" onClick={close}>Done</button></div>
+  </div>
+);
+
+function FirstKey({ close }: { close: () => void }) {
+  const failed = useSignal("");
+  const offer = useResource((abort) => (firstSecret.value ? undefined : get<{ token_file: string }>("/v1/first-key", { signal: abort })));
+  const make = async (form: HTMLFormElement) => {
+    const said = new FormData(form);
+    const body = JSON.stringify({ name: String(said.get("name")).trim(), token: said.get("token") });
+    try {
+      firstSecret.value = (parse(await text("/v1/first-key", { body, type: "application/json" })) as { key: string }).key;
+      setApiKey(firstSecret.value);
+    } catch (e) {
+      failed.value = (e as Error).message;
+    }
+  };
+  const leave = () => {
+    if (firstSecret.value) void logIn(firstSecret.value);
+    firstSecret.value = "";
+    close();
+  };
+  return (
+    <Dialog title="The first key" onClose={leave}>
+      {firstSecret.value ? <Secret secret={firstSecret.value} close={leave} /> : offer.error.value ? <div class="form"><p class="status err" role="alert">{offer.error.value.detail}</p></div> : offer.data.value && (
+        <form class="form" onInput={() => (failed.value = "")} onSubmit={(e) => { e.preventDefault(); void make(e.currentTarget); }}>
+          <p><Status tone="warn">Senders and readers without a key will stop.</Status> The first key is an admin's, and the server never starts without keys again.</p>
+          <p>To show that the server is yours, read its one-time token on its machine:</p>
+          <pre class="access-secret">cat {shell(offer.data.value.token_file)}</pre>
+          <label><span>Token</span><input type="password" name="token" required autocomplete="off" /></label>
+          <label><span>Name</span><input type="text" name="name" defaultValue="ops" required autocomplete="off" spellcheck={false} /></label>
+          {failed.value && <p class="status err" role="alert">{failed.value}</p>}
+          <div class="row"><button type="submit" class="button primary">Make the key</button></div>
+        </form>
+      )}
+    </Dialog>
   );
 }
 
@@ -82,13 +134,7 @@ function NewKey({ close, added }: { close: () => void; added: () => void }) {
   const field = (name: string, label: string, placeholder: string) => <label><span>{label}</span><input type="text" name={name} placeholder={placeholder} required={name === "name"} autocomplete="off" spellcheck={false} /></label>;
   return (
     <Dialog title="New key" onClose={close}>
-      {secret.value ? (
-        <div class="form">
-          <p role="status">Copy the key now. The server stores only its digest.</p>
-          <pre class="access-secret">{secret.value}</pre>
-          <div class="row"><Copy text={() => secret.value} label="Copy the key" /><button type="button" class="button primary" onClick={close}>Done</button></div>
-        </div>
-      ) : (
+      {secret.value ? <Secret secret={secret.value} close={close} /> : (
         <form class="form" onInput={() => (failed.value = "")} onSubmit={(e) => { e.preventDefault(); void add(e.currentTarget); }}>
           {field("name", "Name", "who or what uses it")}
           <label><span>Role</span><select name="role">{["reader", "writer", "admin", "sender"].map((role) => <option key={role}>{role}</option>)}</select></label>

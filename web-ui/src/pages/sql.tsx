@@ -20,7 +20,7 @@ import { dangerOf, hasDelete, onlyReads, quoted, type Statement, statementAt, un
 import { draft, forget, past, remember } from "../sql/past.ts";
 import { cancel, type Result, result, run } from "../sql/run.ts";
 import { SaveDialog } from "../sql/saved.tsx";
-import { isDrawable, shapeOf } from "../sql/shape.ts";
+import { isDrawable, shapeOf, titleOf } from "../sql/shape.ts";
 import { Choice } from "../ui/choice.tsx";
 import { cliOf, CopyAs, curlOf, formsOf, shell } from "../ui/copy.tsx";
 import { Danger } from "../ui/danger.tsx";
@@ -196,6 +196,11 @@ export default function Sql() {
 function Answer({ now, located }: { now: Result; located: boolean }) {
   const shape = useMemo(() => shapeOf(now.columns, now.rows), [now.columns, now.rows.length]);
   const drawable = isDrawable(shape);
+  const title = () => {
+    const chosen = (key: string) => now.columns.flatMap((c, i) => (c.name === query.value.get(key) ? [i] : []));
+    const by = chosen("by").length > 0 ? chosen("by") : shape.label;
+    return titleOf(now.columns, chosen("y").length > 0 ? chosen("y") : shape.number.filter((i) => !by.includes(i)), by, shape.time.length > 0);
+  };
   const asChart = query.value.get("view") === "chart" && drawable;
   const isPlan = now.columns.length === 1 && now.columns[0]!.name === "plan";
   const save = (format: Format) => {
@@ -213,7 +218,7 @@ function Answer({ now, located }: { now: Result; located: boolean }) {
               <Choice name="Show as" of={[["table", "Table"], ["chart", "Chart"]]} now={asChart ? "chart" : "table"} set={(v) => setQuery({ view: v === "chart" ? v : undefined })} />
             )}
             {now.state === "done" && onlyReads(now.statement) && (
-              <AddToDashboard tile={() => ({ title: now.columns.map((c) => c.name).join(", ").slice(0, 60), sql: now.statement, display: displayOf(query.value) })} />
+              <AddToDashboard tile={() => ({ title: title().slice(0, 60), sql: now.statement, display: displayOf(query.value) })} />
             )}
             {now.state !== "running" && now.rows.length > 0 && (
               <div class="row tight" role="group" aria-label="Download">

@@ -13,11 +13,12 @@ import { go, Link, query, setQuery, streamPath, viewPath } from "../router.tsx";
 import { faultsSql, Schema, Settings, type StreamInfo } from "../stream/about.tsx";
 import { layoutOf } from "../stream/cells.ts";
 import { EventPanel } from "../stream/event.tsx";
-import { type Field, fieldsOf, filterSql, sampleSize } from "../stream/fields.ts";
+import { type Field, fieldsOf, sampleSize } from "../stream/fields.ts";
 import { Histogram } from "../stream/histogram.tsx";
 import { Produce } from "../stream/produce.tsx";
 import { Chip, RangeChip, RangeChoice } from "../stream/range.tsx";
 import { addChip, allOf, chips, eventTimeSql, isNarrowed, partsOf, rangeSql, setChips, shownOf, timeNow, whereOf } from "../stream/scope.ts";
+import { filterSql, hitsOf } from "../stream/search.ts";
 import type { Measure } from "../stream/statements.ts";
 import { type ListEvent, pageEvents } from "../stream/stored.ts";
 import { Tail } from "../stream/tail.tsx";
@@ -169,7 +170,8 @@ function Events({ info, fields, declare, chosen }: { info: StreamInfo; fields: F
   const shown = shownOf(fields);
   const isJson = query.value.get("view") === "json" || shown.length === 0;
   const names = JSON.stringify(shown.map((c) => c.name));
-  const layout = useMemo(() => layoutOf(info, fields, isJson ? [] : shown), [fields, isJson, names]);
+  const hits = hitsOf(chips());
+  const layout = useMemo(() => layoutOf(info, fields, isJson ? [] : shown, hits), [fields, isJson, names, hits?.source]);
   const heading = useSignal<{ path: string; left: number } | undefined>(undefined); // "": the choice of columns
   const counting = useSignal<{ by: Field; measure: Measure } | undefined>(undefined);
   const field = fields.find((c) => c.path === heading.value?.path);
@@ -215,7 +217,8 @@ function Events({ info, fields, declare, chosen }: { info: StreamInfo; fields: F
           )}
         </Tail>
         {counting.value && <Later>{({ CountBy }) => <CountBy stream={name} {...counting.value!} onClose={() => (counting.value = undefined)} />}</Later>}
-        {chosen && <EventPanel key={chosen} stream={name} id={chosen} known={opened.value && `${opened.value.partition}/${opened.value.offset}` === chosen ? opened.value : undefined} onClose={close} onPick={pick} />}
+        {chosen && <EventPanel key={chosen} stream={name} id={chosen} known={opened.value && `${opened.value.partition}/${opened.value.offset}` === chosen ? opened.value : undefined} hits={hits} onClose={close} onPick={pick} onAround={() => setQuery({ around: "1" })} />}
+        {chosen && query.value.has("around") && <Later>{({ Around }) => <Around key={`${chosen} ${fields.length}`} info={info} fields={fields} id={chosen} hits={hits} onClose={() => setQuery({ around: undefined })} />}</Later>}
       </div>
     </div>
   );
@@ -256,10 +259,11 @@ function Filter({ info, fields }: { info: StreamInfo; fields: Field[] }) {
             text.value = "";
           }}
         >
-          <label><span>where</span><input ref={input} type="text" class="mono" spellcheck={false} autocomplete="off" placeholder="any text, or status >= 500" value={text.value} onInput={(e) => (text.value = e.currentTarget.value)} /></label>
+          <label><span>where</span><input ref={input} type="text" class="mono" spellcheck={false} autocomplete="off" placeholder='words, "a phrase", level:error, or SQL: status >= 500' value={text.value} onInput={(e) => (text.value = e.currentTarget.value)} /></label>
         </form>
         <RangeChoice info={info} />
       </div>
+      {text.value.trim() !== "" && <p class="becomes dim">As SQL: <code>{filterSql(text.value.trim(), fields)}</code></p>}
       {(chips().length > 0 || isNarrowed() || from) && (
         <ul class="chips">
           <RangeChip />

@@ -44,7 +44,7 @@ export function rolesOf(columns: Column[], rows: string[], display: Display): Ro
 }
 
 export type Drawn =
-  | { kind: "series"; times: number[]; stepMs: number; lines: Line[]; left: number } // `left` series have no line of their own
+  | { kind: "series"; times: number[]; stepMs: number; lines: Line[]; left: number; addsUp: boolean } // `left` series have no line of their own
   | { kind: "bars"; bars: Bar[]; left: number } // `left` rows have no bar
   | { kind: "number"; value: number }
   | { kind: "none"; why: string };
@@ -71,5 +71,6 @@ export function draw(columns: Column[], rows: string[], { x, y, split, overTime 
   // Nothing says whether the series can be added up: means and percentiles cannot.
   if (display.chart === "number" && lines.length > 1) return { kind: "none", why: "A number shows one series, and this result has several. Group by time only, or choose another chart." };
   const stepMs = times.length > 1 ? Math.min(...times.slice(1).map((t, i) => t - times[i]!)) : 60_000;
-  return { kind: "series", times, stepMs, lines: split >= 0 ? largestEight(lines, display.chart === "columns") : lines, left: Math.max(0, lines.length - 8) };
+  const addsUp = y.every((column) => /^(sum_\w+|events|count\(\*\))$/i.test(columns[column]!.name)); // over time
+  return { kind: "series", times, stepMs, addsUp, lines: split >= 0 ? largestEight(lines, display.chart === "columns") : lines, left: Math.max(0, lines.length - 8) };
 }

@@ -21,7 +21,7 @@ export function Figure({ drawn, display, title, height }: { drawn: Drawn; displa
     return <BigNumber times={times} values={lines[0]?.values.slice(0, complete) ?? []} display={display} />;
   }
   const windows = display.chart === "columns" ? { ends: windowEnds(times, stepMs), filling, stacked: true } : undefined;
-  return <Chart title={title} unit={display.unit ?? ""} times={times} lines={lines} height={height} area={lines.length === 1} windows={windows} />;
+  return <Chart title={title} unit={display.unit ?? ""} times={times} lines={lines} height={height} area={lines.length === 1} legend={windows && drawn.addsUp ? "total" : "last"} windows={windows} />;
 }
 
 // The last of `values`, how it changed, and all of them as a line.

@@ -7,6 +7,7 @@ import type { Column } from "./catalog.ts";
 import { charts, displayOf } from "./display.ts";
 import { draw, rolesOf } from "./drawing.ts";
 import { Figure } from "./figure.tsx";
+import { titleOf } from "./shape.ts";
 
 const barsMax = 40;
 
@@ -51,7 +52,7 @@ export function Picture({ columns: given, rows }: { columns: Column[]; rows: str
           <input type="text" size={6} maxLength={20} value={display.unit ?? ""} onInput={(e) => setQuery({ unit: e.currentTarget.value })} />
         </label>
       </div>
-      <Figure drawn={drawn} display={display} title={y.map((c) => columns[c]!.name).join(", ")} height={300} />
+      <Figure drawn={drawn} display={display} title={titleOf(columns, y, [overTime ? split : x].filter((c) => c >= 0 && !y.includes(c)), overTime)} height={300} />
       {drawn.kind === "bars" && drawn.left > 0 && <p class="dim pad">The first {drawn.bars.length} rows; {full(drawn.left)} more are in the table.</p>}
       {drawn.kind === "series" && drawn.left > 0 && <p class="dim pad">The 8 largest series{display.chart === "columns" ? `. "others" is the sum of the other ${full(drawn.left)}` : `; ${full(drawn.left)} more are in the table`}.</p>}
     </div>

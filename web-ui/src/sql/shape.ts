@@ -24,3 +24,13 @@ export function shapeOf(columns: Column[], rows: string[]): Shape {
 }
 
 export const isDrawable = (s: Shape) => s.number.length > 0;
+
+// Turns a column's name into words: sum_net_sales and sum(net_sales) become "sum of net sales".
+const inWords = (name: string) => name.replace(/^count\(\*\)$/i, "count").replace(/^(sum|mean|avg|min|max)(?:_(\w+)|\((\w+)\))$/i, "$1 of $2$3").replace(/^avg /i, "mean ").replaceAll("_", " ");
+
+// Returns a chart's title, such as "Sum of sales by country". `values` and `by` are places of columns.
+export function titleOf(columns: Column[], values: number[], by: number[], isOverTime: boolean): string {
+  const names = (places: number[]) => places.map((i) => inWords(columns[i]!.name)).join(", ").replace(/, (?=[^,]*$)/, " and ");
+  const title = values.length === 0 ? names([...columns.keys()]) : names(values) + (by.length > 0 ? ` by ${names(by)}` : isOverTime ? " over time" : "");
+  return title.charAt(0).toUpperCase() + title.slice(1);
+}

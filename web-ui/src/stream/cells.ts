@@ -1,17 +1,24 @@
 // The cells of one row of the live list. Rows are reused, so this sets text and never makes markup.
 import { clock, day, millis } from "../format.ts";
+import { excerpt, setMarked } from "../ui/marked.tsx";
 import type { StreamInfo } from "./about.tsx";
-import { type Field, labelOf, membersOf, shortText, tokenAt } from "./fields.ts";
+import { type Field, labelOf, membersOf, shortText, tokenAt, wholeText } from "./fields.ts";
 import type { ListEvent } from "./stored.ts";
 
 export interface Layout {
   shown: Field[]; // empty: the event as JSON
   hidden: Set<string>; // paths that the last column leaves out
   timePath: string | undefined; // where an event has its time; none: its arrival counts
+  levelPath: string | undefined; // where a log has its level
+  hits: RegExp | undefined; // what the filter searches for
 }
 
-export const layoutOf = (info: StreamInfo, all: Field[], shown: Field[]): Layout => ({
-  shown,
+const lineChars = 600;
+
+export const layoutOf = (info: StreamInfo, all: Field[], shown: Field[], hits: RegExp | undefined): Layout => ({
+  shown: [...shown.filter((f) => !f.isMessage), ...shown.filter((f) => f.isMessage)],
+  hits,
+  levelPath: all.find((f) => f.isLevel)?.path,
   hidden: new Set([...shown, ...all.filter((f) => f.isIdentity)].map((f) => f.path)),
   timePath: info.columns.find((c) => c.name === info.settings["event_time"])?.path,
 });
@@ -28,12 +35,21 @@ function timeOf(e: ListEvent, path: string | undefined): string {
   return ms === undefined ? shortText(token) : show(ms);
 }
 
+// Returns the colour of a log's line. Without a level of its own, a level in capitals near the start of the message counts.
+export function levelOf(level: string | undefined, message: string): "err" | "warn" | "" {
+  const word = level || (/\b(FATAL|PANIC|CRIT(ICAL)?|SEVERE|ERROR|WARN(ING)?|NOTICE|INFO|DEBUG|TRACE)\b/.exec(message.slice(0, 100))?.[0] ?? "");
+  return /^(err|fatal|panic|crit|severe|emerg|alert)/i.test(word) ? "err" : /^warn/i.test(word) ? "warn" : "";
+}
+
 // The grid's tracks, and the least width that they need.
 export function tracksOf({ shown }: Layout) {
   const width = (f: Field, chars: number) => Math.ceil(Math.max(chars * 7.4 + (f.isMeasure ? 48 : 4), Math.min(f.name.length + 3, 24) * 7.4 + 4));
   // Long texts are shortened before a column leaves the screen.
-  const least = (f: Field) => width(f, f.kind === "text" ? Math.min(f.chars, f.isIdentity ? 9 : 12) : f.chars);
-  const tracks = shown.length === 0 ? "172px 104px minmax(0, 1fr)" : `172px ${shown.map((f) => `minmax(${least(f)}px, ${width(f, f.chars)}px)`).join(" ")} minmax(92px, 1fr)`;
+  const least = (f: Field) => (f.isMessage ? 320 : width(f, f.kind === "text" ? Math.min(f.chars, f.isIdentity ? 9 : 12) : f.chars));
+  // A message takes all the room that is left, and without one the long texts share it.
+  const isLog = shown.some((f) => f.isMessage);
+  const most = (f: Field) => ((isLog ? f.isMessage : f.isLong) ? "12fr" : `${width(f, isLog ? Math.min(f.chars, f.isIdentity ? 9 : 18) : f.chars)}px`);
+  const tracks = shown.length === 0 ? "172px 104px minmax(0, 1fr)" : `172px ${shown.map((f) => `minmax(${least(f)}px, ${most(f)})`).join(" ")} minmax(92px, 1fr)`;
   return { "--tracks": tracks, "--least": `${shown.reduce((sum, f) => sum + least(f) + 12, 316)}px` };
 }
 
@@ -45,24 +61,27 @@ export function makeCells({ shown }: Layout): HTMLElement[] {
     return span;
   };
   if (shown.length === 0) return ["t", "o", "v"].map((name) => cell(name));
-  return [cell("t"), ...shown.map((f) => (f.isIdentity ? cell("s id") : f.kind === "number" ? cell(f.isMeasure ? "n measure" : "n", f.name) : cell("s"))), cell("r")];
+  return [cell("t"), ...shown.map((f) => (f.isIdentity ? cell("s id") : f.kind === "number" ? cell(f.isMeasure ? "n measure" : "n", f.name) : cell(f.isMessage ? "s said" : f.isLevel ? "s level" : "s"))), cell("r")];
 }
 
-export function fillCells(cells: HTMLElement[], { shown, hidden, timePath }: Layout, e: ListEvent) {
+export function fillCells(cells: HTMLElement[], { shown, hidden, timePath, levelPath, hits }: Layout, e: ListEvent) {
   cells[0]!.textContent = timeOf(e, timePath);
   if (shown.length === 0) {
     cells[1]!.textContent = `${e.partition}:${e.offset}`;
-    cells[2]!.textContent = e.value.length > 600 ? `${e.value.slice(0, 600)}…` : e.value;
+    setMarked(cells[2]!, excerpt(e.value, hits, lineChars), hits);
     return;
   }
   const members = membersOf(e.value);
+  let message = "";
   shown.forEach((field, i) => {
     const token = members.get(field.path) ?? tokenAt(e.value, field.path) ?? "null";
-    const text = token === "null" ? (field.fallback ?? "") : shortText(token);
+    const text = token === "null" ? (field.fallback ?? "") : field.isMessage || field.isLong ? excerpt(wholeText(token), hits, lineChars).replace(/\s*\n\s*/g, " ↵ ").replace(/\s/g, " ") : shortText(token);
     const cell = cells[i + 1]!;
-    cell.textContent = text;
+    setMarked(cell, text, hits);
+    if (field.isMessage) message = text;
     if (field.isMeasure) cell.style.setProperty("--share", String(Math.min(Math.abs(Number(text)) / (field.high || Infinity), 1) || 0));
   });
   const rest = [...members].filter(([path]) => !hidden.has(path) && !shown.some((f) => path.startsWith(`${f.path}.`))).slice(0, 20);
-  cells.at(-1)!.textContent = rest.map(([path, token]) => `${labelOf(path)}=${shortText(token, 80)}`).join("  ");
+  setMarked(cells.at(-1)!, rest.map(([path, token]) => `${labelOf(path)}=${shortText(token, 80)}`).join("  "), hits);
+  cells[0]!.parentElement!.dataset["level"] = levelOf(levelPath && shortText(members.get(levelPath) ?? ""), message);
 }

@@ -5,9 +5,12 @@ import * as f from "../format.ts";
 import { Link } from "../router.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { Check, Field, FormDialog, useFields } from "../ui/form.tsx";
+import { excerpt, Marked } from "../ui/marked.tsx";
 import { Status } from "../ui/values.tsx";
 import type { StreamInfo } from "./about.tsx";
+import { charsMost } from "./fields.ts";
 import { chips, rangeSql, setChips, whereOf } from "./scope.ts";
+import { hitsOf } from "./search.ts";
 
 // A row of DELETE's answer. The first one is the stream.
 interface Reach {
@@ -18,6 +21,7 @@ interface Reach {
 }
 
 const timeoutMs = 60_000; // the server waits up to 30 s for its nodes
+const samplesMost = 5;
 
 // Returns what the statement would delete, and the warnings about its condition.
 async function explain(asked: string, signal: AbortSignal) {
@@ -29,7 +33,10 @@ async function explain(asked: string, signal: AbortSignal) {
 export function Erase({ info, close }: { info: StreamInfo; close: () => void }) {
   const field = useFields();
   const answer = useSignal<Reach[] | undefined>(undefined);
-  const statement = () => `DELETE FROM ${ident(info.name)}${whereOf([...chips(), ...(field("always") ? [] : rangeSql(info))])}${field("cascade") ? " CASCADE" : ""}`;
+  const from = () => `FROM ${ident(info.name)}${whereOf([...chips(), ...(field("always") ? [] : rangeSql(info))])}`;
+  const statement = () => `DELETE ${from()}${field("cascade") ? " CASCADE" : ""}`;
+  const samples = useResource((signal) => sql(`SELECT substr(_value, 1, ${charsMost}) ${from()} LIMIT ${samplesMost}`, { signal, timeoutMs }));
+  const hits = hitsOf(chips());
   const explained = useResource((signal) => {
     const asked = statement();
     return answer.value ? undefined : explain(asked, signal);
@@ -60,6 +67,12 @@ export function Erase({ info, close }: { info: StreamInfo; close: () => void }) 
       {rangeSql(info).length > 0 && <Check label="Also outside the chosen time range" name="always" />}
       <Check label="Also in the views, tables and streams that are computed from it (CASCADE)" name="cascade" />
       {plan ? <Reached all={plan} heading="To delete" /> : <div role="status">{explained.error.value ? <Status tone="err">{explained.error.value.detail}</Status> : <span class="dim">Counting …</span>}</div>}
+      {plan && !samples.loading.value && !samples.error.value && !!samples.data.value?.rows.length && (
+        <div>
+          <p>{Number(plan[0]?.deleted) > samplesMost ? "Some of these events:" : "These events:"}</p>
+          <ul class="samples mono">{samples.data.value.rows.map(([value], i) => <li key={i}><Marked text={excerpt(String(value), hits, 200)} hits={hits} /></li>)}</ul>
+        </div>
+      )}
       {plan && explained.data.value?.warnings.map((warning) => <Status key={warning} tone="warn">{warning}</Status>)}
       <Field label={`There is no undo. Type ${info.name} to confirm`} name="name" />
     </FormDialog>

@@ -34,9 +34,19 @@ function TraceLink({ data }: { data: Data }) {
   return !id || address.value.startsWith("/traces") ? null : <div><dt>Trace</dt><dd class="mono"><Link to={`/traces/${id}`}>{id}</Link></dd></div>;
 }
 
+interface Props {
+  stream: string;
+  id: string; // partition/offset
+  known?: ListEvent;
+  hits?: RegExp; // to highlight
+  onClose: () => void;
+  onPick?: (pick: Pick) => void;
+  onAround?: () => void;
+}
+
 // `known`: of the list, which has it already if it came live. Of a large one only the beginning is asked for all the same: to count the bytes
 // of 9 MB of text takes longer than that.
-export function EventPanel({ stream, id, known, onClose, onPick }: { stream: string; id: string; known?: ListEvent; onClose: () => void; onPick?: (pick: Pick) => void }) {
+export function EventPanel({ stream, id, known, hits, onClose, onPick, onAround }: Props) {
   const [partition, offset] = id.split("/") as [string, string];
   const path = `/v1/streams/${encodeURIComponent(stream)}/event?partition=${partition}&offset=${offset}`;
   const statement = `SELECT *, _append_time FROM ${ident(stream)} WHERE _partition = ${partition} AND _offset = ${offset}`;
@@ -52,6 +62,7 @@ export function EventPanel({ stream, id, known, onClose, onPick }: { stream: str
       <div class="panel-head">
         <h2 class="num">{partition}:{offset}</h2>
         <span class="spring" />
+        {onAround && <button type="button" class="button small" onClick={onAround}>Lines around it</button>}
         <CopyAs forms={() => ({ curl: curlOf(path), cli: cliOf(`stream event ${shell(stream)} ${partition}:${offset}`), sql: statement })} />
         <button type="button" class="button quiet square" onClick={onClose} aria-label="Close the event"><Icon name="cross" /></button>
       </div>
@@ -63,7 +74,7 @@ export function EventPanel({ stream, id, known, onClose, onPick }: { stream: str
               {e.cursor && <div><dt>Cursor</dt><dd class="mono">{e.cursor} <ReadFrom stream={stream} from={e.cursor} /></dd></div>}
               <TraceLink data={e.data} />
             </dl>
-            <Payload data={e.data} size={e.size} whole={() => load(path, undefined).then((w) => w.data)} name={`${stream}-${partition}-${offset}.json`} onPick={onPick} />
+            <Payload data={e.data} size={e.size} whole={() => load(path, undefined).then((w) => w.data)} name={`${stream}-${partition}-${offset}.json`} hits={hits} onPick={onPick} />
           </>
         )}
       </Shown>

@@ -13,6 +13,9 @@ export interface Field {
   isUsual: boolean; // shown unless the address chooses columns
   isIdentity: boolean; // the dedup key or the event time
   isMeasure: boolean; // a number whose mean has a meaning: a duration, not a status code
+  isLong: boolean; // many of its values need more than `chars`
+  isMessage: boolean; // a log's line of text
+  isLevel: boolean; // a log's level
   chars: number; // that most of its values fit in
   high: number; // where its bar is full
   fallback?: string; // the column's DEFAULT
@@ -62,9 +65,13 @@ export function tokenAt(event: string, path: string): string | undefined {
 
 // A value on one line. A long one may have been cut inside an escape.
 export function shortText(token: string, most = 200): string {
-  if (token.length > most) return `${token.slice(token.startsWith('"') ? 1 : 0, most)}…`;
+  return token.length > most ? `${token.slice(token.startsWith('"') ? 1 : 0, most)}…` : wholeText(token).replace(/\s/g, " ");
+}
+
+// A value with all its lines. A very long one may have been cut, and then keeps its escapes.
+export function wholeText(token: string): string {
   try {
-    return plain(token).replace(/\s/g, " ");
+    return plain(token);
   } catch {
     return token;
   }
@@ -98,12 +105,17 @@ export function fieldsOf(info: StreamInfo, sample: string[]): Field[] {
     const tokens = seen.get(path) ?? [];
     const kind = type === "INTEGER" || type === "REAL" ? "number" : type === "TIMESTAMP" ? "time" : "text";
     const numbers = tokens.map((t) => Math.abs(Number(shortText(t)))).filter(Number.isFinite);
+    const chars = nearTop(tokens.map((t) => shortText(t).length), kind === "text" ? 0.95 : 1);
+    const charsShown = identity.has(path) ? 20 : 36;
     return {
       name, path, sql, type, kind, isDeclared,
+      isLong: kind === "text" && !identity.has(path) && chars > charsShown,
+      isMessage: kind === "text" && /^(message|msg|body|log|line)$/i.test(name),
+      isLevel: /^((log)?[._]?level|lvl|levelname|severity(_?text)?)$/i.test(name),
       isUsual: false,
       isIdentity: identity.has(path),
       isMeasure: kind === "number" && !isCode(name) && !identity.has(path),
-      chars: tokens.length === 0 ? 12 : Math.min(nearTop(tokens.map((t) => shortText(t).length), kind === "text" ? 0.95 : 1), identity.has(path) ? 20 : 36),
+      chars: tokens.length === 0 ? 12 : Math.min(chars, charsShown),
       high: kind === "number" ? nearTop(numbers, 0.98) : 0,
     };
   };
@@ -120,6 +132,11 @@ export function fieldsOf(info: StreamInfo, sample: string[]): Field[] {
   const timePath = canonical(info.columns.find((c) => c.name === time)?.path ?? "");
   for (const f of undeclared ? members : declared) f.isUsual = f.isIdentity && f.path !== timePath; // the time has its own column
   for (const f of (ofSchema.length > 0 ? ofSchema : members.filter((m) => !m.isIdentity && m.type !== "JSON")).slice(0, usualMost)) f.isUsual = true;
+  // A log has one message. Without a usual name, it is the first long text beside a level.
+  const all = [...declared, ...members];
+  const message = all.find((f) => f.isMessage && seen.has(f.path)) ?? all.find((f) => f.isMessage) ?? (all.some((f) => f.isLevel) ? all.find((f) => f.isLong && f.type === "TEXT") : undefined);
+  for (const f of all) f.isMessage = f === message;
+  if (message) message.isUsual = true;
   return [...declared, ...members.sort((a, b) => order.indexOf(a.path) - order.indexOf(b.path))];
 }
 
@@ -150,24 +167,4 @@ export function containsSql(column: string, text: string, isWhole = false): stri
     return isWhole && new TextEncoder().encode(pattern).length <= 100 ? `${has} AND ' ' || replace(${column}, '\\n', ' ') || ' ' GLOB ${literal(pattern)}` : has;
   };
   return forms.size === 1 ? one(text) : `(${[...forms].map(one).join(" OR ")})`;
-}
-
-const sqlSigns = /[=<>]|\w\(|\b(IS (NOT )?(NULL\b|TRUE\b|FALSE\b|DISTINCT\b|['\d])|(I?LIKE|GLOB|REGEXP) ?'|IN ?\(|BETWEEN ('|-?\d|ago\())/i;
-
-// What was typed into the filter, as a condition: SQL, or else a text to search for in the whole event.
-// A column can be named as its heading shows it, and `status:500` and `path = "/"` mean what they mean in other log tools.
-export function filterSql(typed: string, fields: Field[]): string {
-  const inQuotes = (text: string) => /^"([^"]+)"$/.exec(text)?.[1];
-  const named = (name: string | undefined) => fields.find((f) => f.name === name);
-  const [, name, op, value = ""] = /^(.+?)\s*(:(?!:)|<>|[!<>]?=|<|>)\s*(.+)$/.exec(typed) ?? [];
-  const field = named(name);
-  if (field && !(op === ":" && /\s/.test(value) && !inQuotes(value))) {
-    const left = /^\w+$/.test(field.name) ? ident(field.name) : field.sql;
-    if (op === ":") return `${left} = ${field.type !== "TEXT" && /^(-?\d+(\.\d+)?|true|false)$/.test(value) ? value : literal(inQuotes(value) ?? value)}`;
-    return `${left} ${op} ${inQuotes(value) && !named(inQuotes(value)) ? literal(inQuotes(value)!) : value}`;
-  }
-  const isFlag = (word: string) => fields.some((f) => f.type === "BOOLEAN" && f.sql === word);
-  const words = typed.split(/[\s()]+/).filter((word) => !/^(|NOT|AND|OR)$/i.test(word));
-  if (words.length > 0 && words.every(isFlag)) return typed;
-  return !inQuotes(typed) && sqlSigns.test(typed) ? typed : containsSql("_value", inQuotes(typed) ?? typed);
 }

@@ -1,7 +1,7 @@
 // Sends events from the page: first as a dry run, which says what would become of each and stores nothing.
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { type Problem, sendEvents } from "../api.ts";
+import { type Problem, sendEvents, usePart } from "../api.ts";
 import type { Verdict } from "../dead.ts";
 import * as f from "../format.ts";
 import { type Json, parse, pretty } from "../json.ts";
@@ -10,6 +10,7 @@ import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
 import { Failed } from "../ui/states.tsx";
 import { Status, type Tone } from "../ui/values.tsx";
 import type { StreamInfo } from "./about.tsx";
+import type { Marks } from "./programs.tsx";
 
 interface Answer {
   dry_run?: boolean;
@@ -23,10 +24,10 @@ interface Answer {
 }
 
 // An event that its columns would take, for a beginning.
-function sample(info: StreamInfo): string {
+function exampleOf(info: StreamInfo, { id, time }: Marks): Json {
   const root: { [name: string]: Json } = {};
   const example: Record<string, () => Json> = {
-    TEXT: () => "text", INTEGER: () => 1, REAL: () => 1.5, BOOLEAN: () => true, TIMESTAMP: () => new Date().toISOString(), JSON: () => ({}), BLOB: () => "aGVsbG8=",
+    TEXT: () => "text", INTEGER: () => 1, REAL: () => 1.5, BOOLEAN: () => true, TIMESTAMP: () => time, JSON: () => ({}), BLOB: () => "aGVsbG8=",
   };
   for (const c of info.columns) {
     const steps = [...c.path.matchAll(/\.([A-Za-z_][A-Za-z0-9_]*)|\."((?:[^"\\]|\\.)*)"/g)].map((m) => m[1] ?? m[2]!);
@@ -36,18 +37,29 @@ function sample(info: StreamInfo): string {
     const last = steps.at(-1)!;
     const keyed = (info.settings["dedup_key"] as string[] | undefined)?.includes(c.name);
     const bound = /BETWEEN\s+(-?\d+)|>=\s*(-?\d+)/i.exec(c.check ?? "");
-    at[last] ??= keyed && c.type === "TEXT" ? `by-hand-${Date.now().toString(36)}` : bound && c.type === "INTEGER" ? Number(bound[1] ?? bound[2]) : (example[c.type] ?? (() => null))();
+    at[last] ??= keyed && c.type === "TEXT" ? id : bound && c.type === "INTEGER" ? Number(bound[1] ?? bound[2]) : (example[c.type] ?? (() => null))();
   }
-  return pretty(JSON.stringify(info.settings.undeclared ? { event_id: `by-hand-${Date.now().toString(36)}`, event_type: "test", hello: "world" } : root));
+  return info.settings.undeclared ? { event_id: id, event_type: "test", hello: "world" } : root;
 }
+const sample = (info: StreamInfo) => pretty(JSON.stringify(exampleOf(info, { id: `by-hand-${Date.now().toString(36)}`, time: new Date().toISOString() })));
 
 export function Produce({ info, chooser }: { info: StreamInfo; chooser: ComponentChildren }) {
+  const part = usePart(() => import("./programs.tsx")).data.value;
+  const path = `/v1/streams/${encodeURIComponent(info.name)}/events`;
+  return (
+    <div class="stack send-tab">
+      <ByHand info={info} path={path} chooser={chooser} />
+      {part && <part.Programs path={path} example={(marks) => exampleOf(info, marks)} />}
+    </div>
+  );
+}
+
+function ByHand({ info, path, chooser }: { info: StreamInfo; path: string; chooser: ComponentChildren }) {
   const body = useSignal(sample(info));
   const busy = useSignal(false);
   const answer = useSignal<Answer | undefined>(undefined);
   const problem = useSignal<Problem | undefined>(undefined);
   const type = () => (isOneValue(body.value) ? "application/json" : "application/x-ndjson");
-  const path = `/v1/streams/${encodeURIComponent(info.name)}/events`;
   const send = async (dry: boolean) => {
     busy.value = true;
     answer.value = problem.value = undefined;

@@ -23,6 +23,7 @@ interface Props {
   lines: Line[];
   height?: number | "fill"; // "fill": as high as its box, which shows the title
   area?: boolean;
+  legend?: "total" | "last"; // what the legend shows unasked, and says that it shows; by default the present
   // `times` are the starts of windows. Those from `filling` on still get events: they are hatched, and not what the legend says.
   windows?: { ends: number[]; filling: number | undefined; stacked: boolean };
 }
@@ -99,6 +100,19 @@ const lastOf = (values: (number | null)[]) => values.findLast((v) => v !== null)
 const latestOf = (props: Props, line: Line) =>
   line.now ? line.now() : props.windows ? line.values.findLast((_, i) => !isFilling(props, i)) ?? null : lastOf(line.values);
 
+const unasked = (props: Props, line: Line) => (props.legend === "total" ? line.values.reduce<number>((sum, v) => sum + (v ?? 0), 0) : latestOf(props, line));
+
+// A time has its day unless the whole chart is within one day of the present.
+const when = ({ times }: Props, at: number) => `at ${Math.abs(Date.now() - times[0]!) < 86_400_000 ? "" : `${day(at)} `}${clock(at, { withMs: false })} ${zoneName(at)}`;
+
+// Says what the legend's numbers are while nobody points at the chart.
+function legendNote(props: Props): string {
+  if (props.legend === "total") return "total";
+  if (!props.windows) return props.legend === "last" ? "last value" : "";
+  const at = props.times.findLast((_, i) => !isFilling(props, i));
+  return at === undefined ? "" : when(props, at);
+}
+
 export function sentence(props: Props): string {
   const { title, unit, times, lines } = props;
   if (times.length === 0) return `${title}: no data yet`;
@@ -106,7 +120,7 @@ export function sentence(props: Props): string {
   const parts = lines.map((line) => {
     const known = line.values.filter((v): v is number => v !== null);
     if (known.length === 0) return `${line.label}: no data`;
-    return `${line.label} ${withUnit(Math.min(...known), unit)} to ${withUnit(Math.max(...known), unit)}, now ${withUnit(latestOf(props, line), unit)}`;
+    return `${line.label} ${withUnit(Math.min(...known), unit)} to ${withUnit(Math.max(...known), unit)}, ${props.legend ?? "now"} ${withUnit(unasked(props, line), unit)}`;
   });
   return `${title}, last ${span}: ${parts.join("; ")}`;
 }
@@ -205,12 +219,13 @@ export function Chart(props: Props) {
     { keys: "]", about: "read the charts at a later time", run: move },
   ]);
   const index = at.value !== undefined && at.value < times.length ? at.value : undefined;
-  const shown = index === undefined ? undefined : times[index];
+  const note = legendNote(props);
   return (
     <figure class={`chart ${fills ? "fills" : ""}`}>
       <figcaption>
         {!fills && <span class="chart-title" id={id}>{title}</span>}
         <span class={`legend ${lines.length > 1 ? "many" : ""}`}>
+          {note && <span class="legend-note dim" style={{ visibility: index === undefined ? "" : "hidden" }}>{note}:</span>}
           {lines.map((line, i) => (
             <span class={`key s${line.color ?? (i % 8) + 1}`} key={line.label}>
               <i class={windows ? "dash swatch" : `dash d${i % 8}`} />
@@ -218,7 +233,7 @@ export function Chart(props: Props) {
             </span>
           ))}
         </span>
-        <span class="chart-at dim">{shown !== undefined && `at ${clock(shown, { withMs: false })} ${zoneName(shown)}`}</span>
+        <span class="chart-at dim">{index !== undefined && when(props, times[index]!)}</span>
         {!fills && (
           <button type="button" class="button quiet small" aria-pressed={asTable} onClick={() => setQuery({ table: asTable ? tables.filter((t) => t !== title) : [...tables, title] })} aria-label={`${title} as table`}>
             Table
@@ -253,7 +268,7 @@ export function Chart(props: Props) {
 
 // A component of its own: what is now changes each second, the points of a long time do not.
 const Reading = ({ of, line, index }: { of: Props; line: Line; index: number | undefined }) => (
-  <>{withUnit(index !== undefined ? line.values[index] : latestOf(of, line), of.unit)}</>
+  <>{withUnit(index !== undefined ? line.values[index] : unasked(of, line), of.unit)}</>
 );
 
 // A window stands at its middle, so that the crosshair finds the one under the pointer.

@@ -12,12 +12,13 @@ import { hexDump, textOf } from "./bytes.tsx";
 import { Choice } from "./choice.tsx";
 import { copy } from "./copy.tsx";
 import { Icon } from "./icons.tsx";
+import { Marked } from "./marked.tsx";
 import { save } from "./save.ts";
 
 export const preview = 64 * 1024;
 const page = 100; // members that are shown at once
 const stringMax = 2_000; // of one string in the tree
-const linesMax = 20_000; // of one that has several lines, such as a stack trace
+const linesMax = preview; // of one that has several lines, such as a stack trace
 const openedMost = 2_000; // objects and arrays that one key opens
 const checkedMost = 1 << 20; // a longer text is JSON by its look
 
@@ -33,12 +34,13 @@ interface Props {
   whole?: () => Promise<Data>; // asked for then
   name: string; // of the file
   isJson?: boolean; // false: it is known to be none
+  hits?: RegExp; // to highlight
   onPick?: (pick: Pick) => void;
 }
 
 const looksLikeJson = (text: string) => /^\s*[[{]/.test(text);
 
-export function Payload({ data, size, whole, name, isJson = true, onPick }: Props) {
+export function Payload({ data, size, whole, name, isJson = true, hits, onPick }: Props) {
   const form = query.value.get("bytes") ?? "tree"; // from event to event, and for who gets the link
   const all = useSignal(false);
   const had = useSignal<Data | undefined>(undefined);
@@ -89,7 +91,7 @@ export function Payload({ data, size, whole, name, isJson = true, onPick }: Prop
       )}
       {shown === "tree" ? (
         <div class="tree mono" role="region" aria-label="The event, member by member" tabIndex={0}>
-          <Node key={unfolded.value} text={text!} at={skipSpace(text!, 0)} end={text!.length} path="$" depth={0} isPart={isPart} room={room.current} onPick={onPick} />
+          <Node key={unfolded.value} text={text!} at={skipSpace(text!, 0)} end={text!.length} path="$" depth={0} isPart={isPart} room={room.current} hits={hits} onPick={onPick} />
         </div>
       ) : (
         <pre class={`bytes ${shown === "raw" && wrap.value === "on" ? "wrap" : ""}`} tabIndex={0} role="region" aria-label={shown === "raw" ? "The event as sent" : "The event in hex"}>
@@ -124,10 +126,11 @@ interface NodeProps {
   name?: string; // the key's token
   isPart: boolean; // the text is only the beginning of the event
   room: { left: number }; // of these may still be opened unasked
+  hits?: RegExp; // to highlight
   onPick?: (pick: Pick) => void;
 }
 
-function Node({ text, at, end, path, depth, name, isPart, room, onPick }: NodeProps) {
+function Node({ text, at, end, path, depth, name, isPart, room, hits, onPick }: NodeProps) {
   const kind = kindAt(text, at);
   const isBox = kind === "object" || kind === "array";
   const hasLines = end - at < linesMax && /(?<!\\)(\\\\)*\\(n|u000[aA])[^"]/.test(text.slice(at, end));
@@ -138,15 +141,15 @@ function Node({ text, at, end, path, depth, name, isPart, room, onPick }: NodePr
   const stops = isPart && end === text.length;
   if (!isBox) {
     const token = text.slice(at, end).trimEnd();
-    if (hasLines && !stops) return <div class="leaf" style={indent}>{label}<pre class="lines j-string">{unquote(token)}</pre></div>;
+    if (hasLines && !stops) return <div class="leaf" style={indent}>{label}<pre class="lines j-string"><Marked text={unquote(token)} hits={hits} /></pre></div>;
     const short = token.length > stringMax ? `${token.slice(0, stringMax)}…` : token;
     return (
       <div class="leaf" style={indent}>
         {label}
         {onPick && path && !stops && token.length < 300 ? (
-          <button type="button" class={`pick j-${kind}`} title={`only events with this ${path}`} onClick={() => onPick({ path, token })}>{short}</button>
+          <button type="button" class={`pick j-${kind}`} title={`only events with this ${path}`} onClick={() => onPick({ path, token })}><Marked text={short} hits={hits} /></button>
         ) : (
-          <span class={`j-${kind}`}>{short}</span>
+          <span class={`j-${kind}`}><Marked text={short} hits={hits} /></span>
         )}
         {stops ? <span class="dim"> … goes on</span> : token.length > stringMax && <span class="dim"> {bytes(token.length)}; Raw shows all</span>}
       </div>
@@ -170,7 +173,7 @@ function Node({ text, at, end, path, depth, name, isPart, room, onPick }: NodePr
       {list && (
         <>
           {list.items.map((item, i) => (
-            <Node key={i} text={text} at={item.start} end={item.end} name={item.key} depth={depth + 1} isPart={isPart} room={room} onPick={onPick} path={path && steps[i] && path + steps[i]} />
+            <Node key={i} text={text} at={item.start} end={item.end} name={item.key} depth={depth + 1} isPart={isPart} room={room} hits={hits} onPick={onPick} path={path && steps[i] && path + steps[i]} />
           ))}
           {list.total > list.items.length && (
             <div class="leaf" style={{ paddingLeft: `${(depth + 1) * 16}px` }}>

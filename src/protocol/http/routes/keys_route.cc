@@ -1,6 +1,5 @@
 // POST and DELETE /v1/keys/{key}, and /v1/first-key. sys.keys lists them.
 #include "auth/activity.h"
-#include "base/ascii.h"
 #include "base/json_text.h"
 #include "base/text.h"
 #include "http/detail/call.h"
@@ -68,10 +67,12 @@ Result<Answer> handle_first_key(const RouteContext& context, const Call& call, c
     const auto name_at = body.find("name"), token_at = body.find("token");
     if (name_at == body.end() || token_at == body.end() || !name_at->is_string() || !token_at->is_string())
         return bad_input(wanted);
-    const std::string name = name_at->get<std::string>(), token = token_at->get<std::string>();
+    const std::string name = name_at->get<std::string>();
+    std::string token = token_at->get<std::string>();
+    std::erase_if(token, [](char c) { return c == ' ' || c == '\n' || c == '\r'; });  // of its file, or of pasting
     TRY(auth::check_key_name(name));
     TRY(first_key_token_file(context));
-    const Result<std::string> secret = context.options.make_first_key(trimmed(token), name);
+    const Result<std::string> secret = context.options.make_first_key(token, name);
     if (!secret && secret.error().code == Errc::forbidden)
         keys.note(auth::Failure::wrong_key, call.caller, call.route->pattern);
     if (!secret) return secret.error();

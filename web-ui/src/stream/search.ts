@@ -1,0 +1,143 @@
+// Turns what was typed into the filter into a condition, and finds the texts that conditions search for.
+//
+//   fatal allocator          both, in any case and order     level:error   path:/cart*   user:*   status:>=500
+//   "out of memory"          a phrase                        AND, OR, NOT and parentheses combine them
+//
+// SQL passes as it is. Of words, only escaped literals reach the SQL.
+import { ident } from "../sql/ident.ts";
+import { type Field, literal } from "./fields.ts";
+
+const sqlSigns = /[=<>]|(?<![\w.])(?!(AND|OR|NOT)\()\w+\(|\b(IS (NOT )?(NULL\b|TRUE\b|FALSE\b|DISTINCT\b|['\d])|(I?LIKE|GLOB|REGEXP) ?'|IN ?\(|BETWEEN ('|-?\d|ago\())/i;
+const phrase = /"(?:[^"\\]|\\.)+"/g;
+const escaped = (text: string) => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+const columnOf = (field: Field) => (/^\w+$/.test(field.name) ? ident(field.name) : field.sql);
+
+// `text` is one of AND, OR, NOT, ( and ), or else a value. `field` and `op` stand before it.
+interface Token {
+  text: string;
+  isQuoted?: boolean;
+  field?: Field;
+  op?: string;
+}
+const isSign = (token: Token | undefined, sign: string) => token?.text === sign && !token.isQuoted;
+
+// Reads `name:` or `name >=` of a known column. In "error: no route", the colon belongs to the word.
+function fieldAt(rest: string, fields: Field[]) {
+  const exact = fields.filter((f) => rest.startsWith(f.name));
+  for (const field of [...exact, ...fields.filter((f) => rest.slice(0, f.name.length).toLowerCase() === f.name.toLowerCase())]) {
+    const sign = /^\s*(?::?\s*(<>|[!<>]?=|<|>)\s*(?=[^\s)])|:(?=[^\s:)])|:\s+(?=["(]|[^\s)]+\s*($|\)|(AND|OR)\s)))/i.exec(rest.slice(field.name.length));
+    if (sign) return { field, op: sign[1] ?? ":", length: field.name.length + sign[0].length };
+  }
+  return undefined;
+}
+
+function tokensOf(typed: string, fields: Field[]): Token[] {
+  const tokens: Token[] = [];
+  for (let rest = typed.trim(); rest !== ""; ) {
+    const named = fieldAt(rest, fields);
+    rest = rest.slice(named?.length ?? 0);
+    const [all, double, single] = (named ? /^(?:"((?:[^"\\]|\\.)*)"|'((?:[^']|'')*)'|[()]|[^\s()]+)/ : /^(?:"((?:[^"\\]|\\.)+)"|[()]|[^\s()]+)/).exec(rest)!;
+    const quoted = double?.replace(/\\(["\\])/g, "$1") ?? single?.replaceAll("''", "'");
+    tokens.push({ text: quoted ?? all, isQuoted: quoted !== undefined, field: named?.field, op: named?.op });
+    rest = rest.slice(all.length).trimStart();
+  }
+  // In small letters, "not" is mostly a word of the message: "not found".
+  return tokens.map((token, i) => {
+    const [before, after] = [tokens[i - 1], tokens[i + 1]];
+    if (token.field || token.isQuoted || !after) return token;
+    const isOperator = /^(and|or)$/i.test(token.text) ? before : /^not$/i.test(token.text) && (after.field || isSign(after, "(") || /^(and|or)$/i.test(before?.text ?? ""));
+    return isOperator ? { text: token.text.toUpperCase() } : token;
+  });
+}
+
+// Returns the regular expression that finds a word or a phrase inside a text.
+const inside = ({ text, isQuoted }: Token) => (isQuoted ? text.split(/\s+/).map(escaped).join("\\s+") : text.split("*").filter(Boolean).map(escaped).join("\\S*"));
+
+function termSql(token: Token, field: Field | undefined, op: string): string {
+  if (!field) return `json_regexp_like(_value, ${literal(inside(token))}, 'i')`;
+  const { text, isQuoted } = token;
+  const left = columnOf(field);
+  const matches = (pattern: string) => `regexp_like(${left}, ${literal(pattern)}, 'i')`;
+  const value = field.type !== "TEXT" && /^(-?\d+(\.\d+)?|true|false)$/i.test(text) ? text : literal(text);
+  if (op !== ":") return `${left} ${op} ${value}`;
+  if (text === "*" && !isQuoted) return `${left} IS NOT NULL`;
+  if (field.isMessage && text !== "") return matches(inside(token));
+  if (text.includes("*") && !isQuoted) return matches(`^${text.split("*").map(escaped).join(".*")}$`);
+  return field.type === "TEXT" && !field.isIdentity && text.toLowerCase() !== text.toUpperCase() ? matches(`^${escaped(text)}$`) : `${left} = ${value}`;
+}
+
+// NOT binds most tightly, and OR least. An operator with nothing to work on is a word, and parentheses need not be closed.
+function wordsSql(tokens: Token[]): string {
+  let at = 0;
+  const isOver = (i = at) => i >= tokens.length || isSign(tokens[i], ")");
+  const takes = (operator: string) => isSign(tokens[at], operator) && !tokens[at]!.field && !isOver(at + 1) && ++at > 0;
+  const one = (field: Field | undefined): string => {
+    // An event without the column must count as not matching, so that NOT keeps it.
+    if (takes("NOT")) return `NOT coalesce(${one(field)}, FALSE)`;
+    const token = tokens[at++]!;
+    if (!isSign(token, "(") || isOver()) return termSql(token, token.field ?? field, token.op ?? ":");
+    const group = any(token.field ?? field);
+    at++;
+    return `(${group})`;
+  };
+  const all = (field: Field | undefined) => {
+    const parts = [one(field)];
+    while (takes("AND") || !(isOver() || (isSign(tokens[at], "OR") && !isOver(at + 1)))) parts.push(one(field));
+    return parts.join(" AND ");
+  };
+  const any = (field: Field | undefined): string => {
+    const parts = [all(field)];
+    while (takes("OR")) parts.push(all(field));
+    return parts.join(" OR ");
+  };
+  return any(undefined);
+}
+
+// Leaves out empty parentheses, and closing ones that close nothing.
+function withoutStrays(tokens: Token[]): Token[] {
+  const kept: Token[] = [];
+  let open = 0;
+  for (const token of tokens) {
+    if (isSign(token, ")") && open === 0) continue;
+    open += Number(isSign(token, "(")) - Number(isSign(token, ")"));
+    if (isSign(token, ")") && isSign(kept.at(-1), "(")) kept.pop();
+    else kept.push(token);
+  }
+  return kept;
+}
+
+// SQL may name a column as its heading shows it, and `path = "/"` means a text, as in other log tools.
+function typedSql(typed: string, fields: Field[]): string {
+  const named = (name: string | undefined) => fields.find((f) => f.name === name);
+  const [, name, op, value = ""] = /^(.+?)\s*(<>|[!<>]?=|<|>)\s*(.+)$/.exec(typed) ?? [];
+  const [field, quoted] = [named(name), /^"([^"]+)"$/.exec(value)?.[1]];
+  return field ? `${columnOf(field)} ${op} ${quoted && !named(quoted) ? literal(quoted) : value}` : typed;
+}
+
+export function filterSql(typed: string, fields: Field[]): string {
+  const words = typed.split(/[\s()]+/).filter((word) => !/^(|NOT|AND|OR)$/i.test(word));
+  if (words.length > 0 && words.every((word) => fields.some((f) => f.type === "BOOLEAN" && f.sql === word))) return typed;
+  // SQL has a colon only inside quotes, or doubled.
+  const bare = typed.replace(/"(?:[^"\\]|\\.)*"|'[^']*'/g, '""');
+  const hasField = tokensOf(bare, fields).some((token) => token.op === ":") || /:\s*[<>]/.test(bare);
+  if (!hasField && sqlSigns.test(typed.replace(phrase, '""'))) return typedSql(typed, fields);
+  const tokens = withoutStrays(tokensOf(typed, fields));
+  return wordsSql(tokens.length > 0 ? tokens : [{ text: typed, isQuoted: true }]);
+}
+
+// Returns what to highlight: the texts that these conditions search for outside NOT. Only plain pieces of their patterns are
+// used, because a link can have any pattern, and the browser's regular expressions can take exponential time.
+export function hitsOf(conditions: string[]): RegExp | undefined {
+  const pieces = new Set<string>();
+  for (const condition of conditions) {
+    const negated = [false]; // for each open parenthesis
+    let pattern = "";
+    for (const [token] of condition.matchAll(/, 'i'\)|'(?:[^']|'')*'|\bNOT\s*\w*\(|[()]/gi)) {
+      if (token.startsWith("'")) pattern = token.slice(1, -1).replaceAll("''", "'");
+      else if (token.endsWith("(")) negated.push((negated.at(-1) ?? false) !== token.length > 1);
+      else if (!negated.pop() && token.length > 1)
+        for (const piece of pattern.split("\\S*")) if (/^(?!\\s)(?:[^\\^$.*+?()[\]{}|]|\\[\\^$.*+?()[\]{}|]|\\s\+(?!\\s|\s))+$/.test(piece)) pieces.add(piece);
+    }
+  }
+  return pieces.size > 0 ? new RegExp(`(${[...pieces].sort((a, b) => b.length - a.length).join("|")})`, "iu") : undefined;
+}

@@ -1,0 +1,17 @@
+// A text with the hits of a search highlighted. `hits` has one group, around all of it.
+export const Marked = ({ text, hits }: { text: string; hits: RegExp | undefined }) => (
+  <>{hits ? text.split(hits).map((part, i) => (i % 2 === 1 ? <mark key={i}>{part}</mark> : part)) : text}</>
+);
+
+// Does the same for an element that Preact does not render.
+export function setMarked(element: HTMLElement, text: string, hits: RegExp | undefined) {
+  if (!hits) return void (element.textContent = text);
+  element.replaceChildren(...text.split(hits).map((part, i) => (i % 2 === 1 ? Object.assign(document.createElement("mark"), { textContent: part }) : part)));
+}
+
+// Shortens a text to about `most` characters. If its first hit is far from the start, it leaves out what lies between.
+export function excerpt(text: string, hits: RegExp | undefined, most: number): string {
+  const first = hits ? text.search(hits) : -1;
+  const shown = first > 90 ? `${text.slice(0, 50)} … ${text.slice(first - 20)}` : text;
+  return shown.length > most ? `${shown.slice(0, most)}…` : shown;
+}
