@@ -31,7 +31,7 @@ find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
 
 # One interface target a third-party library; a room names the ones it owns in LIBS.
-foreach(lib IN ITEMS libuv sqlite3 re2 protobuf lmdb simdjson libzstd liblz4 zlib snappy libxxhash cpp-httplib raft libcrypto libssl libedit hiredis mpfr libmd)
+foreach(lib IN ITEMS libuv sqlite3 re2 protobuf lmdb simdjson libzstd liblz4 zlib snappy libxxhash cpp-httplib raft libcrypto libssl libedit hiredis mpfr libmd expat minizip)
   string(TOUPPER ${lib} up)
   string(REPLACE "-" "_" up ${up})
   pkg_check_modules(${up} REQUIRED IMPORTED_TARGET ${lib})
@@ -260,7 +260,7 @@ enable_testing()
 # A room comes after the rooms that it uses.
 foreach(dir IN ITEMS
     platform/base platform/obs platform/os platform/tls platform/net
-    storage/record storage/syntax storage/types storage/schemas storage/parquet storage/log storage/dedup storage/store
+    storage/record storage/syntax storage/types storage/schemas storage/parquet storage/xlsx storage/log storage/dedup storage/store
     engine/sql engine/pgsql engine/stream engine/apply engine/query
     replication/consensus replication/replica replication/shard replication/cluster
     service/dialect service/auth service/connection service/catalog service/feed service/intake service/statement service/login service/target service/connect service/alert

@@ -15,11 +15,14 @@ namespace weir::http {
 namespace {
 
 constexpr std::chrono::milliseconds deadline_look{100};  // while a client takes nothing
+constexpr std::int64_t file_deadline_us = 60'000'000;
 
 // Of a request that succeeded, and whose method is not GET.
 bool changes_nothing(const Call& call, const Parameters& parameters, const Answer& answer) {
     switch (call.route->id) {
         case RouteId::sql:
+        case RouteId::proposal:
+        case RouteId::unpack:
         case RouteId::test_connection:
         case RouteId::iceberg:
         case RouteId::first_key:  // these three know their caller only in the handler
@@ -71,6 +74,7 @@ std::optional<std::int64_t> query_deadline_us(const Call& call) {
     // Iceberg and SSO count because a bucket or provider that hangs must not take the threads of lists and definitions.
     if (id == RouteId::shared_dashboard || id == RouteId::resend || id == RouteId::iceberg || id == RouteId::sso)
         return call.usual_deadline_us();
+    if (id == RouteId::proposal || id == RouteId::unpack) return call.arrived_us + file_deadline_us;
     const bool is_sql = call.route->handler == handle_sql;
     if (!is_sql && id != RouteId::events) return std::nullopt;
     const auto parameters = parse_query(call.query);

@@ -5,6 +5,8 @@
 #include "base/wire.h"
 #include "http/detail/ingest_plan.h"
 #include "http/server.h"
+#include "os/digest.h"
+#include "record/time.h"
 
 #include <algorithm>
 #include <span>
@@ -95,12 +97,28 @@ Answer key_in_use() {
 
 }  // namespace
 
+std::string public_cluster_id(const shard::Handle& shard) {
+    // The key of the fingerprints is the one value that all nodes and all backups share. It must remain secret.
+    return os::hex_of(os::Sha256().of(concat("public id ", shard.fingerprint_key().seed))).substr(0, 32);
+}
+
+std::string public_stream_id(const record::Stream& stream) {
+    // After a restore of an older backup, another stream can get the same number.
+    return concat(stream.id.packed(), "-", stream.created_at_ms);
+}
+
 Answer ingest_answer(const intake::Receipt& receipt) {
     const replica::IngestOutcome& outcome = receipt.outcome;
     if (outcome.in_progress) return key_in_use();
     if (outcome.status) {
         Answer answer = answer_to(receipt.plan.stream, outcome, receipt.warnings);
-        if (receipt.table_stream) add_table_columns(answer.body, receipt.table_stream->schema);
+        if (receipt.lists_columns) add_table_columns(answer.body, receipt.stream->schema);
+        if (receipt.has_created)
+            append_all(answer.headers, "Weir-Created: retain=", record::format_duration(receipt.stream->retain_ms),
+                       "\r\n");
+        if (receipt.stream && receipt.shard != nullptr && !receipt.plan.key.empty())
+            append_all(answer.headers, "Weir-Stream: ", public_cluster_id(*receipt.shard), "/",
+                       public_stream_id(*receipt.stream), "\r\n");
         return answer;
     }
     const Error& error = outcome.status.error();

@@ -27,6 +27,7 @@ constexpr std::size_t open_files_max = 200;
 // A listing can miss a file that is renamed meanwhile, or a copy that is just being made.
 constexpr int misses_until_gone = 3;
 constexpr std::int64_t forget_after_ms = 60'000;
+constexpr std::int64_t event_ends_after_ms = 1'000;
 
 // What is stored of a file.
 struct Mark {
@@ -54,6 +55,7 @@ struct Known : Mark {
     bool has_turn = false;
     std::int64_t turn_until = 0;  // so that a busy file does not keep the others waiting
     bool is_waiting = false;      // for the end of a line
+    bool holds_event = false;     // it waits, because more lines may belong to its last event
     bool is_broken = false;
     std::string table_head;
 
@@ -399,6 +401,23 @@ struct Follower::State {
         return 0;
     }
 
+    bool has_paused(const Known& file) const { return now_ms - file.changed_ms >= event_ends_after_ms; }
+
+    // The file has a whole line. Sets `file.is_waiting` if more lines may still belong to it.
+    Result<std::string> next_events(Known& file, std::int64_t events_max) {
+        std::string text;
+        for (const std::int64_t wanted : {piece_bytes, static_cast<std::int64_t>(line_bytes_max)}) {
+            text = TRY(file.content->bytes(file.offset, wanted));
+            if (const std::size_t end = files.finished_events_bytes(text, events_max); end > 0)
+                return text.substr(0, end);
+            if (std::ssize(text) < wanted) break;
+        }
+        const bool has_grown = file.offset + std::ssize(text) > file.bytes;
+        file.holds_event = !file.is_packed && text.size() < line_bytes_max && (has_grown || !has_paused(file));
+        file.is_waiting = file.holds_event;
+        return file.holds_event ? std::string() : text.substr(0, text.rfind('\n') + 1);
+    }
+
     // The next whole lines, and what a complete file has behind its last one. Sets `file.is_waiting` if there are none.
     Result<std::string> next_lines(Known& file, bool is_table, std::int64_t lines_max) {
         FileContent& content = *file.content;
@@ -410,6 +429,8 @@ struct Follower::State {
             text = TRY(content.bytes(file.offset, line_bytes_max));
             end = whole_lines_bytes(text, is_table, 1);
         }
+        file.holds_event = false;
+        if (end > 0 && files.finished_events_bytes != nullptr) return next_events(file, lines_max);
         if (end > 0) return text.substr(0, end);
         if (text.size() == line_bytes_max) {
             const std::int64_t behind = TRY(end_of_long_line(content, file.offset));
@@ -456,6 +477,7 @@ struct Follower::State {
 
     bool is_due(const Known& file) const {
         if (file.is_broken || !file.has_unread() || (file.misses > 0 && !file.content)) return false;
+        if (file.holds_event && has_paused(file)) return true;
         return !file.is_waiting || (file.is_rotated && is_quiet(file.changed_ms) && file.version != "?" &&
                                     file.bytes - file.offset < static_cast<std::int64_t>(line_bytes_max));
     }

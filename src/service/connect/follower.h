@@ -57,6 +57,9 @@ struct FollowedFiles {
     Unpack unpack = nullptr;
     // Something was not read, or may not have been.
     std::function<Status(const std::string& path, const std::string& why)> on_problem;
+    // Set if an event can have several lines. Returns the length of the events at the beginning of `lines` to which no
+    // later line can belong, at most `events_max`. The rest waits until its file has not grown for a second.
+    std::size_t (*finished_events_bytes)(std::string_view lines, std::int64_t events_max) = nullptr;
 };
 
 class Follower {

@@ -198,7 +198,9 @@ class Intake::State {
             work->plan.stream = group.members()[0].plan.stream;
             work->plan.shape = record::BodyShape::ndjson;
             work->body = group.lines();
-            if (loop_decoder_.advance(*work) == Step::decoded && group.take_decoded(*work->request.value().events)) {
+            // A warning about one event's members belongs to its own sender.
+            if (loop_decoder_.advance(*work) == Step::decoded && !work->has_near_members &&
+                group.take_decoded(*work->request.value().events)) {
                 const Ticket ticket(++last_ticket_);
                 groups_.emplace(ticket, std::move(group));
                 return follow(ticket, add_job(ticket, work, budget_.lease(Account::bodies)), Step::decoded);
@@ -484,7 +486,9 @@ class Intake::State {
             Work& work = *job.work;
             receipt.plan = std::move(work.plan);
             receipt.warnings = std::move(work.warnings);
-            if (work.is_table && receipt.plan.dry_run) receipt.table_stream = work.stream;
+            receipt.has_created = work.creates_stream && work.stream && work.stream->schema.lenient;
+            receipt.lists_columns = work.is_table && receipt.plan.dry_run && work.stream;
+            if (receipt.has_created || receipt.lists_columns || !receipt.plan.key.empty()) receipt.stream = work.stream;
             if (work.translated) receipt.rejected = std::move(work.rejected);
             receipt.body_print = work.body_print;
             if (job.place == Place::shard) receipt.decoded_us = job.since_us;

@@ -1,4 +1,4 @@
 room(parquet LEVEL 2
-  SOURCES chunk.cc reader.cc values.cc writer.cc detail/pages.cc
-  DECODERS reader.cc values.cc detail/pages.cc
-  USES base record)
+  SOURCES chunk.cc json_rows.cc reader.cc values.cc writer.cc detail/column_values.cc detail/json_values.cc detail/pages.cc
+  DECODERS json_rows.cc reader.cc values.cc detail/column_values.cc detail/json_values.cc detail/pages.cc
+  USES base record LIBS liblz4)

@@ -27,7 +27,7 @@ enum class Type : std::uint8_t {
 };
 
 // With Parquet's numbers.
-enum class Physical : std::uint8_t { boolean = 0, int32 = 1, int64 = 2, real = 5, bytes = 6, fixed = 7 };
+enum class Physical : std::uint8_t { boolean, int32, int64, int96, real32, real, bytes, fixed };
 
 constexpr Physical physical_of(Type type) {
     if (type == Type::boolean) return Physical::boolean;

@@ -6,6 +6,7 @@
 #include "parquet/detail/pages.h"
 #include "parquet/detail/thrift.h"
 
+#include <array>
 #include <string_view>
 
 namespace weir::parquet {
@@ -32,11 +33,44 @@ Result<std::string_view> read_checked(const Source& source, std::uint64_t offset
     return part;
 }
 
+void take_converted_type(std::int64_t type, Footer::Column& column) {
+    using enum Footer::Meaning;
+    constexpr std::array meanings{text, map, map, list, text, decimal, date, time, time, timestamp, timestamp};
+    if (type >= 0 && type < std::ssize(meanings)) column.meaning = meanings[static_cast<std::size_t>(type)];
+    if (type >= 7 && type <= 10) column.scale = type % 2 == 1 ? 3 : 6;
+    if (type >= 11 && type <= 14) column.meaning = unsigned_integer;
+    if (type == 19 || type == 21) column.meaning = type == 19 ? json : interval;
+}
+
+void get_logical_type(ThriftReader& in, Footer::Column& column) {
+    using enum Footer::Meaning;
+    constexpr std::array meanings{none,      text, map,  list, text, decimal, date, time,
+                                  timestamp, none, none, none, json, none,    uuid, real16};
+    in.fields([&](int kind) {
+        if (kind < std::ssize(meanings)) column.meaning = meanings[static_cast<std::size_t>(kind)];
+        in.fields([&](int id) {
+            if (kind == 5 && id <= 2) (id == 1 ? column.scale : column.precision) = in.number();
+            if (kind == 8 && id == 1) column.is_utc = in.flag();
+            if ((kind == 7 || kind == 8) && id == 2) in.fields([&](int unit) { column.scale = 3 * unit; });
+            if (kind == 10 && id == 2 && !in.flag()) column.meaning = unsigned_integer;
+        });
+    });
+}
+
 Footer::Column get_column(ThriftReader& in) {
     Footer::Column column;
     in.fields([&](int id) {
         if (id == 1) column.type = static_cast<Physical>(in.number());
-        if (id == 3) column.is_required = in.number() == 0;
+        if (id == 3) {
+            const std::int64_t repetition = in.number();
+            column.is_required = repetition == 0;
+            column.is_repeated = repetition == 2;
+        }
+        if (id == 5) column.children = in.number();
+        if (id == 6) take_converted_type(in.number(), column);
+        if ((id == 7 || id == 8) && column.meaning == Footer::Meaning::decimal)
+            (id == 7 ? column.scale : column.precision) = in.number();
+        if (id == 10) get_logical_type(in, column);
         if (id == 4) column.name = in.binary();
         if (id == 2 || id == 9) (id == 2 ? column.fixed_bytes : column.id) = in.number();
     });
@@ -53,7 +87,9 @@ Footer::StoredChunk get_chunk(ThriftReader& in) {
         if (id == 4) chunk.codec = in.number();
         if (id == 5) chunk.statistics.values = in.number();
         if (id == 7) chunk.statistics.stored_bytes = in.number();
-        if (id == 9 || id == 11) chunk.offset = static_cast<std::uint64_t>(in.number());  // the dictionary comes first
+        // The dictionary comes first. Some writers give its offset as 0 if there is none.
+        if (const std::int64_t offset = id == 9 || id == 11 ? in.number() : 0; offset != 0)
+            chunk.offset = static_cast<std::uint64_t>(offset);
         if (id == 12) in.fields(statistics);
     };
     in.fields([&](int id) {
@@ -89,12 +125,13 @@ Result<Footer> read_footer(const Source& source) {
     ThriftReader in(bytes);
     Footer footer;
     in.fields([&](int id) {
-        if (id == 2) in.items([&] { footer.columns.push_back(get_column(in)); });
+        if (id == 2) in.items([&] { footer.schema.push_back(get_column(in)); });
         if (id == 4) in.items([&] { footer.row_groups.push_back(get_row_group(in)); });
         if (id == 5) in.items([&] { footer.metadata.push_back(get_key_value(in)); });
     });
-    if (!bytes.ok() || footer.columns.empty()) return broken_file("an unreadable footer");
-    footer.columns.erase(footer.columns.begin());  // the schema's root
+    if (!bytes.ok() || footer.schema.empty()) return broken_file("an unreadable footer");
+    for (const Footer::Column& column : std::span(footer.schema).subspan(1))
+        if (column.children == 0) footer.columns.push_back(column);
     for (const Footer::RowGroup& group : footer.row_groups)
         if (group.rows > source.rows_max || group.chunks.size() != footer.columns.size())
             return broken_file("an unreadable row group");

@@ -24,11 +24,32 @@ struct Source {
 };
 
 struct Footer {
+    // What a column's logical type, or else its converted type, says about its values.
+    enum class Meaning : std::uint8_t {
+        none,
+        text,
+        json,
+        list,
+        map,
+        decimal,
+        date,
+        time,
+        timestamp,
+        unsigned_integer,
+        uuid,
+        real16,
+        interval
+    };
     struct Column {
         std::string name;
         Physical type = Physical::bytes;
         bool is_required = false;
         std::int64_t id = -1, fixed_bytes = 0;
+        bool is_repeated = false;
+        std::int64_t children = 0;  // of a group
+        Meaning meaning = Meaning::none;
+        std::int64_t precision = 0, scale = 0;  // of a decimal; a time has 3, 6 or 9 as its scale
+        bool is_utc = true;                     // of a timestamp
     };
     struct StoredChunk {
         std::uint64_t offset = 0;
@@ -39,7 +60,8 @@ struct Footer {
         std::size_t rows = 0;
         std::vector<StoredChunk> chunks;  // one for each column
     };
-    std::vector<Column> columns;
+    std::vector<Column> schema;   // its root, and all groups and columns, depth first
+    std::vector<Column> columns;  // those that have values
     std::vector<RowGroup> row_groups;
     std::vector<std::pair<std::string, std::string>> metadata;
 };

@@ -1,6 +1,5 @@
-// Reads a flat Parquet file row by row, whoever wrote it: pages of version 1 or 2, plain or with a dictionary, and
-// zstd, gzip, snappy or no compression. It holds a page of each column. read_chunk() is faster, but only for our own
-// files.
+// Reads a flat Parquet file row by row, whoever wrote it (detail/column_values.h). It holds a page of each column.
+// read_chunk() is faster, but only for our own files.
 #pragma once
 
 #include "parquet/reader.h"

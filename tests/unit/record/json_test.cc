@@ -675,7 +675,9 @@ TEST_CASE("messages say where, what was expected and what stood there") {
     CHECK(
         message(schema, R"({"event_id":"a","timestamp":1600000000000})") ==
         "$.timestamp: 2020-09-13T12:26:40.000Z is more than 1h ahead of the server's clock (2017-07-14T02:40:00.000Z); "
-        "local times need an offset, or ZONE 'Region/City' at the column");
+        "if such times are right, raise MAX FUTURE, or declare no EVENT TIME");
+    CHECK(message(schema, R"({"event_id":"a","timestamp":1500007200000})")
+              .ends_with("local times need an offset, or ZONE 'Region/City' at the column"));
     CHECK(message(schema, "[1]") == "expected a JSON object, got an array");
     CHECK(message(schema, R"({"a" 1})") == "byte 5: expected ':' after a member name, got '1'");
     CHECK(message(schema, R"({"a":1)") == "byte 6: expected ',' or '}', got the end");

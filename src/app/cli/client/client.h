@@ -53,6 +53,8 @@ struct Answer {
     bool truncated = false;           // X-Truncated
     bool behind = false;              // X-Behind
     std::string warnings = {};        // X-Warning, one a line
+    std::string created = {};         // Weir-Created: "retain=7d"
+    std::string stream = {};          // Weir-Stream: "CLUSTER/STREAM"
 };
 
 // What a server said that was not 2xx, or why it could not be asked.

@@ -17,7 +17,7 @@ namespace {
 Status read_source_file(const connect::FileInput& file) {
     constexpr std::int64_t events_max = 10'000;
     InputOptions options;
-    options.format = file.format.empty() ? event_format_of({file.name}) : TRY(parse_event_format(file.format));
+    set_format(options, file.format.empty() ? event_format_of({file.name}) : TRY(parse_event_format(file.format)));
     options.columns = file.columns;
     options.tells_layout = false;
     options.sends_bad_rows = true;

@@ -105,6 +105,8 @@ Status AnswerParser::read_field(std::string_view line, Part& body) {
     if (is("content-type")) answer_.type = value;
     if (is("retry-after")) parse_number(value, answer_.retry_after_s);
     if (is("weir-stale-ms")) parse_number(value, answer_.stale_ms);
+    if (is("weir-created")) answer_.created = value;
+    if (is("weir-stream")) answer_.stream = value;
     if (is("x-truncated")) answer_.truncated = value == "true";
     if (is("x-behind")) answer_.behind = value == "true";
     if (is("x-warning")) answer_.warnings.append(value).append("\n");

@@ -43,10 +43,10 @@ Result<connect::AppendedEvents> appended_events(const connect::Appended& piece, 
     connect::AppendedEvents read;
     const std::int64_t head_lines = std::ranges::count(piece.table_head, '\n');
     EventLines lines(head_lines + 1);
+    FormatReader reader(options, lines, piece.path);
     if (options.format == EventFormat::ndjson) {
         TRY(add_json_lines(piece.text, options.encoding, lines));
     } else {
-        FormatReader reader(options, lines);
         TRY(reader.feed(piece.table_head + piece.text));
         TRY(reader.finish());
         read.notes = reader.take_notes();

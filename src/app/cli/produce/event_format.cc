@@ -5,6 +5,7 @@
 #include "cli/produce/access_log.h"
 #include "record/csv_fault.h"
 #include "record/json_string.h"
+#include "record/path.h"
 
 #include <algorithm>
 #include <array>
@@ -18,28 +19,35 @@ namespace {
 
 constexpr const char* too_long = "as JSON longer than a request may be; not sent";
 
+// A quiet pipe is settled every 20 ms, and a program may pause for longer than that within a stack trace.
+constexpr int settles_until_joined = 50;
+
 using namespace std::string_view_literals;
 
 struct BinaryFormat {
     std::string_view begins, contains;
     const char* name;
     const char* advice;
+    bool can_be_named = false;  // as the format, and is then read
 };
 
 constexpr const char* convert_it = "Convert it to NDJSON or CSV";
-constexpr const char* save_it = "Save the sheet as CSV";
+constexpr const char* save_it = "Save it as .xlsx or CSV";
+constexpr const char* name_parquet =
+    "Give weir produce the file alone and not compressed, or give a source FORMAT PARQUET";
+constexpr const char* name_xlsx = "Give weir produce the file alone with --format xlsx, or give a source FORMAT XLSX";
 constexpr const char* unpack_it = "Unpack it, or compress it with gzip or zstd";
 
 // The first that fits counts. Text can begin with PAR1 or ORC too, so each has a byte that text lacks.
 constexpr auto binary_formats = std::to_array<BinaryFormat>({
-    {"PAR1\x15", "", "a Parquet file", convert_it},
-    {"PAR1", "\0"sv, "a Parquet file", convert_it},
+    {"PAR1\x15", "", "a Parquet file", name_parquet, true},
+    {"PAR1", "\0"sv, "a Parquet file", name_parquet, true},
     {"Obj\x01", "", "an Avro file", convert_it},
     {"ORC", "\0"sv, "an ORC file", convert_it},
     {"ARROW1\0"sv, "", "an Arrow file", convert_it},
     {"SQLite format 3\0"sv, "", "an SQLite database", convert_it},
     {"PK\x03\x04", "opendocument.spreadsheet", "an OpenDocument spreadsheet (.ods)", save_it},
-    {"PK\x03\x04", "xl/", "an Excel workbook (.xlsx)", save_it},
+    {"PK\x03\x04", "xl/", "an Excel workbook (.xlsx)", name_xlsx, true},
     {"PK\x03\x04", "", "a ZIP archive", unpack_it},
     {"\xd0\xcf\x11\xe0", "", "an Excel workbook (.xls) or another Office file", save_it},
     {"\xfd\x37zXZ", "", "an xz file", unpack_it},
@@ -53,15 +61,28 @@ bool is_blank(std::string_view text) {
 }
 
 // Only a regular file is looked into: what is read from a pipe is gone.
-bool begins_with_json(const std::string& path) {
+std::string head_of_file(const std::string& path) {
     std::error_code failure;
-    if (!std::filesystem::is_regular_file(path, failure)) return false;
+    if (!std::filesystem::is_regular_file(path, failure)) return {};
     std::string head(4096, ' ');
     std::ifstream(path, std::ios::binary).read(head.data(), static_cast<std::streamsize>(head.size()));
+    return head;
+}
+
+bool begins_with_json(const std::string& path) {
+    std::string head = head_of_file(path);
     // Without white space, byte order marks and the zeros of UTF-16.
     std::erase_if(head,
                   [](char c) { return static_cast<unsigned char>(c) <= ' ' || static_cast<unsigned char>(c) >= 0xBB; });
     return head.starts_with("{\"") || head.starts_with("{}") || head.starts_with("[{") || head == "[]";
+}
+
+// The column for the file's name is not filled by a field.
+record::CsvColumns columns_of_file(const InputOptions& options) {
+    record::CsvColumns columns = options.columns;
+    if (options.names_file)
+        std::erase_if(columns, [](const record::CsvColumn& one) { return one.name == file_member; });
+    return columns;
 }
 
 // "fields separated by ';', decimal comma, header in line 3"
@@ -80,18 +101,36 @@ Result<EventFormat> parse_event_format(std::string_view text) {
     if (text == "csv") return EventFormat::csv;
     if (text == "combined") return EventFormat::combined;
     if (text == "raw") return EventFormat::raw;
-    return make_error(Errc::invalid_argument, "--format takes ndjson, csv, combined or raw, not \"", printable(text),
-                      "\"");
+    if (text == "parquet") return EventFormat::parquet;
+    if (text == "xlsx") return EventFormat::xlsx;
+    return make_error(Errc::invalid_argument, "--format takes ndjson, csv, combined, raw, parquet or xlsx, not \"",
+                      printable(text), "\"");
 }
 
 EventFormat event_format_of(const std::vector<std::string>& paths) {
-    const auto is_table = [](std::string path) {
+    const auto names_table = [](std::string path) {
         path = lower_ascii(path);
         if (path.ends_with(".gz") || path.ends_with(".zst")) path.resize(path.rfind('.'));
         return path.ends_with(".csv") || path.ends_with(".tsv");
     };
-    const bool are_tables = std::ranges::all_of(paths, is_table) && std::ranges::none_of(paths, begins_with_json);
+    const bool are_tables = std::ranges::all_of(paths, names_table) && std::ranges::none_of(paths, begins_with_json);
     return !paths.empty() && are_tables ? EventFormat::csv : EventFormat::ndjson;
+}
+
+bool is_workbook(std::string_view bytes) {
+    return bytes.starts_with("PK\x03\x04") && bytes.find("xl/") != std::string_view::npos;
+}
+
+std::optional<EventFormat> binary_format_of(const std::vector<std::string>& paths) {
+    const auto is_parquet = [](const std::string& path) {
+        return head_of_file(path).starts_with("PAR1\x15") || lower_ascii(path).ends_with(".parquet");
+    };
+    const auto is_xlsx = [](const std::string& path) {
+        return is_workbook(head_of_file(path)) || lower_ascii(path).ends_with(".xlsx");
+    };
+    if (paths.empty()) return std::nullopt;
+    if (std::ranges::all_of(paths, is_parquet)) return EventFormat::parquet;
+    return std::ranges::all_of(paths, is_xlsx) ? std::optional(EventFormat::xlsx) : std::nullopt;
 }
 
 Status refuse_binary_format(std::string_view first) {
@@ -99,7 +138,17 @@ Status refuse_binary_format(std::string_view first) {
         return first.starts_with(format.begins) && first.find(format.contains) != std::string_view::npos;
     });
     if (found == binary_formats.end()) return {};
-    return make_error(Errc::corrupt, "this is ", found->name, ", which Weirhouse does not read. ", found->advice);
+    const char* const why = found->can_be_named ? ", and not text. " : ", which Weirhouse does not read. ";
+    return make_error(Errc::corrupt, "this is ", found->name, why, found->advice);
+}
+
+void set_format(InputOptions& options, EventFormat format) {
+    options.format = format;
+    if (!is_binary(format)) return;
+    options.encoding = record::TextEncoding::utf8;
+    options.table.separator = ',';
+    options.table.decimal_mark = '.';
+    options.tells_layout = false;
 }
 
 std::string bad_rows_note(const LeftOut& rows) {
@@ -107,16 +156,23 @@ std::string bad_rows_note(const LeftOut& rows) {
                   rows.first_line, ": ", rows.why);
 }
 
-FormatReader::FormatReader(const InputOptions& options, EventLines& out)
-    : format_(options.format),
+FormatReader::FormatReader(const InputOptions& options, EventLines& out, const std::string& file)
+    : format_(is_table(options.format)    ? EventFormat::csv
+              : is_binary(options.format) ? EventFormat::ndjson
+                                          : options.format),
       sends_bad_rows_(options.sends_bad_rows),
       out_(out),
       decoder_(options.encoding, options.format == EventFormat::csv ? record::TextDecoder::StrayBytes::stop
                                                                     : record::TextDecoder::StrayBytes::pass),
       json_(out),
-      table_(options.table, options.columns, *this),
+      table_(options.table, columns_of_file(options), *this),
       has_told_layout_(!options.tells_layout),
-      has_told_encoding_(options.encoding.has_value() || !options.tells_layout) {}
+      has_told_encoding_(options.encoding.has_value() || !options.tells_layout) {
+    if (options.joins_lines) joiner_.emplace();
+    if (options.names_file) out.name_file(file);
+    if (auto path = record::parse_path(options.each); path && !path.value().empty())
+        out.take_elements(std::move(path).value());
+}
 
 Status FormatReader::take(std::string_view bytes, More more) {
     if (more == More::never) has_counts_to_tell_ = true;
@@ -133,6 +189,8 @@ Status FormatReader::take(std::string_view bytes, More more) {
     if (format_ == EventFormat::csv) return give_to(table_);
     take_lines(text);
     if (more == More::never && (!line_.empty() || is_too_long_)) end_line();
+    settles_ = more == More::later ? settles_ + 1 : 0;
+    if (joiner_ && (more == More::never || settles_ >= settles_until_joined)) end_joined();
     return {};
 }
 
@@ -175,25 +233,36 @@ void FormatReader::take_lines(std::string_view text) {
 void FormatReader::end_line() {
     std::string_view line = line_;
     if (line.ends_with('\r')) line.remove_suffix(1);
-    if (std::exchange(is_too_long_, false) || record::json_string_bytes(line) > EventLines::event_bytes_max)
+    if (std::exchange(is_too_long_, false) || record::json_string_bytes(line) > EventLines::event_bytes_max) {
         out_.leave_out("too_large", line_number_, too_long);
-    else if (!is_blank(line))
-        add_line(line);
+    } else if (!joiner_) {
+        add_line(line, line_number_);
+    } else {
+        if (!joiner_->continues(line)) end_joined();
+        if (joined_.empty()) joined_line_ = line_number_;
+        append_all(joined_, joined_.empty() ? "" : "\n", line);
+    }
     line_.clear();
     ++line_number_;
 }
 
-void FormatReader::add_line(std::string_view line) {
+void FormatReader::end_joined() {
+    add_line(std::string_view(joined_).substr(0, joined_.find_last_not_of('\n') + 1), joined_line_);
+    joined_.clear();
+}
+
+void FormatReader::add_line(std::string_view line, std::int64_t number) {
+    if (is_blank(line)) return;
     if (format_ == EventFormat::combined) {
         if (const auto event = access_log_event(line))
-            out_.add(*event, line_number_);
+            out_.add(*event, number);
         else
-            out_.leave_out("bad_line", line_number_, "not a line of an access log (combined); not sent");
+            out_.leave_out("bad_line", number, "not a line of an access log (combined); not sent");
         return;
     }
     std::string event = "{\"message\":";
     record::append_json_string(line, event);
-    out_.add(event + '}', line_number_);
+    out_.add(event + '}', number);
 }
 
 std::vector<std::string> FormatReader::take_notes() {

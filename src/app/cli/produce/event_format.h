@@ -3,7 +3,9 @@
 //   ndjson     JSON, whatever its layout (json_events.h)
 //   csv        a table with a header (record/csv.h)
 //   combined   an access log of nginx or Apache (access_log.h)
-//   raw        a line as {"message": "..."}; blank lines are none
+//   raw        a line as {"message": "..."}; blank lines are none. Lines can be joined (multiline.h)
+//   parquet    its rows come here as JSON lines (binary_rows.h)
+//   xlsx       its rows come here as CSV
 //
 // Owner: one thread.
 #pragma once
@@ -11,6 +13,7 @@
 #include "base/result.h"
 #include "cli/produce/event_lines.h"
 #include "cli/produce/json_events.h"
+#include "cli/produce/multiline.h"
 #include "record/csv.h"
 #include "record/text_encoding.h"
 
@@ -23,11 +26,21 @@
 
 namespace weir::cli {
 
-enum class EventFormat : std::uint8_t { ndjson, csv, combined, raw };
+enum class EventFormat : std::uint8_t { ndjson, csv, combined, raw, parquet, xlsx };
+constexpr bool is_table(EventFormat format) {
+    return format == EventFormat::csv || format == EventFormat::xlsx;
+}
+constexpr bool is_binary(EventFormat format) {
+    return format == EventFormat::parquet || format == EventFormat::xlsx;
+}
 Result<EventFormat> parse_event_format(std::string_view text);  // invalid_argument
 
 // By the names of the files: csv if all end in .csv or .tsv, also before .gz or .zst; else ndjson.
 EventFormat event_format_of(const std::vector<std::string>& paths);
+
+// Returns parquet or xlsx if all the files are, by their names or by their first bytes.
+std::optional<EventFormat> binary_format_of(const std::vector<std::string>& paths);
+bool is_workbook(std::string_view bytes);
 
 // Recognises binary files that people take for tables or archives of events, so that their bytes are never sent as
 // text. `first`: the first bytes of a file. Errors: corrupt, which names the format and says what to do.
@@ -41,7 +54,14 @@ struct InputOptions {
     bool tells_layout = true;      // notes also name the encoding and the layout that were detected
     // A malformed row of a table is also given as an array of its fields, which the server keeps as a dead letter.
     bool sends_bad_rows = false;
+    std::string each{};   // the path of an array whose elements are the events; "" or "$": there is none
+    std::string sheet{};  // of a workbook; "": the first one
+    bool joins_lines = false;
+    bool names_file = false;
 };
+
+// Sets the format, and for Parquet and xlsx what is known about the text that they become.
+void set_format(InputOptions& options, EventFormat format);
 
 // The reason under which such rows are counted, although they are not left out, and the note about them.
 inline constexpr const char* bad_row_sent = "bad_row_sent";
@@ -50,7 +70,7 @@ std::string bad_rows_note(const LeftOut& rows);
 class FormatReader : private record::CsvSink {
   public:
     // Events go to `out`, which has to stay where it is, and so has this.
-    FormatReader(const InputOptions& options, EventLines& out);
+    FormatReader(const InputOptions& options, EventLines& out, const std::string& file = {});
     FormatReader(const FormatReader&) = delete;
     FormatReader& operator=(const FormatReader&) = delete;
 
@@ -70,7 +90,8 @@ class FormatReader : private record::CsvSink {
     Status take(const record::CsvRow& row) override;
     void take_lines(std::string_view text);
     void end_line();
-    void add_line(std::string_view line);
+    void add_line(std::string_view line, std::int64_t number);
+    void end_joined();
 
     const EventFormat format_;
     const bool sends_bad_rows_;
@@ -81,6 +102,10 @@ class FormatReader : private record::CsvSink {
     std::string line_;  // raw, combined: begun and not ended
     bool is_too_long_ = false, is_behind_cr_ = false;
     std::int64_t line_number_ = 1;
+    std::optional<LineJoiner> joiner_;
+    std::string joined_;  // the lines of an event that may have more
+    std::int64_t joined_line_ = 0;
+    int settles_ = 0;                // since the last bytes
     std::int64_t joined_until_ = 0;  // the last line that an open quote reached
     bool has_told_layout_ = false, has_told_encoding_ = false, has_counts_to_tell_ = false;
     std::size_t table_notes_told_ = 0;

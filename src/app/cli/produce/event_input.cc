@@ -1,6 +1,8 @@
 #include "cli/produce/event_input.h"
 
 #include "base/limits.h"
+#include "base/text.h"
+#include "cli/produce/binary_rows.h"
 
 #include <algorithm>
 #include <array>
@@ -8,6 +10,7 @@
 #include <cstring>
 #include <deque>
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <utility>
@@ -69,7 +72,11 @@ struct EventInput::State {
     std::string raw;  // read and not yet inflated
     std::size_t raw_at = 0;
 
+    std::optional<BinaryRows> binary;
+    std::string peeked;  // unpacked, and not read yet
+
     // Events.
+    bool has_told_envelope = false;
     InputOptions options;
     EventLines lines;
     std::optional<FormatReader> format;
@@ -85,8 +92,11 @@ struct EventInput::State {
     }
 
     bool has_buffered() const { return raw_at < raw.size(); }
+    bool is_unpacked() const { return file_ended && !has_buffered(); }
     // Every byte of this file was read.
-    bool file_is_read() const { return file_ended && !has_buffered(); }
+    bool file_is_read() const { return is_unpacked() && peeked.empty(); }
+    void begin_events();
+    Status read_binary(std::string& text);
     void take_file(int descriptor, std::string path);
     Status open_next();
     Status read_more();
@@ -134,9 +144,50 @@ void EventInput::State::take_file(int descriptor, std::string path) {
     packing.reset();
     raw.clear();
     raw_at = 0;
+    binary.reset();
     made += lines.bytes_added();
+    begin_events();
+}
+
+void EventInput::State::begin_events() {
     lines = {};
-    format.emplace(options, lines);
+    format.emplace(options, lines, name);
+}
+
+void EventInput::change_options(const InputOptions& options) {
+    state_->options = options;
+    state_->begin_events();
+}
+
+Result<EventInput::Beginning> EventInput::peek(std::size_t bytes) {
+    constexpr int quiet_ms = 1000;
+    State& s = *state_;
+    while (s.peeked.size() < bytes && !s.is_unpacked()) {
+        pollfd input{s.fd, POLLIN, 0};
+        if (!s.peeked.empty() && !s.has_buffered() && ::poll(&input, 1, quiet_ms) == 0) break;
+        TRY(s.read_text(s.peeked));
+    }
+    if (const Status is_text = refuse_binary_format(s.peeked); !is_text)
+        return make_error(Errc::corrupt, s.name, ": ", is_text.error().detail);
+    return Beginning{s.peeked, s.is_unpacked(), s.binary ? s.binary->types() : std::string()};
+}
+
+Status EventInput::State::read_binary(std::string& text) {
+    if (!binary) {
+        binary.emplace(TRY(BinaryRows::of_file(fd, options.format, options.sheet)));
+        const std::vector<std::string> sheets = binary->sheets();
+        if (sheets.size() > 1 && options.sheet.empty())
+            notes.push_back(concat(name, ": only the sheet ", sheets[0], " is read; --sheet names another: ",
+                                   join_with({sheets.begin() + 1, sheets.end()}, ", ")));
+    }
+    const std::int64_t before = binary->bytes_read();
+    const std::string rows = TRY(binary->next());
+    read += binary->bytes_read() - before;
+    text += rows;
+    file_ended = rows.empty();
+    for (const std::string& note : file_ended ? binary->notes() : std::vector<std::string>())
+        notes.push_back(name + ": " + note);
+    return {};
 }
 
 Status EventInput::State::open_next() {
@@ -159,6 +210,10 @@ Status EventInput::State::understood(const Status& done) {
     }
     for (const std::string& note : format->take_notes())
         notes.push_back(name + ": " + note);
+    if (file_is_read() && options.tells_layout && options.format == EventFormat::ndjson && options.each.empty() &&
+        !lines.envelope().empty() && !std::exchange(has_told_envelope, true))
+        notes.push_back(concat(name, ": this file is one event, and most of it is the array ", lines.envelope(),
+                               ". To store its elements as events, add --each '", lines.envelope(), "'"));
     if (!done) {
         failed = true;
         return make_error(done.error().code, name, ": ", done.error().detail);
@@ -170,7 +225,7 @@ int EventInput::fd() const {
     return state_->fd;
 }
 bool EventInput::has_buffered() const {
-    return state_->has_buffered();
+    return state_->has_buffered() || !state_->peeked.empty();
 }
 bool EventInput::is_at_end() const {
     return state_->file_is_read() && state_->to_come.empty();
@@ -266,8 +321,8 @@ Status EventInput::State::read_more() {
         if (to_come.empty() || !lines.empty()) return {};  // what is there is taken first
         TRY(open_next());
     }
-    std::string text;
-    TRY(read_text(text));
+    std::string text = std::exchange(peeked, {});
+    if (text.empty()) TRY(read_text(text));
     Status done = std::exchange(has_text, has_text || !text.empty()) ? Status() : refuse_binary_format(text);
     if (done) done = format->feed(text);
     if (done && file_is_read()) done = format->finish();
@@ -275,6 +330,10 @@ Status EventInput::State::read_more() {
 }
 
 Status EventInput::State::read_text(std::string& text) {
+    if (is_binary(options.format)) {
+        const Status done = read_binary(text);
+        return done ? done : make_error(done.error().code, name, ": ", done.error().detail);
+    }
     if (!has_buffered() && !file_ended) {
         raw.clear();
         raw_at = 0;

@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace weir::cli {
@@ -37,6 +38,18 @@ class EventInput {
     std::int64_t bytes_made() const;   // of the events that came of them, taken or not
     std::int64_t bytes_total() const;  // -1: one is not a regular file
 
+    // The first bytes of the first file, unpacked. They are still to be read.
+    struct Beginning {
+        std::string_view text;  // until the next call
+        bool is_whole = false;
+        std::string types;  // BinaryRows::types()
+    };
+    // Before anything is read: waits for so many bytes, or until a pipe has given some and is quiet for a second.
+    // Errors: io, corrupt.
+    Result<Beginning> peek(std::size_t bytes);
+    // Before anything is read: replaces the options, except for the format and the sheet.
+    void change_options(const InputOptions& options);
+
     // One read(2) at most; blocks where the descriptor does. Errors: io, corrupt (gzip or zstd that is broken or cut
     // off; what FormatReader cannot read), and those of open. After an error nothing more is read, and a last line
     // without LF is not given: it may be half of one.
@@ -46,7 +59,7 @@ class EventInput {
     // The next events: up to `events_max` and, unless one alone is longer, `bytes_max`. nullopt: not enough is there
     // yet; with `take_less` whatever there is. A batch is of one file. Errors: as read_some.
     Result<std::optional<LineBatch>> take(std::int64_t events_max, std::size_t bytes_max, bool take_less);
-    // By reason: too_large (longer than a request may be), bad_csv, bad_line.
+    // By reason: too_large (longer than a request may be), bad_csv, bad_line, no_array.
     std::map<std::string, LeftOut> left_out() const;
     // What people should know of how the files are read, since it was asked before: a line each.
     std::vector<std::string> take_notes();

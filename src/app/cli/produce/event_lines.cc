@@ -1,14 +1,41 @@
 #include "cli/produce/event_lines.h"
 
+#include "base/concat.h"
+#include "record/json_string.h"
+#include "record/json_syntax.h"
+#include "record/members.h"
+
 #include <utility>
 
 namespace weir::cli {
 
+void EventLines::name_file(const std::string& name) {
+    named_file_ = concat("\"", file_member, "\":");
+    record::append_json_string(name, named_file_);
+}
+
 void EventLines::add(std::string_view event, std::int64_t line, bool is_salvaged) {
     if (line < first_line_) return;
+    if (each_.empty()) envelope_ = bytes_added_ == 0 ? record::envelope_path(event) : std::string();
+    // What is no JSON goes as it is, so that the server keeps it as a dead letter.
+    if (each_.empty() || !record::is_json(event)) return add_event(event, line, is_salvaged);
+    const record::Elements elements = record::elements_at(event, each_);
+    if (!elements.is_found) leave_out("no_array", line, "it has no array at the path that --each names; not sent");
+    for (const std::string_view element : elements.all)
+        add_event(element, line, is_salvaged);
+}
+
+void EventLines::add_event(std::string_view event, std::int64_t line, bool is_salvaged) {
+    const std::size_t begin = text_.size();
     text_ += event;
+    if (const std::size_t last = named_file_.empty() ? 0 : event.find_last_not_of(" \t\r");
+        last > 0 && last != event.npos && event[last] == '}') {
+        const std::size_t before = event.find_last_not_of(" \t\r", last - 1);
+        const bool is_empty = before == event.npos || event[before] == '{';
+        text_.insert(begin + last, (is_empty ? "" : ",") + named_file_);
+    }
     text_ += '\n';
-    bytes_added_ += event.size() + 1;
+    bytes_added_ += text_.size() - begin;
     events_.push_back({text_.size(), line, is_salvaged});
 }
 

@@ -3,11 +3,14 @@
 // Owner: one thread.
 #pragma once
 
+#include "record/schema.h"
+
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::cli {
@@ -26,6 +29,9 @@ struct LeftOut {
     std::string why;  // the first one's
 };
 
+// The member that `weir produce --name-file` adds.
+inline constexpr const char* file_member = "source_file";
+
 class EventLines {
   public:
     // Longer ones are left out: no request may hold them.
@@ -34,6 +40,13 @@ class EventLines {
     EventLines() = default;
     // Lines before `first_line` are read only to understand the others, and are ignored here.
     explicit EventLines(std::int64_t first_line) : first_line_(first_line) {}
+
+    // From now on, add() takes envelopes, and adds the elements of their array at `path`.
+    void take_elements(std::vector<record::PathStep> path) { each_ = std::move(path); }
+    // From now on, each object gets `file_member`.
+    void name_file(const std::string& name);
+    // Returns the path of the array that makes up most of the only event so far, or "".
+    const std::string& envelope() const { return envelope_; }
 
     // `event` has no LF.
     void add(std::string_view event, std::int64_t line, bool is_salvaged = false);
@@ -53,7 +66,12 @@ class EventLines {
         std::int64_t line = 1;
         bool is_salvaged = false;
     };
+    void add_event(std::string_view event, std::int64_t line, bool is_salvaged);
+
     std::int64_t first_line_ = 0;
+    std::vector<record::PathStep> each_;
+    std::string named_file_;  // the member with its value
+    std::string envelope_;
     std::string text_;
     std::vector<Event> events_;
     std::size_t first_ = 0;  // of events_ that was not taken

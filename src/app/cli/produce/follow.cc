@@ -4,16 +4,22 @@
 // file, together with the position behind it. After a crash or a lost response the same request is sent again, and the
 // server answers a repeated one from its memory.
 //
+// A position belongs to one stream of one cluster. At its start, it asks the server which those are now. The state of
+// another cluster is set aside as state.CLUSTER, so that it is there when that cluster is named again.
+//
 // The state file:
 //
-//   a line of JSON     stream, position (connect/follower.h); of a request without a response: key, sent_ms, file, crc
+//   a line of JSON     stream, cluster_id and stream_id if they are known, position (connect/follower.h);
+//                      of a request without a response: key, sent_ms, file, crc
 //   the rest           that request's body
 
+#include "base/ascii.h"
 #include "base/crc32c.h"
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "cli/detail/json.h"
 #include "cli/produce/appended_events.h"
+#include "cli/produce/declare.h"
 #include "cli/produce/produce.h"
 #include "cli/produce/stream_columns.h"
 #include "connect/follower.h"
@@ -50,6 +56,12 @@ struct FollowRequest {
     std::int64_t sent_ms = 0;
     std::string file, body;
     std::vector<std::int64_t> lines;  // of the events; not known after a restart
+};
+
+// Where the lines before a position are stored. Both are "" until a server has said it.
+struct Destination {
+    std::string cluster_id, stream_id;
+    bool operator==(const Destination&) const = default;
 };
 
 bool is_named_by(const std::string& pattern, const std::string& path) {
@@ -101,10 +113,16 @@ class Shipper {
     }
 
     Result<Exit> run() {
-        TRY(load());
-        connect::Follower follower = TRY(connect::Follower::open(files(), position_));
-        TRY(look(follower));
+        TRY(load(path_));
+        std::optional<connect::Follower> opened = TRY(connect::Follower::open(files(), position_));
+        const bool has_position = !position_.empty();
+        TRY(look(*opened));
         tell_start();
+        if (has_position && !TRY(keeps_position(*opened))) {
+            opened.emplace(TRY(connect::Follower::open(files(), position_)));
+            TRY(look(*opened));
+        }
+        connect::Follower& follower = *opened;
         if (input_.format == EventFormat::csv) TRY(fetch_columns(follower));
         while (!is_stopped_ && !refusal_) {
             if (!request_.key.empty()) TRY(send(follower));
@@ -137,7 +155,55 @@ class Shipper {
                     [this](const std::string& path, const std::string& why) {
                         console_.say("warning: " + printable(path + ": " + why));
                         return Status();
-                    }};
+                    },
+                .finished_events_bytes = input_.joins_lines ? finished_events_bytes : nullptr};
+    }
+
+    // Returns false if the server has another stream under this name. `position_` is then the one for that stream.
+    Result<bool> keeps_position(connect::Follower& follower) {
+        Client::Outcome outcome;
+        while (!is_stopped_) {
+            outcome = client_.get("/v1/streams/" + percent_encoded(options_.stream) + "/identity");
+            if (!is_worth_retrying(outcome)) break;
+            TRY(wait_for_server(follower, outcome.problem, outcome.answer.retry_after_s));
+        }
+        const Json answer = parse_or_null(outcome.answer.body);
+        const Destination now{string_of(member(answer, "cluster_id")), string_of(member(answer, "stream_id"))};
+        // An older server cannot say. If it refuses the key, the first request will show that.
+        if (!outcome.ok() || now.cluster_id.empty() || !is_word_with(now.cluster_id, "")) return true;
+        const bool is_same_cluster = destination_.cluster_id.empty() || destination_.cluster_id == now.cluster_id;
+        if (!is_same_cluster) {
+            TRY(save(follower));
+            TRY(os::replace_file(*disk_, concat(path_, ".", destination_.cluster_id), state_text(position_)));
+            TRY(load(concat(path_, ".", now.cluster_id)));
+            console_.say("this is another server than last time, with a position of its own");
+        }
+        const bool is_known = !destination_.stream_id.empty();
+        const bool is_other = is_known && destination_.stream_id != now.stream_id;
+        const bool begins_again = now.stream_id.empty() || (is_other && member(answer, "renamed") != true);
+        if (begins_again && is_known)
+            console_.say("the stream that had these lines is gone; the files are sent from their start");
+        else if (is_other)
+            console_.say("another stream has taken this name by SWAP or RENAME; it gets the lines from here on");
+        if (begins_again) {
+            position_.clear();
+            request_ = {};
+        }
+        destination_ = now;
+        if (is_same_cluster && !begins_again) return true;
+        TRY(write_state(position_));
+        return false;
+    }
+
+    // While it runs, it goes on with whichever stream has the name.
+    void note_destination(const Answer& answer) {
+        if (!answer.created.empty()) tell_created(console_, options_.stream, answer.created);
+        const std::size_t slash = answer.stream.find('/');
+        const Destination now{answer.stream.substr(0, slash), answer.stream.substr(slash + 1)};
+        if (slash == std::string::npos || !is_word_with(now.cluster_id, "")) return;
+        if (!destination_.stream_id.empty() && now != destination_)
+            console_.say("note: another stream has this name now; it gets the lines from here on");
+        destination_ = now;
     }
 
     void tell_start() const {
@@ -213,6 +279,7 @@ class Shipper {
             const Json answer = parse_or_null(outcome.answer.body);
             if (outcome.answered && member(answer, "rejected").is_number_integer()) {
                 count(answer);
+                note_destination(outcome.answer);
                 request_ = {};
                 return {};
             }
@@ -249,8 +316,11 @@ class Shipper {
                    rejected > 1 ? " (and " + people_count(rejected - 1) + " more rejected)" : "")));
     }
 
-    Status load() {
-        const Result<std::string> text = os::read_file(*disk_, path_, state_bytes_max);
+    Status load(const std::string& path) {
+        position_.clear();
+        request_ = {};
+        destination_ = {};
+        const Result<std::string> text = os::read_file(*disk_, path, state_bytes_max);
         if (!text) return text.error().code == Errc::not_found ? Status() : text.error();
         const std::size_t end = text.value().find('\n');
         const Json head = parse_or_null(text.value().substr(0, end));
@@ -261,8 +331,10 @@ class Shipper {
                     text.value().substr(end + 1),
                     {}};
         saved_key_ = request_.key;
+        saved_destination_ =
+            destination_ = {string_of(member(head, "cluster_id")), string_of(member(head, "stream_id"))};
         if (integer_of(member(head, "crc"), -1) != crc32c(0, position_ + request_.body))
-            return make_error(Errc::corrupt, path_, " is damaged. Remove it to send the files again from their start");
+            return make_error(Errc::corrupt, path, " is damaged. Remove it to send the files again from their start");
         const std::string stream = string_of(member(head, "stream"));
         if (stream == options_.stream) return {};
         return make_error(Errc::invalid_argument, options_.state_dir, " has the position for the stream ", stream,
@@ -271,11 +343,25 @@ class Shipper {
 
     Status save(const connect::Follower& follower) {
         std::string position = follower.position();
-        if (position == position_ && request_.key == saved_key_) return {};
-        const Json head{{"stream", options_.stream}, {"position", position},
-                        {"key", request_.key},       {"sent_ms", request_.sent_ms},
-                        {"file", request_.file},     {"crc", crc32c(0, position + request_.body)}};
-        TRY(os::replace_file(*disk_, path_, to_text(head) + '\n' + request_.body));
+        if (position == position_ && request_.key == saved_key_ && destination_ == saved_destination_) return {};
+        return write_state(std::move(position));
+    }
+
+    std::string state_text(const std::string& position) const {
+        const Json head{{"stream", options_.stream},
+                        {"position", position},
+                        {"key", request_.key},
+                        {"sent_ms", request_.sent_ms},
+                        {"file", request_.file},
+                        {"crc", crc32c(0, position + request_.body)},
+                        {"cluster_id", destination_.cluster_id},
+                        {"stream_id", destination_.stream_id}};
+        return to_text(head) + '\n' + request_.body;
+    }
+
+    Status write_state(std::string position) {
+        TRY(os::replace_file(*disk_, path_, state_text(position)));
+        saved_destination_ = destination_;
         position_ = std::move(position);
         saved_key_ = request_.key;
         return {};
@@ -288,7 +374,8 @@ class Shipper {
     const std::unique_ptr<os::Disk> disk_ = os::make_real_disk();
     const std::string path_;
     std::string position_, saved_key_;  // as in the state file
-    FollowRequest request_;             // that has no response yet
+    Destination destination_, saved_destination_;
+    FollowRequest request_;  // that has no response yet
     std::int64_t looked_ms_ = 0;
     std::int64_t retry_ms_ = 0;  // 0: the last request was answered
     bool is_stopped_ = false;
@@ -309,6 +396,16 @@ Result<Exit> ship(const Console& console, const ServerChoice& server, const Foll
 }
 
 }  // namespace
+
+std::string first_file_of(const std::vector<std::string>& patterns) {
+    for (const std::string& given : patterns) {
+        std::error_code failure;
+        const std::string pattern = std::filesystem::absolute(given, failure).lexically_normal().string();
+        for (const target::StoredFile& file : files_beside({pattern}))
+            if (file.bytes > 0 && is_named_by(pattern, file.path)) return file.path;
+    }
+    return {};
+}
 
 Result<Exit> run_follow(const Console& console, const ServerChoice& server, FollowOptions options) {
     std::string all = options.stream;

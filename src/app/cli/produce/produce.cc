@@ -3,6 +3,7 @@
 #include "base/encodings.h"
 #include "cli/client/pipe.h"
 #include "cli/detail/json.h"
+#include "cli/produce/declare.h"
 
 #include <algorithm>
 #include <array>
@@ -155,6 +156,7 @@ class Producer {
     std::optional<std::string> input_error_;
 
     ProduceReport report_;
+    std::string created_;        // of the answer that created the stream
     std::int64_t in_doubt_ = 0;  // of report_.unsent: events that may be stored
     std::int64_t rejections_shown_ = 0;
     std::int64_t start_ms_ = 0;
@@ -338,6 +340,7 @@ void Producer::count(Request& request, const PipeAnswer& answer) {
     }
     report_.rejected_unlisted += std::max<std::int64_t>(0, rejected - listed);
     count_warnings(member(body, "warnings"));
+    if (created_.empty()) created_ = answer.created;
     progress_ms_ = now_ms();
     backoff_ms_ = backoff_first_ms;
     if (refused_.empty()) hinder(Exit::failed, {});
@@ -567,6 +570,7 @@ Exit Producer::finish() {
         console_.say("note: ", people_count_of(report_.out_of_order, "request"),
                      report_.out_of_order == 1 ? " was" : " were", " stored before one that was sent earlier");
     }
+    if (!created_.empty()) tell_created(console_, options_.stream, created_);
     Exit exit = Exit::ok;
     const bool has_some = report_.accepted + report_.duplicates > 0;
     if (gave_up_ || input_error_) {

@@ -48,6 +48,9 @@ struct FollowOptions {
     int stop_fd = -1;  // readable when the user wants to stop
 };
 
+// Returns a file that one of the patterns names and that is not empty, or "".
+std::string first_file_of(const std::vector<std::string>& patterns);
+
 // `weir produce --follow`. ok: it was stopped. Anything else has been told, and waiting would not have helped.
 // Errors: invalid_argument (the options).
 Result<Exit> run_follow(const Console& console, const ServerChoice& server, FollowOptions options);

@@ -1,7 +1,9 @@
 // `weir produce`: its options, and the choice between sending files once and following them.
 #include "cli/command.h"
+#include "cli/produce/declare.h"
 #include "cli/produce/produce.h"
 #include "cli/produce/stream_columns.h"
+#include "record/path.h"
 #include "sql/statement.h"
 
 #include <algorithm>
@@ -14,16 +16,46 @@ namespace {
 struct ProduceWords {
     ProduceOptions options;
     std::string input_format, encoding, separator, decimal_mark, state_dir, retry_for = "30s";
+    std::string each, sheet, date_order;
     std::vector<std::string> files;
     std::int64_t title_rows = -1, in_flight = 8;
     bool has_header = false, has_no_header = false, follow = false;
+    bool declare = false, multiline = false, name_file = false;
 };
+
+// Takes "Records" for "$.Records".
+Result<std::string> each_path(const std::string& word) {
+    std::string path = word.empty() || word.starts_with('$') ? word : "$." + word;
+    const auto steps = record::parse_path(path);
+    const auto is_element = [](const record::PathStep& step) { return step.index >= 0; };
+    if (path.empty() || (steps && std::ranges::none_of(steps.value(), is_element))) return path;
+    return Error{Errc::invalid_argument, "--each takes the path of an array by its names, such as '$.Records'"};
+}
+
+Status check_combination(const ProduceWords& words, EventFormat format) {
+    const auto refuse = [](const char* why) { return Error{Errc::invalid_argument, why}; };
+    if (!words.each.empty() && format != EventFormat::ndjson) return refuse("--each is only for JSON");
+    if (words.multiline && format != EventFormat::raw) return refuse("--multiline needs --format raw");
+    if (!words.sheet.empty() && format != EventFormat::xlsx) return refuse("--sheet is only for .xlsx files");
+    if (is_binary(format) && words.follow) return refuse("--follow cannot read Parquet or .xlsx, which never grow");
+    if (is_binary(format) && !(words.encoding + words.separator + words.decimal_mark).empty())
+        return refuse("--encoding, --separator and --decimal are only for text");
+    if (!words.date_order.empty() && (!words.declare || (words.date_order != "dmy" && words.date_order != "mdy")))
+        return refuse("--date-order takes dmy or mdy, and needs --declare");
+    return {};
+}
 
 // How the input is to be read.
 Result<InputOptions> produce_input(const ProduceWords& words) {
     InputOptions input;
-    input.format =
-        words.input_format.empty() ? event_format_of(words.files) : TRY(parse_event_format(words.input_format));
+    const EventFormat usual = words.multiline ? EventFormat::raw : event_format_of(words.files);
+    set_format(input, words.input_format.empty() ? binary_format_of(words.files).value_or(usual)
+                                                 : TRY(parse_event_format(words.input_format)));
+    TRY(check_combination(words, input.format));
+    input.each = TRY(each_path(words.each));
+    input.sheet = words.sheet;
+    input.joins_lines = words.multiline;
+    input.names_file = words.name_file;
     if (!words.encoding.empty()) {
         input.encoding = record::parse_text_encoding(words.encoding);
         if (!input.encoding)
@@ -39,7 +71,7 @@ Result<InputOptions> produce_input(const ProduceWords& words) {
                                                     : words.has_no_header ? "absent"
                                                                           : ""}}) {
         if (text.empty()) continue;
-        if (input.format != EventFormat::csv)
+        if (!is_table(input.format))
             return Error{Errc::invalid_argument,
                          "--no-header, --separator, --decimal and --title-rows need --format csv"};
         if (const Status set = input.table.set(name, text); !set)
@@ -58,6 +90,13 @@ Result<Exit> do_follow(const Call& call, const ProduceWords& words, const Server
     if (const std::string home = call.variable("HOME"); state_home.empty() && !home.empty())
         state_home = home + "/.local/state";
     InputOptions input = TRY(produce_input(words));
+    if (words.declare) {
+        const std::string file = first_file_of(words.files);
+        EventInput first = TRY(EventInput::open({file.empty() ? "/dev/null" : file}, input));
+        Client client(server);
+        const Declaration wanted{options.stream, words.date_order, true, true};
+        if (const auto ended = declare_stream_for(call.console, client, wanted, first, input)) return *ended;
+    }
     os::StopSignals stop = TRY(os::StopSignals::take());
     const Exit exit = TRY(run_follow(
         call.console, server,
@@ -75,16 +114,22 @@ Result<Exit> do_produce(const Call& call, const ProduceWords& words, const Serve
     options.format = TRY(call.format());
     InputOptions reading = TRY(produce_input(words));
     const std::vector<std::string> files = words.files.empty() ? std::vector<std::string>{"-"} : words.files;
-    if (reading.format == EventFormat::csv) {
+    EventInput input = TRY(EventInput::open(files, reading));
+    if (std::ranges::count(files, "-") > 0 && isatty(STDIN_FILENO) != 0) {
+        call.console.say("reading from the terminal; press Ctrl-D to finish");
+    }
+    if (words.declare) {
+        Client client(server);
+        const Declaration wanted{options.stream, words.date_order, files.size() > 1, false, options.dry_run};
+        if (const auto ended = declare_stream_for(call.console, client, wanted, input, reading)) return *ended;
+    }
+    if (is_table(reading.format)) {
         Client client(server);
         Problem problem;
         auto columns = stream_columns(call.console, client, options.stream, options.retry_for_ms, problem);
         if (!columns) return tell_problem(call.console, problem);
         reading.columns = std::move(*columns);
-    }
-    EventInput input = TRY(EventInput::open(files, reading));
-    if (std::ranges::count(files, "-") > 0 && isatty(STDIN_FILENO) != 0) {
-        call.console.say("reading from the terminal; press Ctrl-D to finish");
+        input.change_options(reading);
     }
     os::StopSignals stop = TRY(os::StopSignals::take());
     options.stop_fd = stop.fd();
@@ -94,10 +139,12 @@ Result<Exit> do_produce(const Call& call, const ProduceWords& words, const Serve
 }  // namespace
 
 void declare_produce(Command& weir) {
-    Command& produce = weir.add("produce", "send JSON, CSV, access logs or text to a stream, in order", Effect::write);
+    Command& produce =
+        weir.add("produce", "send JSON, CSV, Parquet, Excel files or logs to a stream, in order", Effect::write);
     produce.help = {
         "STREAM [FILE...|-]",
         "  weir produce orders monday.ndjson.gz tuesday.ndjson.gz\n"
+        "  weir produce sales sales.xlsx --declare\n"
         "  weir produce access --follow /var/log/nginx/access.log --format combined\n",
         "Exit code 7: some lines were rejected. Retries can store an event twice if the stream has no DEDUP KEY,\n"
         "except with --follow.\n"};
@@ -106,7 +153,13 @@ void declare_produce(Command& weir) {
     produce.required("STREAM", &options.stream, "target stream; the first event creates it if it does not exist");
     produce.optional("FILE", &words.files, "one or more files, also compressed; default - (stdin)");
     produce.option("--format", &words.input_format, "FORMAT",
-                   "ndjson (default; any JSON), csv (or by name), combined (access log) or raw (lines)");
+                   "ndjson (any JSON), csv, parquet, xlsx, combined (access log) or raw; default: by name");
+    produce.flag("--declare", &words.declare, "create the stream with columns that fit; --dry-run only prints its SQL");
+    produce.option("--date-order", &words.date_order, "ORDER", "for --declare: dmy or mdy, if 3/5/2026 could be both");
+    produce.option("--each", &words.each, "PATH", "JSON: the array whose elements are the events, such as '$.Records'");
+    produce.flag("--multiline", &words.multiline, "lines of text: make one event of a message and its stack trace");
+    produce.flag("--name-file", &words.name_file, "add the file's path to each event, as source_file");
+    produce.option("--sheet", &words.sheet, "NAME", "xlsx: the sheet to read; default: the first");
     produce.option("--encoding", &words.encoding, "NAME",
                    "such as utf-16, windows-1251, gbk or shift_jis; default: detected");
     produce.option("--separator", &words.separator, "CHAR",

@@ -12,6 +12,11 @@ namespace weir::http {
 
 Answer ingest_answer(const intake::Receipt& receipt);
 
+// These tell a sender whether it still reaches the stream that has its earlier events. They are the same on all nodes,
+// and after a restore.
+std::string public_cluster_id(const shard::Handle& shard);
+std::string public_stream_id(const record::Stream& stream);
+
 // What is kept of an answer under its Idempotency-Key, and how a retry reads it:
 //   version u8 = 1 | status u16 | fingerprint of the body that it answers, hi u64 | lo u64 | the answer's body
 std::string encode_kept_answer(const Answer& answer, const record::Fingerprint& body_print);

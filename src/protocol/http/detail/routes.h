@@ -33,6 +33,9 @@ enum class RouteId : std::uint8_t {
     event,
     histogram,
     resend,
+    proposal,
+    identity,
+    unpack,
     views,
     queries,
     query,
@@ -121,6 +124,7 @@ using Handler = Result<Answer>(const RouteContext&, const Call&, const Parameter
 Handler handle_sql;
 Handler handle_streams, handle_stream, handle_views;
 Handler handle_events, handle_event, handle_histogram, handle_resend;
+Handler handle_proposal, handle_identity, handle_unpack;
 Handler handle_objects, handle_object, handle_put_object, handle_drop_object;
 Handler handle_dashboard, handle_drop_dashboard, handle_share_dashboard, handle_unshare_dashboard,
     handle_shared_dashboard;
@@ -148,6 +152,8 @@ struct Route {
 };
 
 inline constexpr std::size_t sql_body_bytes_max = 1 * limits::mib;  // a statement in JSON, with its parameters
+
+inline constexpr std::size_t sample_body_bytes_max = 5 * limits::mib;  // the beginning of a file
 
 inline constexpr std::size_t object_body_bytes_max = 512 * limits::kib;  // escaped as JSON may
 
@@ -195,6 +201,12 @@ inline constexpr auto routes = std::to_array<Route>({
     data_route(RouteId::histogram, "histogram", "/v1/streams/{stream}/histogram", Scope::stream, handle_histogram),
     {RouteId::resend, "resend", "POST", "/v1/streams/{stream}/dead-letters/resend", Permission::write, Scope::stream,
      Place::pool, handle_resend, sql_body_bytes_max, true},
+    {RouteId::proposal, "proposal", "POST", "/v1/streams/{stream}/proposal", Permission::write, Scope::stream,
+     Place::pool, handle_proposal, sample_body_bytes_max, true},
+    {RouteId::identity, "identity", "GET", "/v1/streams/{stream}/identity", Permission::any_key, Scope::stream,
+     Place::pool, handle_identity},
+    {RouteId::unpack, "unpack", "POST", "/v1/unpack", Permission::write, Scope::filtered, Place::pool, handle_unpack,
+     limits::body_bytes_max},
     data_route(RouteId::views, "views", "/v1/views", Scope::filtered, handle_views),
     data_route(RouteId::queries, "queries", "/v1/queries", Scope::filtered, handle_objects),
     data_route(RouteId::query, "query", "/v1/queries/{query}", Scope::filtered, handle_object),

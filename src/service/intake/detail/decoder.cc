@@ -7,6 +7,7 @@
 #include "cluster/shard_calls.h"
 #include "intake/detail/masker.h"
 #include "record/csv.h"
+#include "record/members.h"
 #include "record/registered_schemas.h"
 #include "replica/dry_run.h"
 #include "sql/tokens.h"
@@ -110,6 +111,25 @@ void warn_of_extra_digits(Work& work, const record::DecodedEvents& events) {
     }
 }
 
+void warn_of_near_members(Work& work, const record::DecodedEvents& events) {
+    constexpr std::size_t named_max = 5;
+    const record::Stream& stream = *work.stream;
+    if (stream.schema.lenient) return;  // nobody chose its columns
+    const std::vector<record::NearMember> near = record::near_members(stream.schema, events, work.json());
+    if (near.empty()) return;
+    std::string message;
+    for (std::size_t i = 0; i < std::min(near.size(), named_max); ++i) {
+        const record::Column& column = stream.schema.columns[near[i].column];
+        append_all(message, i == 0 ? "" : "; ", "column ", column.name, " reads ", column.path_text,
+                   ", but an event has ", near[i].path);
+    }
+    append_all(message, ". Correct the sender, or run ALTER STREAM ", sql::quoted_if_needed(stream.name),
+               " ALTER COLUMN ", sql::quoted_if_needed(stream.schema.columns[near[0].column].name), " SET FROM ",
+               sql::quote_string(near[0].path));
+    work.warnings.push_back({"near_member", std::move(message)});
+    work.has_near_members = true;
+}
+
 // For bodies that never reach the shard although nothing is wrong with them.
 void begin_outcome(Work& work, const shard::Handle& shard) {
     work.outcome.dry_run = work.plan.dry_run;
@@ -205,7 +225,8 @@ Step Decoder::find_stream(Work& work) {
         if (work.plan.has_documents) prefer_document_members(work.json(), work.first);
     }
     work.first.owner = work.plan.owner;
-    if (!work.plan.dry_run && !is_view) return Step::wants_stream;
+    work.creates_stream = !work.plan.dry_run && !is_view;
+    if (work.creates_stream) return Step::wants_stream;
     if (!names_known) return end_with(work, home.not_ready());
     work.is_unmade = true;
     return with_stream(work, stream_to_be(*snapshot, name, work.first));
@@ -336,6 +357,7 @@ Step Decoder::decode(Work& work) {
     }
     add_advice(work, *events);
     warn_of_extra_digits(work, *events);
+    warn_of_near_members(work, *events);
     for (record::Rejection& rejection : events->rejected) {
         if (work.is_masked && work.json().substr(rejection.raw.offset, rejection.raw.size) == Masker::unmaskable)
             Masker::forget_bytes(rejection);

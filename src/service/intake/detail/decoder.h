@@ -36,6 +36,8 @@ struct Work {
     std::vector<std::uint32_t> rejected;               // Receipt::rejected
     record::StreamPtr stream;                          // once it is found or created
     bool is_unmade = false;  // `stream` is only what the first event of a dry run would create
+    bool creates_stream = false;
+    bool has_near_members = false;
     bool is_placed = false;  // shard 0 was asked where the stream belongs
     record::Fingerprint body_print;
     bool has_slow_checks = false;  // that is why it needs another thread

@@ -20,6 +20,7 @@ enum class Wire : std::uint8_t {
     i16 = 4,
     i32 = 5,
     i64 = 6,
+    real = 7,
     binary = 8,
     list = 9,
     structure = 12
@@ -88,7 +89,8 @@ class ThriftReader {
     void fields(const Take& take) {
         int id = 0;
         for (std::uint8_t head = in_.u8(); head != 0; head = in_.u8()) {
-            id = (id + (head >> 4)) & 0xffff;
+            id = (head >> 4 == 0 ? static_cast<int>(number() & 0xffff) : id + (head >> 4)) & 0xffff;
+            is_yes_ = static_cast<Wire>(head & 15) == Wire::yes;
             const std::size_t left = in_.left();
             take(id);
             if (in_.left() == left) skip(static_cast<Wire>(head & 15), 0);
@@ -100,6 +102,7 @@ class ThriftReader {
         for (std::uint64_t left = list_size(in_.u8()); left > 0 && in_.ok(); --left)
             take();
     }
+    bool flag() const { return is_yes_; }  // of the field that `take` is called for
     std::int64_t number() { return read_zigzag(in_); }
     std::string_view binary() { return in_.take(static_cast<std::size_t>(read_varint(in_))); }
 
@@ -110,8 +113,10 @@ class ThriftReader {
 
     void skip(Wire type, int depth) {
         if (depth < depth_max && type == Wire::structure) {
-            for (std::uint8_t head = in_.u8(); head != 0; head = in_.u8())
+            for (std::uint8_t head = in_.u8(); head != 0; head = in_.u8()) {
+                if (head >> 4 == 0) (void)number();
                 skip(static_cast<Wire>(head & 15), depth + 1);
+            }
         } else if (depth < depth_max && type == Wire::list) {
             const std::uint8_t head = in_.u8();
             const std::uint64_t count = list_size(head);
@@ -120,8 +125,8 @@ class ThriftReader {
                 skip(static_cast<Wire>(head & 15), depth + 1);
         } else if (type == Wire::binary) {
             (void)binary();
-        } else if (type == Wire::i8) {
-            (void)in_.u8();
+        } else if (type == Wire::i8 || type == Wire::real) {
+            (void)in_.take(type == Wire::i8 ? 1 : 8);
         } else if (type == Wire::i16 || type == Wire::i32 || type == Wire::i64) {
             (void)number();
         } else if (type != Wire::yes && type != Wire::no) {
@@ -130,6 +135,7 @@ class ThriftReader {
     }
 
     WireReader& in_;
+    bool is_yes_ = false;
 };
 
 }  // namespace weir::parquet::detail

@@ -74,6 +74,8 @@ void CsvValues::choose_mark(std::string_view unclear, std::int64_t line, CsvConv
     } else {
         is_clear = table.shown_mark == own || (own == '.' && table.separator == ',');
         mark_ = is_clear || own == '.' ? own : '\0';
+        // "61,946" has thousands if the column takes only whole numbers, or if commas also separate the fields.
+        if (mark_ == 0 && type_ && (is_integer || table.separator == ',')) mark_ = other;
         is_clear = is_clear && !is_integer;  // whole numbers are more often written 15,000 for fifteen thousand
     }
     if (is_clear && !has_both) return;
@@ -85,16 +87,21 @@ void CsvValues::choose_mark(std::string_view unclear, std::int64_t line, CsvConv
                       number.value_or("text"), "; weir produce --decimal, or decimal in Content-Type, sets the mark"));
 }
 
+char CsvValues::amount_mark(const CsvConventions& table) const {
+    if (table.given_mark != 0) return table.given_mark;
+    return profile_.decimal_mark() != 0 ? profile_.decimal_mark() : table.shown_mark;
+}
+
 // An amount stays text, with its currency, unless the table's decimal mark is needed to read it.
 std::optional<std::string> CsvValues::amount_in(std::string_view text, const CsvConventions& table) const {
-    char mark = table.given_mark;
-    if (mark == 0) mark = profile_.decimal_mark();
-    if (mark == 0) mark = table.shown_mark;
-    std::optional<std::string> number = formatted_number(format_, text, mark);
+    std::optional<std::string> number = formatted_number(format_, text, amount_mark(table));
     return number == formatted_number(format_, text) ? std::nullopt : number;
 }
 
 std::optional<std::string> CsvValues::number_in(std::string_view text, std::int64_t line, CsvConventions& table) {
+    if (format_ == NumberFormat::money) {
+        if (const auto amount = from_accounting(text)) return formatted_number(format_, *amount, amount_mark(table));
+    }
     if (format_ == NumberFormat::money && has_unclear_mark(text)) return amount_in(text, table);
     if (format_ != NumberFormat::plain && !digits_of_formatted(text).empty()) return amount_in(text, table);
     char mark = table.given_mark;
@@ -102,6 +109,8 @@ std::optional<std::string> CsvValues::number_in(std::string_view text, std::int6
         if (!mark_) choose_mark(text, line, table);
         mark = mark_.value_or('\0');
     }
+    // As a JSON number, 4.000E+01 also fits an INTEGER.
+    if (type_ == ColumnType::integer && has_signed_exponent(text) && is_json(text)) return std::string(text);
     if (type_) return column_number_of(text, mark);
     if (!is_plain_number(text)) {
         // It may come after the first rows, which made this a column of numbers.

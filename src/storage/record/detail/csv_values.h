@@ -51,6 +51,7 @@ class CsvValues {
     enum class Kind : std::uint8_t { unknown, text, number, boolean, json, other };
     void choose_kind();
     void choose_mark(std::string_view unclear, std::int64_t line, CsvConventions& table);
+    char amount_mark(const CsvConventions& table) const;
     std::optional<std::string> amount_in(std::string_view text, const CsvConventions& table) const;
     bool append_typed(std::string_view text, std::int64_t line, CsvConventions& table, std::string& json);
 

@@ -223,9 +223,13 @@ std::string empty_key_message(const Column& column) {
 
 std::string future_message(const Column& column, std::int64_t time_ms, std::int64_t now_ms,
                            std::int64_t max_future_ms) {
+    constexpr std::int64_t zone_offset_ms_max = 14 * 3'600'000;
+    const bool may_be_local = time_ms - zone_offset_ms_max - max_future_ms <= now_ms;
     return within_limit(concat(where(column), ": ", format_rfc3339(time_ms), " is more than ",
                                format_duration(max_future_ms), " ahead of the server's clock (", format_rfc3339(now_ms),
-                               "); local times need an offset, or ZONE 'Region/City' at the column"));
+                               may_be_local
+                                   ? "); local times need an offset, or ZONE 'Region/City' at the column"
+                                   : "); if such times are right, raise MAX FUTURE, or declare no EVENT TIME"));
 }
 
 std::string wrong_type_message(const Column& column, const Token& token) {

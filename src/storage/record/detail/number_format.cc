@@ -259,6 +259,18 @@ std::optional<std::string> formatted_number(NumberFormat format, std::string_vie
     return (parts->minus_signs > 0 ? "-" : "") + *number + (is_percent ? "e-2" : "");
 }
 
+std::optional<std::string> from_accounting(std::string_view text) {
+    text = without_spaces(text);
+    const std::size_t open = text.find_first_of("(-");
+    if (open == text.npos || text.size() > formatted_bytes_max) return std::nullopt;
+    const std::size_t close = text[open] == '(' ? text.find(')', open) : open;
+    if (close == text.npos) return std::nullopt;
+    const std::string_view before = without_spaces(text.substr(0, open)),
+                           after = without_spaces(text.substr(close + 1));
+    if (before.empty() == after.empty() || !is_currency(before.empty() ? after : before)) return std::nullopt;
+    return open == close ? "0" : concat("(", before, text.substr(open + 1, close - open - 1), after, ")");
+}
+
 std::string_view digits_of_formatted(std::string_view text) {
     const std::optional<Formatted> parts = split_formatted(text);
     return parts && (parts->has_currency() || parts->has_percent()) ? parts->digits : std::string_view();

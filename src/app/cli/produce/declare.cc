@@ -1,0 +1,132 @@
+#include "cli/produce/declare.h"
+
+#include "base/encodings.h"
+#include "cli/console.h"
+#include "cli/detail/json.h"
+#include "record/proposal.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::cli {
+namespace {
+
+struct SentSample {
+    std::string type = "application/x-ndjson", query, body;
+};
+
+// A table goes as it is, with what the flags say about it. Anything else goes as the events that will be sent.
+Result<SentSample> sample_to_send(const Declaration& wanted, EventInput& input, const InputOptions& options) {
+    const EventInput::Beginning beginning = TRY(input.peek(record::proposal_sample_bytes));
+    SentSample sample;
+    bool is_cut = !beginning.is_whole || wanted.has_more;
+    if (is_table(options.format)) {
+        const record::CsvOptions& table = options.table;
+        sample.type = "text/csv";
+        if (options.encoding) sample.type += concat("; charset=", record::encoding_name(*options.encoding));
+        if (const char mark = table.separator.value_or('\0'); mark != 0)
+            sample.type += mark == '\t' ? "; separator=tab" : concat("; separator=\"\\", mark, "\"");
+        if (table.decimal_mark) sample.type += concat("; decimal=\"", *table.decimal_mark, "\"");
+        if (table.title_rows) sample.type += concat("; title-rows=", *table.title_rows);
+        if (table.has_header) sample.type += *table.has_header ? "; header=present" : "; header=absent";
+        sample.body = beginning.text;
+    } else {
+        InputOptions unnamed = options;
+        unnamed.names_file = false;
+        EventLines lines;
+        FormatReader reader(unnamed, lines);
+        TRY(reader.feed(beginning.text));
+        TRY(beginning.is_whole ? reader.finish() : reader.settle());
+        sample.body = lines.take(SIZE_MAX, record::proposal_sample_bytes, true).body;
+        is_cut = is_cut || !lines.empty();
+        // The server also reads an envelope that is cut off.
+        if (sample.body.empty() || sample.body.size() > record::proposal_sample_bytes) {
+            sample.body = beginning.text.substr(0, record::proposal_sample_bytes);
+            sample.query += "&each=" + percent_encoded(options.each);
+            is_cut = true;
+        }
+    }
+    if (!beginning.types.empty()) sample.body.insert(0, beginning.types + '\n');
+    sample.query = concat("?cut=", is_cut ? "true" : "false", beginning.types.empty() ? "" : "&types=true",
+                          wanted.follows ? "&follow=true" : "", "&date_order=", wanted.date_order,
+                          "&text_column=", options.names_file ? file_member : "", sample.query);
+    return sample;
+}
+
+// Returns what the user has to decide before the stream can be created, or "".
+std::string open_question(const Json& proposal, const InputOptions& options) {
+    if (const std::string envelope = string_of(member(proposal, "envelope")); !envelope.empty() && options.each.empty())
+        return concat("the input is one JSON object, and most of it is the array ", envelope, ". Add --each '",
+                      envelope, "' to store its elements as events, or --each '$' to store the object");
+    if (member(proposal, "statement").is_string()) return {};
+    const std::string date = string_of(member(proposal, "ambiguous_date"));
+    if (date.empty()) return "the first event is larger than 4 MiB, so no columns can be proposed";
+    return concat("nothing shows whether ", date, " begins with the day or the month. Add --date-order dmy or mdy");
+}
+
+void tell_consequences(const Console& console, const Json& proposal) {
+    for (const Json& note : member(proposal, "notes"))
+        console.say("note: ", printable(string_of(note)));
+    for (const Json& column : member(proposal, "columns"))
+        if (member(column, "name") == member(proposal, "event_time") && member(column, "max_future").is_string())
+            console.say("note: ", printable(string_of(member(column, "name"))),
+                        " has times in the future, which MAX FUTURE lets in. If they are local times, give it a ZONE");
+    if (const std::string id = string_of(member(proposal, "id")); !id.empty())
+        console.say("note: for 7 days, an event whose ", printable(id), " is already stored is dropped as a duplicate");
+}
+
+}  // namespace
+
+std::optional<Exit> declare_stream_for(const Console& console, Client& client, const Declaration& wanted,
+                                       EventInput& input, InputOptions& options) {
+    const std::string path = "/v1/streams/" + percent_encoded(wanted.stream);
+    const Client::Outcome present = client.get(path);
+    if (!present.ok() && !(present.is_weir && present.answer.status == 404)) return report(console, present.problem);
+    if (present.ok() && member(member(parse_or_null(present.answer.body), "settings"), "undeclared") == true)
+        return report(console, problem_of(make_error(Errc::conflict, "stream ", wanted.stream,
+                                                     " exists, and nobody declared it. Drop it first, choose another "
+                                                     "name, or send without --declare")));
+    if (present.ok()) {
+        console.say("stream ", wanted.stream, " exists, and keeps its columns");
+        return std::nullopt;
+    }
+    const Result<SentSample> sample = sample_to_send(wanted, input, options);
+    const auto fail = [&console](const std::string& why) {
+        return report(console, {Exit::failed, 0, "", printable(why) + "; nothing was created"});
+    };
+    if (!sample) return fail(sample.error().detail);
+    const SentSample& sent = sample.value();
+    const Client::Outcome proposed = client.post(path + "/proposal" + sent.query, sent.type, sent.body);
+    if (proposed.answer.status == 400) return fail(proposed.problem.detail);
+    if (!proposed.ok()) return report(console, proposed.problem);
+    const Json proposal = parse_or_null(proposed.answer.body);
+    if (const std::string question = open_question(proposal, options); !question.empty()) return fail(question);
+    const std::string statement = string_of(member(proposal, "statement"));
+    if (wanted.dry_run) {
+        console.write(statement + ";\n");
+        tell_consequences(console, proposal);
+        return Exit::ok;
+    }
+    const Client::Outcome created = client.post("/v1/sql", "application/json", to_text(Json{{"query", statement}}));
+    if (!created.ok()) return report(console, created.problem);
+    for (std::string_view left = statement; !left.empty();) {
+        const std::string_view line = left.substr(0, left.find('\n'));
+        console.say(printable(line));
+        left.remove_prefix(std::min(line.size() + 1, left.size()));
+    }
+    tell_consequences(console, proposal);
+    if (member(member(proposal, "table"), "header") == false) options.table.has_header = false;
+    return std::nullopt;
+}
+
+void tell_created(const Console& console, const std::string& stream, const std::string& created) {
+    console.say("note: created the stream ", stream, ", which deletes events ",
+                printable(created.substr(created.find('=') + 1)),
+                " after their arrival. To keep them: weir sql 'ALTER STREAM ", sql::quoted_if_needed(stream),
+                " SET RETAIN FOREVER'");
+    console.say(
+        "note: its fields are all in the column payload. For a column for each, create it with weir produce --declare");
+}
+
+}  // namespace weir::cli

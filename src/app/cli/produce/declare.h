@@ -1,0 +1,31 @@
+// `weir produce --declare`: asks the server for the columns that fit the beginning of the input, and creates the
+// stream.
+#pragma once
+
+#include "cli/client/client.h"
+#include "cli/produce/event_input.h"
+
+#include <optional>
+#include <string>
+
+namespace weir::cli {
+
+struct Console;
+
+struct Declaration {
+    std::string stream;
+    std::string date_order;  // "dmy", "mdy" or ""
+    bool has_more = false;   // other files or lines follow the input
+    bool follows = false;
+    bool dry_run = false;  // the statement is only printed
+};
+
+// Returns an exit code if the command ends here, and has then said why. A stream that exists stays as it is. `options`
+// are those of `input`, and learn whether a table has a header.
+std::optional<Exit> declare_stream_for(const Console& console, Client& client, const Declaration& wanted,
+                                       EventInput& input, InputOptions& options);
+
+// Says what it means that these events have created an undeclared stream. `created` is the header Weir-Created.
+void tell_created(const Console& console, const std::string& stream, const std::string& created);
+
+}  // namespace weir::cli

@@ -1,0 +1,73 @@
+// The hidden command that a server starts for POST /v1/unpack (http/routes/unpack_route.cc). Before it looks at the
+// file, it gives up all files, new sockets and processes.
+#include "base/json_text.h"
+#include "base/limits.h"
+#include "cli/command.h"
+#include "cli/detail/json.h"
+#include "cli/produce/binary_rows.h"
+#include "os/confine.h"
+#include "os/process.h"
+
+#include <array>
+#include <new>
+#include <sys/socket.h>
+#include <unistd.h>
+
+namespace weir::cli {
+namespace {
+
+constexpr std::uint64_t unpack_memory_bytes = 768 * limits::mib;
+
+Result<std::string> unpacked_response(int socket, const std::string& sheet) {
+    std::string file;
+    std::array<char, 64 * limits::kib> piece;
+    for (ssize_t got = 0; (got = ::recv(socket, piece.data(), piece.size(), 0)) > 0;)
+        file.append(piece.data(), static_cast<std::size_t>(got));
+    TRY(os::die_with_parent());
+    TRY(os::limit_memory(unpack_memory_bytes));
+    TRY(os::limit_files(0));
+    TRY(os::restrict_system_calls());
+
+    const bool is_parquet = file.starts_with("PAR1");
+    if (!is_parquet && !is_workbook(file)) {
+        TRY(refuse_binary_format(file));
+        return Error{Errc::corrupt, "this is neither a Parquet file nor an Excel workbook (.xlsx)"};
+    }
+    BinaryRows rows = TRY(BinaryRows::of_bytes(file, is_parquet ? EventFormat::parquet : EventFormat::xlsx, sheet));
+    std::string text;
+    for (std::string more; !(more = TRY(rows.next())).empty();) {
+        if (text.size() + more.size() > limits::body_bytes_max)
+            return Error{Errc::too_large,
+                         "this file unpacks to more than 64 MiB. Use weir produce, which reads files of any size"};
+        text += more;
+    }
+    const std::string head = json_object(
+        {{"content_type", is_parquet ? "application/x-ndjson" : "text/csv; charset=utf-8; separator=\",\"; decimal=."},
+         JsonMember("types", rows.types()).only_if(is_parquet),
+         {"sheets", RawJson{to_text(Json(rows.sheets()))}},
+         {"notes", RawJson{to_text(Json(rows.notes()))}}});
+    text.insert(0, '\1' + head + '\n');
+    return text;
+}
+
+}  // namespace
+
+void declare_unpack_worker(Command& weir) {
+    Command& worker = weir.add("unpack-worker", "");
+    auto& sheet = worker.keep<std::string>();
+    worker.required("SHEET", &sheet, "");
+    worker.action = [&](const Call&) -> Result<Exit> {
+        std::set_new_handler([] { ::_exit(1); });
+        const int socket = os::SpawnOptions().socket_number;
+        Result<std::string> made = unpacked_response(socket, sheet.substr(sheet.find('=') + 1));
+        const std::string response = made ? std::move(made).value() : '\0' + made.error().detail;
+        for (std::string_view left = response; !left.empty();) {
+            const ssize_t sent = ::send(socket, left.data(), left.size(), MSG_NOSIGNAL);
+            if (sent <= 0) ::_exit(1);
+            left.remove_prefix(static_cast<std::size_t>(sent));
+        }
+        ::_exit(0);  // an orderly exit makes system calls that are no longer allowed
+    };
+}
+
+}  // namespace weir::cli

@@ -1,0 +1,253 @@
+#include "record/detail/sampled_values.h"
+
+#include "base/json_cursor.h"
+#include "base/limits.h"
+#include "base/text.h"
+#include "base/utf8.h"
+#include "record/json.h"
+#include "record/json_syntax.h"
+#include "record/members.h"
+
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <set>
+#include <utility>
+
+namespace weir::record {
+namespace {
+
+constexpr std::int64_t rows_shown = 5;
+constexpr std::size_t leading_rows_max = 10, leading_row_bytes_max = 60;
+// An object with more members is probably a map, whose keys are data.
+constexpr std::size_t flattened_members_max = 24, flattened_depth_max = 3;
+constexpr std::size_t sampled_members_max = 2 * limits::columns_max;
+
+// Notes the lines in which events begin.
+class EventRows final : public CsvSink {
+  public:
+    Status take(const CsvRow& row) override {
+        if (!row.fault.empty() && faults++ == 0) first_fault = concat("line ", row.line, ": ", row.fault);
+        if (row.fault.empty() && !row.json.empty()) lines.push_back(row.line);
+        return {};
+    }
+    std::vector<std::int64_t> lines;
+    std::int64_t faults = 0;
+    std::string first_fault;
+};
+
+Result<std::string> sample_text(const Sample& sample) {
+    const auto marked = marked_encoding(sample.bytes);
+    const bool is_json = sample.is_table == false;
+    TextDecoder decoder(marked ? marked : sample.encoding,
+                        is_json ? TextDecoder::StrayBytes::pass : TextDecoder::StrayBytes::stop);
+    std::string text;
+    TRY(decoder.decode(sample.bytes, text));
+    TRY(sample.is_whole ? decoder.finish(text) : decoder.settle(text));
+    if (text.find('\0') != std::string::npos)
+        return Error{Errc::invalid_argument, "this file is not text. For a compressed file, use weir produce"};
+    return text;
+}
+
+// Lets the reader of tables find the layout, and tell events from titles and totals.
+Status find_events(std::string_view text, bool is_whole, const CsvOptions& options, EventRows& rows,
+                   Proposal& proposal) {
+    rows = {};
+    CsvReader reader(options, {}, rows);
+    TRY(reader.feed(text));
+    TRY(is_whole ? reader.finish() : reader.settle());
+    proposal.layout = reader.layout();
+    return {};
+}
+
+void take_header(const CsvSplitter& row, bool has_names, SampledValues& sampled, std::vector<std::size_t>& places) {
+    for (std::size_t i = 0; i < row.size(); ++i) {
+        const std::string label = has_names ? std::string(row.field(i).text) : concat("column", i + 1);
+        if (label.empty() || std::ranges::count(sampled.fields, label, &SampledField::label) > 0) continue;
+        sampled.fields.push_back({label, has_names ? std::vector<PathStep>{{label, -1}} : std::vector<PathStep>()});
+        places.push_back(i);
+    }
+}
+
+std::string leading_row_text(const CsvSplitter& row) {
+    std::string text;
+    for (std::size_t i = 0; i < row.size() && !row.is_blank() && text.size() < leading_row_bytes_max; ++i)
+        append_all(text, i == 0 ? "" : ", ", row.field(i).text);
+    return std::string(cut_utf8(text, leading_row_bytes_max));
+}
+
+Result<SampledValues> sample_table(const Sample& sample, std::string_view text, Proposal& proposal) {
+    EventRows events;
+    if (const Status read = find_events(text, sample.is_whole, sample.table, events, proposal); !read) {
+        CsvOptions headless = sample.table;
+        headless.has_header = false;
+        if (sample.table.has_header || !find_events(text, sample.is_whole, headless, events, proposal))
+            return read.error();
+        proposal.notes.emplace_back("the first row looks like data, so the table is read without a header");
+    }
+    if (events.faults > 0)
+        proposal.notes.push_back(concat(people_count_of(events.faults, "malformed row"), "; ", events.first_fault));
+    SampledValues sampled;
+    if (!proposal.layout) return sampled;
+    const CsvLayout& layout = *proposal.layout;
+    const char mark = sample.table.decimal_mark.value_or('\0');
+    sampled.table = {layout.separator, mark, layout.decimal_mark, {}};
+    const std::size_t told_bytes = separator_line(text).size();
+    text.remove_prefix(told_bytes);
+    CsvSplitter splitter({layout.separator, layout.has_cr_ends}, told_bytes == 0 ? 1 : 2);
+    std::vector<std::size_t> places;  // of the fields in a row
+    std::set<std::size_t> unnamed;    // the places of other fields that have values
+    for (;;) {
+        Result<bool> has_row = splitter.next(text);
+        if (has_row && !has_row.value() && sample.is_whole) has_row = splitter.finish();
+        if (!has_row || !has_row.value()) break;
+        if (proposal.leading_rows.size() < leading_rows_max)
+            proposal.leading_rows.push_back(leading_row_text(splitter));
+        if (splitter.line() == layout.header_line) take_header(splitter, layout.has_header, sampled, places);
+        if (!std::ranges::binary_search(events.lines, splitter.line())) continue;
+        for (std::size_t i = 0, f = 0; i < splitter.size(); ++i) {
+            const std::string_view value = splitter.field(i).text;
+            if (f == places.size() || places[f] != i) {
+                if (!value.empty()) unnamed.insert(i);
+                continue;
+            }
+            SampledField& field = sampled.fields[f++];
+            if (!value.empty()) field.add(value, proposal.rows);
+            field.profile.add(value, splitter.line(), mark);
+        }
+        ++proposal.rows;
+    }
+    std::vector<std::string> lost;
+    lost.reserve(unnamed.size());
+    for (const std::size_t place : unnamed)
+        lost.push_back(std::to_string(place + 1));
+    if (!lost.empty())
+        proposal.notes.push_back(concat("these columns have no name or a repeated one, and are not stored: ",
+                                        join_with(lost, ", "), ". To keep them, rename them in the file"));
+    return sampled;
+}
+
+// Returns the objects of JSON text in any of its layouts. A line that is no JSON is passed over.
+std::vector<std::string_view> top_objects(std::string_view text) {
+    if (Elements array = elements_at(text, {}); array.is_found) return std::move(array.all);
+    std::vector<std::string_view> objects;
+    // A line with an open bracket makes the cursor look at all the rest, so only some are passed over.
+    int broken_left = 100;
+    for (JsonCursor in(text); !in.at_end() && broken_left > 0;) {
+        const std::size_t begin = in.position();
+        const bool is_object = in.peek() == '{';
+        if (const std::string_view value = is_object ? in.skip() : ""; is_json(value)) {
+            objects.push_back(value);
+            continue;
+        }
+        broken_left -= is_object ? 1 : 0;
+        in.seek(std::min(text.find("\n{", begin), text.size()));
+    }
+    return objects;
+}
+
+// One member, with its value in each event that has one.
+struct MemberValues {
+    std::vector<PathStep> path;
+    std::vector<std::pair<std::int64_t, std::string_view>> rows;
+};
+
+// Returns the members of objects in the order in which they first occur, or one more than `count_max` of them.
+std::vector<MemberValues> members_within(const MemberValues& objects, std::size_t count_max) {
+    std::vector<MemberValues> members;
+    std::map<std::string, std::size_t, std::less<>> places;
+    for (const auto& [row, object] : objects.rows) {
+        JsonCursor in(object);
+        for (bool has_more = in.take('{'); has_more; has_more = in.take(',')) {
+            const std::optional<std::string_view> name = in.name();
+            if (!name) break;
+            auto place = places.find(*name);
+            if (place == places.end() && members.size() <= count_max && !name->empty()) {
+                place = places.emplace(*name, members.size()).first;
+                members.push_back({objects.path, {}});
+                members.back().path.push_back({std::string(*name), -1});
+            }
+            const std::string_view value = in.skip();
+            if (place == places.end() || value == "null") continue;
+            auto& rows = members[place->second].rows;
+            if (rows.empty() || rows.back().first != row) rows.emplace_back(row, value);  // the first of a name counts
+        }
+    }
+    return members;
+}
+
+std::string stated_type_of(std::string_view types, const std::string& member) {
+    JsonCursor in(types);
+    for (bool has_more = in.take('{'); has_more; has_more = in.take(',')) {
+        const bool is_it = in.name() == member;
+        const std::optional<std::string_view> type = in.text();
+        if (is_it) return std::string(type.value_or(""));
+    }
+    return {};
+}
+
+std::vector<std::string_view> json_events(const Sample& sample, std::string_view text, Proposal& proposal) {
+    std::vector<std::string_view> events = top_objects(text);
+    const bool is_array = JsonCursor(text).peek() == '[';
+    proposal.has_lines = !is_array && !events.empty() && events[0].find('\n') == std::string_view::npos;
+    if (events.empty() && !is_array) events.push_back(text);  // an envelope that is cut off
+    if (events.size() == 1 && !is_array) proposal.envelope = envelope_path(events[0]);
+    if (!sample.each || sample.each->empty()) return events;
+    std::vector<std::string_view> elements;
+    for (const std::string_view envelope : events)
+        std::ranges::copy(elements_at(envelope, *sample.each).all, std::back_inserter(elements));
+    return elements;
+}
+
+SampledValues sample_json(const Sample& sample, std::string_view text, Proposal& proposal) {
+    MemberValues events;
+    for (const std::string_view event : json_events(sample, text, proposal))
+        if (event.starts_with('{') && is_json(event) && is_shallow_json(event) && is_utf8(event))
+            events.rows.emplace_back(proposal.rows++, event);
+    std::deque<MemberValues> open;
+    std::ranges::move(members_within(events, sampled_members_max), std::back_inserter(open));
+    SampledValues sampled;
+    while (!open.empty()) {
+        const MemberValues member = std::move(open.front());
+        open.pop_front();
+        const std::string stated =
+            member.path.size() == 1 ? stated_type_of(sample.stated_types, member.path[0].name) : "";
+        const bool has_objects = std::ranges::all_of(member.rows, [](const auto& row) { return row.second[0] == '{'; });
+        if (has_objects && stated.empty() && member.path.size() < flattened_depth_max) {
+            const std::vector<MemberValues> inner = members_within(member, flattened_members_max);
+            if (!inner.empty() && inner.size() <= flattened_members_max &&
+                sampled.fields.size() + open.size() + inner.size() <= limits::columns_max / 2) {
+                open.insert(open.begin(), inner.begin(), inner.end());
+                continue;
+            }
+        }
+        SampledField field{"", member.path, stated};
+        for (const PathStep& step : member.path)
+            append_all(field.label, field.label.empty() ? "" : ".", step.name);
+        for (const auto& [row, value] : member.rows)
+            field.add(value, row);
+        sampled.fields.push_back(std::move(field));
+    }
+    return sampled;
+}
+
+}  // namespace
+
+void SampledField::add(std::string_view text, std::int64_t row) {
+    if (row < rows_shown) {
+        first_rows.resize(static_cast<std::size_t>(row));
+        first_rows.emplace_back(text);
+    }
+    const auto [place, is_new] = places.try_emplace(std::string(text), values.size());
+    if (is_new) values.push_back({std::string(text), 0});
+    ++values[place->second].rows;
+}
+
+Result<SampledValues> sample_values(const Sample& sample, Proposal& proposal) {
+    const std::string text = TRY(sample_text(sample));
+    const char first = JsonCursor(text).peek();
+    if (sample.is_table.value_or(first != '{' && first != '[')) return sample_table(sample, text, proposal);
+    return sample_json(sample, text, proposal);
+}
+
+}  // namespace weir::record

@@ -1,0 +1,350 @@
+#include "record/detail/type_trials.h"
+
+#include "base/ascii.h"
+#include "base/json_cursor.h"
+#include "base/number_text.h"
+#include "base/text.h"
+#include "base/utf8.h"
+#include "record/detail/number_format.h"
+#include "record/exact_number.h"
+#include "record/json.h"
+#include "record/json_string.h"
+#include "record/time.h"
+#include "record/time_rule.h"
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <optional>
+
+namespace weir::record {
+namespace {
+
+constexpr std::size_t shown_value_bytes = 80, time_bytes_max = 48;
+constexpr std::int64_t whole_day_ms = 86'400'000, usual_future_ms = 3'600'000;
+constexpr std::int64_t century_begin_ms = 946'684'800'000, century_end_ms = 4'102'444'800'000;
+
+// The places of the types among a column's choices. A type that the file states comes after them.
+enum Tried : std::uint8_t {
+    as_text,
+    as_integer,
+    as_real,
+    as_decimal,
+    as_money,
+    as_percent,
+    as_time,
+    as_serial,
+    as_boolean,
+    as_json
+};
+
+// Returns a value without the quotes and escapes of JSON.
+std::string plain_text(const std::string& value, bool is_table) {
+    if (is_table || !value.starts_with('"')) return value;
+    JsonCursor in(value);
+    return std::string(in.text().value_or(""));
+}
+
+bool is_absent(const std::string& text, bool is_table) {
+    return text.empty() || (is_table && is_missing_word(text));
+}
+
+bool has_name_word(const std::string& label, std::initializer_list<std::string_view> words) {
+    const std::string name = concat("_", snake_name(label), "_");
+    return std::ranges::any_of(words,
+                               [&](std::string_view word) { return name.find(concat("_", word, "_")) != name.npos; });
+}
+
+bool names_time(const std::string& label) {
+    return has_name_word(label,
+                         {"time", "timestamp", "ts", "date", "datetime", "day", "at", "created", "updated", "epoch"});
+}
+
+std::shared_ptr<const TimeRule> rule_of(const std::string& format) {
+    if (format.empty()) return nullptr;
+    auto rule = TimeRule::make(format, "", "");
+    return rule ? std::move(rule).value() : nullptr;
+}
+
+struct FormatFit {
+    std::string format;
+    std::size_t read = 0;  // different values
+};
+
+// Tries each of these ways to write a day, alone and with each way to write a time of day.
+FormatFit best_format(const std::vector<std::string>& texts, const std::vector<std::string>& days) {
+    FormatFit best;
+    for (const std::string& day : days) {
+        for (const char* clock : {"", " %H:%M", " %H:%M:%S", " %H:%M:%S.%f", " %I:%M %p", " %I:%M:%S %p", " %I:%M%p",
+                                  ", %H:%M", ", %H:%M:%S", ", %I:%M %p", ", %I:%M:%S %p", " %H:%M:%S %z"}) {
+            const auto rule = rule_of(day + clock);
+            if (!rule || !rule->read(texts[0])) continue;
+            const auto read = static_cast<std::size_t>(std::ranges::count_if(
+                texts, [&rule](const std::string& text) { return rule->read(text).has_value(); }));
+            if (read > best.read) best = {day + clock, read};
+        }
+    }
+    return best;
+}
+
+// What a field's values look like, whatever type could read them.
+struct Shapes {
+    bool has_containers = false, has_json_numbers = false, has_fractions = false, has_long_fractions = false;
+    bool has_money = false, has_percent = false, has_microseconds = false;
+    bool has_codes = false;  // 5E10, +4930123456 and numbers beyond 64 bits, whose spelling may matter
+    bool are_booleans = true, are_numbers = true, are_digits = true;
+
+    void add(const std::string& value, const std::string& text, bool is_table) {
+        const bool is_token = !is_table && value[0] != '"';
+        has_containers = has_containers || (is_token && (value[0] == '{' || value[0] == '['));
+        has_json_numbers = has_json_numbers || (is_token && (is_digit(value[0]) || value[0] == '-'));
+        are_booleans = are_booleans && (is_table || is_token) && boolean_of(text).has_value();
+        are_numbers = are_numbers && is_plain_number(text);
+        are_digits = are_digits && is_digits(text);
+        if (text.size() > 2 * time_bytes_max || has_containers) return;
+        const bool is_marked = !digits_of_formatted(text).empty();
+        has_percent = has_percent || (is_marked && text.find('%') != text.npos);
+        has_money = has_money || (is_marked && text.find('%') == text.npos) || text.ends_with(')');
+        const bool is_whole = text.find_first_of(".,") == text.npos;
+        has_codes = has_codes ||
+                    (!is_token && is_whole && text.find_first_of("eE") != text.npos && !has_signed_exponent(text)) ||
+                    (text[0] == '+' && is_whole && text.size() > 8) ||
+                    (is_whole && is_plain_number(text) && !number_from<std::int64_t>(text));
+        const std::size_t point = text.rfind('.');
+        if (point == text.npos) return;
+        const std::string_view places =
+            std::string_view(text).substr(point + 1, text.find_first_not_of("0123456789", point + 1) - point - 1);
+        has_microseconds =
+            has_microseconds || (text.find(':') < point && places.find_first_not_of('0', 3) != text.npos);
+    }
+
+    // `number`: the JSON that a column of numbers gets.
+    void add_number(std::string_view number) {
+        constexpr std::size_t real_digits_max = 17;
+        if (number.starts_with('"')) return;
+        const std::size_t exponent = number.find_first_of("eE");
+        if (number.find('.') == number.npos && exponent == number.npos) return;
+        has_fractions = true;
+        const std::size_t first = number.find_first_of("123456789"), last = number.find_last_of("123456789");
+        if (exponent == number.npos && first != number.npos && last - first > real_digits_max)
+            has_long_fractions = true;
+    }
+};
+
+// A schema with a column for each choice, and an event for each value that has a member for each of them.
+class Trials {
+  public:
+    Trials(const SampledField& field, const SampledValues& sampled, const std::string& time_format)
+        : field_(field), table_(sampled.table) {
+        using enum ColumnType;
+        add("TEXT", text);
+        add("INTEGER", integer);
+        add("REAL", real);
+        add_decimal("DECIMAL");
+        add("REAL FORMAT 'money'", real, NumberFormat::money);
+        add("REAL FORMAT 'percent'", real, NumberFormat::percent);
+        add("TIMESTAMP", timestamp).time_rule = rule_of(time_format);
+        add("TIMESTAMP FORMAT 'excel'", timestamp).time_rule = rule_of("excel");
+        add("BOOLEAN", boolean);
+        add("JSON", json);
+        const std::string& stated = field.stated_type;
+        if (stated == "BLOB") add(stated, blob);
+        if (stated == "TIME") add(stated, text).subtype = Subtype::time;
+        if (const auto exact = DecimalType::named(stated); exact && exact->precision != 0) add_decimal(exact->name());
+    }
+
+    void run() {
+        JsonDecoder decoder;
+        ColumnBatch batch;
+        std::string event;
+        for (const SampledField::Value& value : field_.values) {
+            const std::string text = plain_text(value.text, table_.has_value());
+            if (is_absent(text, table_.has_value())) continue;
+            rows += value.rows;
+            shapes.add(value.text, text, table_.has_value());
+            event = "{";
+            for (std::size_t c = 0; c < choices.size(); ++c)
+                append_member(c, value.text, event);
+            event.back() = '}';
+            event.reserve(event.size() + JsonDecoder::padding_bytes);
+            batch.reset(schema_);
+            decoder.decode_stored(schema_, {.bytes = event}, batch);
+            for (std::size_t c = 0; c < choices.size(); ++c) {
+                if (batch.columns[c].present[0] != 0) continue;
+                if (choices[c].rejected == 0) choices[c].first_rejected = cut_utf8(text, shown_value_bytes);
+                choices[c].rejected += value.rows;
+            }
+            if (batch.columns[as_time].present[0] == 0) continue;
+            earliest_ms = std::min(earliest_ms, batch.columns[as_time].number[0]);
+            latest_ms = std::max(latest_ms, batch.columns[as_time].number[0]);
+        }
+    }
+
+    std::vector<TypeChoice> choices;
+    Shapes shapes;
+    std::int64_t rows = 0;
+    std::int64_t earliest_ms = INT64_MAX, latest_ms = INT64_MIN;
+
+  private:
+    Column& add(const std::string& type, ColumnType held_as, NumberFormat format = NumberFormat::plain) {
+        Column& column = schema_.columns.emplace_back();
+        column.name = table_ ? std::to_string(choices.size()) : "0";  // JSON is the same for each type
+        column.path = {{column.name, -1}};
+        column.type = held_as;
+        column.number_format = format;
+        choices.push_back({type, type});
+        if (table_) readers_.emplace_back(field_.label, held_as, format, field_.profile).settle(*table_);
+        return column;
+    }
+
+    void add_decimal(const std::string& type) {
+        Column& column = add(type, ColumnType::real);
+        column.subtype = Subtype::decimal;
+        column.make_exact();
+    }
+
+    void append_member(std::size_t choice, const std::string& value, std::string& event) {
+        if (!table_ && choice > 0) return;
+        append_all(event, "\"", schema_.columns[choice].name, "\":");
+        const std::size_t begin = event.size();
+        if (!table_)
+            event += value;
+        else if (!readers_[choice].append(value, 0, *table_, event))
+            event += "null";
+        if (!table_ || choice == as_real) shapes.add_number(std::string_view(event).substr(begin));
+        event += ',';
+    }
+
+    const SampledField& field_;
+    std::optional<CsvConventions> table_;
+    std::vector<CsvValues> readers_;
+    Schema schema_;
+};
+
+// Returns the type that the values suggest, if it rejects no more than `rejected_max` of them, or else text.
+std::size_t suggested_type(const SampledField& field, const Trials& trials, bool is_table, std::int64_t rejected_max) {
+    const auto fits = [&](Tried type) { return trials.choices[type].rejected <= rejected_max; };
+    const Shapes& shapes = trials.shapes;
+    if (trials.rows == 0) return as_text;
+    if (shapes.has_containers) return as_json;
+    if (shapes.are_booleans) return as_boolean;
+    // A number may also be a count or a duration, so its name has to speak of time.
+    const bool is_numeric = shapes.are_numbers || fits(as_real);
+    const bool is_recent = trials.earliest_ms >= century_begin_ms && trials.latest_ms < century_end_ms;
+    if (fits(as_time) && (!is_numeric || (is_recent && names_time(field.label)))) return as_time;
+    // A sender that puts all numbers in quotes means text.
+    const bool may_be_numbers = is_table || shapes.has_json_numbers;
+    const FieldProfile& profile = field.profile;
+    const bool are_codes = (shapes.has_codes && !shapes.has_fractions) ||
+                           (is_table && shapes.are_digits &&
+                            has_name_word(field.label, {"zip", "zipcode", "postcode", "postal", "plz", "phone"})) ||
+                           (profile.lookalikes > 0 && profile.integers == 0 && profile.lookalikes == profile.numbers);
+    if (may_be_numbers && !are_codes && fits(as_real)) {
+        if (shapes.has_long_fractions) return as_decimal;
+        return !shapes.has_fractions && fits(as_integer) ? as_integer : as_real;
+    }
+    if (shapes.has_money && fits(as_money)) return as_money;
+    return shapes.has_percent && fits(as_percent) ? as_percent : as_text;
+}
+
+std::string date_in_words(std::int64_t ms) {
+    constexpr std::string_view months = "JanFebMarAprMayJunJulAugSepOctNovDec";
+    const std::string day = format_rfc3339(ms);
+    return concat(leading_number<int>(day.substr(8)), " ",
+                  months.substr(3 * (leading_number<std::size_t>(day.substr(5)) - 1), 3), " ", day.substr(0, 4));
+}
+
+}  // namespace
+
+std::string snake_name(std::string_view label) {
+    constexpr std::size_t name_bytes = 60;
+    std::string name;
+    for (std::size_t at = 0; at < label.size();) {
+        const std::size_t size = std::max<std::size_t>(1, utf8_length(label.data() + at, label.size() - at));
+        const char c = label[at];
+        // Characters that begin with C2 or E2 are signs, such as ° and €.
+        const bool is_letter = size == 1 ? is_letter_or_digit(c) : c != '\xC2' && c != '\xE2';
+        const bool begins_word = c >= 'A' && c <= 'Z' && at > 0 && label[at - 1] >= 'a' && label[at - 1] <= 'z';
+        if ((!is_letter || begins_word) && !name.empty() && name.back() != '_') name += '_';
+        if (is_letter) name += folded_name(label.substr(at, size));
+        at += size;
+    }
+    name.resize(cut_utf8(name, name_bytes).size());
+    if (name.ends_with('_')) name.pop_back();
+    return name;
+}
+
+TimeFormats time_formats_of(const SampledField& field, bool is_table) {
+    std::vector<std::string> texts;
+    for (const SampledField::Value& value : field.values) {
+        std::string text = plain_text(value.text.substr(0, 2 * time_bytes_max), is_table);
+        if (is_absent(text, is_table)) continue;
+        if (texts.empty() && (text.size() > time_bytes_max || std::ranges::none_of(text, is_digit))) return {};
+        texts.push_back(std::move(text));
+    }
+    if (texts.empty()) return {};
+    const std::string& first = texts[0];
+    const auto read_freely = static_cast<std::size_t>(
+        std::ranges::count_if(texts, [](const std::string& text) { return parse_time(text).has_value(); }));
+    const std::size_t digits = first.find_first_not_of("0123456789");
+    const char mark = digits == 1 || digits == 2 ? first[digits] : '\0';
+    // 1.2.10 is more likely a version than a date.
+    const bool may_be_short = mark != '.' || names_time(field.label);
+    const auto in_order = [&](const char* one, const char* other) {
+        if (mark != '/' && mark != '-' && mark != '.') return FormatFit();
+        std::vector<std::string> days{concat(one, mark, other, mark, "%Y")};
+        if (may_be_short) days.push_back(concat(one, mark, other, mark, "%y"));
+        return best_format(texts, days);
+    };
+    FormatFit day = in_order("%d", "%m"), month = in_order("%m", "%d");
+    const std::size_t most = std::max(day.read, month.read);
+    if (most > 0 && most >= read_freely) {
+        if (mark == '.' && day.read == most) month.read = 0;
+        if (mark == '.' && read_freely == most && month.read == 0) day.format.clear();
+        const DateOrder order = day.read == month.read ? DateOrder::unknown
+                                : day.read == most     ? DateOrder::day_first
+                                                       : DateOrder::month_first;
+        return {day.read == most ? day.format : month.format, month.read == most ? month.format : day.format, order,
+                first, most == texts.size()};
+    }
+    if (read_freely == texts.size()) return {};
+    std::vector<std::string> days{"%d-%b-%y", "%d-%b-%Y",  "%d %b %Y", "%d %b %y",
+                                  "%b %d %Y", "%b %d, %Y", "%Y/%m/%d", "%Y-%m-%d"};
+    if (names_time(field.label)) days.emplace_back("%Y%m%d");
+    const FormatFit other = best_format(texts, days);
+    return other.read > read_freely ? TimeFormats{other.format, other.format, {}, {}} : TimeFormats();
+}
+
+void try_types(const SampledField& field, const SampledValues& sampled, const TimeFormats& formats, DateOrder order,
+               std::int64_t now_ms, ProposedColumn& column, std::vector<std::string>& notes) {
+    const bool is_table = sampled.table.has_value();
+    const std::string& format = order == DateOrder::month_first ? formats.month_first : formats.day_first;
+    Trials trials(field, sampled, format);
+    trials.run();
+    const auto stated = std::ranges::find(trials.choices, field.stated_type, &TypeChoice::type);
+    const bool is_stated = stated != trials.choices.end() && stated->rejected == 0;
+    column.chosen = is_stated ? static_cast<std::size_t>(stated - trials.choices.begin())
+                              : suggested_type(field, trials, is_table, 0);
+    if (const std::size_t nearly = suggested_type(field, trials, is_table, trials.rows / 10);
+        column.chosen == as_text && nearly != as_text && !is_stated)
+        notes.push_back(concat("column ", column.name, " is TEXT, because ", trials.choices[nearly].type,
+                               " would reject ", people_count(trials.choices[nearly].rejected), " of its ",
+                               people_count(trials.rows), " values, such as \"", trials.choices[nearly].first_rejected,
+                               "\""));
+    if (trials.shapes.has_microseconds) trials.choices[as_time].sql += "(6)";
+    if (!format.empty()) trials.choices[as_time].sql += " FORMAT '" + format + "'";
+    column.choices = std::move(trials.choices);
+    column.values = trials.rows;
+    if (trials.latest_ms > now_ms + usual_future_ms)
+        column.future_days = (trials.latest_ms - now_ms) / whole_day_ms + 1;
+    const auto rule = rule_of(format);
+    for (const std::string& value : field.first_rows) {
+        const std::string text = plain_text(value, is_table);
+        column.first_values.emplace_back(cut_utf8(text, shown_value_bytes));
+        const bool is_settled = order != DateOrder::unknown || formats.order != DateOrder::unknown;
+        const auto ms = rule && !formats.ordered_date.empty() && is_settled ? rule->read(text) : std::nullopt;
+        if (ms) column.first_dates.push_back(date_in_words(*ms));
+    }
+}
+
+}  // namespace weir::record

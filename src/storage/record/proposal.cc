@@ -1,0 +1,132 @@
+#include "record/proposal.h"
+
+#include "base/ascii.h"
+#include "base/limits.h"
+#include "base/number_text.h"
+#include "record/detail/sampled_values.h"
+#include "record/detail/type_trials.h"
+#include "record/members.h"
+
+#include <algorithm>
+#include <array>
+#include <tuple>
+#include <utility>
+
+namespace weir::record {
+namespace {
+
+// A header goes to the column of exactly its name, whatever that column reads. So no name may be another field's label.
+std::string free_name(const SampledField& field, const SampledValues& sampled, const Sample& sample,
+                      const std::vector<ProposedColumn>& earlier) {
+    std::string stem = snake_name(field.label);
+    if (stem.empty() || is_digit(stem[0])) stem.insert(0, "c");
+    std::string name = stem;
+    const auto has_it = [&name](const auto& column) { return same_text(column.name, name); };
+    const auto is_label = [&](const SampledField& other) { return &other != &field && other.label == name; };
+    for (int n = 2; std::ranges::any_of(sample.present, has_it) || std::ranges::any_of(earlier, has_it) ||
+                    std::ranges::any_of(sampled.fields, is_label);
+         ++n)
+        name = concat(stem, "_", n);
+    return name;
+}
+
+// One column whose dates show their order decides for those whose dates do not.
+void settle_date_order(const std::vector<TimeFormats>& formats, DateOrder given, Proposal& proposal) {
+    bool shows_day = false, shows_month = false;
+    for (const TimeFormats& one : formats) {
+        if (!one.reads_all) continue;
+        shows_day = shows_day || one.order == DateOrder::day_first;
+        shows_month = shows_month || one.order == DateOrder::month_first;
+        if (one.order == DateOrder::unknown && proposal.ordered_date.empty()) proposal.ordered_date = one.ordered_date;
+    }
+    proposal.date_order = given;
+    if (given == DateOrder::unknown && shows_day != shows_month)
+        proposal.date_order = shows_day ? DateOrder::day_first : DateOrder::month_first;
+}
+
+// An event without its time is rejected, so the column must have one in each row.
+void choose_event_time(Proposal& proposal) {
+    constexpr auto usual =
+        std::to_array<std::string_view>({"timestamp", "event_time", "time", "ts", "datetime", "created_at", "date"});
+    std::tuple<bool, std::ptrdiff_t> best;
+    for (std::size_t c = 0; c < proposal.columns.size(); ++c) {
+        const ProposedColumn& column = proposal.columns[c];
+        if (column.choices[column.chosen].type != "TIMESTAMP" || column.values < proposal.rows) continue;
+        const std::tuple rank{column.future_days > 0, std::ranges::find(usual, column.name) - usual.begin()};
+        if (proposal.event_time && rank >= best) continue;
+        best = rank;
+        proposal.event_time = c;
+    }
+}
+
+// Whether the values count the rows, as those of the next file will do again.
+bool numbers_rows(const SampledField& field) {
+    const auto number = [&field](std::size_t at) { return number_from<std::int64_t>(field.values[at].text); };
+    return number(0) == 0 || number(0) == 1;
+}
+
+// A DEDUP KEY discards rows, so it is proposed only if the whole file shows that it discards none.
+void choose_id(const Sample& sample, const SampledValues& sampled, Proposal& proposal) {
+    const std::string plural = snake_name(sample.stream);
+    const std::array<std::string, 6> usual{"event_id", "uuid",         "message_id",
+                                           "id",       plural + "_id", plural.substr(0, plural.size() - 1) + "_id"};
+    for (const std::string& name : usual) {
+        const auto column = std::ranges::find(proposal.columns, name, &ProposedColumn::name);
+        if (column == proposal.columns.end() || !column->is_unique || proposal.rows < 2) continue;
+        const auto place = static_cast<std::size_t>(column - proposal.columns.begin());
+        const std::string& type = column->choices[column->chosen].type;
+        if (type != "TEXT" && type != "INTEGER") continue;
+        if (sample.is_whole && !numbers_rows(sampled.fields[place]))
+            proposal.id = place;
+        else
+            proposal.notes.push_back(concat(
+                name, " may be an id, but ",
+                sample.is_whole ? "it may also only number the rows of this file" : "only the first rows were checked",
+                ". If no two events ever share it, make it the DEDUP KEY"));
+        return;
+    }
+}
+
+Result<Proposal> propose_from(const Sample& sample) {
+    Proposal proposal;
+    SampledValues sampled = TRY(sample_values(sample, proposal));
+    if (sampled.fields.empty() && proposal.envelope.empty())
+        return Error{Errc::invalid_argument,
+                     "no events with members were found, so there are no columns to propose. If it is not JSON, name "
+                     "its format"};
+    // One column stays free for the name of the file.
+    if (sampled.fields.size() >= limits::columns_max) {
+        sampled.fields.resize(limits::columns_max - 1);
+        proposal.notes.push_back(concat("only the first ", sampled.fields.size(),
+                                        " fields get a column; the others are stored, and _value has them"));
+    }
+    std::vector<TimeFormats> formats;
+    formats.reserve(sampled.fields.size());
+    for (const SampledField& field : sampled.fields)
+        formats.push_back(time_formats_of(field, sampled.table.has_value()));
+    settle_date_order(formats, sample.date_order, proposal);
+    for (std::size_t f = 0; f < sampled.fields.size(); ++f) {
+        const SampledField& field = sampled.fields[f];
+        ProposedColumn column{field.label, field.path.empty() ? "" : "$",
+                              free_name(field, sampled, sample, proposal.columns)};
+        for (const PathStep& step : field.path)
+            column.path += path_step_text(step.name);
+        column.is_declared = !field.path.empty() && std::ranges::count(sample.present, field.path, &Column::path) > 0;
+        try_types(field, sampled, formats[f], proposal.date_order, sample.now_ms, column, proposal.notes);
+        column.is_unique = column.values == proposal.rows && std::ssize(field.values) == proposal.rows;
+        proposal.columns.push_back(std::move(column));
+    }
+    choose_event_time(proposal);
+    choose_id(sample, sampled, proposal);
+    return proposal;
+}
+
+}  // namespace
+
+Result<Proposal> propose_columns(const Sample& sample) {
+    Result<Proposal> proposal = propose_from(sample);
+    if (!proposal) return Error{Errc::invalid_argument, proposal.error().detail};
+    return proposal;
+}
+
+}  // namespace weir::record

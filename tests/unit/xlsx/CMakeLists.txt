@@ -1,0 +1,2 @@
+room_test(xlsx_test SOURCES cell_text_test.cc
+  USES xlsx record base)
