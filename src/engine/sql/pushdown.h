@@ -35,6 +35,7 @@ struct PushedScan {
         std::string name;
         std::size_t column = 0;
         std::vector<std::string> path;
+        bool is_truth = false;  // json_type(column -> path) instead, but only where that is 'true' or 'false'
     };
     // A deterministic expression over inputs. SQLite can evaluate every one; the kind says where that is not needed.
     struct Term {

@@ -452,6 +452,34 @@ TEST_CASE("pushed scans: every aggregate is computed in the scan") {
     }
 }
 
+TEST_CASE("pushed scans: column files tell true from 1 without the log") {
+    SmallShard shard;
+    const auto stream = shard.add_stream(5, "CREATE STREAM s (ok BOOLEAN, payload JSON FROM '$') PARTITIONS 1");
+    const Choices mixed = {"true", "1", "false", "0", R"("true")", "null", "2.5"};
+    std::vector<TestEvent> events;
+    for (std::size_t i = 0; i < 40; ++i)
+        events.push_back({1, concat(R"({"ok":)", i % 3 == 0 ? "true" : "false", R"(,"n":)", i % 2, R"(,"\u0078":)",
+                                    mixed[i % mixed.size()], R"(,"in":{"deep":)", mixed[i % 2], "}}")});
+    shard.entry(*stream, 1, {{0, events}});
+    shard.commit();
+    BothPaths both(shard);
+    for (const bool has_files : {false, true}) {
+        if (has_files) SteppedCompactor(shard).catch_up();
+        for (const std::string path : {"'ok'", "'n'", "'x'", "'$.in.deep'", "'missing'"}) {
+            const std::string text =
+                concat("CASE json_type(payload -> ", path, ") WHEN 'true' THEN 'yes' WHEN 'false' ",
+                       "THEN 'no' ELSE CAST(payload ->> ", path, " AS TEXT) END");
+            for (const std::string& query : {"SELECT " + text + ", count(*) FROM s GROUP BY 1 ORDER BY 1",
+                                             "SELECT _offset FROM s WHERE " + text + " IN ('yes', '0')"}) {
+                INFO(query);
+                const BothPaths::Answers answers = both.run(query);
+                CHECK(answers.pushed == answers.plain);
+                CHECK((answers.log_records == 0) == has_files);
+            }
+        }
+    }
+}
+
 TEST_CASE("pushed scans: a branch that is not taken neither fails nor warns") {
     SmallShard shard;
     counted_stream(shard, 30);

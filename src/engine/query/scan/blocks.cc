@@ -19,6 +19,7 @@ constexpr Code skipped_rows_min = 2'048;  // fewer are read sooner than the log 
 struct MemberReader {
     std::size_t column = 0;
     std::optional<record::JsonLookUp> look_up;  // none: the column itself
+    bool is_truth = false;
 };
 
 record::JsonLookUp look_up_of(const std::vector<std::string>& path) {
@@ -27,6 +28,12 @@ record::JsonLookUp look_up_of(const std::vector<std::string>& path) {
     for (const std::string& name : path)
         steps.push_back({record::JsonStep::Kind::member, name, 0});
     return record::JsonLookUp(steps);
+}
+
+store::Value truth_of_piece(const record::JsonPiece& piece) {
+    if (piece.kind == record::JsonPiece::Kind::yes) return store::Value::of(std::string_view("true"));
+    return piece.kind == record::JsonPiece::Kind::no ? store::Value::of(std::string_view("false"))
+                                                     : store::Value::null();
 }
 
 const Selection& every_row() {
@@ -62,7 +69,7 @@ BlockReader::BlockReader(StreamTableParts parts, std::vector<store::SourceColumn
     for (const store::SourceColumn& column : columns_)
         keys_.emplace_back(column.name, std::vector<std::string>());
     for (const sql::PushedScan::Member& member : members_)
-        keys_.emplace_back(columns_[member.column].name, member.path);
+        keys_.emplace_back(columns_[member.column].name, member.path, member.is_truth);
     for (const Bound& bound : bounds_) {
         if (static_cast<int>(bound.input) != parts_.stream->schema.event_time || bound.lets_nulls_pass) continue;
         const bool has_equal = (bound.orders & order_bit(0)) != 0;
@@ -186,7 +193,8 @@ Status BlockReader::load_from_log(Block& block, const std::function<Status()>& g
         if (block.inputs[input] || is_position(input) || (block.file && block.file->has(keys_[input]))) continue;
         MemberReader reader{input, std::nullopt};
         if (input >= columns_.size())
-            reader = {members_[input - columns_.size()].column, look_up_of(members_[input - columns_.size()].path)};
+            reader = {members_[input - columns_.size()].column, look_up_of(members_[input - columns_.size()].path),
+                      keys_[input].is_truth};
         used[reader.column] = true;
         targets.emplace_back(&block.inputs[input].emplace(), std::move(reader));
         targets.back().first->codes.resize(block.stretch.rows());
@@ -202,7 +210,7 @@ Status BlockReader::load_from_log(Block& block, const std::function<Status()>& g
                 padded.assign(value.text).append(record::JsonLookUp::padding_bytes, '\0');
                 const record::JsonPiece piece = reader.look_up->find({padded.data(), value.text.size()});
                 if (piece.kind == record::JsonPiece::Kind::malformed) return Error{Errc::unsupported, "malformed JSON"};
-                value = store::value_of_piece(piece, scratch);
+                value = reader.is_truth ? truth_of_piece(piece) : store::value_of_piece(piece, scratch);
             }
             vector->codes[row] = vector->append(value);
             block.text_bytes += value.text.size();

@@ -87,6 +87,7 @@ struct BuiltInput {
     std::vector<std::string> path;
     std::string key;                               // the last name of the path, as it was first written
     std::array<parquet::ChunkBuilder, 3> by_type;  // integers, reals, texts
+    parquet::ChunkBuilder truths;                  // of a member: where it is true or false
     bool is_stored = true;
     std::size_t last_row = SIZE_MAX;
     std::vector<BuiltInput*> members;
@@ -105,7 +106,9 @@ struct BuiltInput {
         std::exchange(twin, nullptr)->twin = nullptr;
     }
     void leave_in_log() {
-        if (std::exchange(is_stored, false)) by_type = {};
+        if (!std::exchange(is_stored, false)) return;
+        by_type = {};
+        truths = {};
     }
     void add(std::size_t row, const store::Value& value) {
         if (value.type == store::ValueType::blob || value.text.size() > stored_text_bytes_max) leave_in_log();
@@ -167,6 +170,8 @@ class ColumnFileBuilder {
                 for (const parquet::ChunkBuilder& chunk :
                      (input.twin && inputs == &members_ ? *input.twin : input).by_type)
                     bytes += chunk.values() > 0 ? chunk.memory_bytes() : 0;
+        for (const BuiltInput& member : members_)
+            bytes += member.truths.values() > 0 ? member.truths.memory_bytes() : 0;
         return bytes < column_file_bytes_max;
     }
 
@@ -182,6 +187,7 @@ class ColumnFileBuilder {
         for (BuiltInput& input : plain_)
             metadata_.emplace_back(InputKey(columns_[input.column].name, {}).text, store_values(input));
         store_members();
+        metadata_.emplace_back(truth_mark, "");
         parquet::Writer writer(std::move(fields_), parquet::Layout::checked);
         writer.set_metadata(std::string(column_file_kind), std::string(column_file_version));
         for (auto& [key, value] : metadata_)
@@ -216,6 +222,9 @@ class ColumnFileBuilder {
                     member->leave_in_log();
                 } else {
                     add_to_member(*member, store::value_of_piece(value, scratch_));
+                    if (member->is_stored &&
+                        (value.kind == record::JsonPiece::Kind::yes || value.kind == record::JsonPiece::Kind::no))
+                        member->truths.add_text(rows_, value.raw);
                 }
             }
         }
@@ -271,12 +280,24 @@ class ColumnFileBuilder {
             for (BuiltInput& member : members_) {
                 if (member.column != root.column) continue;
                 const std::string place = store_values(member);
-                for (const std::string& name : names)
-                    metadata_.emplace_back(InputKey(name, member.path).text, place);
+                const std::string truths = store_truths(member);
+                for (const std::string& name : names) {
+                    const InputKey key(name, member.path);
+                    metadata_.emplace_back(key.text, place);
+                    if (!truths.empty()) metadata_.emplace_back(concat(key.text, truth_mark), truths);
+                }
             }
             for (const std::string& name : names)
                 if (root.lists_all_members) metadata_.emplace_back(InputKey(name, {""}).others, "");
         }
+    }
+
+    // Returns the number of the column. Empty: the member is never true or false, or it is not stored.
+    std::string store_truths(BuiltInput& member) {
+        if (!member.is_stored || member.truths.values() == 0) return {};
+        fields_.push_back({concat("truths:", chunks_.size()), parquet::Type::text});
+        chunks_.push_back(member.truths.take(rows_));
+        return std::to_string(chunks_.size() - 1);
     }
 
     // Returns the input's value in the metadata.

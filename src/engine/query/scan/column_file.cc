@@ -71,7 +71,8 @@ std::vector<ColumnFileName> list_column_files(os::Disk& disk, const std::string&
     return files;
 }
 
-InputKey::InputKey(std::string_view column, const std::vector<std::string>& path) : text(sql::quoted_name(column)) {
+InputKey::InputKey(std::string_view column, const std::vector<std::string>& path, bool of_truth)
+    : text(sql::quoted_name(column)), is_truth(of_truth) {
     if (!path.empty()) others = text + ".*";
     for (const std::string& name : path)
         text += "." + sql::quoted_name(name);
@@ -94,15 +95,29 @@ Result<ColumnFile> ColumnFile::open(os::Disk& disk, const std::string& dir, cons
 
 std::optional<std::vector<std::size_t>> ColumnFile::columns_of(const InputKey& key) const {
     using Entry = std::pair<std::string, std::string>;
-    auto entry = std::ranges::find(footer_.metadata, key.text, &Entry::first);
-    if (entry == footer_.metadata.end()) entry = std::ranges::find(footer_.metadata, key.others, &Entry::first);
+    const auto find = [this](std::string_view name) {
+        return std::ranges::find(footer_.metadata, name, &Entry::first);
+    };
+    const auto truths = key.is_truth ? find(concat(key.text, truth_mark)) : footer_.metadata.end();
+    auto entry = truths != footer_.metadata.end() ? truths : find(key.text);
+    if (entry == footer_.metadata.end()) entry = find(key.others);
     if (entry == footer_.metadata.end() || entry->second == input_in_log) return std::nullopt;
     std::vector<std::size_t> columns;
     for (std::string_view rest = entry->second; !rest.empty();) {
         columns.push_back(take_leading<std::size_t>(rest));
         if (columns.back() >= footer_.columns.size()) return std::nullopt;
     }
-    return columns;
+    if (!key.is_truth || entry == truths) return columns;
+    // In an older file, only the log tells what a 0 or a 1 was.
+    const auto may_be_truth = [this](std::size_t column) {
+        const parquet::Physical type = footer_.columns[column].type;
+        const parquet::ColumnStatistics& known = footer_.row_groups[0].chunks[column].statistics;
+        return value_type_of(type) == store::ValueType::integer &&
+               (!known.min || !known.max ||
+                (bound_of(type, *known.min).integer <= 1 && bound_of(type, *known.max).integer >= 0));
+    };
+    if (find(truth_mark) == footer_.metadata.end() && std::ranges::any_of(columns, may_be_truth)) return std::nullopt;
+    return std::vector<std::size_t>();
 }
 
 Result<Vector> ColumnFile::read(const InputKey& key) const {

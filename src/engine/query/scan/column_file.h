@@ -18,6 +18,11 @@
 //   "payload"."coupon"               NULL in every row
 //   "payload"."items"         log    not stored: an object or array, long text, or too rare
 //   "payload".*                      every member of "payload" that is not listed is NULL in every row
+//
+// A member's true and false are stored as 1 and 0. What tells them from numbers is an input of its own:
+//
+//   "payload"."paid"?         7      the text true or false where the member is that, and else NULL
+//   ?                                every other member is never true or false. Version 0.3 wrote neither key
 #pragma once
 
 #include "apply/tables.h"
@@ -41,7 +46,7 @@
 namespace weir::query {
 
 inline constexpr std::string_view column_file_kind = "weirhouse columns", column_file_version = "1";  // in the metadata
-inline constexpr std::string_view input_in_log = "log";
+inline constexpr std::string_view input_in_log = "log", truth_mark = "?";
 
 struct ColumnFileName {
     std::int64_t from = 0, to = 0;
@@ -67,9 +72,10 @@ std::uint32_t stamp_of(const std::vector<log::SegmentName>& rewritten, std::int6
 std::vector<ColumnFileName> list_column_files(os::Disk& disk, const std::string& dir);
 
 struct InputKey {
-    InputKey(std::string_view column, const std::vector<std::string>& path);
+    InputKey(std::string_view column, const std::vector<std::string>& path, bool of_truth = false);
     std::string text;
-    std::string others;  // of a member: the key of its column's other members
+    bool is_truth = false;  // see sql::PushedScan::Member
+    std::string others;     // of a member: the key of its column's other members
 };
 
 class ColumnFile {

@@ -98,6 +98,18 @@ ScanNode operand_at(ScanNode node, std::size_t index) {
     return &node->args[index]->bare();
 }
 
+// Says whether it is a CASE that compares json_type(x) with nothing but 'true' and 'false'. The PostgreSQL port reads
+// members as text in this way.
+bool asks_for_truth(ScanNode node) {
+    if (node->kind != NodeKind::choice || !node->has_subject) return false;
+    if (const ScanNode type = operand_at(node, 0); !type->is_call("json_type") || type->args.size() != 1) return false;
+    for (std::size_t i = 1; i + 1 < node->args.size(); i += 2)
+        if (const ScanNode word = operand_at(node, i);
+            word->kind != NodeKind::string || (word->text != "true" && word->text != "false"))
+            return false;
+    return true;
+}
+
 // The longest time in which a format of strftime() gives one text.
 std::int64_t grain_of_format(std::string_view format) {
     std::int64_t grain_ms = grain_hour_ms;
@@ -180,6 +192,7 @@ ScanTerms::ScanTerms(ScannedTable table, const PushdownCatalog& catalog, PushedS
             facts.has_collation = facts.has_collation || facts_.at(child).has_collation;
         }
         find_member(node);
+        if (asks_for_truth(node)) find_truth(operand_at(node, 0));
     }
 }
 
@@ -216,6 +229,15 @@ void ScanTerms::resolve(ScanNode node) {
     }
 }
 
+void ScanTerms::find_truth(ScanNode type) {
+    const Facts& json = facts_.at(operand_at(type, 0));
+    if (json.root == none || json.is_member || json.path.empty()) return;
+    Facts& facts = facts_.at(type);
+    facts.root = json.root;
+    facts.path = json.path;
+    facts.is_member = facts.is_truth = true;
+}
+
 void ScanTerms::find_member(ScanNode node) {
     const bool is_call = node->is_call("json_extract") && node->over == nullptr;
     if ((!is_call && !node->is(NodeOp::member) && !node->is(NodeOp::member_value)) || node->args.size() != 2) return;
@@ -249,10 +271,11 @@ std::size_t ScanTerms::input_of(ScanNode node) {
     if (!facts.is_member) return facts.column;
     std::size_t known = 0;
     while (known < scan_.members.size() &&
-           (scan_.members[known].column != facts.root || scan_.members[known].path != facts.path))
+           (scan_.members[known].column != facts.root || scan_.members[known].path != facts.path ||
+            scan_.members[known].is_truth != facts.is_truth))
         ++known;
     if (known == scan_.members.size())
-        scan_.members.push_back({concat(scan_.name, " member ", known), facts.root, facts.path});
+        scan_.members.push_back({concat(scan_.name, " member ", known), facts.root, facts.path, facts.is_truth});
     return table_.shape.columns.size() + known;
 }
 

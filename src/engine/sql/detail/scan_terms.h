@@ -55,7 +55,8 @@ class ScanTerms {
         std::size_t item = none;    // it names this item of the SELECT
         std::size_t root = none;    // it reads `path` out of this JSON column
         std::vector<std::string> path;
-        bool is_member = false;  // with ->>
+        bool is_member = false;  // with ->>, or as `is_truth` says
+        bool is_truth = false;   // see PushedScan::Member
         bool is_own = true;      // it follows from a row of the table alone
         bool has_input = false, has_collation = false;
         bool is_aggregate = false;
@@ -88,6 +89,7 @@ class ScanTerms {
   private:
     void resolve(ScanNode node);
     void find_member(ScanNode node);
+    void find_truth(ScanNode type);
     std::size_t input_of(ScanNode node);
     std::vector<ScanNode> inputs_in(ScanNode node) const;
     std::size_t add_term(ScanNode node, const std::string& sql, PushedScan::Term::Kind kind,
