@@ -6,6 +6,9 @@
 #include "query/view_db.h"
 #include "sql/tokens.h"
 
+#include <map>
+#include <utility>
+
 namespace weir::query {
 namespace {
 
@@ -39,6 +42,59 @@ void add_column_row(OwnedRows& rows, const std::string& table, const std::string
                     number_or_null(is_not_null ? 1 : 0), text_or_null(kind), number_or_null(oid)});
 }
 
+// Finds the types that the columns of plain views have now. A view stores only those that results show.
+class PlainShapes {
+  public:
+    // `views`: rows of sys.plain_views, which outlive this object.
+    PlainShapes(const OwnedRows& views, sql::FindShape find_table) : find_table_(std::move(find_table)) {
+        for (const OwnedRow& view : views)
+            views_[lower_ascii(view[0].text)].row = &view;
+    }
+
+    // Returns null for a name that is unknown in this shard.
+    // NOLINTNEXTLINE(misc-no-recursion): at most depth_max deep
+    const sql::TableShape* find(std::string_view name) {
+        constexpr std::size_t sql_column = 1, names_column = 2, types_column = 5, depth_max = 8;
+        const auto known = views_.find(lower_ascii(name));
+        if (known == views_.end()) return find_table_(name);
+        const OwnedRow& row = *known->second.row;
+        sql::TableShape& shape = known->second.shape;
+        if (!shape.name.empty()) return &shape;
+        if (depth_ > depth_max) return nullptr;
+        // It has the columns that it had when it was created, each as a name, a type and a comma.
+        shape.name = row[0].text;
+        const auto tokens = sql::tokenize(row[types_column].text);
+        std::string names;
+        for (std::size_t i = 0; tokens && i + 2 < tokens.value().size(); i += 3) {
+            shape.columns.emplace_back(sql::token_value(tokens.value()[i]), tokens.value()[i + 1].text);
+            append_all(names, i == 0 ? "" : ", ", tokens.value()[i].text);
+        }
+        const std::string text = concat("WITH \"plain view\"", row[names_column].text, " AS (", row[sql_column].text,
+                                        "\n) SELECT ", names, " FROM \"plain view\"");
+        bool knows_all = true;
+        ++depth_;
+        const auto bound = sql::rewrite_query(text, [&](std::string_view read) {
+            const sql::TableShape* found = find(read);
+            knows_all = knows_all && found != nullptr;
+            return found;
+        });
+        --depth_;
+        for (std::size_t i = 0; bound && knows_all && i < shape.columns.size(); ++i)
+            if (i < bound.value().column_types.size() && !bound.value().column_types[i].empty())
+                shape.columns[i].second = bound.value().column_types[i];
+        return &shape;
+    }
+
+  private:
+    struct View {
+        const OwnedRow* row = nullptr;
+        sql::TableShape shape;  // without a name until it is asked for
+    };
+    const sql::FindShape find_table_;
+    std::map<std::string, View> views_;  // by name in lower case
+    std::size_t depth_ = 0;
+};
+
 }  // namespace
 
 Result<OwnedRows> CatalogReader::column_rows() {
@@ -54,14 +110,11 @@ Result<OwnedRows> CatalogReader::column_rows() {
             add_column_row(rows, name, kind, table.shape.columns[i].first, table.shape.columns[i].second,
                            !table.object.is_view && is_never_null(table.stream->schema, i));
     }
-    // A plain view has the columns that it had when it was created, each as a name, a type and a comma.
-    constexpr std::size_t types_column = 5;
-    for (const OwnedRow& view : TRY(plain_views_in_scope(find_stored_table("sys.plain_views")->select))) {
-        const std::vector<sql::Token> tokens = TRY(sql::tokenize(view[types_column].text));
-        for (std::size_t i = 0; i + 2 < tokens.size(); i += 3)
-            add_column_row(rows, view[0].text, "view", sql::token_value(tokens[i]), std::string(tokens[i + 1].text),
-                           false);
-    }
+    const OwnedRows views = TRY(plain_views_in_scope(find_stored_table("sys.plain_views")->select));
+    PlainShapes shapes(views, [this](std::string_view name) { return find(name); });
+    for (const OwnedRow& view : views)
+        for (const auto& [name, type] : shapes.find(view[0].text)->columns)
+            add_column_row(rows, view[0].text, "view", name, type, false);
     return rows;
 }
 

@@ -9,6 +9,7 @@
 #include "statement/detail/plain_views.h"
 #include "statement/detail/replacing.h"
 #include "statement/detail/run.h"
+#include "statement/detail/untyped_columns.h"
 #include "statement/freshness.h"
 #include "statement/other_shards.h"
 #include "statement/schemas.h"
@@ -308,6 +309,7 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     if (writes) TRY(check_disk_space(run.context));
     Outcome outcome = changed(run, catalog.create(create));
     if (!create.joins.empty()) warn_of_join_keys(run, create.name, outcome);
+    if (writes) warn_of_untyped_columns(run, create.name, create.query.sql, outcome);
     const record::StreamPtr source = catalog.snapshot()->source(create.stream);
     if (create.is_row_view || (source != nullptr && source->is_table())) return outcome;
     warn_of_members(run, as_written, outcome);

@@ -6,6 +6,7 @@
 #include "query/explain.h"
 #include "sql/tokens.h"
 #include "statement/detail/placement.h"
+#include "statement/detail/untyped_columns.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -196,6 +197,7 @@ Outcome perform(const Run& run, const sql::CreatePlainView& create) {
     body.back() = std::move(columns);
     Outcome outcome = changed(run, run.context.catalog.put_object(kind_of_plain_views(), view.name, std::move(body)));
     if (outcome.summary) outcome.summary.value().warnings = std::move(described.value().warnings);
+    warn_of_untyped_columns(run, view.name, view.sql, outcome);
     return outcome;
 }
 
