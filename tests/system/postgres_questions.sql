@@ -1,4 +1,6 @@
--- Questions that test_postgres_dialect.py asks of PostgreSQL and of us. Each ends with a semicolon and an empty line.
+-- Questions that test_postgres_dialect.py asks of PostgreSQL and of us, in each of three zones. Each ends with a
+-- semicolon and an empty line. The answers must be equal, unless a comment before the question says "Not supported", or
+-- "Differs:" and then the words with which the manual says so.
 
 SELECT -2 ^ 2, 2 * 3 ^ 2, 1 + 2 || 'a', 1 < 2 IS TRUE, NOT 1 = 2, 1=-1, 5 % 3, 5.5 % 2, 1 << 2 + 1, - -3, 7 / 2.0, -7
   / 2;
@@ -47,11 +49,11 @@ SELECT DATE '2026-03-01' - DATE '2026-02-01', DATE '2026-03-01' + 1, DATE '2026-
   TIME '10:30', to_timestamp(1000000000), current_date = now()::date, '2026-03-01T10:00:00Z'::timestamptz AT TIME ZONE
   '+02';
 
-SET TIME ZONE 'Europe/Berlin'; SELECT id, at + INTERVAL '1 day', at + INTERVAL '24 hours', at::text, at::timestamp,
+SELECT id, at + INTERVAL '1 day', at + INTERVAL '24 hours', at::text, at::timestamp,
   at::time, to_char(at, 'HH24:MI'), at::date::timestamptz, extract(epoch from at::date), date_trunc('month', at), at >
   DATE '2026-03-29', date(at), extract(dow from at) FROM kinds ORDER BY 1;
 
-SET TIME ZONE 'Asia/Kolkata'; SELECT at::text, date_trunc('hour', at), date_trunc('day', at, 'UTC'), date_trunc('day',
+SELECT at::text, date_trunc('hour', at), date_trunc('day', at, 'UTC'), date_trunc('day',
   at AT TIME ZONE 'UTC') FROM kinds ORDER BY id;
 
 SELECT date_bin('7 minutes', at, '2000-01-01 00:01'), date_bin('1 week', at, '2001-01-01') FROM kinds ORDER BY id;
@@ -134,3 +136,166 @@ SELECT d #>> '{404,1}', d #> '{404,-2}', d #>> '{404,2}', jsonb_extract_path_tex
   '{"404": [{"7": true}, "b"]}'::jsonb AS d) k;
 
 SELECT trunc(0.29, 2), trunc(-8.2, 2), trunc(1.159, 2), trunc(1234, -2);
+
+SELECT * FROM generate_series('2026-01-01'::date, '2026-06-01'::date, '1 month');
+
+SELECT d, count(id) FROM generate_series(date_trunc('day', TIMESTAMPTZ '2026-03-27 12:00'), '2026-03-31', '1 day') d
+  LEFT JOIN kinds ON date_trunc('day', at) = d GROUP BY d ORDER BY d;
+
+SELECT * FROM generate_series(TIMESTAMPTZ '2026-10-23 02:30', '2026-10-27', '1 day') WITH ORDINALITY;
+
+SELECT * FROM generate_series(TIMESTAMPTZ '2026-03-28', '2026-04-02', '24 hours') a UNION ALL SELECT * FROM
+  generate_series(TIMESTAMPTZ '2026-03-28 02:30', '2026-04-02', '1 day 2 hours') UNION ALL SELECT * FROM
+  generate_series(TIMESTAMPTZ '2026-04-06', '2026-03-01', '-1 week') UNION ALL SELECT * FROM
+  generate_series(TIMESTAMPTZ '2026-01-31', '2026-06-01', INTERVAL '1 month 1 day') UNION ALL SELECT * FROM
+  generate_series(TIMESTAMPTZ '2026-01-01', '2027-01-01', 3 * INTERVAL '1 month');
+
+SET TIME ZONE 5.5; SELECT * FROM generate_series('2026-01-01'::date, '2026-06-01'::date, '1 month');
+
+SELECT t, t + INTERVAL '1 day 2 hours', t - INTERVAL '1 month 3 hours', t + INTERVAL '1 w', t + 2 * INTERVAL '1 day', t
+  + INTERVAL '1.5 days', t + INTERVAL '1 day ago' FROM (VALUES (TIMESTAMPTZ '2026-03-28 01:30'), ('2026-10-24 02:30'),
+  ('2026-10-25 02:30'), ('2026-03-29 02:30')) v(t) ORDER BY 1;
+
+SELECT t::timestamptz, t AT TIME ZONE 'America/New_York' FROM (VALUES (TIMESTAMP '2026-10-25 02:30'),
+  ('2026-10-25 01:30'), ('2026-03-29 02:30'), ('2026-03-29 01:30'), ('2026-11-01 01:30')) v(t) ORDER BY t;
+
+SELECT date_trunc('year', at) AS "At", count(*) FROM kinds GROUP BY "At" ORDER BY "At";
+
+SELECT -id AS "Id", id % 2 AS "N" FROM kinds ORDER BY id;
+
+SELECT (SELECT count(*) FROM kinds WHERE id < "Id") FROM (SELECT 3 AS "Id") k;
+
+SELECT a.*, "A".x FROM (SELECT 1 AS x) a, (SELECT 2 AS x) "A";
+
+SELECT t::date, t::timestamp, t::timestamptz, (jsonb_build_object('t', t) ->> 't')::date AS member FROM (VALUES
+  ('2026-01-01T08:00:00+09:00'), ('2026-01-01 23:30:00.5-0800'), ('2026-07-01 00:30'), ('2026-07-01'),
+  ('2026-07-01T23:30:00Z'), (NULL)) v(t) ORDER BY t;
+
+SELECT t::time FROM (VALUES ('2026-01-01 08:00:00+09:00'), ('23:30:00.5'), ('23:30+02')) v(t) ORDER BY 1;
+
+SELECT at::timestamp(0), at::timestamptz(1), CAST(at AS timestamp(2) with time zone), '2026-01-01 10:00:00.5'::timestamp(0),
+  '10:00:00.67'::time(0), '1.5 seconds'::interval(0), name::char, name::varchar(2) FROM kinds WHERE id <> 2 ORDER BY id;
+
+SELECT at::timestamptz(0) FROM kinds ORDER BY id;
+
+SELECT paid, id % 2, name, count(*) FROM kinds GROUP BY ROLLUP ((paid, id % 2), name);
+
+SELECT E'a\nb' ~ 'a.b', regexp_replace(E'a\nb', 'a.b', 'x'), substring(E'a\nb' from 'a.*'), E'a\nb' ~ ('a' || name ||
+  '.b'), regexp_replace(E'a\nb', 'a.b', 'x', 'm') FROM kinds WHERE id = 2;
+
+SELECT id, d ->> 'v', d ->> 'v' IN ('true', '0') FROM (VALUES (1, '{"v": true}'::jsonb), (2, '{"v": 1}'), (3,
+  '{"v": 0}')) v(id, d) ORDER BY 1;
+
+SELECT row_to_json(k), to_jsonb(k.*) ->> 'at' FROM kinds k ORDER BY id;
+
+SELECT json_agg(t), array_to_json(array_agg(t)), jsonb_agg(ROW(id, big)), count(t), count(DISTINCT (big, day)) FROM
+  (SELECT id, id > 2 AS big, at::date AS day, at::timestamp AS wall, ARRAY[id] AS ids, at - at AS d FROM kinds ORDER BY
+  id) t;
+
+SELECT a.id, json_agg(b), count(b), count(b.*), bool_and(b IS NULL) FROM kinds a LEFT JOIN (SELECT id, name FROM kinds)
+  b ON b.id = a.id + 2 GROUP BY 1 ORDER BY 1;
+
+SELECT json_build_object('row', t, 'n', 1), row_to_json(t) -> 'r' FROM (SELECT 1 a, 2 b, 3 c, 4 d, 5 e, 6 f, 7 g, 8 h, 9
+  i, 10 j, 11 k, 12 l, 13 m, 14 n, 15 o, true p, 'x' "q.1", '[1]'::jsonb r, NULL s) t;
+
+SELECT id, (at, id) > ('2026-03-29T00:30:00.123Z', 0), (paid, n, id) <= (true, 2, 4), ROW(n, name) = ROW(2, '50%'), (n,
+  id) <> (2, 3), (n, id) IS DISTINCT FROM (NULL, 3), (n, id) IS NULL, (n, id) IS NOT NULL, (id, n) BETWEEN (1, 0) AND
+  (4, 1) FROM kinds ORDER BY id;
+
+SELECT id, (id, name) IN ((2, ''), (3, 'x')), (at::date, n) NOT IN (('2026-03-30', 2), ('2026-03-29', 2)), (price, at)
+  IN ((0.1, '2026-03-29T00:30:00.123Z')), (price::numeric, id) IN ((-2.50, 4)) FROM kinds ORDER BY id;
+
+SELECT age(a, b)::text, age(b, a)::text, extract(year FROM age(a, b)), date_part('month', age(a, b)), extract(day FROM
+  age(a, b)), extract(epoch FROM age(a, b)), age(a, b) > INTERVAL '18 years', age(a, b) < '40 days', b + age(a, b) FROM
+  (VALUES (TIMESTAMPTZ '2026-03-01', TIMESTAMPTZ '2026-01-31 10:00'), ('2026-07-15 08:00:00.25', '1990-02-28 09:00'),
+  ('2026-03-30', '2026-03-28'), (NULL, '2026-01-01')) v(a, b) ORDER BY age(a, b);
+
+SELECT min(a)::text, max(a)::text, sum(a)::text, avg(a)::text, (max(a) * 2 - INTERVAL '1 day')::text, (-max(a))::text,
+  age(current_date)::text FROM (SELECT age(DATE '2026-06-10', d) AS a FROM (VALUES (DATE '2026-01-01'), ('2024-06-08'))
+  v(d)) t;
+
+SELECT make_date(2026, id::int, 28), make_date(2026, NULL, 1), make_time(8, id::int, 1.5), make_timestamp(2026, 3, 29,
+  id::int, 30, 0), make_timestamptz(2026, 3, 29, id::int, 30, 0), make_timestamptz(2026, 7, 1, 0, 0, 0, 'Asia/Tokyo'),
+  make_timestamptz(2026, 7, 1, 0, 0, 0, '+02') FROM kinds ORDER BY id;
+
+SELECT make_interval(days => 10), make_interval(mins => id::int, secs => 1.5), make_interval(1, id::int, 0, 3)::text, at
+  + make_interval(days => id::int), at - make_interval(months => id::int, hours => 3), make_interval(),
+  (CASE WHEN paid THEN INTERVAL '1 month' ELSE '2 days' END)::text FROM kinds ORDER BY id;
+
+SELECT regexp_match('foobarbaz', '(b..)(x)?'), regexp_match(name, '[A-Z]\w'), (regexp_match('a=1', '(\w)=(\d)'))[2],
+  regexp_match('Ab', 'a', 'i'), regexp_match(name, '"(.)"') IS NULL FROM kinds ORDER BY id;
+
+SELECT m, m[1], n FROM regexp_matches('a=1 b=2', '(\w)=(\d)', 'g') WITH ORDINALITY t(m, n);
+
+SELECT encode(raw, 'escape'), encode('a\\b', 'escape'), convert_from('\xc3a9', 'UTF8'), convert_from('\xe9', 'LATIN1'),
+  convert_to('é', 'utf-8'), decode(encode(raw, 'base64'), 'base64'), decode('00ff', 'hex'), decode('a\000\\', 'escape')
+  FROM kinds ORDER BY id;
+
+SELECT * FROM unnest(ARRAY[1, 2, 3], ARRAY['a', 'b']) WITH ORDINALITY AS t(x, y, ord) ORDER BY ord;
+
+SELECT x, ord FROM unnest(ARRAY['a', 'b']) WITH ORDINALITY AS t(x, ord) ORDER BY ord;
+
+SELECT ARRAY[1.5, NULL], ARRAY[DATE '2026-01-01'], ARRAY[TIMESTAMPTZ '2026-01-01 10:00'], ARRAY[-1, 2], ARRAY[E'\n', 'é'];
+
+SELECT regr_slope(price, id), regr_intercept(price, id), regr_r2(price, id), regr_count(price, id), regr_avgx(price,
+  id), regr_avgy(price, id), regr_sxx(price, id), regr_syy(price, id), regr_sxy(price, id), regr_slope(id, 1),
+  regr_r2(1, id), regr_slope(price, id) FILTER (WHERE id < 3), regr_count(price, id) FILTER (WHERE false) FROM kinds;
+
+SELECT id, regr_slope(price, id) OVER (ORDER BY id) FROM kinds ORDER BY id;
+
+-- Differs: `\w` and classes such as `[[:alpha:]]` know only ASCII
+SELECT 'ü' COLLATE "C.utf8" ~ '[[:alnum:]]';
+
+-- Differs: `0.1 + 0.2` is not exactly `0.3`
+SELECT 0.1 + 0.2 = 0.3;
+
+-- Differs: `'26 hours'` is one day and two hours
+SELECT extract(day FROM INTERVAL '26 hours');
+
+-- Differs: A half is rounded away from zero
+SELECT round(2.5::float8);
+
+-- Not supported
+SELECT * FROM kinds k JOIN LATERAL (SELECT k.id + 1 AS next) n ON true;
+
+-- Not supported
+SELECT k FROM kinds k;
+
+-- Not supported
+SELECT 1 INTERSECT ALL SELECT 1;
+
+-- Not supported
+SELECT * FROM kinds TABLESAMPLE SYSTEM (100);
+
+-- Not supported
+SELECT (DATE '2026-01-01', DATE '2026-02-01') OVERLAPS (DATE '2026-01-15', DATE '2026-03-01');
+
+-- Not supported
+SELECT 2 BETWEEN SYMMETRIC 3 AND 1;
+
+-- Not supported
+SELECT 'a' NOT SIMILAR TO 'b';
+
+-- Not supported
+SELECT * FROM jsonb_to_recordset('[{"a": 1}]') AS x(a int, b text);
+
+-- Not supported
+SELECT * FROM ROWS FROM (generate_series(1, 2));
+
+-- Not supported
+SELECT INTERVAL '1-2' YEAR TO MONTH;
+
+-- Not supported
+SELECT (ARRAY[1, 2])[:1];
+
+-- Not supported
+SELECT id FROM kinds ORDER BY id USING >;
+
+-- Not supported
+SELECT count(*) FROM kinds GROUP BY ();
+
+-- Not supported
+SELECT overlay('abc' PLACING 'x' FROM 2);
+
+-- Not supported
+SELECT jsonb_set('{}', '{a}', '1', create_if_missing => true);

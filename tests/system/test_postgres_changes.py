@@ -111,8 +111,14 @@ def test_postgres_changes_delete_refuses_a_value_in_place_of_a_condition() -> No
     with PostgresServer() as server, connect(server.postgres) as session:
         server.sql("CREATE STREAM s (n INTEGER, at TIMESTAMP, payload JSON FROM '$')")
         server.post("s", '{"n":1,"paid":true}\n{"n":2,"at":"2026-01-01"}\n{"n":3}')
-        for wrong in "n = 2 OR 3", "n", "at":
+        # `paid`, GLOB and 1h have a meaning only in our own SQL.
+        for wrong in ("n = 2 OR 3", "n", "at", "paid = 2 OR 3", "paid = 2 OR n", "paid = 2 OR NOT (paid AND -1)",
+                      "paid - 1", "n GLOB '2' OR 3", "at > now() - 1h OR 3", "paid = 2 OR abs(n)",
+                      "n IN (SELECT n FROM s WHERE paid = 2 OR 3)"):
             assert failure(session, "DELETE FROM s WHERE " + wrong).startswith("42804"), wrong
+        for wrong in "paid = 2 OR '3'", "paid = 2 OR n < ''":
+            assert failure(session, "DELETE FROM s WHERE " + wrong).startswith("22P02"), wrong
+        assert session.execute("DELETE FROM s WHERE NOT paid OR n > '7.5'").rowcount == 0
         assert session.execute("DELETE FROM s WHERE payload ->> 'paid'").rowcount == 1
         assert numbers(server) == [2, 3]
 

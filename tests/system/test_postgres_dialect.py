@@ -1,11 +1,15 @@
 """PostgreSQL's meaning of a query, compared with a real PostgreSQL that has the same rows; and its catalog."""
 import base64
+import datetime
 import decimal
 import json
 import os
+import struct
 import subprocess
+import uuid
 from typing import Any
 
+from harness import wait_for
 from neighbours import program
 from test_export import Postgres
 from test_postgres_port import PostgresServer, connect, driver, state
@@ -19,22 +23,41 @@ ROWS = [
     [3, None, None, None, None, None, None, None, None],
     [4, "50%", 2, -2.5, True, "2026-03-29T22:30:00Z", {"n": 100}, None, "ann"]]
 NUMBERS, TEXTS = (20, 21, 23, 26, 700, 701, 1700), (18, 19, 25, 1042, 1043)
+ZONES = ("UTC", "Europe/Berlin", "Asia/Kolkata")
+MANUAL = os.path.join(os.path.dirname(__file__), "..", "..", "web-ui", "manual", "postgres.md")
 
 
-def answer(session: Any, question: str) -> tuple[list[Any], list[Any]]:
-    """The names and kinds of the columns, and the rows with 12 digits of each fraction."""
-    cursor = session.execute("SET TIME ZONE 'UTC'; " + question)
+def answer(session: Any, zone: str, question: str) -> Any:
+    """Returns the names and kinds of the columns and the rows, with 12 digits of each fraction; or else the error."""
+    try:
+        cursor = session.execute(f"SET TIME ZONE '{zone}'; " + question)
+    except driver().Error as error:
+        return f"{error.sqlstate} {error}"
     while cursor.nextset():
         pass
     columns = [(c.name, "number" if c.type_code in NUMBERS else "text" if c.type_code in TEXTS else c.type_code)
                for c in cursor.description]
-    rows = [[float(f"{v:.12g}") if isinstance(v, (float, decimal.Decimal)) else v for v in row] for row in cursor]
+    # Python calls two times equal if one zone shows the same for both.
+    rows = [[float(f"{v:.12g}") if isinstance(v, (float, decimal.Decimal)) else
+             v.isoformat() if isinstance(v, datetime.datetime) else v for v in row] for row in cursor]
     return columns, rows if "ORDER BY" in question else sorted(rows, key=str)
+
+
+def is_as_promised(question: str, ours: Any, theirs: Any, manual: str) -> bool:
+    if isinstance(theirs, str):
+        return False
+    if question.startswith("-- Not supported"):
+        return isinstance(ours, str) and ours.startswith("0A000") and "supported" in ours
+    if question.startswith("-- Differs: "):
+        return ours != theirs and not isinstance(ours, str) and question.splitlines()[0][12:] in manual
+    return bool(ours == theirs)
 
 
 def test_postgres_dialect_gives_the_answers_of_postgresql() -> None:
     with open(os.path.join(os.path.dirname(__file__), "postgres_questions.sql"), encoding="utf-8") as file:
         questions = file.read().split("\n\n")[1:]
+    with open(MANUAL, encoding="utf-8") as file:
+        manual = file.read()
     names = [column.split()[0] for column in STREAM.split(", ")]
     with Postgres() as postgres, PostgresServer() as server, connect(server.postgres) as ours, \
             driver().connect(postgres.address, autocommit=True) as theirs:
@@ -46,8 +69,10 @@ def test_postgres_dialect_gives_the_answers_of_postgresql() -> None:
             doc, raw = event.get("doc"), event.get("raw")
             theirs.execute(f"INSERT INTO kinds VALUES ({', '.join(['%s'] * len(row))})",
                            [*row[:6], doc and json.dumps(doc), raw and base64.b64decode(raw), row[8]])
-        answers = [(question, answer(ours, question), answer(theirs, question)) for question in questions]
-        assert [all_three for all_three in answers if all_three[1] != all_three[2]] == []
+        answers = [(zone, question, answer(ours, zone, question), answer(theirs, zone, question))
+                   for zone in ZONES for question in questions]
+        wrong = ["\n".join(map(str, one)) for one in answers if not is_as_promised(*one[1:], manual)]
+        assert not wrong, "\n\n".join(wrong)
 
 
 def test_postgres_dialect_lists_streams_tables_and_views() -> None:
@@ -88,3 +113,88 @@ def test_postgres_dialect_does_not_call_a_local_time_utc() -> None:
         session.execute("SET TIME ZONE 'Europe/Berlin'")
         assert [state(session, question.format(letters)) for letters in ("HH24OF", "HH24 tz")] == ["0A000"] * 2
         assert session.execute(question.format('HH24 "of" DD')).fetchall() == [("11 of 01",)]
+
+
+def test_postgres_dialect_takes_long_arrays_as_parameters() -> None:
+    """Together the values have more bytes than a statement may have."""
+    ids = [str(uuid.UUID(int=i)) for i in range(3000)]
+    start = datetime.datetime(2026, 3, 1, tzinfo=datetime.timezone.utc)
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE STREAM s (n INTEGER, id TEXT, price REAL, at TIMESTAMP)")
+        server.post("s", "\n".join(json.dumps(event) for event in (
+            {"n": 7, "id": ids[7], "price": 7.1, "at": "2026-03-07T23:00:00Z"}, {"n": -1, "id": 'a"b', "price": -1})))
+        session.execute("SET TIME ZONE 'Europe/Berlin'")
+        for column, values in (
+                ("n", list(range(3000))), ("id", ids), ("price", [i + 0.1 for i in range(3000)]),
+                ("at", [start + datetime.timedelta(hours=i) for i in range(3000)]),
+                ("at", [start.date() + datetime.timedelta(days=i) for i in range(3000)])):
+            assert session.execute(f"SELECT n FROM s WHERE {column} = ANY(%s)", [values]).fetchall() == [(7,)], column
+        assert session.execute("SELECT n FROM s WHERE id <> ALL(%s::text[])", [ids]).fetchall() == [(-1,)]
+        assert session.execute("SELECT n FROM s WHERE id <> ALL(%s)", [[*ids, None]]).fetchall() == []
+        assert session.execute("SELECT n FROM s WHERE id = ANY(%s) AND n = ANY(%s)",
+                               [['a"b', *ids], list(range(-1, -3000, -1))]).fetchall() == [(-1,)]
+        assert session.execute("SELECT count(*) FROM unnest(%s::text[])", [ids]).fetchall() == [(3000,)]
+
+
+def test_postgres_dialect_gives_plain_views_their_exact_types() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE STREAM orders (ts TIMESTAMP, qty INTEGER, payload JSON FROM '$')")
+        server.post("orders", '{"ts":"2026-03-01T10:00:00Z","qty":20,"tip":1.5}\n{"qty":1}')
+        server.sql("CREATE VIEW v AS SELECT ts::date AS d, qty > 15 AS huge, json_object('q', qty) AS doc, "
+                   "tip + 1 AS more FROM orders")
+        server.sql("CREATE VIEW w (day, is_huge) AS SELECT d, huge FROM v")
+        day = datetime.date(2026, 3, 1)
+        assert session.execute("SELECT * FROM v WHERE huge").fetchall() == [(day, True, {"q": 20}, 2.5)]
+        assert session.execute("SELECT day + 1, is_huge FROM w WHERE is_huge").fetchone() == (day.replace(day=2), True)
+        assert session.execute("SELECT data_type FROM information_schema.columns WHERE table_name = 'w' "
+                               "ORDER BY ordinal_position").fetchall() == [("date",), ("boolean",)]
+        assert server.sql("DESCRIBE w") == [["day", "TEXT"], ["is_huge", "INTEGER"]]
+        assert server.sql("SELECT * FROM w WHERE is_huge") == [["2026-03-01", 1]]
+
+
+def test_postgres_dialect_says_which_cast_makes_a_member_a_number() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.post("sensors", '{"room":"a","temp":21.5}\n{"room":"a","temp":9}')
+        notices: list[str] = []
+        session.add_notice_handler(lambda notice: notices.append(notice.message_primary))
+        for number, kind in enumerate(("VIEW", "MATERIALIZED VIEW")):
+            create = f"CREATE {kind} {{}}{number} AS SELECT room, {{}} AS hi, sum(temp) AS s FROM sensors GROUP BY room"
+            notices.clear()
+            session.execute(create.format("bare", "max(temp)"))
+            advice = [notice for notice in notices if "get text for hi;" in notice]
+            assert len(advice) == 1, notices
+            notices.clear()
+            session.execute(create.format("cast", advice[0].split("write ")[1]))
+            assert not [notice for notice in notices if "get text" in notice]
+            wait_for(lambda: state(session, f"SELECT * FROM cast{number}") is None)
+            assert session.execute(f"SELECT hi, s FROM cast{number}").fetchall() == [(21.5, 30.5)]
+
+
+def test_postgres_dialect_takes_the_names_of_dbt() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.fill()
+        for question in ('SELECT count(numbers.id) FROM "weir"."public"."numbers"',
+                         "SELECT count(weir.public.numbers.id) FROM weir.public.numbers"):
+            assert session.execute(question).fetchall() == [(150,)]
+        for relation in "pg_catalog.pg_class", "information_schema.tables", "sys.streams":
+            assert session.execute("SELECT count(*) FROM weir." + relation).fetchall() == [(2,)], relation
+        assert state(session, "SELECT * FROM other.public.numbers") == "42P01"
+        for question in "SELECT * FROM public.numbers WHERE id = ANY('{1}')", "SELECT * FROM numbers WHERE id GLOB '1'":
+            assert "scan numbers" in session.execute("EXPLAIN " + question).fetchall()[0][0]
+        assert state(session, "EXPLAIN SELECT nothing FROM public.numbers") == "42703"
+        assert state(session, "EXPLAIN (FORMAT JSON) SELECT 1") == "0A000"
+        assert state(session, 'CREATE VIEW "public"."x" AS SELECT 1') == "0A000"
+        assert session.execute("DELETE FROM weir.public.numbers WHERE id = 3").rowcount == 1
+
+
+def test_postgres_dialect_sends_intervals_with_months() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        def sent(question: str, is_binary: bool) -> bytes:
+            return bytes(session.pgconn.exec_params(question.encode(), [], result_format=is_binary).get_value(0, 0))
+
+        question = "SELECT age(TIMESTAMP '2026-03-04 05:00', TIMESTAMP '2025-01-01')"
+        assert sent(question, False) == b"1 year 2 mons 3 days 05:00:00"
+        assert struct.unpack("!qii", sent(question, True)) == (5 * 3600 * 10**6, 3, 14)
+        assert sent("SELECT INTERVAL '-1 month 1 day'", False) == b"-1 mons +1 day"
+        session.execute("SET intervalstyle = iso_8601")
+        assert [sent(question, False), sent("SELECT INTERVAL '1 year'", False)] == [b"P1Y2M3DT5H", b"P1Y"]

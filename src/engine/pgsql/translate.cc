@@ -2,8 +2,11 @@
 
 #include "base/ascii.h"
 #include "base/limits.h"
+#include "base/number_text.h"
 #include "pgsql/detail/translator.h"
 #include "syntax/parser.h"
+
+#include <algorithm>
 
 namespace weir::pgsql {
 namespace {
@@ -11,8 +14,11 @@ namespace {
 constexpr std::size_t depth_max = 200;                       // of expressions and queries together
 constexpr std::size_t printed_bytes_max = 32 * limits::mib;  // all parts together, each as often as it is copied
 
-Translation refusal(const Error& error) {
+Translation refusal(const Error& error, std::span<const syntax::Token> tokens = {}) {
     const auto says = [&error](std::string_view words) { return error.detail.find(words) != std::string::npos; };
+    if (std::optional<Problem> missing = detail::missing_syntax(tokens, error.position);
+        missing && says("syntax error"))
+        return {std::move(missing)};
     const char* state = says("not supported") ? "0A000" : "42601";
     return {Problem{says("too deeply") ? "54001" : state, error.detail, error.position}};
 }
@@ -28,10 +34,10 @@ Translation with_tree(std::string_view text, bool is_change, const auto& use) {
     syntax::Tree tree(tokens.value());
     if (is_change) {
         const Result<detail::Change> change = detail::read_change(tokens.value(), tree);
-        return change ? use(tree, change.value()) : refusal(change.error());
+        return change ? use(tree, change.value()) : refusal(change.error(), tokens.value());
     }
     const Result<const syntax::Query*> root = syntax::parse_query(tree, syntax::Grammar::postgres);
-    return root ? use(tree, *root.value()) : refusal(root.error());
+    return root ? use(tree, *root.value()) : refusal(root.error(), tokens.value());
 }
 
 Translation translate_text(std::string_view text, bool is_change, const Session& session,
@@ -48,6 +54,22 @@ Translation translate_text(std::string_view text, bool is_change, const Session&
     });
 }
 
+// Returns the query of an EXPLAIN, at the same position in its text. Nothing: it is no EXPLAIN.
+std::optional<std::string> explained_query(std::string_view text) {
+    const syntax::Token first = syntax::next_token(text, 0);
+    if (!first.is_word("explain")) return std::nullopt;
+    return std::string(text).replace(first.position, first.text.size(), first.text.size(), ' ');
+}
+
+// Says whether our own SQL has the syntax of the query, which names no schema.
+bool may_be_ours(std::string_view query) {
+    const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
+    const auto is_schema = [](const syntax::Token& name, const syntax::Token& dot) {
+        return dot.is(".") && syntax::token_value(name) == "public";
+    };
+    return parsed && std::ranges::adjacent_find(parsed.value().tokens, is_schema) == parsed.value().tokens.end();
+}
+
 }  // namespace
 
 namespace detail {
@@ -60,9 +82,18 @@ Translation Translator::run(const syntax::Query& root) {
     for (Field& item : whole.items) {
         const Type type = item.value.type;
         if (type == Type::regclass || type == Type::regtype || type == Type::regproc) item.value = as_text(item.value);
-        out.columns.push_back({item.name, item.value.type});
+        out.columns.push_back({item.name, type == Type::span ? Type::interval : item.value.type});
     }
     out.sql = whole.sql();
+    // The engine wants as many arguments as the highest number that is left in the SQL.
+    for (syntax::Token at = syntax::next_token(out.sql, 0); !arguments_.empty() && !at.text.empty();
+         at = syntax::next_token(out.sql, at.end())) {
+        const auto number =
+            at.kind == syntax::TokenKind::parameter ? leading_number<std::size_t>(at.text.substr(1)) : 0;
+        if (number == 0 || number > arguments_.size()) continue;
+        out.arguments.resize(std::max(out.arguments.size(), number));
+        out.arguments[number - 1] = arguments_[number - 1];
+    }
     return finished(std::move(out));
 }
 
@@ -121,26 +152,49 @@ void add_column(std::vector<Relation>& relations, std::string_view table, std::s
 }
 
 Translation translate(std::string_view text, const Session& session, std::span<const Parameter> parameters) {
-    return translate_text(text, false, session, parameters);
+    const std::optional<std::string> explained = explained_query(text);
+    if (!explained) return translate_text(text, false, session, parameters);
+    Translation out = translate_text(*explained, false, session, parameters);
+    if (out.error && may_be_ours(*explained))
+        out = {
+            .error = {},
+            .sql = *explained,
+            .notices = {"this query has Weirhouse's meaning, because it has none in PostgreSQL: " + out.error->message},
+            .reads_streams = true};
+    if (out.error) return out;
+    out.sql.insert(0, "EXPLAIN ");
+    out.columns = {{"plan", Type::text}};
+    out.settings.clear();
+    out.signals.clear();
+    return out;
 }
 
 Translation translate_change(std::string_view text, const Session& session, std::span<const Parameter> parameters) {
-    return translate_text(text, true, session, parameters);
+    Translation out = translate_text(text, true, session, parameters);
+    if (out.error && out.error->state != "42P01" && !is_likely_mistake(*out.error))
+        if (std::optional<Problem> mistake = detail::mistake_in_deletion(text, session, parameters))
+            out.error = std::move(mistake);
+    return out;
 }
 
 std::optional<Problem> syntax_error(std::string_view text, bool is_change) {
-    return with_tree(text, is_change, [](const syntax::Tree&, const auto&) { return Translation(); }).error;
+    const std::optional<std::string> explained = is_change ? std::nullopt : explained_query(text);
+    if (explained && may_be_ours(*explained)) return std::nullopt;
+    return with_tree(explained ? *explained : text, is_change,
+                     [](const syntax::Tree&, const auto&) { return Translation(); })
+        .error;
 }
 
 std::string_view state_of_refusal(std::string_view message) {
     constexpr std::pair<std::string_view, std::string_view> states[] = {
-        {"no such table", "42P01"},     {"no such column", "42703"},
-        {"no such function", "42883"},  {"wrong number of arguments", "42883"},
-        {"misuse of", "42803"},         {"not allowed in", "42803"},
-        {"overflow", "22003"},          {"malformed JSON", "22P02"},
-        {"too many", "54000"},          {"too complex", "54001"},
-        {"too large", "54001"},         {"time zone", "22023"},
-        {"regular expression", "2201B"}};
+        {"no such table", "42P01"},      {"no such column", "42703"},
+        {"no such function", "42883"},   {"wrong number of arguments", "42883"},
+        {"misuse of", "42803"},          {"not allowed in", "42803"},
+        {"overflow", "22003"},           {"malformed JSON", "22P02"},
+        {"too many", "54000"},           {"too complex", "54001"},
+        {"too large", "54001"},          {"time zone", "22023"},
+        {"regular expression", "2201B"}, {"invalid byte sequence", "22021"},
+        {"invalid input", "22P02"}};
     if (message.find("parser stack") != std::string_view::npos) return "54001";
     for (const auto& [words, state] : states)
         if (message.find(words) != std::string_view::npos) return state;

@@ -75,7 +75,7 @@ struct Signal {
 
 struct Translation {
     std::optional<Problem> error;   // if there is one, the rest is empty
-    std::string sql{};              // one statement without parameters. types.h says what its values are
+    std::string sql{};              // one statement. types.h says what its values are
     std::vector<Column> columns{};  // may be empty (SELECT FROM t): then `sql` has one column that is not to be sent
     std::vector<Type>
         parameters{};  // $1, $2 ...; none is unknown. Give them back at Bind, and the columns stay the same
@@ -83,17 +83,23 @@ struct Translation {
     std::vector<std::pair<std::string, std::string>> settings{};
     std::vector<std::string> notices{};
     std::vector<Signal> signals{};
-    bool reads_streams = false;  // or tables or views. False: it reads at most the catalog and `sys`
+    bool reads_streams = false;            // or tables or views. False: it reads at most the catalog and `sys`
+    std::vector<std::string> arguments{};  // the texts for ?1, ?2 ... in the SQL of a query, which are long arrays
 };
 
 // `text` is one SELECT, VALUES, WITH or TABLE, also in parentheses, with or without ';'. `parameters` may be fewer
-// than the text uses, unless the SQL is to be run.
+// than the text uses, unless the SQL is to be run. EXPLAIN may stand before it, and then also before a query that only
+// our own SQL has.
 Translation translate(std::string_view text, const Session& session, std::span<const Parameter> parameters = {});
 
 // The same for INSERT, DELETE and EXPLAIN DELETE, which have no columns. An INSERT gives a time without an offset as
 // text, so it must run with the session's zone. A parameter that is a whole value of an INSERT learns its column's type
 // only while it has no value: text is left to the column, which reads more forms than the type has.
 Translation translate_change(std::string_view text, const Session& session, std::span<const Parameter> parameters = {});
+
+// Whether this error of a DELETE says that its condition would hold for more rows than were meant, so that it must not
+// run with our own meaning either.
+bool is_likely_mistake(const Problem& problem);
 
 // The error that one of the two would give for the syntax alone.
 std::optional<Problem> syntax_error(std::string_view text, bool is_change);

@@ -48,6 +48,8 @@ std::span<const ColumnType> column_types() {
 }
 
 const TypeRow* find_type(Type type) {
+    static constexpr TypeRow span{Type::span, 0, "interval", "interval", 16, 'T'};
+    if (type == Type::span) return &span;
     for (const TypeRow& row : type_rows)
         if (row.type == type || (row.array != 0 && Type{row.array} == type)) return &row;
     return nullptr;

@@ -30,13 +30,14 @@ enum class Type : std::uint32_t {
     time = 1083,         // TEXT: 23:30:00, perhaps with a fraction
     timestamp = 1114,    // INTEGER or REAL: milliseconds since 1970 on the wall clock, so it is shown as if in UTC
     timestamptz = 1184,  // INTEGER or REAL: milliseconds since 1970
-    interval = 1186,     // INTEGER or REAL: milliseconds
+    interval = 1186,     // INTEGER or REAL: milliseconds. With months, the TEXT of record/calendar_interval.h
     numeric = 1700,      // INTEGER, REAL, or the digits of a DECIMAL as TEXT
     regclass = 2205,     // no result has it: it becomes text
     regtype = 2206,      // the same
     nothing = 2278,      // void. TEXT: empty
     uuid = 2950,         // TEXT
     jsonb = 3802,        // as json
+    span = 0xffff'fff0,  // not PostgreSQL's: an interval that is held as TEXT. As a result it is an interval
 };
 
 // An array is TEXT: a JSON array of one dimension. Its elements are null, numbers and strings as above, but a boolean

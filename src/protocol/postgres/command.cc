@@ -186,6 +186,15 @@ class CommandParser {
     }
 
     Checked<> own(const std::string& verb) {
+        if (verb == "explain" && in_.is_any({"(", "analyze", "analyse", "verbose"}))
+            return in_.here("0A000", "the options of EXPLAIN are not supported");
+        if (verb == "explain" && in_.is_any({"select", "with", "values", "table"})) {
+            command_.kind = Kind::query;
+            command_.text = text_;
+            in_ = Words({});
+            return {};
+        }
+        if (verb == "create" || verb == "alter" || verb == "drop") TRY(check_no_schema());
         const bool is_read =
             verb == "show" || (verb == "explain" && !in_.is("delete")) || verb == "describe" || verb == "desc";
         command_.kind = is_read ? Kind::own_read : Kind::own_change;
@@ -207,6 +216,18 @@ class CommandParser {
         }
         command_.has_values = verb == "insert" && has_values && !has_query;
         return in_.at_end() ? Checked<>() : returning();
+    }
+
+    // Our own statements would take the schema for a part of the name.
+    Checked<> check_no_schema() const {
+        Words words = in_;
+        while (words.take_any({"or", "replace", "materialized", "view", "table", "stream", "if", "not", "exists"})) {
+        }
+        Problem refused = words.here("0A000", "a schema is not supported in this statement: write the name alone");
+        bool has_schema = false;
+        for (Checked<std::string> part = words.name(); part && words.take("."); part = words.name())
+            has_schema = has_schema || part.value() == "public";
+        return has_schema && !sql::parse(text_) ? Checked<>(std::move(refused)) : Checked<>();
     }
 
     // The schema public is left out, and so is a database before it.

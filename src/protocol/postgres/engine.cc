@@ -1,6 +1,5 @@
 #include "postgres/engine.h"
 
-#include "base/number_text.h"
 #include "sql/script.h"
 #include "sql/tokens.h"
 #include "statement/execute.h"
@@ -148,20 +147,6 @@ Checked<std::vector<std::string>> run_request(const statement::Context& context,
     return std::move(summary.warnings);
 }
 
-// To us, n < '' is true for every number. But n > '1.5' has a meaning that PostgreSQL only lacks for an integer.
-bool is_about_bad_value(const Problem& problem) {
-    std::string_view value = problem.message;
-    if (problem.state != "22P02" || !value.ends_with('"')) return false;
-    value.remove_prefix(value.find('"') + 1);
-    return !number_from<double>(value.substr(0, value.size() - 1));
-}
-
-// To us, `n = 2 OR 3` is true for every row. But a member of JSON, which is text to PostgreSQL, may well be a boolean.
-bool is_about_missing_comparison(const Problem& problem) {
-    const auto says = [&problem](std::string_view words) { return problem.message.find(words) != std::string::npos; };
-    return problem.state == "42804" && says("boolean is needed") && !says("type text") && !says("type json");
-}
-
 // The SQLSTATE of an INSERT whose rows were rejected, by the first one's reason. Drivers choose their exception by it.
 const char* state_of_rejection(std::string_view reason) {
     if (reason.find(": NOT NULL, but") != std::string_view::npos) return "23502";
@@ -197,7 +182,7 @@ Checked<> check_ours_instead(const std::string& text, const Problem& problem) {
     if (problem.state == "42P01" || problem.state == "42P02") return problem;
     const Result<sql::Statement> ours = sql::parse_whole(text);
     const bool is_deletion = ours && std::holds_alternative<sql::DeleteRows>(ours.value());
-    if (is_deletion && (is_about_bad_value(problem) || is_about_missing_comparison(problem))) return problem;
+    if (is_deletion && pgsql::is_likely_mistake(problem)) return problem;
     if (ours) return {};
     return ours.error().code == Errc::unsupported ? problem_of(ours.error()) : problem;
 }
@@ -303,6 +288,8 @@ Checked<Answer> Engine::run_query(const Job& job, const std::string& text, const
     });
     statement::Request request = request_for(context_, job, translation.sql);
     request.logged_text = text;
+    for (const std::string& argument : translation.arguments)
+        request.parameters.push_back({.type = store::ValueType::text, .text = argument});
     std::optional<query::TableRows> activity;
     if (query::mentions_table(request.text, pgsql::activity_table))
         request.table = &activity.emplace(backends_.table(job.caller));

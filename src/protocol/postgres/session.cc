@@ -280,7 +280,8 @@ Checked<> Session::send_rows(Sending& sending) {
     if (has_ended) {
         writer.end_copy(output, sending.sent == 0);
         const std::string tag = portal.is_cursor ? "SELECT" : command.tag;
-        const bool has_count = command.kind != Command::Kind::show && command.kind != Command::Kind::own_read;
+        const bool has_count =
+            command.kind != Command::Kind::show && command.kind != Command::Kind::own_read && tag != "EXPLAIN";
         put_texts(output, 'C', {has_count ? concat(tag, ' ', sending.sent) : tag});
         if (!portal.is_cursor) portal.rows = std::make_shared<Spool>(commons_.space, memory_, 0);  // frees the rows
     } else if (sending.sent == sending.rows_max) {

@@ -4,6 +4,7 @@
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "postgres/wire.h"
+#include "record/calendar_interval.h"
 #include "record/json.h"
 #include "record/json_look_up.h"
 #include "record/json_syntax.h"
@@ -140,9 +141,12 @@ void put_interval(std::string& out, std::int64_t us) {
     put_clock(out, std::abs(us % day_us));
 }
 
-void put_iso_interval(std::string& out, std::int64_t us) {
+void put_iso_interval(std::string& out, std::int64_t us, std::int64_t months) {
     const std::int64_t hours = us % day_us / (3600 * second_us), minutes = us / (60 * second_us) % 60;
     out += 'P';
+    if (months / 12 != 0) append_all(out, months / 12, 'Y');
+    if (months % 12 != 0) append_all(out, months % 12, 'M');
+    if (months != 0 && us == 0) return;
     if (us / day_us != 0) append_all(out, us / day_us, 'D');
     if (us % day_us != 0 || us == 0) out += 'T';
     if (hours != 0) append_all(out, hours, 'H');
@@ -404,6 +408,11 @@ std::optional<TimeZone> TimeZone::parse(std::string_view text) {
 }
 
 bool put_text_value(std::string& out, Type type, const Value& value, const TextStyle& style) {
+    if (const auto held = type == Type::interval ? record::interval_of_held(value.text) : std::nullopt) {
+        if (style.has_iso_intervals) put_iso_interval(out, held->ms * 1000, held->months);
+        if (!style.has_iso_intervals) out += record::postgres_interval_text(*held);
+        return true;
+    }
     switch (type) {
         case Type::boolean:
         case Type::int2:
@@ -431,7 +440,8 @@ bool put_text_value(std::string& out, Type type, const Value& value, const TextS
         case Type::timestamptz:
         case Type::interval: {
             const auto us = as_microseconds(type, value);
-            if (us && type == Type::interval) (style.has_iso_intervals ? put_iso_interval : put_interval)(out, *us);
+            if (us && type == Type::interval)
+                style.has_iso_intervals ? put_iso_interval(out, *us, 0) : put_interval(out, *us);
             if (us && type != Type::interval) put_time(out, type, *us, style.zone);
             return us.has_value();
         }
@@ -480,14 +490,15 @@ bool put_binary_value(std::string& out, Type type, const Value& value) {
         case Type::timestamp:
         case Type::timestamptz:
         case Type::interval: {
-            const auto us = as_microseconds(type, value);
+            const auto held = type == Type::interval ? record::interval_of_held(value.text) : std::nullopt;
+            const auto us = held ? held->ms * 1000 : as_microseconds(type, value);
             if (!us) return false;
             if (type == Type::date) {
                 put32(out, (*us - year_2000_us) / day_us);
             } else if (type == Type::interval) {
                 put64(out, *us % day_us);
                 put32(out, *us / day_us);
-                put32(out, 0);  // months
+                put32(out, held ? held->months : 0);
             } else {
                 put64(out, type == Type::time ? *us : *us - year_2000_us);
             }

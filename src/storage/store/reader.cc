@@ -120,6 +120,7 @@ class SqliteReader final : public Reader {
         TRY(detail::register_fifth_semantics(db, &warnings_));
         TRY(detail::register_quick_math(db));
         TRY(detail::register_series_table(db));
+        TRY(detail::register_postgres_functions(db));
         TRY(detail::register_aggregate_functions(db, &warnings_));
         TRY(detail::register_source_module(db, &registry_));
         registry_.go_on = [this] { return may_go_on(); };

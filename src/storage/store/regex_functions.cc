@@ -5,11 +5,13 @@
 //   json_regexp_like(json, pattern [, flags])        a match in any value, but not in a member's name
 //   regexp_extract(text, pattern [, group])          the match, or a group of it; NULL if there is none
 //   weir_regexp_substring(text, pattern)             the first group if the pattern has one, else the match
+//   weir_regexp_matches(text, pattern, flags)        a JSON array with one for each match: its groups, or else itself
 //   regexp_replace(text, pattern, by [, flags])      `by` names groups as \1, and the match as \0
 //
 // Flags: i ignores case, g replaces every match, s lets the dot match a line break, m lets ^ and $ match at one.
 #include "base/json_cursor.h"
 #include "base/utf8.h"
+#include "record/json_string.h"
 #include "record/json_syntax.h"
 #include "store/detail/function_table.h"
 #include "store/whole_match.h"
@@ -122,6 +124,39 @@ void regex_extract(sqlite3_context* context, int count, sqlite3_value** argument
     if (found.back().data() != nullptr) give_string(context, {found.back().data(), found.back().size()});
 }
 
+// Returns where the search goes on after a match that ends at `end`. An empty match must not be found again.
+std::size_t after_match(re2::StringPiece text, std::size_t end, bool is_empty) {
+    if (is_empty)
+        for (++end; end < text.size() && (text[end] & 0xc0) == 0x80; ++end) {
+        }
+    return end;
+}
+
+void regex_groups(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const auto regex = regex_argument(context, arguments, 1, argument_text(arguments[2]));
+    if (regex == nullptr) return;
+    const re2::StringPiece text = piece_of(arguments[0]);
+    const int groups = regex->compiled->NumberOfCapturingGroups();
+    std::vector<re2::StringPiece> found(static_cast<std::size_t>(groups) + 1);
+    std::string out = "[";
+    for (std::size_t from = 0, searched = 0; from <= text.size();) {
+        if (!regex->compiled->Match(text, from, text.size(), RE2::UNANCHORED, found.data(), groups + 1)) break;
+        searched += text.size() - from;
+        out += out.size() == 1 ? "[" : ",[";
+        for (std::size_t i = groups == 0 ? 0 : 1; i < found.size(); ++i) {
+            if (searched > searched_bytes_max || out.size() > made_bytes_limit(context))
+                return sqlite3_result_error_toobig(context);
+            if (found[i].data() == nullptr) out += "null";
+            if (found[i].data() != nullptr) record::append_json_string({found[i].data(), found[i].size()}, out);
+            out += i + 1 < found.size() ? ',' : ']';
+        }
+        if (regex->flags.find('g') == std::string::npos) break;
+        from = after_match(text, static_cast<std::size_t>(found[0].end() - text.begin()), found[0].empty());
+    }
+    give_string(context, out + "]");
+}
+
 // RE2::GlobalReplace has no bound on what it makes.
 void regex_replace(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(count, arguments)) return;
@@ -146,11 +181,9 @@ void regex_replace(sqlite3_context* context, int count, sqlite3_value** argument
         const auto begin = static_cast<std::size_t>(found[0].data() - text.data());
         out.append(text.data() + copied, begin - copied);
         compiled.Rewrite(&out, by, found.data(), groups);
-        from = copied = begin + found[0].size();
+        copied = begin + found[0].size();
         if (regex->flags.find('g') == std::string::npos) break;
-        if (!found[0].empty()) continue;
-        for (++from; from < text.size() && (text[from] & 0xc0) == 0x80; ++from) {
-        }
+        from = after_match(text, copied, found[0].empty());
     }
     give_string(context, out.append(text.data() + copied, text.size() - copied));
 }
@@ -168,6 +201,7 @@ Status register_regex_functions(sqlite3* db) {
         {"regexp_like", 3, regex_matches<1>},
         {"regexp_replace", 3, regex_replace},
         {"regexp_replace", 4, regex_replace},
+        {"weir_regexp_matches", 3, regex_groups},
         {"weir_regexp_substring", 2, regex_extract<true>},
     };
     return register_scalars(db, functions);

@@ -1,6 +1,8 @@
-// generate_series(first, last [, step]) in FROM: integers, REALs or times, as in PostgreSQL. A time is milliseconds, or
-// text that is a time. Its step is milliseconds, or text such as '1 month'. Rows are made as they are read, so the
-// query's deadline and its limit of rows bound a series of any length.
+// generate_series(first, last [, step [, zone]]) in FROM: integers, REALs or times, as in PostgreSQL. A time is
+// milliseconds, or text that is a time. Its step is milliseconds, or text such as '1 month'. Rows are made as they are
+// read, so the query's deadline and its limit of rows bound a series of any length. With a zone, the months and the
+// whole days of a step follow its clock.
+#include "record/calendar_interval.h"
 #include "record/time.h"
 #include "record/time_math.h"
 #include "store/detail/function_table.h"
@@ -14,14 +16,16 @@ namespace {
 
 // The arguments are the first hidden columns. `value` is SQLite's name for the result.
 constexpr const char* series_columns =
-    "CREATE TABLE x(generate_series, weir_first HIDDEN, weir_last HIDDEN, weir_step HIDDEN, value HIDDEN)";
-constexpr int series_arguments_max = 3;
+    "CREATE TABLE x(generate_series, weir_first HIDDEN, weir_last HIDDEN, weir_step HIDDEN, weir_zone HIDDEN, "
+    "value HIDDEN)";
+constexpr int series_arguments_max = 4;
 
 struct SeriesCursor : sqlite3_vtab_cursor {
     bool is_real = false, is_over = true;
     std::int64_t row = 0;
     std::int64_t at = 0, last = 0;
     record::Interval step;
+    std::optional<record::LocalClock> clock;
     double real_first = 0, real_last = 0, real_step = 0;
 
     bool is_at_end() const { return is_over; }
@@ -78,7 +82,7 @@ int series_begin(sqlite3_vtab_cursor* raw, int, const char*, int count, sqlite3_
     cursor.row = 0;
     if (has_null(count, arguments)) return SQLITE_OK;
     const Value first = series_argument(arguments[0]), last = series_argument(arguments[1]);
-    const Value step = count == series_arguments_max ? series_argument(arguments[2]) : Value::of(std::int64_t{1});
+    const Value step = count > 2 ? series_argument(arguments[2]) : Value::of(std::int64_t{1});
     const auto has = [&](ValueType type) { return first.type == type || last.type == type || step.type == type; };
     const auto whole = [](const Value& end) {
         return end.type == ValueType::integer ? end.integer : record::parse_time(end.text);
@@ -92,10 +96,16 @@ int series_begin(sqlite3_vtab_cursor* raw, int, const char*, int count, sqlite3_
         const std::optional<std::int64_t> from = whole(first), to = whole(last);
         const std::optional<record::Interval> length =
             step.type == ValueType::integer ? record::Interval{0, step.integer} : record::parse_interval(step.text);
-        if (!from || !to || !length || (has(ValueType::text) && count < series_arguments_max))
+        if (!from || !to || !length || (has(ValueType::text) && count < 3))
             return series_fault(raw->pVtab, "takes numbers, or two times and a step such as INTERVAL '1 hour'");
-        if (length->months != 0 && length->ms != 0)
-            return series_fault(raw->pVtab, "takes a step of months or of a fixed length, not of both");
+        if ((length->months > 0 && length->ms < 0) || (length->months < 0 && length->ms > 0))
+            return series_fault(raw->pVtab, "takes a step whose months and days have the same sign");
+        cursor.clock.reset();
+        if (count == series_arguments_max) {
+            auto clock = record::LocalClock::of(std::string(argument_text(arguments[3])), record::sql_zone_table);
+            if (!clock) return series_fault(raw->pVtab, concat("has a bad argument: ", clock.error().detail).c_str());
+            cursor.clock = std::move(clock).value();
+        }
         cursor.at = *from;
         cursor.last = *to;
         cursor.step = *length;
@@ -106,16 +116,29 @@ int series_begin(sqlite3_vtab_cursor* raw, int, const char*, int count, sqlite3_
     return SQLITE_OK;
 }
 
+// Returns the value after the present one. Nothing: it would be out of range.
+std::optional<std::int64_t> stepped(const SeriesCursor& cursor) {
+    constexpr std::int64_t series_day_ms = 86'400'000;
+    const std::int64_t days_ms = cursor.clock ? cursor.step.ms / series_day_ms * series_day_ms : 0;
+    std::int64_t at = cursor.at;
+    if (cursor.step.months != 0 || days_ms != 0) {
+        const std::int64_t shown = cursor.clock && record::is_calendar_time(at) ? cursor.clock->to_local(at) : at;
+        const auto month =
+            record::is_calendar_time(shown) ? record::add_months(shown, cursor.step.months) : std::nullopt;
+        if (!month || __builtin_add_overflow(*month, days_ms, &at) || !record::is_calendar_time(at))
+            return std::nullopt;
+        if (cursor.clock) at = record::last_time_showing(*cursor.clock, at);
+    }
+    return __builtin_add_overflow(at, cursor.step.ms - days_ms, &at) ? std::nullopt : std::optional(at);
+}
+
 int series_next(sqlite3_vtab_cursor* raw) {
     auto& cursor = *static_cast<SeriesCursor*>(raw);
     ++cursor.row;
-    if (!cursor.is_real && cursor.step.months != 0) {
-        const auto next =
-            record::is_calendar_time(cursor.at) ? record::add_months(cursor.at, cursor.step.months) : std::nullopt;
+    if (!cursor.is_real) {
+        const std::optional<std::int64_t> next = stepped(cursor);
         cursor.at = next.value_or(0);
         cursor.is_over = !next;
-    } else if (!cursor.is_real) {
-        cursor.is_over = __builtin_add_overflow(cursor.at, cursor.step.ms, &cursor.at);
     }
     if (!cursor.is_over) cursor.check_end();
     return SQLITE_OK;

@@ -33,6 +33,7 @@ constexpr Call calls[] = {
     {"btrim", "t|t", Type::text, "trim($0)"},
     {"left right", "ti", Type::text},
     {"substring", "tt", Type::text, "weir_regexp_substring($1, $2)"},
+    {"decode", "tt", Type::bytea, "weir_decode($1, $2)"},
     {"substr substring", "ti", Type::text, "substr($1, max($2, 1))"},
     {"substr substring", "tii", Type::text, "substr($1, max($2, 1), max($3 + min($2, 1) - 1, 0))"},
     {"regexp_substr", "tt", Type::text},
@@ -48,6 +49,18 @@ constexpr Call calls[] = {
     {"grouping", ".*", Type::int4},
     {"bool_and bool_or every", "b", Type::boolean},
     {"stddev variance", "n", Type::float8},
+    // These count only the rows that have both values, which is what adding 0 times the other one does.
+    {"regr_count", "nn", Type::int8, "count($1 + $2)$>"},
+    {"regr_avgx", "ff", Type::float8, "avg($2 + 0.0 * $1)$>"},
+    {"regr_avgy", "ff", Type::float8, "avg($1 + 0.0 * $2)$>"},
+    {"regr_sxx", "ff", Type::float8, "(var_pop($2 + 0 * $1)$> * count($1 + $2)$>)"},
+    {"regr_syy", "ff", Type::float8, "(var_pop($1 + 0 * $2)$> * count($1 + $2)$>)"},
+    {"regr_sxy", "ff", Type::float8, "(covar_pop($1, $2)$> * count($1 + $2)$>)"},
+    {"regr_slope", "ff", Type::float8, "(covar_pop($1, $2)$> / var_pop($2 + 0 * $1)$>)"},
+    {"regr_intercept", "ff", Type::float8,
+     "(avg($1 + 0.0 * $2)$> - covar_pop($1, $2)$> / var_pop($2 + 0 * $1)$> * avg($2 + 0.0 * $1)$>)"},
+    {"regr_r2", "ff", Type::float8,
+     "(CASE WHEN var_pop($2 + 0 * $1)$> > 0 THEN coalesce(pow(corr($1, $2)$>, 2), 1.0) END)"},
     {"string_agg", "tt", Type::text},
     {"json_agg", ".", Type::json, "nullif(json_agg($0)$>, '[]')"},
     {"jsonb_agg", ".", Type::jsonb, "nullif(json_agg($0)$>, '[]')"},
@@ -57,7 +70,7 @@ constexpr Call calls[] = {
     {"jsonb_build_object", "|.*", Type::jsonb, "json_object($0)"},
     {"json_build_array", "|.*", Type::json, "json_array($0)"},
     {"jsonb_build_array", "|.*", Type::jsonb, "json_array($0)"},
-    {"to_json", ".", Type::json, "(CASE WHEN $1 IS NOT NULL THEN json_quote($1) END)"},
+    {"to_json row_to_json array_to_json", ".", Type::json, "(CASE WHEN $1 IS NOT NULL THEN json_quote($1) END)"},
     {"to_jsonb", ".", Type::jsonb, "(CASE WHEN $1 IS NOT NULL THEN json_quote($1) END)"},
     {"json_array_length jsonb_array_length", "j", Type::int4, "json_array_length($1)"},
     {"json_typeof jsonb_typeof", "j", Type::text,
@@ -202,6 +215,9 @@ bool asks_for_zone(std::string_view format) {
 
 Value Translator::call(const Expr& expr, Values args, Scope& scope) {
     const std::string& name = expr.text;
+    if (const auto named = std::ranges::find_if(args, [](const Value& arg) { return !arg.argument_name.empty(); });
+        named != args.end() && name != "make_interval")
+        return lack(named->token, "0A000", "named arguments are not supported for " + name + "()");
     if (const std::string alias = new_alias();
         std::optional<Source> rows = function_source(name, args, alias, expr.token)) {
         if (!scope.takes_rows || !scope.returned.empty() || rows->fields.size() > 1)
@@ -212,6 +228,7 @@ Value Translator::call(const Expr& expr, Values args, Scope& scope) {
     if (std::optional<Value> known = catalog_call(expr, args)) return std::move(*known);
     if (expr.is_within_group) args.insert(args.begin(), expression(*expr.order_by[0].value, scope));
     std::optional<Value> value = time_call(expr, args);
+    if (!value) value = calendar_call(expr, args, scope);
     if (!value) value = text_call(expr, args);
     if (!value) value = session_call(expr, args);
     if (!value) value = listed_call(expr, args, scope);
@@ -228,7 +245,7 @@ Value Translator::call(const Expr& expr, Values args, Scope& scope) {
 std::string Translator::printed_call(std::string_view form, const Expr& expr, const Values& args, Scope& scope) {
     const std::string whole = form.empty() ? expr.text + "($0)$>" : std::string(form);
     const types::Function* own = types::find_function(expr.text, args.size());
-    const bool is_aggregate = expr.text.ends_with("_agg") ||
+    const bool is_aggregate = expr.text.ends_with("_agg") || expr.text.starts_with("regr_") ||
                               has_word("bool_and bool_or every stddev variance", expr.text) ||
                               (own != nullptr && own->kind == types::Kind::aggregate);
     scope.has_aggregate = scope.has_aggregate || (is_aggregate && expr.over == nullptr);
@@ -323,6 +340,10 @@ std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
         const std::string unit = lower_ascii(field.constant.value_or("epoch"));
         if (has_constant(field) && !record::time_field(unit))
             return lack(field.token, "0A000", "the field \"" + unit + "\" is not supported");
+        if (has_months(args[1])) {
+            Value part = span_field(as_span(args[1]), unit);
+            return name == "extract" ? part : convert(part, Type::float8);
+        }
         const std::string time = unit == "epoch" && args[1].type == Type::timestamptz ? args[1].sql : wall(args[1]);
         const std::string_view form =
             args[1].type == Type::interval ? "weir_duration_part($1, $2)" : "date_part($1, $2)";
@@ -362,6 +383,7 @@ std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
                     type);
     }
     if (name == "to_char" && args.size() == 2) {
+        if (has_months(args[0])) return lack(args[0].token, "0A000", "to_char() of months is not supported");
         const std::string shown = category_of(args[0].type) == 'N' ? args[0].sql : wall(args[0]);
         const Value letters = coerce(args[1], Type::text);
         if (args[0].type == Type::timestamptz && shown != args[0].sql && asks_for_zone(letters.constant.value_or("")))
@@ -400,6 +422,34 @@ std::optional<Value> Translator::text_call(const Expr& expr, Values& args) {
     }
     if (name == "substring" && expr.args.size() == 2 && tree_.tokens[expr.args[1]->span.first - 1].is_word("for"))
         args.insert(args.begin() + 1, made("1", Type::int4));
+    if (has_word("regexp_match regexp_like regexp_replace regexp_substr substring", name) && args.size() >= 2 &&
+        (category_of(args[1].type) == 'S' || (args[1].type == Type::unknown && args.size() == 2) ||
+         name != "substring")) {
+        const std::size_t flags_at = name == "regexp_replace" ? 3 : 2;
+        const Value flags = flags_at < args.size() ? args[flags_at] : text_value("");
+        args[1] = regex(args[1], flags);
+        if (name == "regexp_match" && args.size() <= 3)
+            return made(fill("(weir_regexp_matches($1, $2, $3) -> 0)",
+                             {coerce(args[0], Type::text).sql, args[1].sql, coerce(flags, Type::text).sql}),
+                        array_of(Type::text));
+    }
+    if (name == "encode" && args.size() == 2) {
+        if (args[0].type == Type::unknown) args[0] = convert(args[0], Type::bytea);
+        if (same_text(args[1].constant.value_or(""), "escape"))
+            return made("weir_escaped(" + args[0].sql + ")", Type::text);
+    }
+    if ((name == "convert_from" || name == "convert_to") && args.size() == 2) {
+        const bool is_from = name == "convert_from";
+        const Value given = coerce(args[0], is_from ? Type::bytea : Type::text), written = coerce(args[1], Type::text);
+        if (!has_constant(written)) return made("NULL", is_from ? Type::text : Type::bytea);
+        std::string encoding = lower_ascii(*written.constant);
+        std::erase_if(encoding, [](char c) { return c == '-' || c == '_'; });
+        const bool is_latin = is_from && has_word("latin1 iso88591", encoding);
+        if (!is_latin && !has_word("utf8 unicode sqlascii", encoding))
+            return lack(written.token, "0A000", "the encoding \"" + *written.constant + "\" is not supported here");
+        return is_from ? made(fill("weir_converted($1, '$2')", {given.sql, is_latin ? "latin1" : "utf8"}), Type::text)
+                       : made("CAST(" + given.sql + " AS BLOB)", Type::bytea);
+    }
     if (name == "quote_ident") return made(quoted_identifier(coerce(args[0], Type::text).sql), Type::text);
     if (name == "parse_ident") {
         const Value text = coerce(args[0], Type::text);

@@ -3,6 +3,7 @@
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "pgsql/detail/translator.h"
+#include "record/calendar_interval.h"
 #include "record/time.h"
 #include "record/time_math.h"
 
@@ -22,7 +23,8 @@ constexpr std::pair<std::string_view, Type> other_type_names[] = {
 constexpr Type widening[] = {Type::int2,     Type::int4,      Type::int8,        Type::oid,    Type::regtype,
                              Type::regclass, Type::numeric,   Type::float4,      Type::float8, Type::character,
                              Type::regproc,  Type::bpchar,    Type::varchar,     Type::name,   Type::text,
-                             Type::date,     Type::timestamp, Type::timestamptz, Type::json,   Type::jsonb};
+                             Type::date,     Type::timestamp, Type::timestamptz, Type::json,   Type::jsonb,
+                             Type::interval, Type::span};
 
 // The elements of '{a,"b c",NULL}'. Nothing: it is no array of one dimension.
 std::optional<std::vector<std::optional<std::string>>> array_elements(std::string_view text) {
@@ -187,14 +189,20 @@ Value Translator::cast(const Expr& expr, Scope& scope) {
     if (given.is_absent) return absent(type);
     if (type == Type::unknown)
         return lack(expr.type->span.first, "42704", "type \"" + expr.type->word + "\" does not exist here");
-    Value value = convert(given, type);
+    Value value = given.type == Type::span && type == Type::interval ? given : convert(given, type);
     const std::vector<std::string>& numbers = expr.type->numbers;
     if (type == Type::numeric) {
         const std::string digits =
             numbers.empty() ? "" : concat("(", numbers[0], ", ", numbers.size() > 1 ? numbers[1] : "0", ")");
         return made(concat("CAST(", value.sql, " AS NUMERIC", digits, ")"), type);
     }
+    // Without a length, `char` has one character.
+    if (numbers.empty() && type == Type::bpchar && expr.type->word != "bpchar" &&
+        expr.cast_form != syntax::CastForm::literal)
+        return made("substr(" + value.sql + ", 1, 1)", type);
     if (numbers.empty()) return value;
+    if (is_moment(type) || type == Type::time || type == Type::interval)
+        return with_places(std::move(value), leading_number<std::size_t>(numbers[0]));
     return category_of(type) == 'S' ? made(fill("substr($1, 1, $2)", {value.sql, numbers[0]}), type) : value;
 }
 
@@ -226,6 +234,9 @@ Type Translator::unify(Values& values) {
                 type = value.type;
     if (type == Type::unknown) type = Type::text;
     for (Value& value : values)
+        if (category_of(type) == 'T' && value.type == Type::unknown) value = convert(std::move(value), Type::interval);
+    if (type == Type::interval && std::ranges::any_of(values, has_months)) type = Type::span;
+    for (Value& value : values)
         value = coerce(std::move(value), type);
     return type;
 }
@@ -238,6 +249,8 @@ Value Translator::convert(Value value, Type to) {
     };
     if (value.is_absent) return absent(to);
     if (from == to) return value;
+    if (to == Type::span) return as_span(convert(std::move(value), Type::interval));
+    if (from == Type::span && to == Type::interval) return length_of_span(value);
     if (from == Type::unknown && value.parameter != 0 && parameters_[value.parameter - 1].type == Type::unknown)
         parameters_[value.parameter - 1].type = to;
     if (value.constant && (source == 'X' || source == 'S' || (is_integer(from) && target == 'N'))) {
@@ -272,14 +285,31 @@ Value Translator::convert(Value value, Type to) {
     if (source == 'S' && target == 'J') return made("json(" + value.sql + ")", to);
     if (source == 'S' && target == 'T') return as("CAST($1 AS INTERVAL)");
     if (source == 'S' && to == Type::bytea) return made("CAST(" + value.sql + " AS BLOB)", to);
-    if ((source == 'D' || source == 'S') && (target == 'D' || target == 'C')) {
+    if (source == 'S' && (target == 'D' || target == 'C'))
+        return time_of_text(value.member.empty() ? value.sql : value.member, to);
+    if (source == 'D' && (target == 'D' || target == 'C')) {
         if (from == Type::timestamptz) value.sql = local(value.sql);
         if (to == Type::date) return as("CAST($1 AS DATE)");
         if (to == Type::time) return as("rtrim(rtrim(strftime('%H:%M:%f', $1), '0'), '.')");
-        const std::string stamp = source == 'S' || from == Type::date ? as("CAST($1 AS TIMESTAMPTZ)").sql : value.sql;
-        return made(to == Type::timestamptz && source == 'D' ? utc(stamp) : stamp, to);
+        const std::string stamp = from == Type::date ? as("CAST($1 AS TIMESTAMPTZ)").sql : value.sql;
+        if (to != Type::timestamptz) return made(stamp, to);
+        return made(from == Type::date ? shifted(stamp, {}, false) : utc(stamp), to);
     }
     return lack(value.token, "42846", concat("cannot cast type ", name_of(from), " to ", name_of(to)));
+}
+
+// An offset counts only for timestamptz, and without one the session's zone is meant. A number is a time since 1970.
+Value Translator::time_of_text(const std::string& sql, Type to) {
+    if (to == Type::timestamptz) {
+        const std::string time = "CAST(" + sql + " AS TIMESTAMPTZ)", in_zone = utc(time);
+        if (in_zone == time) return made(time, to);
+        return made(fill(R"((CASE WHEN $1 ~ '^[^:]+[-/ ][^:]*(:[\d:.]+( ?[AaPp][Mm])?)? *$' THEN $2 ELSE $3 END))",
+                         {sql, in_zone, time}),
+                    to);
+    }
+    const std::string shown = fill(R"(regexp_replace($1, '(:[\d:.]+) *[-+]\d[\d:]* *$', '\1'))", {sql});
+    if (to == Type::time) return made(fill("rtrim(rtrim(strftime('%H:%M:%f', $1), '0'), '.')", {shown}), to);
+    return made(concat("CAST(", shown, to == Type::date ? " AS DATE)" : " AS TIMESTAMPTZ)"), to);
 }
 
 Value Translator::as_text(const Value& value) {
@@ -307,7 +337,8 @@ Value Translator::as_text(const Value& value) {
     if (value.type == Type::numeric) return as("CAST(CAST($1 AS NUMERIC) AS TEXT)");
     if (category_of(value.type) == 'N' && !is_integer(value.type))
         return as("regexp_replace(CAST($1 AS TEXT), '\\.0(e|$)', '\\1')");
-    if (value.type == Type::interval || is_array(value.type))
+    if (category_of(value.type) == 'T') return made("weir_span_text(" + as_span(value).sql + ")", Type::text);
+    if (is_array(value.type))
         return lack(value.token, "0A000", "a cast of " + name_of(value.type) + " to text is not supported");
     return as("CAST($1 AS TEXT)");
 }
@@ -386,9 +417,16 @@ std::optional<std::int64_t> Translator::time_of(std::string_view text, Type type
     } else {
         const Result<record::LocalClock> clock = record::LocalClock::of(zone, record::sql_zone_table);
         if (!clock) return std::nullopt;
-        if (type == Type::timestamptz) ms = clock.value().to_utc(*ms);
+        if (type == Type::timestamptz) ms = record::last_time_showing(clock.value(), *ms);
     }
     return ms;
+}
+
+// Of an hour that the clock shows twice, PostgreSQL means the second, and weir_utc() the first.
+std::string Translator::utc(const std::string& sql, const std::optional<Value>& zone) const {
+    std::string first = shifted(sql, zone, false);
+    if (first == sql || !first.starts_with("weir_utc(")) return first;
+    return fill("max($1, $2 - INTERVAL '1 hour')", {first, shifted(sql + " + INTERVAL '1 hour'", zone, false)});
 }
 
 std::string Translator::shifted(const std::string& sql, const std::optional<Value>& zone, bool is_to_local) const {

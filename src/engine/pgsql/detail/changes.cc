@@ -184,6 +184,7 @@ std::string Translator::insertion(const Change& change) {
 std::string Translator::assigned(const Value& value, Type to) {
     if (value.constant) return assigned_constant(value, to);
     if (value.type == Type::unknown) return convert(value, to).sql;  // a parameter learns its type
+    if (value.type == Type::span) return convert(value, to == Type::interval ? to : Type::text).sql;
     if (!is_moment(value.type)) return value.sql;
     if (to == Type::date || to == Type::time) return as_text(convert(value, to)).sql;
     if (value.type != Type::timestamptz) return category_of(to) == 'N' ? value.sql : as_text(value).sql;

@@ -2,6 +2,8 @@
 #include "base/ascii.h"
 #include "base/number_text.h"
 #include "pgsql/detail/translator.h"
+#include "record/json_string.h"
+#include "record/json_syntax.h"
 
 #include <algorithm>
 #include <utility>
@@ -13,10 +15,11 @@ using syntax::Kind;
 using syntax::Op;
 
 constexpr std::uint32_t parameters_max = 65'535;  // the protocol counts them in 16 bits
+// A longer list of constants becomes an argument, which does not count towards the size of the statement.
+constexpr std::size_t written_list_bytes_max = 8'000, arguments_max = 100;
 
-Value truth(const std::string& sql) {
-    return made("(" + sql + ")", Type::boolean);
-}
+constexpr std::string_view no_rows_as_values =
+    "a row as a value is not supported here: compare it, or make JSON of it with row_to_json()";
 
 Value number(const std::string& text) {
     const std::optional<std::int64_t> whole = number_from<std::int64_t>(text);
@@ -47,17 +50,45 @@ constexpr std::string_view computed_glob =
     "$2 || '_', char(3)), $2, ''), char(1), $2), '[', '[[]'), '*', '[*]'), '?', '[?]'), '%', '*'), '_', '?'), char(2), "
     "'%'), char(3), '_')";
 
-// Whether an interval has days or months, which follow the local clock.
-bool counts_days(const Value& interval) {
-    const std::string sql = lower_ascii(interval.sql);
-    return std::ranges::any_of(std::initializer_list<std::string_view>{"day", "week", "mon", "year", "d'"},
-                               [&sql](std::string_view unit) {
-                                   const std::size_t at = sql.find(unit);
-                                   return at != std::string::npos && (unit != "d'" || is_digit(sql[at - 1]));
-                               });
+// Returns the element as JSON, if it is known before the query runs.
+std::optional<std::string> constant_in_json(const Value& element) {
+    if (element.sql == "NULL") return "null";
+    if (!element.constant) return std::nullopt;
+    std::string out;
+    if (category_of(element.type) == 'S') {
+        record::append_json_string(*element.constant, out);
+    } else if (const std::size_t quote = element.sql.find('\'');
+               is_moment(element.type) && quote != std::string::npos) {
+        record::append_json_string(element.sql.substr(quote + 1, element.sql.rfind('\'') - quote - 1), out);
+    } else if (category_of(element.type) == 'N' || element.type == Type::boolean) {
+        out = element.sql;
+        std::erase_if(out, [](char c) { return c == '(' || c == ')'; });
+    }
+    return record::is_json(out) ? std::optional(std::move(out)) : std::nullopt;
 }
 
 }  // namespace
+
+Value truth(const std::string& sql) {
+    return made("(" + sql + ")", Type::boolean);
+}
+
+std::string_view sign_of(Op op) {
+    constexpr std::pair<Op, std::string_view> signs[] = {
+        {Op::equal, " = "},   {Op::not_equal, " <> "},     {Op::less, " < "}, {Op::less_equal, " <= "},
+        {Op::greater, " > "}, {Op::greater_equal, " >= "}, {Op::is, " IS "}};
+    const auto* found = std::ranges::find(signs, op, &std::pair<Op, std::string_view>::first);
+    return found == std::end(signs) ? std::string_view() : found->second;
+}
+
+std::vector<Field> fields_of_table(const Scope& scope, const std::string& table) {
+    const bool has_exact = std::ranges::count(scope.fields, table, &Field::table) > 0;
+    std::vector<Field> fields;
+    for (const Field& field : scope.fields)
+        if (!field.is_hidden && (has_exact ? field.table == table : same_text(field.table, table)))
+            fields.push_back(field);
+    return fields;
+}
 
 Value Translator::expression(const Expr& expr, Scope& scope) {
     ++depth_;
@@ -80,6 +111,7 @@ std::string Translator::condition(const Expr& expr, Scope& scope) {
 }
 
 Value Translator::of_kind(const Expr& expr, Scope& scope) {
+    if (std::optional<Value> test = row_test(expr, scope)) return std::move(*test);
     switch (expr.kind) {
         case Kind::null:
             return {};
@@ -113,15 +145,15 @@ Value Translator::of_kind(const Expr& expr, Scope& scope) {
         case Kind::quantified:
             return among(expr, scope);
         default:
-            return expr.query != nullptr ? subquery(expr, scope)
-                                         : operation(expr, expressions(expr.args, scope), scope);
+            return expr.query != nullptr ? subquery(expr, scope) : operation(expr, arguments(expr, scope), scope);
     }
 }
 
 Value Translator::operation(const Expr& expr, Values args, Scope& scope) {
     switch (expr.kind) {
         case Kind::call:
-            return call(expr, std::move(args), scope);
+            return is_written_row(expr) ? lack(expr.token, "0A000", std::string(no_rows_as_values))
+                                        : call(expr, std::move(args), scope);
         case Kind::binary:
             return binary(expr, std::move(args));
         case Kind::all_of:
@@ -132,13 +164,16 @@ Value Translator::operation(const Expr& expr, Values args, Scope& scope) {
         case Kind::is_null:
             return truth(args[0].sql + (expr.is_negated ? " IS NOT NULL" : " IS NULL"));
         case Kind::between:
-            unify(args);
+            make_comparable(args);
             return truth(fill(expr.is_negated ? "$1 NOT BETWEEN $2 AND $3" : "$1 BETWEEN $2 AND $3",
                               {args[0].sql, args[1].sql, args[2].sql}));
         case Kind::unary:
             if (expr.op == Op::logical_not) return truth("NOT " + coerce(args[0], Type::boolean).sql);
             if (expr.op == Op::negate && expr.args[0]->kind == Kind::number) return number("-" + expr.args[0]->text);
-            if (args[0].type != Type::interval)
+            if (has_months(args[0]) && expr.op == Op::negate)
+                return made(fill("weir_span(-weir_span_months($1), -weir_span_rest($1))", {as_span(args[0]).sql}),
+                            Type::span);
+            if (category_of(args[0].type) != 'T')
                 args[0] = coerce(args[0], category_of(args[0].type) == 'N' ? args[0].type : Type::numeric);
             return expr.op == Op::unary_plus
                        ? args[0]
@@ -160,31 +195,40 @@ Value Translator::operation(const Expr& expr, Values args, Scope& scope) {
             if (args[0].is_absent) return absent(element_of(args[0].type));
             if (is_json(args[0].type)) return member(args[0], {args[1]}, false, false);
             if (!is_array(args[0].type)) return lack(expr.token, "42804", "only arrays and JSON have subscripts");
-            return from_json(fill("json_extract($1, '$[' || (CASE WHEN $2 > 0 THEN $2 - 1 END) || ']')",
-                                  {args[0].sql, coerce(args[1], Type::int4).sql}),
-                             element_of(args[0].type));
+            return element(args[0], coerce(args[1], Type::int4).sql);
         default:
             return !args.empty() && args[0].is_absent ? absent()
-                                                      : lack(expr.token, "0A000", "rows as values are not supported");
+                                                      : lack(expr.token, "0A000", std::string(no_rows_as_values));
     }
 }
 
-// In this scope only. The exact name comes before one in another letter case.
-const Field* Translator::find_field(const Expr& column, const Scope& scope) {
+// It looks only in this scope.
+const Field* Translator::find_field(const Expr& column, const Scope& scope, bool is_exact) {
     const std::string& name = column.path.back().text;
+    const auto is_same = [is_exact](const std::string& a, const std::string& b) {
+        return is_exact ? a == b : same_text(a, b);
+    };
     const Field* found = nullptr;
-    for (const bool is_exact : {true, false}) {
-        for (const Field& field : scope.fields) {
-            if (is_exact ? field.name != name : !same_text(field.name, name)) continue;
-            if (column.path.size() == 1 ? field.needs_table
-                                        : !same_text(field.table, column.path[column.path.size() - 2].text))
-                continue;
-            if (found != nullptr) fail(column.token, "42702", "column reference \"" + name + "\" is ambiguous");
-            found = &field;
-        }
-        if (found != nullptr) break;
+    for (const Field& field : scope.fields) {
+        if (!is_same(field.name, name)) continue;
+        if (column.path.size() == 1 ? field.needs_table
+                                    : !is_same(field.table, column.path[column.path.size() - 2].text))
+            continue;
+        if (found != nullptr) fail(column.token, "42702", "column reference \"" + name + "\" is ambiguous");
+        found = &field;
     }
+    for (const Field& field : scope.fields)
+        if (found == nullptr && column.path.size() == 1 && field.is_all_of_table && is_same(field.table, name))
+            found = &field;
     return found;
+}
+
+// The exact name in any scope comes before one in another letter case, which PostgreSQL would not find.
+std::pair<const Field*, const Scope*> Translator::find_column(const Expr& column, const Scope& scope) {
+    for (const bool is_exact : {true, false})
+        for (const Scope* at = &scope; at != nullptr; at = at->outer)
+            if (const Field* field = find_field(column, *at, is_exact)) return {field, at};
+    return {};
 }
 
 Value Translator::column(const Expr& expr, Scope& scope) {
@@ -195,20 +239,13 @@ Value Translator::column(const Expr& expr, Scope& scope) {
         return text_value(session_.user, Type::name);
     if (is_bare && has_word("current_catalog current_schema localtimestamp localtime", name))
         return call({.kind = Kind::call, .token = expr.token, .text = name}, {}, scope);
-    for (const Scope* at = &scope; at != nullptr; at = at->outer) {
-        const Field* field = find_field(expr, *at);
-        // A function in FROM that gives one column also lends it the name of its table.
-        const auto is_its = [&name](const Field& one) { return one.table == name; };
-        if (field == nullptr && expr.path.size() == 1 && std::ranges::count_if(at->fields, is_its) == 1) {
-            field = &*std::ranges::find_if(at->fields, is_its);
-            if (field->name != "value") field = nullptr;
-        }
-        if (field == nullptr) continue;
+    if (const auto [field, at] = find_column(expr, scope); field != nullptr) {
         if (at->is_out_of_reach && !field->value.is_absent)
             return lack(expr.token, "0A000",
                         "a LATERAL subquery is not supported: write a join, or a subquery among the results");
         return field->value;
     }
+    if (!table_row(expr, scope).empty()) return lack(expr.token, "0A000", std::string(no_rows_as_values));
     return fail(expr.token, "42703",
                 "column " +
                     (expr.path.size() == 1 ? "\"" + name + "\"" : expr.path[expr.path.size() - 2].text + "." + name) +
@@ -216,6 +253,7 @@ Value Translator::column(const Expr& expr, Scope& scope) {
 }
 
 Value Translator::parameter(const Expr& expr) {
+    if (expr.text.starts_with(':')) return {.argument_name = expr.text.substr(1)};
     const std::uint32_t place = number_from<std::uint32_t>(std::string_view(expr.text).substr(1)).value_or(0);
     if (place == 0 || place > parameters_max) return fail(expr.token, "42P02", "there is no parameter " + expr.text);
     if (place > parameters_.size()) parameters_.resize(place);
@@ -263,21 +301,30 @@ Value Translator::array(Values elements, Type type, std::size_t token) {
     if (array_of(type) == Type::unknown)
         return lack(token, "0A000", "arrays of " + name_of(type) + " are not supported");
     Values typed = elements;
-    bool is_plain = true;  // it can be written as JSON now, which has no limit on the count of arguments
-    std::string json;
-    for (Value& element : typed) {
-        if (element.parameter == 0 || element.type != Type::unknown) element = convert(element, type);
-        const bool is_text =
-            category_of(type) == 'S' && element.constant &&
-            std::ranges::all_of(*element.constant, [](char c) { return c >= ' ' && c != '"' && c != '\\'; });
-        is_plain = is_plain && element.constant &&
-                   (is_text || (is_integer(type) && number_from<std::int64_t>(*element.constant)));
-        if (is_plain) json += (json.empty() ? "" : ",") + (is_text ? '"' + *element.constant + '"' : *element.constant);
+    bool is_constant = true;  // it can be written as JSON now, which has no limit on the count of arguments
+    std::string json = "[";
+    for (Value& one : typed) {
+        if (one.parameter == 0 || one.type != Type::unknown) one = convert(one, type);
+        const std::optional<std::string> written = is_constant ? constant_in_json(one) : std::nullopt;
+        is_constant = written.has_value();
+        if (written) append_all(json, json.size() == 1 ? "" : ",", *written);
     }
-    return {
-        .sql = is_plain ? "json(" + syntax::quote_string("[" + json + "]") + ")" : "json_array(" + joined(typed) + ")",
-        .type = array_of(type),
-        .elements = std::move(elements)};
+    json += ']';
+    Value out{.type = array_of(type), .elements = std::move(elements)};
+    if (is_constant && root_ != nullptr && json.size() > written_list_bytes_max && arguments_.size() < arguments_max) {
+        printed_bytes_ += json.size();
+        auto same = std::ranges::find(arguments_, json);
+        if (same == arguments_.end()) same = arguments_.insert(same, std::move(json));
+        out.sql = concat("json(?", same - arguments_.begin() + 1, ")");
+    } else {
+        out.sql = is_constant ? "json(" + syntax::quote_string(json) + ")" : "json_array(" + joined(typed) + ")";
+    }
+    return out;
+}
+
+Value Translator::element(const Value& array, const std::string& place) {
+    return from_json(fill("json_extract($1, '$[' || (CASE WHEN $2 > 0 THEN $2 - 1 END) || ']')", {array.sql, place}),
+                     element_of(array.type));
 }
 
 // IN, ANY and ALL
@@ -287,7 +334,7 @@ Value Translator::among(const Expr& expr, Scope& scope) {
     const std::string in = is_all ? " NOT IN (" : " IN (";
     const Expr& sought = expr.args[0]->bare();
     if (expr.query != nullptr) {
-        Values left = expressions(sought.kind == Kind::row ? sought.args : expr.args, scope);
+        Values left = expressions(is_written_row(sought) ? sought.args : expr.args, scope);
         Selected inner = query(*expr.query, &scope);
         if (inner.items.size() != left.size())
             return fail(expr.token, "42601", "the subquery has another number of columns");
@@ -297,7 +344,7 @@ Value Translator::among(const Expr& expr, Scope& scope) {
                         "of a subquery, only = ANY and <> ALL are supported: compare with min() or max()");
         for (std::size_t i = 0; i < left.size(); ++i) {
             Values both = {left[i], inner.items[i].value};
-            unify(both);
+            make_comparable(both);
             left[i] = both[0];
             inner.items[i].value = both[1];
         }
@@ -311,6 +358,12 @@ Value Translator::among(const Expr& expr, Scope& scope) {
             list = convert(list, array_of(values[0].type == Type::unknown ? Type::text : values[0].type));
         if (list.is_absent) return absent(Type::boolean);
         if (!is_array(list.type)) return lack(list.token, "42809", "ANY and ALL need an array or a subquery");
+        if (list.elements && is_in && list.sql.starts_with("json(?")) {
+            // The elements get the common type first: dates become times in the session's zone.
+            Values both = {values[0], made("NULL", element_of(list.type))};
+            list = convert(list, array_of(unify(both)));
+            list.elements.reset();
+        }
         if (!list.elements) {
             values.push_back(from_json("value", element_of(list.type)));
             unify(values);
@@ -319,10 +372,10 @@ Value Translator::among(const Expr& expr, Scope& scope) {
             if (list.sql == "NULL") return made("NULL", Type::boolean);
             return truth(concat(values[0].sql, in, "SELECT ", values[1].sql, " FROM json_each(", list.sql, "))"));
         }
-        for (const Value& element : *list.elements)
-            values.push_back(convert(element, element_of(list.type)));
+        for (const Value& one : *list.elements)
+            values.push_back(convert(one, element_of(list.type)));
     }
-    unify(values);
+    make_comparable(values);
     const Value left = values[0];
     values.erase(values.begin());
     if (is_in) return truth(concat(left.sql, in, joined(values), ")"));
@@ -388,8 +441,23 @@ Value Translator::binary(const Expr& expr, Values args) {
     }
 }
 
+Type Translator::make_comparable(Values& values) {
+    if (const Type type = unify(values); type != Type::span) return type;
+    for (Value& value : values)
+        value = convert(value, Type::interval);
+    return Type::interval;
+}
+
+Value Translator::regex(const Value& pattern, const Value& flags) {
+    // To PostgreSQL the dot matches a line break, unless a flag says otherwise.
+    const Value text = coerce(pattern, Type::text);
+    if (flags.constant.value_or("").find_first_of("mn") != std::string::npos) return text;
+    if (!text.constant) return made("('(?s)' || " + text.sql + ")", Type::text);
+    return text.constant->find('.') == std::string::npos ? text : text_value("(?s)" + *text.constant);
+}
+
 Value Translator::comparison(const Expr& expr, Values args) {
-    if (expr.op == Op::is && expr.args[1]->kind == Kind::null)
+    if (expr.op == Op::is && args[1].sql == "NULL" && args[1].parameter == 0)
         return truth(args[0].sql + (expr.is_negated ? " IS NOT NULL" : " IS NULL"));
     // A function is its name here, and no function is 0.
     if (args[0].type == Type::regproc && args[1].constant == "0") args[1] = text_value("-");
@@ -398,14 +466,13 @@ Value Translator::comparison(const Expr& expr, Values args) {
     const bool is_equality = expr.op == Op::equal || expr.op == Op::not_equal;
     if (is_equality && !args[0].member.empty() && args[1].constant && !has_word("true false 1 0", *args[1].constant))
         args[0].sql = "CAST(" + args[0].member + " AS TEXT)";
-    if (is_json(unify(args))) {
+    if (is_json(make_comparable(args))) {
         if (!is_equality && expr.op != Op::is)
             return lack(expr.token, "0A000", "an order of JSON values is not supported: cast them");
         for (Value& arg : args)
             arg.sql = "CAST(json(" + arg.sql + ") AS TEXT)";
     }
-    return truth(joined(args, expr.op == Op::is ? (expr.is_negated ? " IS NOT " : " IS ")
-                                                : concat(" ", tree_.tokens[expr.token].text, " ")));
+    return truth(joined(args, expr.op == Op::is && expr.is_negated ? " IS NOT " : sign_of(expr.op)));
 }
 
 Value Translator::pattern(const Expr& expr, Values args) {
@@ -415,7 +482,7 @@ Value Translator::pattern(const Expr& expr, Values args) {
     const std::string left = args[0].sql + (expr.is_negated ? " NOT " : " ");
     if (expr.op == Op::regexp || expr.op == Op::iregexp)
         return truth(args[0].sql + (expr.is_negated ? " !~" : " ~") + (expr.op == Op::iregexp ? "* " : " ") +
-                     args[1].sql);
+                     regex(args[1]).sql);
     if (expr.op == Op::ilike)
         return truth(concat(left, "LIKE ", args[1].sql, args[2].constant == "" ? "" : " ESCAPE " + args[2].sql));
     if (args[1].constant && args[2].constant)
@@ -424,7 +491,7 @@ Value Translator::pattern(const Expr& expr, Values args) {
 }
 
 Value Translator::arithmetic(const Expr& expr, Value left, Value right) {
-    const auto is_timely = [](const Value& value) { return is_moment(value.type) || value.type == Type::interval; };
+    const auto is_timely = [](const Value& value) { return is_moment(value.type) || category_of(value.type) == 'T'; };
     if (is_timely(left) || is_timely(right)) return time_arithmetic(expr, std::move(left), std::move(right));
     if (left.type == Type::unknown && right.type == Type::unknown) left = convert(left, Type::numeric);
     for (const Value* side : {&left, &right})
@@ -441,34 +508,6 @@ Value Translator::arithmetic(const Expr& expr, Value left, Value right) {
     if (expr.op == Op::add && expr.args[0]->is(Op::add) && both[0].sql.starts_with('('))
         both[0].sql = both[0].sql.substr(1, both[0].sql.size() - 2);
     return made("(" + joined(both, concat(" ", tree_.tokens[expr.token].text, " ")) + ")", type);
-}
-
-Value Translator::time_arithmetic(const Expr& expr, Value left, Value right) {
-    const std::string_view mark = tree_.tokens[expr.token].text;
-    const auto result = [&](Type type) { return made(fill("($1 $2 $3)", {left.sql, mark, right.sql}), type); };
-    if ((expr.op == Op::multiply && left.type != Type::interval) ||
-        (expr.op == Op::add && !is_moment(left.type) && is_moment(right.type)))
-        std::swap(left, right);
-    if ((expr.op == Op::multiply || expr.op == Op::divide) && left.type == Type::interval) {
-        right = coerce(right, Type::float8);
-        return result(Type::interval);
-    }
-    if (expr.op != Op::add && expr.op != Op::subtract) return no_operator(expr, left, right);
-    if (right.type == Type::unknown) right = convert(right, expr.op == Op::add ? Type::interval : left.type);
-    if (left.type == Type::unknown) left = convert(left, right.type);
-    if (left.type == Type::interval && right.type == Type::interval) return result(Type::interval);
-    if (left.type == Type::date && is_integer(right.type)) return result(Type::date);
-    if (is_moment(left.type) && right.type == Type::interval) {
-        if (left.type != Type::timestamptz) left = convert(left, Type::timestamp);
-        if (left.type == Type::timestamp || !counts_days(right)) return result(left.type);
-        left.sql = local(left.sql);
-        return made(utc(result(Type::timestamp).sql), Type::timestamptz);
-    }
-    if (!is_moment(left.type) || !is_moment(right.type) || expr.op != Op::subtract)
-        return no_operator(expr, left, right);
-    Values both = {left, right};
-    const Type type = unify(both);
-    return made("(" + joined(both, " - ") + ")", type == Type::date ? Type::int4 : Type::interval);
 }
 
 // In a path, a step that is a number means an element of an array, or a key of an object.
@@ -499,10 +538,12 @@ Value Translator::member(const Value& document, const Values& steps, bool as_tex
     }
     path = computed.empty() ? syntax::quote_string(path) : concat("(", computed, syntax::quote_string(path), ")");
     if (!as_text) return made(concat("(", whole.sql, " -> ", path, ")"), whole.type);
-    Value out = made(fill("(CASE json_type($1, $2) WHEN 'true' THEN 'true' WHEN 'false' THEN 'false' ELSE CAST($1 ->> "
-                          "$2 AS TEXT) END)",
-                          {whole.sql, path}),
-                     Type::text);
+    // Scans know this form, and read it from column files.
+    Value out =
+        made(fill("(CASE json_type($1 -> $2) WHEN 'true' THEN 'true' WHEN 'false' THEN 'false' ELSE CAST($1 ->> "
+                  "$2 AS TEXT) END)",
+                  {whole.sql, path}),
+             Type::text);
     out.member = concat("(", whole.sql, " ->> ", path, ")");
     return out;
 }

@@ -1,5 +1,6 @@
 // Text cut into tokens by PostgreSQL's rules, and written as our parser expects them: bare words in lower case, all
-// strings in plain quotes, ~~ as LIKE, and no `pg_catalog.` in front of a name.
+// strings in plain quotes, ~~ as LIKE, and no `pg_catalog.` in front of a name. The named argument `days => 3` becomes
+// the two arguments `:days, 3`.
 #include "base/ascii.h"
 #include "base/utf8.h"
 #include "pgsql/detail/translator.h"
@@ -18,7 +19,7 @@ constexpr std::string_view only_our_keywords =
     "add alter autoincrement commit delete drop glob index indexed insert match nothing regexp set transaction update";
 constexpr std::string_view operator_marks = "+-*/<>=~!@#%^&|`?";
 constexpr std::string_view known_marks =
-    "( ) , . ; : :: [ ] + - * / % ^ = <> != < <= > >= || ~ !~ ~* !~* & | << >> -> ->> #> #>> ? @> <@";
+    "( ) , . ; : :: [ ] + - * / % ^ = <> != < <= > >= || ~ !~ ~* !~* & | << >> -> ->> #> #>> ? @> <@ =>";
 
 class Lexer {
   public:
@@ -162,7 +163,7 @@ class Lexer {
         return {};
     }
 
-    // pg_catalog.x and information_schema.x() become x, and OPERATOR(x) becomes x.
+    // pg_catalog.x and information_schema.x() become x, OPERATOR(x) becomes x, and (t.*) becomes (t).
     void shorten() {
         const std::size_t count = tokens_.size();
         if (count >= 3 && tokens_[count - 2].is(".") && tokens_[count - 3].is_name() &&
@@ -176,6 +177,13 @@ class Lexer {
                    tokens_[count - 4].is_word("operator")) {
             tokens_[count - 4] = tokens_[count - 2];
             tokens_.resize(count - 3);
+        } else if (count >= 5 && tokens_.back().is(")") && tokens_[count - 2].is("*") && tokens_[count - 3].is(".") &&
+                   tokens_[count - 5].is("(")) {
+            tokens_.erase(tokens_.end() - 3, tokens_.end() - 1);
+        } else if (count >= 2 && tokens_.back().is("=>") && tokens_[count - 2].is_name()) {
+            syntax::Token& name = tokens_[count - 2];
+            name = {TokenKind::parameter, name.position, texts_.emplace_back(":" + syntax::token_value(name))};
+            tokens_.back().text = ",";
         }
     }
 

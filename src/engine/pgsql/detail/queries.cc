@@ -66,8 +66,10 @@ std::string Selected::sql() const {
 }
 
 void Translator::settle(Selected& selected) {
-    for (Field& item : selected.items)
+    for (Field& item : selected.items) {
         if (item.value.type == Type::unknown) item.value = convert(item.value, Type::text);
+        if (has_months(item.value)) item.value = as_span(item.value);
+    }
 }
 
 Selected Translator::wrapped(Selected inner) {
@@ -210,9 +212,9 @@ void Translator::items(const syntax::Select& select, Scope& scope, Selected& out
                                  expression(*item.value, scope)});
         } else {
             const std::size_t before = out.items.size();
-            for (const Field& field : scope.fields)
-                if (!field.is_hidden &&
-                    (item.table.empty() ? !field.needs_table : same_text(field.table, item.table.back().text)))
+            for (const Field& field :
+                 item.table.empty() ? scope.fields : fields_of_table(scope, item.table.back().text))
+                if (!field.is_hidden && !(item.table.empty() && field.needs_table))
                     out.items.push_back({"", field.name, field.value});
             if (out.items.size() == before && !item.table.empty())
                 fail(item.span.first, "42P01",
@@ -262,7 +264,8 @@ Selected Translator::select(const syntax::Select& select, const syntax::Query* s
     return {.items = std::move(out.items), .tail = " WHERE 0", .is_empty = true};
 }
 
-// A number or a bare name may mean a result. In GROUP BY, a column of FROM comes first.
+// A number or a bare name may mean a result. In GROUP BY, a column of FROM comes first. But an exact name of either
+// comes before one in another letter case.
 std::string Translator::key(const Expr& whole, const Selected& of, Scope& scope, bool is_group) {
     const Expr& expr = whole.bare();
     if (expr.kind == Kind::number) {
@@ -273,15 +276,18 @@ std::string Translator::key(const Expr& whole, const Selected& of, Scope& scope,
     }
     if (is_group && (expr.is_call("rollup") || expr.kind == Kind::row)) {
         std::string keys;
-        for (const Expr* part : expr.args)
-            append_to_list(keys, key(*part, of, scope, true));
+        for (const Expr* part : expr.args) {
+            const std::string one = key(*part, of, scope, true);
+            append_to_list(keys, expr.kind != Kind::row && part->bare().kind == Kind::row ? "(" + one + ")" : one);
+        }
         return expr.kind == Kind::row ? keys : "ROLLUP (" + keys + ")";
     }
-    if (expr.kind == Kind::column && expr.path.size() == 1 && !(is_group && find_field(expr, scope) != nullptr)) {
+    for (const bool is_exact : {true, false}) {
+        if (expr.kind != Kind::column || expr.path.size() != 1) break;
         const std::string& name = expr.path[0].text;
-        auto item = std::ranges::find(of.items, name, &Field::name);
-        if (item == of.items.end())
-            item = std::ranges::find_if(of.items, [&](const Field& one) { return same_text(one.name, name); });
+        const auto item = std::ranges::find_if(
+            of.items, [&](const Field& one) { return is_exact ? one.name == name : same_text(one.name, name); });
+        if ((is_group || item == of.items.end()) && find_field(expr, scope, is_exact) != nullptr) break;
         if (item != of.items.end()) return std::to_string(item - of.items.begin() + 1);
     }
     const Value value = expression(expr, scope);

@@ -40,6 +40,9 @@ Source Translator::from(const std::vector<Table>& tables, Scope& scope) {
         for (std::size_t i = right; table.form == Table::Form::group && table.alias && i < scope.fields.size(); ++i)
             scope.fields[i].table = *table.alias;
         const bool keeps_right = table.join == Join::right || table.join == Join::full;
+        const bool keeps_left = table.join == Join::left || table.join == Join::full;
+        for (std::size_t i = first; i < scope.fields.size(); ++i)
+            if (i < right ? keeps_right : keeps_left) scope.fields[i].is_optional = true;
         if (table.is_asof || (keeps_right && has_comma))
             lack(table.join_span.first, "0A000", "this join is not supported here: put it into a subquery");
         if (table.join == Join::comma) first = right;
@@ -70,8 +73,11 @@ Source Translator::from(const std::vector<Table>& tables, Scope& scope) {
 std::string Translator::join_condition(const Table& table, Scope& scope, std::size_t left, std::size_t right) {
     if (table.on != nullptr) return condition(*table.on, scope);
     const auto find = [&scope](std::size_t begin, std::size_t end, const std::string& name) -> Field* {
-        for (std::size_t i = begin; i < end; ++i)
-            if (!scope.fields[i].needs_table && same_text(scope.fields[i].name, name)) return &scope.fields[i];
+        for (const bool is_exact : {true, false})
+            for (std::size_t i = begin; i < end; ++i)
+                if (Field& field = scope.fields[i];
+                    !field.needs_table && (is_exact ? field.name == name : same_text(field.name, name)))
+                    return &field;
         return nullptr;
     };
     std::vector<std::string> names = table.using_columns;
@@ -124,14 +130,16 @@ Source Translator::source(const Table& table, Scope& scope) {
                 call({.kind = syntax::Kind::call, .token = table.span.first, .text = table.name}, args, scope);
             rows = Source{"json_each(json_array(" + value.sql + "))",
                           {{"", "", from_json(alias + ".value", value.type)}},
-                          value.is_absent};
+                          value.is_absent,
+                          "1"};
         }
         out = std::move(*rows);
+        out.fields[0].is_all_of_table = out.fields.size() == 1;
         if (out.fields[0].name.empty()) out.fields[0].name = table.alias.value_or(table.name);
         if (tree_.tokens[table.span.last - 1].is_word("ordinality")) {
-            if (!out.sql.starts_with("json_each") || out.fields.size() > 1)
-                lack(table.span.last - 1, "0A000", "WITH ORDINALITY is supported only for the elements of an array");
-            out.fields.push_back({"", "ordinality", made("(CAST(" + alias + ".key AS INTEGER) + 1)", Type::int8)});
+            if (out.ordinality.empty())
+                lack(table.span.last - 1, "0A000", "WITH ORDINALITY is not supported for " + table.name + "()");
+            out.fields.push_back({"", "ordinality", made(out.ordinality, Type::int8)});
         }
         while (out.is_empty && out.fields.size() < table.columns.size())
             out.fields.push_back({"", "", absent()});
@@ -140,7 +148,7 @@ Source Translator::source(const Table& table, Scope& scope) {
         lack(table.span.first, "42P10", "the table has fewer columns than its alias names");
     for (std::size_t i = 0; i < out.fields.size(); ++i) {
         Field& field = out.fields[i];
-        field.table = table.alias ? *table.alias : without_schema(table.name);
+        field.table = table.alias ? *table.alias : std::string(without_schema(without_database(table.name)));
         if (i < table.columns.size()) field.name = table.columns[i];
         if (out.is_empty) field.value = absent(field.value.type);
     }
@@ -157,7 +165,7 @@ Source Translator::named_source(const Table& table, Scope& scope, const std::str
             out.fields.push_back({"", column.name, made(concat(alias, ".c", out.fields.size()), column.type)});
         return out;
     }
-    if (std::optional<Source> catalog = catalog_source(table.name, alias)) return std::move(*catalog);
+    if (std::optional<Source> catalog = catalog_source(without_database(table.name), alias)) return std::move(*catalog);
     const Relation* relation = stored_relation(table.name, table.span.first);
     if (relation == nullptr) return {};
     return {relation->name.starts_with("sys.") ? "sys." + syntax::quoted_name(relation->name.substr(4))
@@ -165,8 +173,17 @@ Source Translator::named_source(const Table& table, Scope& scope, const std::str
             fields_of(*relation, alias)};
 }
 
+// The lexer has taken `pg_catalog.` out already.
+std::string Translator::without_database(const std::string& name) const {
+    if (!name.starts_with(session_.database + ".")) return name;
+    const std::string rest = name.substr(session_.database.size() + 1);
+    const bool is_catalog = rest.starts_with("pg_") && catalog_source(rest, "t");
+    return is_catalog || without_schema(rest) != rest ? rest : name;
+}
+
 const Relation* Translator::stored_relation(const std::string& name, std::size_t token) {
-    const Relation* relation = find_relation(name.starts_with("public.") ? without_schema(name) : name);
+    const std::string own = without_database(name);
+    const Relation* relation = find_relation(own.starts_with("public.") ? without_schema(own) : own);
     if (relation == nullptr) fail(token, "42P01", "relation \"" + name + "\" does not exist");
     reads_streams_ = reads_streams_ || !name.starts_with("sys.");
     return relation;
@@ -187,24 +204,69 @@ std::string Translator::new_alias() {
     return same_text(alias, kept_name_) ? concat("t", ++aliases_) : alias;
 }
 
+Source Translator::series(const Values& args, const std::string& alias, std::size_t token) {
+    Values ends = {args[0], args[1]};
+    if (ends[0].type == Type::unknown && ends[1].type == Type::unknown)
+        ends[0] =
+            convert(ends[0], args.size() == 3 && category_of(args[2].type) == 'T' ? Type::timestamptz : Type::int4);
+    Type type = unify(ends);
+    if (type == Type::date) type = Type::timestamptz;
+    if (!is_moment(type) && category_of(type) != 'N') lack(token, "42883", "generate_series() takes numbers or times");
+    for (Value& end : ends)
+        end = convert(end, type);
+    if (is_integer(type) && args.back().type == Type::numeric) type = Type::numeric;
+    if (args.size() == 3) {
+        const Value step = args[2].type == Type::span && is_moment(type)
+                               ? args[2]
+                               : coerce(args[2], is_moment(type) ? Type::interval : type);
+        ends.push_back(step.type == Type::span ? as_text(step) : step);
+        if (type == Type::timestamptz && counts_days(step) && local("").starts_with("weir_local("))
+            ends.push_back(text_value(session_.time_zone));
+        // At a fixed offset, a month ends at another instant than in UTC.
+        else if (type == Type::timestamptz && has_months(step) && !local("").empty())
+            return {concat("generate_series(", local(ends[0].sql), ", ", local(ends[1].sql), ", ", ends[2].sql, ")"),
+                    {{"", "", made(utc(alias + ".value"), type)}},
+                    false,
+                    "(" + alias + ".rowid + 1)"};
+    }
+    return {"generate_series(" + joined(ends) + ")",
+            {{"", "", made(alias + ".value", type)}},
+            std::ranges::any_of(args, &Value::is_absent),
+            "(" + alias + ".rowid + 1)"};
+}
+
+// The shorter of several arrays are filled up with NULL.
+Source Translator::elements_source(const Values& arrays, const std::string& alias) {
+    const bool is_empty = std::ranges::all_of(arrays, &Value::is_absent);
+    if (arrays.size() == 1)
+        return {"json_each(" + arrays[0].sql + ")",
+                {{"", "", from_json(alias + ".value", element_of(arrays[0].type))}},
+                is_empty,
+                "(CAST(" + alias + ".key AS INTEGER) + 1)"};
+    Source out{.is_empty = is_empty, .ordinality = alias + ".value"};
+    Values lengths;
+    for (const Value& one : arrays) {
+        lengths.push_back(made("json_array_length(" + one.sql + ")", Type::int4));
+        out.fields.push_back({"", "unnest", element(one, out.ordinality)});
+    }
+    out.sql = "generate_series(1, greatest(" + joined(lengths) + "))";
+    return out;
+}
+
 // Nothing: it is no function that returns rows. A field without a name gets that of the table.
 std::optional<Source> Translator::function_source(const std::string& name, Values args, const std::string& alias,
                                                   std::size_t token) {
     const std::string value = alias + ".value";
     const bool is_empty = std::ranges::any_of(args, &Value::is_absent);
-    if (name == "generate_series" && (args.size() == 2 || args.size() == 3)) {
-        Values ends = {args[0], args[1]};
-        if (args.size() == 2 && ends[0].type == Type::unknown && ends[1].type == Type::unknown)
-            ends[0] = convert(ends[0], Type::int4);
-        Type type = unify(ends);
-        if (type == Type::date) type = Type::timestamptz;
-        if (!is_moment(type) && category_of(type) != 'N')
-            lack(token, "42883", "generate_series() takes numbers or times");
-        for (Value& end : ends)
-            end = convert(end, type);
-        if (is_integer(type) && args.back().type == Type::numeric) type = Type::numeric;
-        if (args.size() == 3) ends.push_back(coerce(args[2], is_moment(type) ? Type::interval : type));
-        return Source{"generate_series(" + joined(ends) + ")", {{"", "", made(value, type)}}, is_empty};
+    if (name == "generate_series" && (args.size() == 2 || args.size() == 3)) return series(args, alias, token);
+    if (name == "regexp_matches" && (args.size() == 2 || args.size() == 3)) {
+        const Value flags = args.size() == 3 ? coerce(args[2], Type::text) : text_value("");
+        const Value all = made(fill("weir_regexp_matches($1, $2, $3)",
+                                    {coerce(args[0], Type::text).sql, regex(args[1], flags).sql, flags.sql}),
+                               array_of(Type::text));
+        Source out = elements_source({all}, alias);
+        out.fields[0].value.type = all.type;
+        return out;
     }
     if (std::optional<Source> rows = args.empty() ? catalog_function_source(name, alias) : std::nullopt) return rows;
     if (name == "pg_get_keywords") {
@@ -213,15 +275,16 @@ std::optional<Source> Translator::function_source(const std::string& name, Value
         return Source{"json_each(" + words + ")",
                       {{"", "word", from_json(value, Type::text)}, {"", "catcode", text_value("R", Type::character)}}};
     }
-    if (args.size() == 1 && name == "unnest" && is_array(args[0].type))
-        return Source{
-            "json_each(" + args[0].sql + ")", {{"", "", from_json(value, element_of(args[0].type))}}, is_empty};
+    if (name == "unnest" && !args.empty() && std::ranges::all_of(args, is_array, &Value::type))
+        return elements_source(args, alias);
     if (args.size() != 1 || !name.starts_with("json")) return std::nullopt;
     const std::string_view what = std::string_view(name).substr(name.find('_') + 1);
     if (!has_word("array_elements array_elements_text each each_text object_keys", what)) return std::nullopt;
     const Value document = coerce(args[0], name.starts_with("jsonb") ? Type::jsonb : Type::json);
     Source out{"json_each(" + document.sql + ")", {}, is_empty};
-    if (!what.starts_with("array"))
+    if (what.starts_with("array"))
+        out.ordinality = "(CAST(" + alias + ".key AS INTEGER) + 1)";
+    else
         out.fields.push_back({"", what == "object_keys" ? "" : "key", from_json(alias + ".key", Type::text)});
     if (what == "object_keys") return out;
     const bool as_text = what.ends_with("text");

@@ -50,6 +50,7 @@ struct Value {
     std::size_t token = 0;
     std::optional<std::vector<Value>> elements = {};  // of an array that is written out
     std::string member = {};                          // of x ->> y: what scans read fast, but true is 1 there
+    std::string argument_name = {};                   // it is no value, but the x of x => y. The next argument is y
 };
 using Values = std::vector<Value>;
 
@@ -57,8 +58,10 @@ struct Field {
     std::string table;  // empty: a result, or the one column that USING makes of two
     std::string name;
     Value value;
-    bool needs_table = false;  // USING has taken its name
-    bool is_hidden = false;    // from *
+    bool needs_table = false;      // USING has taken its name
+    bool is_hidden = false;        // from *
+    bool is_optional = false;      // an outer join may not find its row
+    bool is_all_of_table = false;  // the one column of a function, which the name of its table also means
 };
 
 // A SELECT. Its items are printed last, because a UNION may still give them types.
@@ -77,6 +80,7 @@ struct Source {
     std::string sql = {};
     std::vector<Field> fields = {};
     bool is_empty = false;
+    std::string ordinality = {};  // of a function: the SQL that numbers its rows from 1
 };
 
 struct CommonTable {
@@ -106,11 +110,28 @@ bool is_json(Type type);
 Value made(std::string sql, Type type);
 Value text_value(std::string text, Type type = Type::text);
 Value absent(Type type = Type::unknown);
+Value truth(const std::string& sql);
+std::string_view sign_of(syntax::Op op);  // of a comparison, with a space on each side; empty for other operators
+// Returns the fields that `table.*` stands for.
+std::vector<Field> fields_of_table(const Scope& scope, const std::string& table);
+bool is_written_row(const Expr& expr);  // (a, b) or ROW(a, b)
 // The value of type `type` that json_each() or ->> gave.
 Value from_json(const std::string& sql, Type type);
 // By a name of pg_type, or one of SQL's. Unknown: we do not have it.
 Type type_named(std::string_view name);
 Type written_type(const syntax::Tree& tree, const syntax::TypeName& name);
+
+// calendar.cc. Each takes an interval or a span.
+bool has_months(const Value& value);
+bool counts_days(const Value& interval);  // or months, both of which follow the local clock
+Value as_span(const Value& interval);
+Value length_of_span(const Value& span);  // an interval, with 30 days for each month
+
+// mistakes.cc. Returns what to say in place of a syntax error at `position`, if PostgreSQL has the syntax there.
+std::optional<Problem> missing_syntax(std::span<const syntax::Token> tokens, std::int64_t position);
+// Reads `text` as our own DELETE, and returns the first error in it for which is_likely_mistake() holds.
+std::optional<Problem> mistake_in_deletion(std::string_view text, const Session& session,
+                                           std::span<const Parameter> parameters);
 
 class Translator {
   public:
@@ -118,6 +139,7 @@ class Translator {
         : tree_(tree), session_(session), parameters_(parameters.begin(), parameters.end()) {}
     Translation run(const syntax::Query& root);
     Translation run(const Change& change);
+    std::optional<Problem> mistake_in(const std::string& table, const Expr& whole);  // in mistakes.cc
 
   private:
     // translate.cc
@@ -158,6 +180,9 @@ class Translator {
     Source named_source(const syntax::Table& table, Scope& scope, const std::string& alias);
     std::optional<Source> function_source(const std::string& name, Values args, const std::string& alias,
                                           std::size_t token);
+    Source series(const Values& args, const std::string& alias, std::size_t token);
+    Source elements_source(const Values& arrays, const std::string& alias);
+    std::string without_database(const std::string& name) const;
     const Relation* stored_relation(const std::string& name, std::size_t token);  // null: it has failed
     static std::vector<Field> fields_of(const Relation& relation, const std::string& alias);
     std::string new_alias();
@@ -168,20 +193,42 @@ class Translator {
     Value operation(const Expr& expr, Values args, Scope& scope);
     Values expressions(const std::vector<const Expr*>& exprs, Scope& scope);
     std::string condition(const Expr& expr, Scope& scope);
-    const Field* find_field(const Expr& column, const Scope& scope);
+    const Field* find_field(const Expr& column, const Scope& scope, bool is_exact);
+    std::pair<const Field*, const Scope*> find_column(const Expr& column, const Scope& scope);
     Value column(const Expr& expr, Scope& scope);
     Value parameter(const Expr& expr);
     Value choice(const Expr& expr, Scope& scope);
     Value subquery(const Expr& expr, Scope& scope);
     Value among(const Expr& expr, Scope& scope);
     Value array(Values elements, Type type, std::size_t token);
+    Value element(const Value& array, const std::string& place);
     Value binary(const Expr& expr, Values args);
     Value comparison(const Expr& expr, Values args);
+    Type make_comparable(Values& values);  // as unify(), and then they can be compared in our SQL
+    Value regex(const Value& pattern, const Value& flags = {});
     Value pattern(const Expr& expr, Values args);
     Value arithmetic(const Expr& expr, Value left, Value right);
-    Value time_arithmetic(const Expr& expr, Value left, Value right);
     Value member(const Value& document, const Values& steps, bool as_text, bool is_path);
     Value no_operator(const Expr& expr, const Value& left, const Value& right);
+
+    // rows.cc
+    std::vector<Field> table_row(const Expr& whole, const Scope& scope);  // empty: it is not the name of a table
+    std::optional<Value> row_test(const Expr& expr, Scope& scope);        // nothing: it is no condition about a row
+    Value compared_rows(const Expr& expr, syntax::Op op, const Values& left, const Expr& other, Scope& scope);
+    Value row_among(const Expr& expr, Values left, Scope& scope);
+    Values arguments(const Expr& expr, Scope& scope);  // those that become JSON may be rows
+    Value json_argument(const Expr& whole, Scope& scope);
+    Value json_of_row(const std::vector<Field>& row, std::size_t token);
+    Value in_json(const Value& value);  // what our JSON functions need to write it as PostgreSQL does
+    static std::string if_found(const std::vector<Field>& row, const std::string& sql);
+
+    // calendar.cc
+    Value time_arithmetic(const Expr& expr, Value left, Value right);
+    Value moved(const Value& time, syntax::Op op, const Value& interval);
+    Value with_places(Value value, std::size_t places);  // a time or an interval, rounded to so many of the second
+    static Value span_field(const Value& span, const std::string& field);
+    Value make_interval(const Values& args);
+    std::optional<Value> calendar_call(const Expr& expr, Values& args, Scope& scope);
 
     // casts.cc
     Value cast(const Expr& expr, Scope& scope);
@@ -191,13 +238,12 @@ class Translator {
     Value literal(const std::string& text, Type type, std::size_t token);
     std::optional<std::int64_t> time_of(std::string_view text, Type type) const;
     Value as_text(const Value& value);
+    Value time_of_text(const std::string& sql, Type to);
     // What the clock of a zone shows at a time, and back. Without a zone, the session's.
     std::string local(const std::string& sql, const std::optional<Value>& zone = {}) const {
         return shifted(sql, zone, true);
     }
-    std::string utc(const std::string& sql, const std::optional<Value>& zone = {}) const {
-        return shifted(sql, zone, false);
-    }
+    std::string utc(const std::string& sql, const std::optional<Value>& zone = {}) const;
     std::string shifted(const std::string& sql, const std::optional<Value>& zone, bool is_to_local) const;
 
     // calls.cc
@@ -229,7 +275,8 @@ class Translator {
     const syntax::Query* root_ = nullptr;  // null: the statement is a change
     std::vector<Signal> signals_;
     bool reads_streams_ = false;
-    std::string kept_name_;  // of the relation that is printed without an alias
+    std::vector<std::string> arguments_;  // see Translation
+    std::string kept_name_;               // of the relation that is printed without an alias
     std::size_t aliases_ = 0, depth_ = 0, printed_bytes_ = 0;
 };
 

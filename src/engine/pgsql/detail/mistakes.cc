@@ -1,0 +1,134 @@
+// What a statement most likely does not mean: syntax that we lack, and conditions that would delete too much.
+#include "base/number_text.h"
+#include "pgsql/detail/translator.h"
+#include "syntax/parser.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::pgsql {
+namespace detail {
+namespace {
+
+using syntax::Kind;
+using syntax::Op;
+
+// PostgreSQL's syntax that our parser does not know: its tokens, where _ is any one, and its name.
+constexpr std::pair<std::string_view, std::string_view> missing_forms[] = {
+    {"intersect all", "INTERSECT ALL"},
+    {"except all", "EXCEPT ALL"},
+    {"tablesample", "TABLESAMPLE"},
+    {"rows from (", "ROWS FROM"},
+    {") overlaps", "OVERLAPS"},
+    {"between symmetric", "BETWEEN SYMMETRIC"},
+    {"between asymmetric", "BETWEEN ASYMMETRIC"},
+    {"using <", "ORDER BY with USING"},
+    {"using >", "ORDER BY with USING"},
+    {"by ( )", "an empty grouping set"},
+    {"by distinct", "GROUP BY DISTINCT"},
+    {"similar", "SIMILAR"},
+    {"placing", "overlay()"},
+    {"variadic", "VARIADIC"},
+    {"( \"insert\" into", "INSERT within a query"},
+    {"( \"delete\" from", "DELETE within a query"},
+    {"( \"update\" _ \"set\"", "UPDATE"},
+    {") search _ first", "SEARCH"},
+    {") cycle", "CYCLE"},
+    {"year to", "a range of an interval's fields"},
+    {"day to", "a range of an interval's fields"},
+    {"hour to", "a range of an interval's fields"},
+    {"minute to", "a range of an interval's fields"},
+    {"[ :", "a slice of an array"},
+    {"] [ ]", "an array of several dimensions"},
+    {") . *", "(x).*"},
+    {"json_to_record", "json_to_record()"},
+    {"jsonb_to_record", "jsonb_to_record()"},
+    {"json_to_recordset", "json_to_recordset()"},
+    {"jsonb_to_recordset", "jsonb_to_recordset()"},
+};
+
+bool gives_number(const Expr& expr) {
+    return expr.kind == Kind::number || expr.kind == Kind::duration || expr.kind == Kind::interval ||
+           (expr.kind == Kind::unary && expr.op != Op::logical_not) ||
+           (expr.kind == Kind::binary && binding_of(expr.op) >= syntax::Binding::sum &&
+            binding_of(expr.op) <= syntax::Binding::power);
+}
+
+bool is_connective(const Expr& expr) {
+    return expr.kind == Kind::all_of || expr.kind == Kind::any_of || expr.is(Op::logical_not);
+}
+
+}  // namespace
+
+std::optional<Problem> missing_syntax(std::span<const syntax::Token> tokens, std::int64_t position) {
+    constexpr std::ptrdiff_t reach = 6;  // the parser may have taken the first words for names
+    const auto stop = std::ranges::find_if(tokens, [position](const syntax::Token& token) {
+        return static_cast<std::int64_t>(token.position) >= position;
+    });
+    for (auto first = stop - std::min(stop - tokens.begin(), reach); first <= stop && first != tokens.end(); ++first) {
+        for (const auto& [form, name] : missing_forms) {
+            std::string_view rest = form;
+            bool matches = true;
+            for (auto at = first; matches && !rest.empty(); ++at) {
+                const std::string_view word = types::take_word(rest);
+                matches = at->kind != syntax::TokenKind::end && (word == "_" || word == at->text);
+            }
+            if (matches)
+                return Problem{"0A000", concat(name, " is not supported"), static_cast<std::int64_t>(first->position)};
+        }
+    }
+    return std::nullopt;
+}
+
+// Each operand is translated by itself, so that a name which only we know does not hide what follows it.
+std::optional<Problem> Translator::mistake_in(const std::string& table, const Expr& whole) {
+    const Relation* relation = find_relation(table);
+    Scope scope{.fields = relation == nullptr ? std::vector<Field>() : fields_of(*relation, "t")};
+    for (Field& field : scope.fields)
+        field.table = table;
+    std::vector<const Expr*> conditions = {&whole};
+    for (const Expr& expr : tree_.exprs)
+        if (is_connective(expr)) conditions.insert(conditions.end(), expr.args.begin(), expr.args.end());
+    for (const syntax::Select& select : tree_.selects)
+        if (select.where != nullptr) conditions.push_back(select.where);
+    for (const Expr* written : conditions) {
+        if (is_connective(written->bare())) continue;
+        error_ = lack_ = std::nullopt;
+        if (gives_number(written->bare()))
+            coerce({.type = Type::numeric, .token = written->span.first}, Type::boolean);
+        else
+            condition(*written, scope);
+        if (lack_ && is_likely_mistake(*lack_)) return lack_;
+    }
+    return std::nullopt;
+}
+
+std::optional<Problem> mistake_in_deletion(std::string_view text, const Session& session,
+                                           std::span<const Parameter> parameters) {
+    Result<std::vector<syntax::Token>> read = syntax::tokenize(text);
+    if (!read) return std::nullopt;
+    const std::vector<syntax::Token>& tokens = read.value();
+    std::size_t at = tokens[0].is_word("explain") ? 1 : 0;
+    if (!tokens[at].is_word("delete") || !tokens[at + 1].is_word("from")) return std::nullopt;
+    std::string table;
+    for (at += 2; tokens[at].kind != syntax::TokenKind::end && !tokens[at].is_word("where"); ++at)
+        if (table.empty() || tokens[at - 1].end() == tokens[at].position) table += syntax::token_value(tokens[at]);
+    syntax::Tree tree(tokens);
+    const Result<const Expr*> condition = syntax::parse_expression_at(tree, syntax::Grammar::weir, at + 1);
+    return condition ? Translator(tree, session, parameters).mistake_in(table, *condition.value()) : std::nullopt;
+}
+
+}  // namespace detail
+
+bool is_likely_mistake(const Problem& problem) {
+    const auto says = [&problem](std::string_view words) { return problem.message.find(words) != std::string::npos; };
+    // To us, `n = 2 OR 3` is true for every row. But a member of JSON, which is text to PostgreSQL, may be a boolean.
+    if (problem.state == "42804") return says("boolean is needed") && !says("type text") && !says("type json");
+    // So is n < '' for every number. But n > '1.5' has a meaning that PostgreSQL only lacks for an integer.
+    std::string_view value = problem.message;
+    if (problem.state != "22P02" || !value.ends_with('"')) return false;
+    value.remove_prefix(value.find('"') + 1);
+    return says("type boolean:") || !number_from<double>(value.substr(0, value.size() - 1));
+}
+
+}  // namespace weir::pgsql
