@@ -398,6 +398,10 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     }
     View& present = *TRY(flows_->add(std::move(view), building));
     mark_defined(define.id);
+    if (!building && present.op && present.plan.aggregation.always_has_row) {
+        present.op->release_rows();
+        present.changed = present.touched = true;
+    }
     // Pages by key (WHERE window_start = x AND user > y ORDER BY user LIMIT 100) must not read every row. The first
     // term of GROUP BY leads: mostly the window.
     std::vector<std::size_t> by_key;

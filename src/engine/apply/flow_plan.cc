@@ -143,8 +143,10 @@ class FlowPlanner {
                 add_once(table->view ? plan_.followed : plan_.tables, table);
                 const std::size_t partner = planned.source.partner_column();
                 plan_.joins.used[partner] = true;
-                if (join.kind == Join::Kind::inner)
-                    has_partners = both(has_partners, sql::quoted_name(row_.schema().columns[partner].name));
+                const std::string has_partner = sql::quoted_name(row_.schema().columns[partner].name);
+                if (join.kind == Join::Kind::inner) has_partners = both(has_partners, has_partner);
+                if (join.kind == Join::Kind::left && join.only_filters)
+                    has_partners = both(has_partners, has_partner + " IS NULL");
             }
             plan_.joins.joins.push_back(std::move(planned));
         }
@@ -209,6 +211,8 @@ class FlowPlanner {
                 const record::Column& own = row_.schema().columns[column];
                 look_up = sql::key_look_up(given->right, expressions_.type_of(given->right.sql, shape_), given->op,
                                            own.name, sql::shape_type(own));
+                if (sql::shape_type(own) == "JSON")
+                    sql::look_up_json(look_up, own.name, table.view && table.view->groups_by_value);
             }
             if (!look_up.warning.empty()) plan_.warnings.push_back(look_up.warning);
             if (look_up.is_checked) checked.push_back(*gives);
@@ -292,7 +296,9 @@ Result<std::vector<sql::FlowItem>> without_stars(const std::vector<sql::FlowItem
         const std::size_t before = all.size();
         if (!item.is_star) all.push_back(item);
         for (const sql::JoinedRow::Source& source : row.sources()) {
-            if (!item.is_star || (!item.name.empty() && !sql::same_word(item.name, source.alias))) continue;
+            if (!item.is_star || source.only_filters ||
+                (!item.name.empty() && !sql::same_word(item.name, source.alias)))
+                continue;
             for (std::size_t c = source.first; c < source.first + source.count; ++c) {
                 const std::string name(row.own_name(c));
                 const std::string text = sql::quoted_if_needed(source.alias) + "." + sql::quoted_if_needed(name);

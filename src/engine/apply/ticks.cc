@@ -164,7 +164,7 @@ void flush_inputs(stream::Stateful& op, const std::vector<record::StreamPtr>& in
     for (std::size_t input = 0; input < inputs.size(); input++)
         highest_ms = std::max(highest_ms, highest_event_ms(op.watermarks(input).partitions()));
     for (std::size_t input = 0; input < inputs.size(); input++)
-        flush_to(op.watermarks(input), highest_ms, inputs[input]->schema.delay_ms);
+        flush_to(op.watermarks(input), highest_ms, op.watermarks(input).flush_lag_ms(inputs[input]->schema.delay_ms));
 }
 
 std::int64_t tick_due_ms(const stream::Operator& view, const stream::AggregationPlan& plan, const Arrivals& arrivals,

@@ -228,6 +228,7 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
     if (statement.window.kind == sql::WindowKind::session) aggregation.session_gap_ms = statement.window.size;
     aggregation.lateness_ms = statement.lateness_ms.value_or(stream::never_late_ms);
     aggregation.keep_ms = statement.keep_ms;
+    aggregation.always_has_row = statement.semantics >= 5 && statement.keys.empty();
     aggregation.exact_sums = statement.semantics >= 2;
     aggregation.semantics = static_cast<store::Semantics>(std::max(statement.semantics, 1));
     aggregation.delay_ms = stream.schema.delay_ms;
@@ -265,6 +266,10 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
                                input.column < 0 ? input.sql : sql::quoted_name(stream.schema.columns[column].name))};
     };
     const auto told_type = [&](const std::string& text) { return flow.type_of(text, shape); };
+    const auto by_value = [&](stream::Input& input, const std::string& type) {
+        const std::string_view function = sql::grouping_function(type, statement.semantics);
+        if (!function.empty()) input = called(function, input);
+    };
 
     std::vector<SlotType> slot_types;
     for (const auto& key : statement.keys) {
@@ -278,6 +283,7 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
         std::string type;
         aggregation.keys.push_back({Kind::input, TRY(input_of(key.sql, key.places, type))});
         slot_types.push_back({std::move(type), told_type(key.sql)});
+        by_value(aggregation.keys.back().input, slot_types.back().told);
     }
     auto add_aggregate = [&](const sql::ViewItem& item) -> Status {
         stream::AggregateTerm aggregate;
@@ -287,7 +293,13 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
         if (item.aggregate != sql::AggregateKind::count_star)
             aggregate.input = TRY(
                 input_of(item.argument_sql, item.places, type, is_distinct ? sql::Role::distinct : sql::Role::value));
-        bool has_by = item.aggregate == sql::AggregateKind::arg_max || item.aggregate == sql::AggregateKind::arg_min;
+        if (is_distinct && statement.semantics >= 5)
+            by_value(aggregate.input,
+                     TRY(flow.bind({item.argument_sql, item.places}, shape, sql::Role::distinct)).type);
+        const bool is_last = item.aggregate == sql::AggregateKind::last;
+        const bool has_order = (is_last || item.aggregate == sql::AggregateKind::first) && !item.second_sql.empty();
+        bool has_by =
+            has_order || item.aggregate == sql::AggregateKind::arg_max || item.aggregate == sql::AggregateKind::arg_min;
         std::string by_type;
         if (has_by) aggregate.by = TRY(input_of(item.second_sql, item.second_places, by_type));
         const std::string told = is_distinct ? "" : told_type(item.argument_sql);
@@ -298,6 +310,13 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
             if (item.aggregate == sql::AggregateKind::min) aggregate.kind = stream::Aggregate::arg_min;
             if (item.aggregate == sql::AggregateKind::max) aggregate.kind = stream::Aggregate::arg_max;
             has_by = true;
+        }
+        if (has_order) {  // it leaves out the rows without a value, and sorts NULL first
+            const std::string_view order = sql::sort_function(told_type(item.second_sql), statement.semantics);
+            aggregate.kind = is_last ? stream::Aggregate::arg_max : stream::Aggregate::arg_min;
+            aggregate.takes_latest = is_last;
+            aggregate.by = {-1, concat("CASE WHEN (", called("", aggregate.input).sql, "\n) IS NOT NULL THEN coalesce(",
+                                       called(order, aggregate.by).sql, "\n, -1e308) END")};
         }
         if (!taken.convert.empty()) aggregate.input = called(taken.convert, aggregate.input);
         aggregate.is_exact = taken.is_exact;

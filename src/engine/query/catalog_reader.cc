@@ -226,6 +226,8 @@ Result<CatalogReader::Table> CatalogReader::table_of(Object object) {
             table.shape.columns.resize(table.stream->schema.columns.size() - 1);
             table.shape.hidden = 0;
             table.shape.event_time.clear();
+            for (const int column : table.stream->primary_key)
+                table.shape.key.push_back(table.stream->schema.columns[static_cast<std::size_t>(column)].name);
         }
     } else {
         table.kind = Kind::view;

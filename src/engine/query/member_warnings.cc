@@ -28,13 +28,23 @@ Result<std::vector<std::string>> CatalogReader::unknown_members(const std::vecto
                     std::erase(names.emplace_back(row[0].text.substr(within.size())), '"');
         }
         if (std::ranges::count(names, member.name) > 0) continue;
+        // The events have a member `payload` of their own, and the column of that name hides it.
+        const bool is_hidden = std::ranges::count(names, "payload." + member.name) > 0;
+        if (member.is_below_payload && is_hidden)
+            warnings.push_back(concat("no sampled event of ", member.stream, " has a member ", member.name,
+                                      ". The column payload is the whole event, so for the event's own member "
+                                      "payload, write payload.payload.",
+                                      member.name));
+        if (member.is_below_payload) continue;
         std::vector<std::string> candidates = names;
         for (const record::Column& column : stream->schema.columns)
             candidates.push_back(column.name);
         const auto in_other_case = std::ranges::find_if(
             candidates, [&member](const std::string& name) { return sql::same_word(name, member.name); });
-        const std::string proposed =
-            in_other_case != candidates.end() ? *in_other_case : nearest(member.name, candidates);
+        std::string proposed = in_other_case != candidates.end() ? *in_other_case
+                               : is_hidden                       ? "payload." + member.name
+                                                                 : nearest(member.name, candidates);
+        if (proposed.starts_with("payload.")) proposed.insert(0, "payload.");
         warnings.push_back(
             concat(member.name, " is no column of ", member.stream,
                    ", so it reads a member of payload, but no sampled event has that member",

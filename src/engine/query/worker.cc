@@ -410,7 +410,7 @@ class QueryWorker {
             return make_error(Errc::not_found, "there is no stream, view or table ", name, "; SHOW TABLES lists them");
         std::vector<QueryColumn> columns;
         for (const auto& [column, type] : std::span(shape->columns).first(shape->columns.size() - shape->hidden))
-            columns.push_back({column, sql::shown_type(type)});
+            columns.push_back({column, type == sql::some_uuid ? "UUID" : sql::shown_type(type)});
         return answer_columns(columns, {});
     }
 

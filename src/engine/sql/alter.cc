@@ -247,6 +247,13 @@ Status settle_decimal(record::Column& column, const record::Column* before, Form
     return column.is_exact() ? require_format(in_force, Format::v5, "an exact DECIMAL") : Status();
 }
 
+// The same for a UUID column, which version 0.3 stored as TEXT.
+Status settle_uuid(record::Column& column, const record::Column* before, Format in_force) {
+    const bool stays_text = before != nullptr && before->stored_type() == "TEXT";
+    if (column.names_uuid && !stays_text && in_force >= Format::v5) column.subtype = record::Subtype::uuid;
+    return column.subtype == record::Subtype::uuid ? require_format(in_force, Format::v5, "UUID EXACT") : Status();
+}
+
 Status check_source(const record::Column& column, Format in_force) {
     if (column.subtype != record::Subtype::none)
         TRY(require_format(in_force, Format::v4, "the type " + column.declared_type()));
@@ -277,6 +284,7 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
         TRY(settle_time_rule(column, before != nullptr ? before->time_rule.get() : nullptr, in_force));
         TRY(check_source(column, in_force));
         TRY(settle_decimal(column, before, in_force));
+        TRY(settle_uuid(column, before, in_force));
         if (restates_check(column, before)) {
             restated.push_back(c);
             column.check_sql.clear();
@@ -308,12 +316,14 @@ Status settle_stream(AlterStream& statement, Format in_force) {
         TRY(require_format(in_force, Format::v4, "changing a column"));
         TRY(settle_time_rule(change.to.column, nullptr, in_force));
         TRY(settle_decimal(change.to.column, nullptr, in_force));
+        TRY(settle_uuid(change.to.column, nullptr, in_force));
         TRY(settle_check(change.to.column, in_force));
     }
     for (AlterStream::NewColumn& added : statement.columns) {
         TRY(settle_time_rule(added.column, nullptr, in_force));
         TRY(check_source(added.column, in_force));
         TRY(settle_decimal(added.column, nullptr, in_force));
+        TRY(settle_uuid(added.column, nullptr, in_force));
         if (added.column.is_untyped) TRY(require_format(in_force, Format::v4, "ANY in a topic"));
         TRY(settle_check(added.column, in_force));
     }

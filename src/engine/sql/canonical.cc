@@ -77,7 +77,8 @@ std::string joins_text(const std::string& alias, const std::vector<Join>& joins)
             continue;
         }
         out += join.is_asof ? " ASOF" : "";
-        out += join.kind == Join::Kind::left ? " LEFT JOIN " : " JOIN ";
+        if (join.only_filters) out += join.kind == Join::Kind::left ? " ANTI" : " SEMI";
+        out += join.kind == Join::Kind::left && !join.only_filters ? " LEFT JOIN " : " JOIN ";
         out += concat(quoted_if_needed(join.name), join.alias == join.name ? "" : as, " ON ", join.on.sql);
     }
     return out;
@@ -238,7 +239,10 @@ std::string_view third_feature(const CreateView& statement) {
 
 void settle(CreateView& statement, int semantics) {
     const bool is_implied = std::exchange(statement.is_semantics_implied, false);
-    const int oldest = statement.is_row_view || is_implied ? 4 : third_feature(statement).empty() ? 1 : 3;
+    const int oldest = is_implied                         ? statement.semantics
+                       : statement.is_row_view            ? 4
+                       : third_feature(statement).empty() ? 1
+                                                          : 3;
     if (statement.semantics == 0 || is_implied) statement.semantics = std::max(semantics, oldest);
     if (!statement.lateness_ms && (statement.semantics == 1 || statement.emit == EmitMode::final_only))
         statement.lateness_ms = 0;

@@ -35,6 +35,9 @@ struct Join {
     std::string alias;  // the name, where none is given
     Placed on;          // of json_each: its argument
     std::int64_t position = -1;
+    // It adds no columns. SEMI JOIN is such an inner join, and ANTI JOIN a left one that keeps the rows without a
+    // partner.
+    bool only_filters = false;
 };
 
 struct FlowItem {

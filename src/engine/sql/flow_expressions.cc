@@ -141,6 +141,14 @@ KeyLookUp key_look_up(const Placed& value, std::string_view value_type, std::str
         for (auto& [at, origin] : look_up.value.places)
             at += before.size();
     };
+    if (key_type == some_uuid && value_type != some_uuid) {
+        wrap("CAST(", " AS UUID)");
+        return look_up;
+    }
+    if (value_type == some_uuid && key_type != some_uuid)
+        look_up.warning = concat("the key ", key_name,
+                                 " is no UUID column, and is joined with one, so the join finds only keys in "
+                                 "lower case; give both sides the type UUID");
     if (from == to) return look_up;
     const bool is_number = from == Type::integer || from == Type::real || from == Type::decimal;
     if (to == Type::decimal) {
@@ -163,6 +171,23 @@ KeyLookUp key_look_up(const Placed& value, std::string_view value_type, std::str
                                  ". Several keys can equal one value, as '7' and '07' do, and the join finds only the "
                                  "one that is written as the value is shown; give both sides one type");
     return look_up;
+}
+
+void look_up_json(KeyLookUp& look_up, std::string_view key_name, bool is_canonical) {
+    if (!is_canonical) {
+        look_up.warning = concat("the key ", key_name,
+                                 " is JSON, and the join finds it only by its exact text; store "
+                                 "json_canonical(x) as the key, and join on json_canonical(y)");
+        return;
+    }
+    constexpr std::string_view call = "json_canonical(";
+    look_up.value.sql = concat(call, look_up.value.sql, "\n)");
+    for (auto& [at, origin] : look_up.value.places)
+        at += call.size();
+}
+
+std::string_view grouping_function(std::string_view type, int semantics) {
+    return semantics >= 5 && stored_type(type) == "JSON" ? "json_canonical" : "";
 }
 
 bool keeps_duration(AggregateKind kind) {

@@ -80,6 +80,10 @@ struct KeyLookUp {
 // `op` is "=", "<=" or "<", with the key on its left. The types are those of a TableShape.
 KeyLookUp key_look_up(const Placed& value, std::string_view value_type, std::string_view op, std::string_view key_name,
                       std::string_view key_type);
+// Completes the look-up of a key that is JSON. `is_canonical`: it is stored as json_canonical() gives it.
+void look_up_json(KeyLookUp& look_up, std::string_view key_name, bool is_canonical);
+// Returns the function that gives what values of this type are grouped by. Empty: they are grouped as they are.
+std::string_view grouping_function(std::string_view type, int semantics);
 // Whether the aggregate is an average or a percentile, which may lie between two values.
 bool is_mean(AggregateKind kind);
 

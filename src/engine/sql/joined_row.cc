@@ -74,7 +74,7 @@ Result<JoinedRow> JoinedRow::make(const std::string& stream, const record::Schem
     row.sources_.push_back({alias.empty() ? stream : alias, nullptr, 0, schema.columns.size()});
     std::vector<record::Column>& columns = row.schema_.columns;
     for (const Join& join : joins) {
-        Source source{join.alias, nullptr, columns.size(), 3};
+        Source source{join.alias, nullptr, columns.size(), 3, join.only_filters};
         if (join.kind == Join::Kind::each) {
             columns.push_back(joined_column(join.alias, "key", ColumnType::json, true));
             columns.push_back(joined_column(join.alias, "value", ColumnType::json, true));
@@ -142,6 +142,7 @@ Result<Placed> JoinedRow::bind(const Placed& expression, std::size_t visible) co
         int found = -1;
         for (std::size_t s = 0; s < std::min(visible, sources_.size()); ++s) {
             if (is_qualified && !same_word(sources_[s].alias, token_value(first))) continue;
+            if (sources_[s].only_filters && s + 1 != visible) continue;
             const int column = find_in(sources_[s], name);
             if (column >= 0 && found >= 0) {
                 return error_at(position, concat("column ", name, " is ambiguous: write ",

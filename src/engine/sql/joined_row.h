@@ -27,6 +27,7 @@ class JoinedRow {
         record::StreamPtr stream;  // null for the first source and for json_each
         // Its columns in schema(). A joined table or stream has one more behind them, which is NULL without a partner.
         std::size_t first = 0, count = 0;
+        bool only_filters = false;  // as in Join: only its own ON sees its columns
         std::size_t partner_column() const { return first + count; }
     };
 

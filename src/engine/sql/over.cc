@@ -19,6 +19,9 @@ std::string_view over_fault(const syntax::Expr& call) {
     if (std::ranges::any_of(parts_of(call), nests))
         return "OVER cannot be inside another OVER: compute the inner one in a derived stream of its own";
     if (!over.base.empty()) return "there is no window of this name: define it with WINDOW name AS (...) after WHERE";
+    if (call.nulls_token != 0)
+        return "IGNORE NULLS and RESPECT NULLS are only for queries: here, leave such events out with WHERE x IS NOT "
+               "NULL";
     if (call.is_distinct || !call.order_by.empty())
         return "a call with OVER cannot have DISTINCT or an ORDER BY of its own: use a materialized view with GROUP BY";
     if (over.order_by.size() != 1 || over.order_by[0].is_descending)

@@ -24,7 +24,10 @@ constexpr std::pair<std::string_view, std::string_view> refused[] = {
 };
 
 bool begins_query(const Cursor& cursor) {
-    return cursor.sees_any({"SELECT", "WITH", "VALUES"});
+    std::size_t open = 0;
+    while (cursor.peek(open).is("("))
+        ++open;
+    return cursor.peek(open).is_one_of({"SELECT", "WITH", "VALUES"});
 }
 
 // The query is checked when the view is created. It will stand in parentheses, which it must not close.
@@ -158,7 +161,7 @@ Result<Insert> parse_insert(Cursor& cursor) {
     TRY(cursor.expect({"INTO"}));
     if (cursor.peek(1).is(".") && cursor.accept({"public"})) cursor.next();
     insert.name = TRY(cursor.name("a stream or table after INSERT INTO"));
-    if (cursor.peek().is("("))
+    if (cursor.peek().is("(") && !(begins_query(cursor) && !cursor.peek(2).is(",") && !cursor.peek(2).is(")")))
         for (const NameAt& column : TRY(cursor.names("INSERT", "a column", "the columns of INSERT")))
             insert.columns.push_back(column.name);
     if (!begins_query(cursor)) return cursor.unexpected({"SELECT", "WITH", "VALUES"});

@@ -42,7 +42,7 @@ std::string shown_type(std::string_view type) {
     if (type == real_duration || old_decimal_named(type)) return "REAL";
     if (type == some_duration) return "INTERVAL";
     if (type == some_condition) return "INTEGER";
-    if (type == some_date || type == some_text || type == some_document) return "TEXT";
+    if (type == some_date || type == some_text || type == some_document || type == some_uuid) return "TEXT";
     return std::string(type.ends_with('?') ? "" : type);
 }
 
@@ -63,6 +63,7 @@ std::size_t RewrittenQuery::user_position(std::size_t rewritten) const {
 }
 
 std::string shape_type(const record::Column& column) {
+    if (column.subtype == record::Subtype::uuid) return std::string(some_uuid);
     if (column.is_exact()) return column.declared_type();
     if (column.subtype == record::Subtype::decimal) return old_decimal_name({column.precision, column.scale});
     return std::string(column.is_untyped ? some_json : types::name_of(types::type_of(column)));

@@ -29,6 +29,8 @@ inline constexpr std::string_view some_json = "JSON?";
 inline constexpr std::string_view some_number = "NUMBER?";
 // The type of a column that is computed and always text. Unlike a TEXT column, it has no affinity.
 inline constexpr std::string_view some_text = "TEXT?";
+// The type of text in which every UUID has one spelling (record::Subtype::uuid). It is shown as TEXT.
+inline constexpr std::string_view some_uuid = "UUID?";
 // The type of a day, which is text such as '2026-03-06', and of a length of time in milliseconds.
 inline constexpr std::string_view some_date = "DATE?";
 inline constexpr std::string_view some_duration = "DURATION?";
@@ -52,6 +54,7 @@ struct TableShape {
     std::vector<std::pair<std::string, std::string>> columns;  // name, type; hidden ones too
     std::size_t hidden = 0;       // so many of the last: found by their names, but neither by `*` nor by NATURAL JOIN
     std::string event_time = {};  // of a stream: the column of its EVENT TIME, if it has one
+    std::vector<std::string> key = {};  // of a table: the columns of its PRIMARY KEY
     bool operator==(const TableShape&) const = default;
 };
 
@@ -69,10 +72,11 @@ void explain_hidden_column(Error& error);
 
 constexpr std::size_t warnings_max = 8;  // about a statement's text
 
-// A member of a stream's `payload` that a query reads by its bare name.
+// A member of a stream's `payload` that a query reads.
 struct Member {
     std::string stream;
-    std::string name;  // "user.id"
+    std::string name;               // "user.id"
+    bool is_below_payload = false;  // it is written with the column: payload.user.id, or payload ->> 'user'
     bool operator==(const Member&) const = default;
 };
 

@@ -136,6 +136,20 @@ class RowViewPlanner {
         return term_of(scope, expr);
     }
 
+    TypedTerm in_order(const TypedTerm& term) const {
+        return called(sort_function(term.type, expressions_.semantics()), term);
+    }
+
+    TypedTerm by_value(const TypedTerm& term) const {
+        const std::string sql = call_with(grouping_function(term.type, expressions_.semantics()), term.sql);
+        return sql == term.sql ? term : TypedTerm{{-1, sql}, term.type, sql};
+    }
+
+    // Nodes of format 4 could not read the definition.
+    Status require_fifth(std::size_t token, std::string_view what) const {
+        return expressions_.semantics() >= 5 ? Status() : refuse(token, concat(what, " needs SEMANTICS 5"));
+    }
+
     Result<std::string> condition_of(RowScope& scope, const Exprs& conditions) {
         std::string all;
         for (const Expr* one : conditions)
@@ -183,8 +197,7 @@ class RowViewPlanner {
     Result<std::vector<RowSort>> sorts_of(RowScope& scope, const std::vector<syntax::Sort>& sorts, Mapping& map) {
         std::vector<RowSort> all;
         for (const syntax::Sort& sort : sorts) {
-            const TypedTerm term = TRY(exact_term(scope, *sort.value));
-            const std::size_t column = place(map, called(sort_function(term.type, expressions_.semantics()), term));
+            const std::size_t column = place(map, in_order(TRY(exact_term(scope, *sort.value))));
             all.push_back({column, sort.is_descending, sort.has_nulls_first.value_or(!sort.is_descending)});
         }
         return all;
@@ -303,15 +316,16 @@ class RowViewPlanner {
         return rows;
     }
 
-    // Takes `right.column = value` out of the conditions, for one part of the right side's key. It moves to `checked`
-    // if the key alone does not decide it.
-    Status take_key(RowScope& left, RowScope& right, int part, Exprs& conditions, Exprs& checked, Mapping& probes,
-                    RowStep& join) {
+    // Takes `right.column = value` out of the conditions, for one part of the right side's key, or without a part for
+    // any column. It moves to `checked` if the key alone does not decide it.
+    Status take_key(RowScope& left, RowScope& right, std::optional<int> part, Exprs& conditions, Exprs& checked,
+                    Mapping& probes, RowStep& join) {
         for (auto test = conditions.begin(); test != conditions.end(); ++test) {
             for (std::size_t side = 0; (*test)->is(syntax::Op::equal) && side < 2; ++side) {
                 const auto own = right.write(*(*test)->args[side], false);
                 const int column = own ? right.rows.column_of(own.value().sql) : -1;
-                if (column < 0 || right.rows.columns[static_cast<std::size_t>(column)].part != part) continue;
+                if (column < 0 || (part && right.rows.columns[static_cast<std::size_t>(column)].part != *part))
+                    continue;
                 if (!left.write(*(*test)->args[1 - side], false)) continue;
                 const Expr& value = *(*test)->args[1 - side];
                 const RowColumn& key = right.rows.columns[static_cast<std::size_t>(column)];
@@ -319,6 +333,7 @@ class RowViewPlanner {
                 KeyLookUp look_up;
                 if (expressions_.semantics() >= 5) {
                     look_up = key_look_up(TRY(left.write(value)), probe.type, "=", key.name, key.type);
+                    if (stored_type(key.type) == "JSON") look_up_json(look_up, key.name, true);
                     probe = TRY(bind(left.rows, look_up.value));
                 }
                 if (!look_up.warning.empty()) plan_.warnings.push_back(look_up.warning);
@@ -338,8 +353,13 @@ class RowViewPlanner {
             table.is_asof || !table.using_columns.empty())
             return refuse(at, "a view of changing rows has only JOIN and LEFT JOIN, with ON a.x = b.x");
         Exprs conditions = syntax::conjuncts(table.on);
-        const bool is_left = table.join == syntax::Join::left;
-        Exprs bounds = syntax::conjuncts(select.where);
+        // In a view that version 0.3 stored, SEMI or ANTI is an alias.
+        const bool only_filters =
+            table.keeps != syntax::Keeps::pairs && (expressions_.semantics() >= 5 || view_.printed.empty());
+        if (only_filters) TRY(require_fifth(at, "SEMI JOIN or ANTI JOIN"));
+        if (only_filters && table.on == nullptr) return refuse(at, "SEMI JOIN and ANTI JOIN need ON");
+        const bool is_left = table.join == syntax::Join::left && !only_filters;
+        Exprs bounds = syntax::conjuncts(only_filters ? nullptr : select.where);
         if (!is_left && table.on == nullptr) conditions = bounds;  // FROM a, b WHERE ...
         bounds.insert(bounds.end(), conditions.begin(), conditions.end());
         RowScope right(cursor_, view_.query.sql, select, plan_.steps);
@@ -349,12 +369,17 @@ class RowViewPlanner {
                           "this view cannot join a stream's events: join them in CREATE STREAM ... AS SELECT, or in a "
                           "view that only groups them, and read that; or group them in a subquery first");
         }
-        RowStep join{.kind = StepKind::join, .inputs = {right.rows.step}, .right_schema = right.rows.schema()};
+        RowStep join{.kind = StepKind::join};
         Mapping probes = all_of(scope.rows);
         Exprs checked;
-        for (std::size_t part = 0; part < right.rows.key.size(); ++part) {
+        // If equalities are all that such a join asks, any partner will do, and a row may have many.
+        for (std::size_t left = only_filters ? conditions.size() : 0; left > 0; --left)
+            TRY(take_key(scope, right, std::nullopt, conditions, checked, probes, join));
+        const bool needs_key = !only_filters || !conditions.empty();
+        for (std::size_t part = 0; needs_key && part < right.rows.key.size(); ++part) {
             TRY(take_key(scope, right, static_cast<int>(part), conditions, checked, probes, join));
-            if (join.keys.size() > part) continue;
+            const auto part_of = [&right](std::size_t column) { return right.rows.columns[column].part; };
+            if (std::ranges::count(join.right_keys, static_cast<int>(part), part_of) > 0) continue;
             const auto shown = std::ranges::find(right.rows.columns, static_cast<int>(part), &RowColumn::part);
             const std::string& name = right.rows.columns[0].table;
             return refuse(
@@ -365,6 +390,14 @@ class RowViewPlanner {
                            : concat("add ", name, ".", shown->name, " = a value, joined by AND"),
                        ". If one row has many partners, put those first, or group them in a subquery and join that"));
         }
+        Mapping partners = all_of(right.rows);
+        for (std::size_t& key : join.right_keys) {
+            const RowColumn& column = right.rows.columns[key];
+            key = place(partners, by_value({{static_cast<int>(key)}, column.type, quoted_name(column.id)}));
+        }
+        add_map(right.rows, {}, std::move(partners));
+        join.inputs = {right.rows.step};
+        join.right_schema = right.rows.schema();
         RowRelation& rows = scope.rows;
         add_map(rows, {}, std::move(probes));
         add_step(std::move(join), rows);
@@ -378,8 +411,13 @@ class RowViewPlanner {
         Mapping kept = all_of(rows);
         for (std::size_t c = first; is_left && !rest.empty() && c < kept.terms.size(); ++c)
             kept.terms[c] = {-1, concat("CASE WHEN ", rest, " THEN ", quoted_name(rows.columns[c].id), " END")};
-        add_map(rows, is_left ? "" : quoted_name(rows.columns.back().id) + (rest.empty() ? "" : " AND " + rest),
-                std::move(kept));
+        std::string where = is_left ? "" : quoted_name(rows.columns.back().id) + (rest.empty() ? "" : " AND " + rest);
+        if (only_filters) {
+            kept.terms.resize(first);
+            kept.columns.resize(first);
+            if (table.keeps == syntax::Keeps::unmatched) where = concat("(", where, ") IS NOT TRUE");
+        }
+        add_map(rows, where, std::move(kept));
         return {};
     }
 
@@ -408,18 +446,40 @@ class RowViewPlanner {
 
     Result<AggregateInputs> plan_joined_values(RowScope& scope, const Expr& call, Mapping& map, RowAggregate& made) {
         made.is_array = call.text.find("array") != std::string::npos;
-        if (call.is_distinct || call.args.empty() || call.args.size() > (made.is_array ? 1u : 2u) ||
+        made.is_distinct = call.is_distinct;
+        if (call.is_distinct) TRY(require_fifth(call.token, "DISTINCT in " + call.text + "()"));
+        if (call.args.empty() || call.args.size() > (made.is_array ? 1u : 2u) ||
             (call.args.size() == 2 && call.args[1]->kind != syntax::Kind::string))
             return refuse(call.token,
-                          "a view has string_agg(x, 'text') and array_agg(x), perhaps with ORDER BY; "
-                          "for DISTINCT, read a subquery with SELECT DISTINCT");
+                          "a view has string_agg(x, 'text') and array_agg(x), perhaps with DISTINCT and ORDER BY");
         made.separator = call.args.size() == 2 ? call.args[1]->text : ",";
         made.order = TRY(sorts_of(scope, call.order_by, map));
         const Placed argument = TRY(scope.write(*call.args[0]));
-        TRY(bind(scope.rows, argument));  // its errors have the right places
+        const TypedTerm value = TRY(bind(scope.rows, argument));  // its errors have the right places
+        if (call.is_distinct && made.order.empty()) made.order = {{place(map, in_order(value))}};
         const TypedTerm text = TRY(bind(
             scope.rows, {made.is_array ? "json_quote(" + argument.sql + ")" : "CAST(" + argument.sql + " AS TEXT)"}));
         return AggregateInputs{text, text, std::string(made.is_array ? some_document : some_text)};
+    }
+
+    // As in a query, first() and last() go by their ORDER BY, and then by the first TIMESTAMP of the first table.
+    // Events have their time in their key, which decides last.
+    Result<std::vector<RowSort>> order_of_rows(RowScope& scope, const Expr& call, Mapping& map) {
+        std::vector<RowSort> order;
+        if (!call.order_by.empty()) {
+            TRY(require_fifth(call.token, "ORDER BY in " + call.text + "()"));
+            order.push_back({place(map, in_order(TRY(exact_term(scope, *call.order_by[0].value))))});
+        }
+        if (expressions_.semantics() < 5 || scope.rows.is_events) return order;
+        const std::vector<RowColumn>& columns = scope.rows.columns;
+        const auto time = std::ranges::find_if(columns, [&columns](const RowColumn& column) {
+            return column.table == columns[0].table && !column.name.empty() &&
+                   column_of_type({}, column.type).type == record::ColumnType::timestamp;
+        });
+        if (time == columns.end()) return order;
+        scope.use(*time);
+        order.push_back({place(map, {{static_cast<int>(time - columns.begin())}, time->type})});
+        return order;
     }
 
     Result<AggregateInputs> plan_aggregate(RowScope& scope, const Expr& call, Mapping& map, RowAggregate& made) {
@@ -431,7 +491,9 @@ class RowViewPlanner {
         if (kind == count_star) return AggregateInputs();
         const Expr& argument = call.is_within_group ? *call.order_by[0].value : *call.args[0];
         TypedTerm value = TRY(term_of(scope, argument, kind == count_distinct ? Role::distinct : Role::value));
+        if (kind == count_distinct) value = by_value(value);
         if (kind == count || kind == count_distinct) return AggregateInputs{value, value};
+        if (kind == first || kind == last) made.order = TRY(order_of_rows(scope, call, map));
         const std::string type = aggregate_type(kind, value.type, view_semantics);
         const bool has_by = kind == arg_max || kind == arg_min;
         const TypedTerm second = has_by ? TRY(exact_term(scope, *call.args[1])) : TypedTerm();
@@ -459,7 +521,7 @@ class RowViewPlanner {
         for (const Expr* written : select.group_by) {
             const Expr& key = *TRY(scope.item_or(*written, true));
             if (!is_new(key)) continue;
-            const TypedTerm term = TRY(exact_term(scope, key));
+            const TypedTerm term = by_value(TRY(exact_term(scope, key)));
             group.keys.push_back(place(map, term));
             add_column(key, term.type);
             grouped.columns.back().part = static_cast<int>(grouped.key.size());
@@ -519,7 +581,7 @@ class RowViewPlanner {
         Mapping map = all_of(scope.rows);
         RowStep top{.order = TRY(sorts_of(scope, call.over->order_by, map)), .is_ranked = true};
         for (const Expr* term : call.over->partition_by)
-            top.keys.push_back(place(map, TRY(exact_term(scope, *term))));
+            top.keys.push_back(place(map, by_value(TRY(exact_term(scope, *term)))));
         RowRelation& rows = scope.rows;
         add_map(rows, where, std::move(map));
         TRY(add_top(std::move(top), count, call.token, rows));
@@ -535,7 +597,8 @@ class RowViewPlanner {
 
     Result<Mapping> plan_items(RowScope& scope, const syntax::Select& select) {
         Mapping items;
-        const auto add = [&](const std::string& name, const TypedTerm& term) {
+        const auto add = [&](const std::string& name, const TypedTerm& written) {
+            const TypedTerm term = select.is_distinct ? by_value(written) : written;
             items.terms.push_back(term.term);
             items.columns.push_back(new_column(name, term.type));
             if (term.term.column >= 0)
@@ -554,7 +617,7 @@ class RowViewPlanner {
                 if (column.name.empty() || (!item.table.empty() && !same_word(item.table.back().text, column.table)))
                     continue;
                 scope.use(column);
-                add(column.name, {{static_cast<int>(c)}, column.type});
+                add(column.name, {{static_cast<int>(c)}, column.type, quoted_name(column.id)});
             }
             if (items.terms.size() > before && items.terms.size() <= limits::columns_max) continue;
             return cursor_.error(item.span.first, scope.ungrouped
@@ -609,6 +672,8 @@ class RowViewPlanner {
                 "a view cannot have UNION, INTERSECT or EXCEPT: CREATE STREAM ... AS SELECT takes UNION ALL of "
                 "streams, and a view can read that");
         }
+        if (!select.items.empty() && select.items[0].span.empty())
+            return refuse(at, "write this SELECT of a view without its parentheses");
         if (query.is_recursive) return refuse(query.span.first, "a view cannot be RECURSIVE: use that when you query");
         if (select.from.empty()) return refuse(at, "each SELECT of a view needs FROM");
         if (select.from.size() > joins_max + 1) return refuse(at, "a statement has at most 8 joins");
@@ -690,6 +755,11 @@ std::size_t planned_width(const CreateView& view, const record::Stream& source) 
 record::Column column_of_type(const std::string& name, const std::string& type) {
     record::Column column = member_column(name, std::nullopt);
     const std::string stored = stored_type(type);
+    if (stored == some_uuid) {
+        types::set_type(column, types::Type::text);
+        column.subtype = record::Subtype::uuid;
+        return column;
+    }
     if (const auto digits = record::DecimalType::named(stored)) {
         types::set_type(column, types::Type::decimal);
         column.precision = digits->precision;
@@ -718,6 +788,11 @@ record::Stream view_as_table(const CreateView& view, const TableShape& shape) {
         rows.key_names.push_back(name);
     };
     rows.has_windows = view.window.kind != WindowKind::none;
+    // The key of a row view that groups nothing is that of a table.
+    const auto groups = [](const Token& token) { return token.is_one_of({"GROUP", "DISTINCT", "PARTITION"}); };
+    const auto tokens = tokenize(view.query.sql);
+    rows.groups_by_value =
+        view.semantics >= 5 && (!view.is_row_view || (tokens && std::ranges::any_of(tokens.value(), groups)));
     if (rows.has_windows)
         add_part(std::ranges::find(view.keys, ViewKey::Kind::window_start, &ViewKey::kind) - view.keys.begin(),
                  "window_start");

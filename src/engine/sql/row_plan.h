@@ -44,7 +44,8 @@ struct RowAggregate {
     double quantile = 0;
     std::optional<std::string> separator = {};  // set: string_agg or array_agg, whatever `kind` says
     bool is_array = false;
-    bool is_exact = false;  // a sum or an average of DECIMALs
+    bool is_distinct = false;  // of string_agg and array_agg
+    bool is_exact = false;     // a sum or an average of DECIMALs
 };
 
 struct RowStep {

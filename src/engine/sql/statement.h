@@ -78,7 +78,7 @@ struct ViewItem {
     AggregateKind aggregate = AggregateKind::count_star;
     std::string argument_sql;  // of the aggregate
     Places places;             // of argument_sql
-    std::string second_sql;    // y of arg_max(x, y) and arg_min(x, y), q of a percentile; else empty
+    std::string second_sql;    // y of arg_max(x, y) and last(x ORDER BY y), q of a percentile; else empty
     Places second_places;
     double quantile = 0;     // what q says
     std::string filter_sql;  // FILTER (WHERE ...) of the aggregate; empty: none
@@ -154,7 +154,9 @@ struct CreateView {
 //   3  expressions have PostgreSQL's syntax and functions, and the rules of binder/early_rules.h. Needs format 3
 //   4  expressions are those of today's queries, and the definition stores what became of them (Printed). Its columns
 //      have the types of their expressions. Needs format 4
-//   5  DECIMAL is exact, the keys of joins compare as in a query, and computed JSON in a view is JSON. Needs format 5
+//   5  DECIMAL is exact, the keys of joins compare as in a query, and computed JSON in a view is JSON. JSON is compared
+//      by value, a view without keys always has its row, first() and last() over a table go by time, and FLUSH ends the
+//      wait of all events in OVER. Needs format 5
 constexpr int view_semantics = 5;
 
 // CREATE VIEW: a query under a name.

@@ -118,6 +118,7 @@ Result<PlannedAggregate> plan_one(const record::Schema& schema, const AggregateT
         case Aggregate::arg_max:
         case Aggregate::arg_min:
             planned.shape = Shape::argument;
+            planned.takes_latest = wanted.takes_latest;
             planned.by = TRY(plan_input(schema, wanted.by, "an aggregate"));
             break;
         case Aggregate::approx_quantile:

@@ -138,7 +138,9 @@ void merge_one(const AggregateLayout& layout, const PlannedAggregate& aggregate,
         case Shape::argument: {
             const Value by = held_value(from[position_words], from[position_words + 1], from_texts[1]);
             const bool is_max = aggregate.kind == Aggregate::arg_max;
-            if (from[0] == 0 || !replaces_argument(is_max, by, held_position(from), to, to_texts[1])) return;
+            if (from[0] == 0 ||
+                !replaces_argument(is_max, aggregate.takes_latest, by, held_position(from), to, to_texts[1]))
+                return;
             std::copy_n(from, argument_words, to);
             std::copy_n(from_texts, 2, to_texts);
             return;

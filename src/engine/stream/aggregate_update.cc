@@ -80,7 +80,7 @@ void update_arguments(const PlannedAggregate& aggregate, const AggregateLayout& 
         std::uint64_t* w = rows.accumulators[i] + aggregate.word;
         const RowPosition position{rows.event_times_ms[i], rows.partition, rows.offsets[i]};
         std::string& by_text = text_of(layout, rows, i, aggregate.text + 1, table);
-        if (!replaces_argument(is_max, by, position, w, by_text)) continue;
+        if (!replaces_argument(is_max, aggregate.takes_latest, by, position, w, by_text)) continue;
         hold(input_value(aggregate.input, rows, i), w[0], w[4], text_of(layout, rows, i, aggregate.text, table),
              rows.groups[i], table);
         hold(by, w[position_words], w[position_words + 1], by_text, rows.groups[i], table);

@@ -162,6 +162,7 @@ class Aggregation final : public Operator {
     }
     std::int64_t rows_due_at_ms() const override { return emission_.due_at_ms(); }
     void release_rows() override {
+        if (plan_.always_has_row && meta_.groups_created == 0) add_empty_group();
         emission_.release_all();
         meta_dirty_ = true;
     }
@@ -338,6 +339,17 @@ class Aggregation final : public Operator {
         if (is_new && layout_.id_word != no_word)
             groups_.table().words(index)[layout_.id_word] = meta_.groups_created + groups_.created().size();
         return index;
+    }
+
+    void add_empty_group() {
+        const std::int64_t start_ms = plan_.windows.first_start_ms(0);
+        writer_.begin(start_ms);
+        const auto index = load_or_create(detail::hash_key(writer_.key()), writer_.key(), groups_.window_at(start_ms));
+        CHECK(index.has_value());  // there is no stored group that could fail to be read
+        row_groups_.assign(1, index.value());
+        keep_created();
+        groups_.mark_changed(index.value());
+        emission_.on_changed(index.value());
     }
 
     void keep_created() {

@@ -66,9 +66,10 @@ struct GroupTerm {
 struct AggregateTerm {
     Aggregate kind = Aggregate::count_star;
     Input input;
-    Input by = {};          // y of arg_max(x, y) and arg_min(x, y)
-    double quantile = 0;    // of approx_quantile and the percentiles, from 0 to 1
-    bool is_exact = false;  // a sum of DECIMALs
+    Input by = {};              // y of arg_max(x, y) and arg_min(x, y)
+    double quantile = 0;        // of approx_quantile and the percentiles, from 0 to 1
+    bool is_exact = false;      // a sum of DECIMALs
+    bool takes_latest = false;  // of the rows with the same y; otherwise the earliest
 };
 
 // A row's texts share this, for whoever reads the row gets it whole (store/reader.cc has a MiB more). A key stands in
@@ -98,6 +99,7 @@ struct AggregationPlan {
     store::Semantics semantics = store::Semantics::first;  // of what its expressions call
     std::int64_t keep_ms = -1;                             // KEEP; -1: rows stay
     bool exact_sums = false;
+    bool always_has_row = false;  // it has no keys and no windows, and release_rows() makes its one group
     // What fit() sees to.
     std::uint64_t windows_max = open_windows_max;
     std::uint64_t groups_max = limits::open_groups_max;            // open groups

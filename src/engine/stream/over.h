@@ -36,6 +36,7 @@ struct OverPlan {
     record::Schema source;
     std::string where_sql;  // empty: all
     std::int64_t lateness_ms = 0;
+    bool flushes_all = false;   // FLUSH ends the wait of every event, whatever DELAY and LATENESS say
     std::vector<Input> values;  // over `source`
     std::vector<Call> calls;
     record::Schema joined;              // the columns of `source`, then one for each call

@@ -33,6 +33,9 @@ class InputWatermarks {
     // DELAY is another from here on. No watermark falls; a smaller DELAY raises them at once.
     virtual void set_delay(std::int64_t delay_ms) = 0;
 
+    // Returns how far behind the highest event time FLUSH leaves the watermarks.
+    virtual std::int64_t flush_lag_ms(std::int64_t delay_ms) const { return delay_ms; }
+
     virtual std::int64_t watermark_ms(PartitionNo partition) const = 0;  // INT64_MIN: none yet
     virtual const std::vector<PartitionWatermark>& partitions() const = 0;
     virtual std::int64_t least_watermark_ms() const = 0;  // over all partitions

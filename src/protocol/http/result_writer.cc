@@ -10,6 +10,8 @@
 #include "record/time.h"
 
 #include <array>
+#include <charconv>
+#include <cmath>
 #include <cstdio>
 
 namespace weir::http {
@@ -104,10 +106,20 @@ void append_scalar(std::string& out, std::string_view type, const store::Value& 
     }
 }
 
+// Only a very large or very small number has an exponent, because programs that read amounts do not expect one.
+void append_csv_real(std::string& out, double value) {
+    if (!(std::abs(value) >= 1e-7 && std::abs(value) < 1e21)) return append_json_real(out, value);
+    std::array<char, 48> text;
+    const std::string_view digits(
+        text.data(), std::to_chars(text.data(), text.data() + text.size(), value, std::chars_format::fixed).ptr);
+    append_all(out, digits, digits.find('.') == std::string_view::npos ? ".0" : "");
+}
+
 void append_value(std::string& out, std::string_view type, const store::Value& value, ResultFormat format) {
     if (!is_table(format)) return append_json_value(out, type, value);
     if (is_decimal(type)) return append_all(out, value.text);
     if (value.type == store::ValueType::text) return append_csv_text(out, value.text, format);
+    if (value.type == store::ValueType::real) return append_csv_real(out, value.real);
     if (value.type != store::ValueType::null) append_scalar(out, type, value, "");
 }
 

@@ -213,8 +213,10 @@ Status settle_defaults(sql::CreateStream& statement) {
         if (column.default_sql.empty()) continue;
         const std::string fault = record::default_fault(column.written_type(), column.default_sql);
         if (!fault.empty()) return wrong(Errc::invalid_argument, fault);
-        if (column.subtype != record::Subtype::date && column.subtype != record::Subtype::time) continue;
         const std::string text = sql::token_value(sql::next_token(column.default_sql, 0));
+        if (const auto uuid = column.subtype == record::Subtype::uuid ? record::uuid_of_text(text) : std::nullopt)
+            column.default_sql = sql::quote_string(*uuid);
+        if (column.subtype != record::Subtype::date && column.subtype != record::Subtype::time) continue;
         const auto read =
             column.subtype == record::Subtype::date ? record::date_of_text(text) : record::time_of_day_of_text(text);
         if (!read)

@@ -19,6 +19,7 @@ std::string Column::declared_type() const {
 }
 
 std::string Column::stored_type() const {
+    if (subtype == Subtype::uuid) return "UUID EXACT";
     return declared_type() + (is_exact() ? " EXACT" : "");
 }
 

@@ -32,6 +32,7 @@ enum class Subtype : std::uint8_t {
     decimal,        // REAL, whose sinks write the event's digits: a DECIMAL of version 0.3
     microseconds,   // TIMESTAMP; sinks write its microseconds
     exact_decimal,  // TEXT: what exact_number.h holds
+    uuid,           // TEXT: a UUID is in lower case and has its hyphens. Other text stays as it is
 };
 
 // One step of a JSON path: `.name` or `[n]`.
@@ -87,6 +88,7 @@ struct Column {
     Subtype subtype = Subtype::none;
     std::uint8_t precision = 0, scale = 0;  // of a decimal, as in DecimalType
     bool names_digits = true;               // false: the statement says only DECIMAL
+    bool names_uuid = false;                // the statement says UUID, which only a new column becomes
     bool keeps_places = false;              // a key, or a computed column: its scale rounds nothing
     // From format 5 on, it stays through every ALTER and is never used again. Numbers rise with the position. 0: it is
     // `_deleted`, or no column of a definition.

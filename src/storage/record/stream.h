@@ -18,7 +18,8 @@ constexpr std::int64_t retain_forever_ms = std::int64_t{1} << 60;
 struct ViewColumns {
     std::vector<std::string> types;  // of its columns, as SQL's binder names them
     std::vector<std::string> key_names;
-    bool has_windows = false;  // the first part of the key is a window's start
+    bool groups_by_value = false;  // JSON in its key is as json_canonical() gives it
+    bool has_windows = false;      // the first part of the key is a window's start
 };
 
 struct Stream {

@@ -61,6 +61,20 @@ std::optional<std::string> time_of_day_of_text(std::string_view text) {
     return time;
 }
 
+std::optional<std::string> uuid_of_text(std::string_view text) {
+    constexpr std::size_t digits = 32, with_hyphens = 36;
+    if (text.starts_with('{') && text.ends_with('}')) text = text.substr(1, text.size() - 2);
+    if (text.size() != digits && text.size() != with_hyphens) return std::nullopt;
+    std::string uuid = lower_ascii(text);
+    for (std::size_t at = 0; at < with_hyphens; ++at) {
+        const bool is_hyphen = at == 8 || at == 13 || at == 18 || at == 23;
+        if (is_hyphen && text.size() == digits) uuid.insert(at, "-");
+        const char c = uuid[at];
+        if (is_hyphen ? c != '-' : !is_digit(c) && (c < 'a' || c > 'f')) return std::nullopt;
+    }
+    return uuid;
+}
+
 std::string digits_of(std::string_view token, NumberFormat format, double value) {
     const bool is_formatted = format != NumberFormat::plain && token.starts_with('"');
     const std::optional<std::string> digits = decimal_digits(

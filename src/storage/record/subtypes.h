@@ -14,6 +14,8 @@ namespace weir::record {
 std::optional<std::string> date_of_text(std::string_view text);
 // "09:05:00" from "9:05". A fraction of up to nine digits stays, without its last zeros.
 std::optional<std::string> time_of_day_of_text(std::string_view text);
+// A UUID in lower case with its hyphens, from either case, with or without hyphens and braces.
+std::optional<std::string> uuid_of_text(std::string_view text);
 
 // The number that a REAL column has read from the JSON `token` as `value`, with all its digits and without an exponent.
 // Where the token does not say it, as with a DEFAULT, those of `value`.

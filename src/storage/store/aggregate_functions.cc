@@ -14,6 +14,8 @@
 //   weir_join(x, separator, flags, key...)
 //                                    string_agg with ORDER BY. flags: 'u' if DISTINCT, then 'a' or 'd' for each key
 //   weir_exact_sum(d), weir_exact_avg(d)   of DECIMALs
+//   weir_first_present(x [, n]), weir_last_present(x [, n])
+//                                    of the values in the frame, number n from its start or its end: IGNORE NULLS
 //   weir_only(x)                     the first x, even if it is NULL, with a warning if there is a second
 //
 // Scans keep the same states (GroupStates) and add rows in the same order, so their results are equal to the last bit.
@@ -26,6 +28,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <deque>
 #include <map>
 #include <memory>
 #include <set>
@@ -329,6 +332,30 @@ class OnlyRow {
     std::vector<KeptValue> row_;
 };
 
+template <bool counts_from_end>
+class PresentValue {
+  public:
+    void add(sqlite3_context* context, Arguments arguments) {
+        const std::int64_t place = arguments.size() > 1 ? sqlite3_value_int64(arguments[1]) : 1;
+        if (place < 1) return fail_with(context, "with IGNORE NULLS, the number of the row must be at least 1");
+        place_ = static_cast<std::size_t>(place);
+        if (sqlite3_value_type(arguments[0]) == SQLITE_NULL) return;
+        ++count_;
+        values_.emplace_back(value_of(arguments[0]));
+        if (counts_from_end && values_.size() > place_) values_.pop_front();
+    }
+    void remove(sqlite3_context*, Arguments arguments) {
+        if (sqlite3_value_type(arguments[0]) != SQLITE_NULL && --count_ < values_.size()) values_.pop_front();
+    }
+    void show(sqlite3_context* context) const {
+        if (values_.size() >= place_) set_result(context, values_[counts_from_end ? 0 : place_ - 1].get());
+    }
+
+  private:
+    std::deque<KeptValue> values_;  // the last of the `count_` values in the frame
+    std::size_t count_ = 0, place_ = 1;
+};
+
 class OrderedJoin {
   public:
     static constexpr StateTakes takes = StateTakes::three_texts;
@@ -514,6 +541,10 @@ constexpr AggregateFunction aggregate_functions[] = {
     {"percentile_disc", 2, add_aggregate<Percentile<Rank::discrete>>},
     {"percentile_disc", 3, add_aggregate<Percentile<Rank::discrete>>},
     {"approx_quantile", 2, add_aggregate<Percentile<Rank::discrete_real>>},
+    {"weir_first_present", 1, add_aggregate<PresentValue<false>>},
+    {"weir_first_present", 2, add_aggregate<PresentValue<false>>},
+    {"weir_last_present", 1, add_aggregate<PresentValue<true>>},
+    {"weir_last_present", 2, add_aggregate<PresentValue<true>>},
     {"weir_only", 1, add_aggregate<OnlyRow>},
     shared_aggregate<MostFrequent>("mode", 1),
     shared_aggregate<Moments<Spread::covariance, true>>("var_samp", 1),

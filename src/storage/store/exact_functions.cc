@@ -123,6 +123,7 @@ void compute_exact(sqlite3_context* context, int, sqlite3_value** arguments) {
 }  // namespace
 
 Status register_fifth_semantics(sqlite3* db, Warnings* warnings) {
+    TRY(register_canonical_forms(db, warnings));
     using enum ExactNumber::Rounding;
     constexpr ScalarFunction functions[] = {
         {"weir_exact", 1, make_exact},

@@ -1,5 +1,6 @@
 #include "store/detail/function_table.h"
 
+#include "base/ascii.h"
 #include "base/utf8.h"
 #include "record/json_look_up.h"
 
@@ -7,6 +8,36 @@
 #include <array>
 
 namespace weir::store::detail {
+namespace {
+
+// Says whether the text is one to three digits, and then groups of three behind `separator`.
+bool is_in_thousands(std::string_view text, char separator) {
+    for (; text.size() > 4; text.remove_suffix(4))
+        if (text[text.size() - 4] != separator || !is_digits(text.substr(text.size() - 3))) return false;
+    return text.size() <= 3 && is_digits(text) && text[0] != '0';
+}
+
+// Returns how to make a number of such text, or nothing if its commas are no part of a number.
+std::string_view advice_on_commas(std::string_view value) {
+    value = trimmed(unquoted(value));
+    if (value.starts_with('-') || value.starts_with('+')) value.remove_prefix(1);
+    const std::size_t comma = value.find(',');
+    if (comma == std::string_view::npos) return "";
+    const std::string_view whole = value.substr(0, comma);
+    const bool has_fraction = is_digits(value.substr(comma + 1));
+    const bool is_decimal = has_fraction && is_digits(whole);
+    const std::size_t point = value.find('.');
+    const bool has_thousands = (point == std::string_view::npos || is_digits(value.substr(point + 1))) &&
+                               is_in_thousands(value.substr(0, point), ',');
+    if (is_decimal && has_thousands)
+        return "; replace(x, ',', '') removes thousands separators, and replace(x, ',', '.') reads a decimal comma";
+    if (has_thousands) return "; replace(x, ',', '') removes thousands separators";
+    if (is_decimal) return "; replace(x, ',', '.') reads a decimal comma";
+    if (!has_fraction || !is_in_thousands(whole, '.')) return "";
+    return "; replace(replace(x, '.', ''), ',', '.') reads a decimal comma behind thousands separators";
+}
+
+}  // namespace
 
 void Warnings::add(Kind kind, std::string_view value) {
     const auto number = static_cast<unsigned>(kind);
@@ -31,8 +62,7 @@ void Warnings::add(Kind kind, std::string_view value) {
     constexpr std::array<std::string_view, 3> kinds = {"a number", "a time", "true or false"};
     std::string text =
         concat("text that is not ", kinds[number], " was left out as NULL, such as '", cut_utf8(value, 40), "'");
-    if (kind == Kind::number && value.find(',') != std::string_view::npos)
-        text += "; replace(x, ',', '') removes thousands separators";
+    if (kind == Kind::number) text += advice_on_commas(value);
     texts_.push_back(std::move(text));
 }
 

@@ -105,6 +105,8 @@ Binding binding_in_postgres(const Infix& infix) {
     return infix.op == Op::power ? pg_power : infix.binding;
 }
 
+constexpr std::size_t query_parentheses_max = 8;  // before SELECT. Each of them makes the parser look ahead again
+
 // What may follow a query in parentheses, within a larger query.
 constexpr auto query_tail_words =
     std::to_array<std::string_view>({"except", "fetch", "for", "intersect", "limit", "offset", "order", "union"});
@@ -241,18 +243,20 @@ class Parser {
     bool touches() const { return peek().position == tree_.tokens[at_ - 1].end(); }
     bool sees_query() const {
         std::size_t open = 0;
-        while (sees("(", open) && (open == 0 || is_postgres_))
+        while (sees("(", open) && (open == 0 || is_postgres_ || (has_additions_ && open < query_parentheses_max)))
             ++open;
         if (open == 0 || !(peek(open).is_one_of({"SELECT", "WITH", "VALUES"}) || (is_postgres_ && sees("TABLE", open))))
             return false;
         // ((SELECT 1) UNION SELECT 2) is a query, and ((SELECT 1) + 2) is not.
+        bool is_query = open == 1 || is_postgres_;  // to SQLite, ((SELECT 1)) is a value or a table in parentheses
         for (std::size_t ahead = open, depth = open; open > 1 && peek(ahead).kind != TokenKind::end; ++ahead) {
             if (peek(ahead).is("(")) ++depth;
             if (!peek(ahead).is(")") || --depth >= open) continue;
             if (!sees(")", ahead + 1) && !peek(ahead + 1).is_one_of(query_tail_words)) return false;
+            is_query = is_query || !sees(")", ahead + 1);
             open = depth;
         }
-        return true;
+        return is_query;
     }
     bool begins_operand(std::size_t ahead) const {
         const Token& token = peek(ahead);
@@ -314,6 +318,10 @@ class Parser {
                 out.offset = expression();
             else if (take(","))
                 out.offset = std::exchange(out.limit, expression());
+        } else if (has_additions_ && take("OFFSET")) {
+            out.offset = expression();
+            if (!take("ROW")) take("ROWS");
+            if (take("LIMIT")) out.limit = expression();
         }
         out.span.last = at_;
         out.height = highest_ + 1;
@@ -372,7 +380,7 @@ class Parser {
         out.span.first = at_;
         if (take("VALUES")) {
             out.rows = several(&Parser::list_in_parentheses);
-        } else if (is_postgres_ && (sees_query() || take("TABLE"))) {  // both are SELECT * FROM it
+        } else if ((has_additions_ && sees_query()) || (is_postgres_ && take("TABLE"))) {  // both are SELECT * FROM it
             out.items.push_back({.span = {at_, at_}});
             source(out.from.emplace_back());
         } else {
@@ -425,16 +433,25 @@ class Parser {
     bool sees_window_clause(std::size_t ahead) const {
         return sees("WINDOW", ahead) && can_be_name(peek(ahead + 1)) && sees("AS", ahead + 2);
     }
+    bool sees_semi_or_anti(std::size_t ahead) const {
+        return has_additions_ && !is_postgres_ && (sees("SEMI", ahead) || sees("ANTI", ahead));
+    }
     bool sees_join(std::size_t ahead) const {
-        while (ahead < 5 && (peek(ahead).is_one_of(join_words) || sees("ASOF", ahead)))
+        while (ahead < 5 && (peek(ahead).is_one_of(join_words) || sees("ASOF", ahead) || sees_semi_or_anti(ahead)))
             ++ahead;
         return sees("JOIN", ahead);
     }
 
     // Our own clauses begin with words that are names to SQLite. They stay names wherever no such clause can be meant.
-    bool sees_our_clause() const {
+    bool sees_our_clause() {
         if (is_postgres_ && (peek().is_one_of(query_tail_words) || peek().kind == TokenKind::string)) return true;
         if (sees("ASOF")) return sees_join(1);
+        if (sees("OFFSET")) return peek(1).kind == TokenKind::number || peek(1).kind == TokenKind::parameter;
+        if (sees_semi_or_anti(0) && sees_join(1)) {
+            std::optional<bool>& is_alias = sees("SEMI") ? is_semi_an_alias_ : is_anti_an_alias_;
+            if (!is_alias) is_alias = qualifies_a_name(tree_.tokens, peek().text);
+            return !*is_alias;
+        }
         return sees("QUALIFY") && begins_operand(1) && !sees_join(1) && !sees_window_clause(1) &&
                !(sees("NOT", 1) && sees("INDEXED", 2)) && !(sees("INDEXED", 1) && sees("BY", 2));
     }
@@ -472,7 +489,8 @@ class Parser {
         out.join_span.first = at_;
         if (!take(",")) {
             bool keeps_left = false, keeps_right = false, is_cross = false;
-            for (; peek().is_one_of(join_words) || (has_additions_ && sees("ASOF")); ++at_) {
+            for (; peek().is_one_of(join_words) || (has_additions_ && sees("ASOF")) || sees_semi_or_anti(0); ++at_) {
+                if (sees_semi_or_anti(0)) out.keeps = sees("SEMI") ? Keeps::matched : Keeps::unmatched;
                 keeps_left = keeps_left || sees("LEFT") || sees("FULL");
                 keeps_right = keeps_right || sees("RIGHT") || sees("FULL");
                 is_cross = is_cross || sees("CROSS");
@@ -481,6 +499,9 @@ class Parser {
             }
             if (at_ == out.join_span.first && !sees("JOIN")) return false;
             expect("JOIN");
+            if (out.keeps != Keeps::pairs && (keeps_right || is_cross || out.is_natural || out.is_asof))
+                fail(out.join_span.first,
+                     "only LEFT can stand beside SEMI or ANTI: put the table whose rows stay first");
             out.join = keeps_left    ? (keeps_right ? Join::full : Join::left)
                        : keeps_right ? Join::right
                        : is_cross    ? Join::cross
@@ -995,7 +1016,9 @@ class Parser {
         node.is_distinct = !(begins_operand(1) && take("ALL")) && take("DISTINCT");
         node.has_star = take("*");
         if (!node.has_star && !sees(")")) arguments(node);
+        treatment_of_nulls(node);
         expect(")");
+        treatment_of_nulls(node);
         if (has_additions_ && node.text.starts_with("quantile") && node.args.size() == 1 && take("(")) {
             node.call_form = CallForm::two_lists;
             node.args.push_back(expression());
@@ -1018,7 +1041,16 @@ class Parser {
             ++at_;
             node.over = window({});
         }
+        if (node.nulls_token != 0 && node.over == nullptr)
+            fail(node.nulls_token, "this needs OVER; first(), last() and the other aggregates always leave NULLs out");
         return add(node);
+    }
+
+    void treatment_of_nulls(Expr& call) {
+        if (!has_additions_ || is_postgres_ || call.nulls_token != 0) return;
+        if (!(sees("IGNORE") || sees("RESPECT")) || !sees("NULLS", 1)) return;
+        call.ignores_nulls = sees("IGNORE");
+        call.nulls_token = std::exchange(at_, at_ + 2);
     }
 
     // With the keywords that some functions have in place of commas.
@@ -1058,6 +1090,7 @@ class Parser {
     std::uint32_t highest_ = 0;  // of the nodes of the present query
     std::uint32_t parameter_last_ = 0;
     std::map<std::string, std::uint32_t> parameter_names_;
+    std::optional<bool> is_semi_an_alias_, is_anti_an_alias_;  // nothing: nobody has asked yet
     std::optional<Error> fault_;
 };
 
@@ -1089,6 +1122,13 @@ Result<Parsed<Expr>> read_expression(std::string_view text, Grammar grammar) {
     Tree tree(tokens);
     const Expr* root = TRY(parse_expression(tree, grammar));
     return Parsed<Expr>{std::move(tokens), std::move(tree), root};
+}
+
+bool qualifies_a_name(std::span<const Token> tokens, std::string_view word) {
+    const auto qualifies = [word](const Token& name, const Token& dot) {
+        return dot.is(".") && name.is_name() && same_word(token_value(name), word);
+    };
+    return std::ranges::adjacent_find(tokens, qualifies) != tokens.end();
 }
 
 Binding binding_of(Op op) {

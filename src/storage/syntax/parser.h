@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -41,6 +42,9 @@ struct Parsed {
 // Errors: also those of tokenize(). EXPLAIN QUERY PLAN may stand before the query.
 Result<Parsed<Query>> read_query(std::string_view text, Grammar grammar);
 Result<Parsed<Expr>> read_expression(std::string_view text, Grammar grammar);
+
+// Says whether `word` and a dot qualify a name among the tokens. If so, SEMI or ANTI before JOIN is an alias.
+bool qualifies_a_name(std::span<const Token> tokens, std::string_view word);
 
 // For printers. How tightly SQLite binds an operator; all of two operands bind from left to right.
 enum class Binding : std::uint8_t {

@@ -164,12 +164,14 @@ struct Expr {
     bool is_distinct = false;      // count(DISTINCT x)
     bool has_star = false;         // count(*)
     bool is_within_group = false;  // `order_by` was written as WITHIN GROUP (ORDER BY ...)
+    bool ignores_nulls = false;    // IGNORE NULLS. Its words are at `nulls_token`
     CastForm cast_form = CastForm::cast;
     CallForm call_form = CallForm::plain;
     std::uint32_t height = 1;
     std::uint32_t number = 0;
     TokenSpan span = {};
-    std::size_t token = 0;  // where errors point: the operator, or else the first token
+    std::size_t token = 0;        // where errors point: the operator, or else the first token
+    std::size_t nulls_token = 0;  // of a call with OVER: IGNORE or RESPECT before NULLS; 0: neither. Not SQLite's
     std::string text = {};
     std::vector<const Expr*> args = {};
     std::vector<Name> path = {};  // x, t.x, sys.streams.name, user.address.city
@@ -192,6 +194,8 @@ struct Item {
 };
 
 enum class Join : std::uint8_t { comma, inner, cross, left, right, full };
+// SEMI JOIN keeps the rows that have a partner, and ANTI JOIN the others. Neither adds columns.
+enum class Keeps : std::uint8_t { pairs, matched, unmatched };
 
 struct Table {
     enum class Form : std::uint8_t { name, function, query, group };
@@ -207,9 +211,10 @@ struct Table {
     // How it joins the tables before it; `comma` for the first.
     Join join = Join::comma;
     bool is_natural = false;
-    bool is_asof = false;      // not SQLite's
-    TokenSpan join_span = {};  // the comma, or the words up to JOIN
-    std::size_t end = 0;       // the token behind the alias and INDEXED, where ON or USING would begin
+    bool is_asof = false;        // not SQLite's
+    Keeps keeps = Keeps::pairs;  // the others are not SQLite's
+    TokenSpan join_span = {};    // the comma, or the words up to JOIN
+    std::size_t end = 0;         // the token behind the alias and INDEXED, where ON or USING would begin
     const Expr* on = nullptr;
     std::vector<std::string> using_columns = {};
 

@@ -156,6 +156,8 @@ constexpr Function all[] = {
     {"json_array", many(0, of(json_value)), to_json, since_1, "a, b, ...", "an array"},
     {"json_array_length", at_least(1, of(document, text)), to_integer, since_1, "json [, path]",
      "the number of elements"},
+    {"json_canonical", of(document), to_json, since_5, "json",
+     "one text for each value: sorted members, and no blanks"},
     {"json_extract", many(1, of(document, text)), to_any, since_1, "json, path, ...", "the member at '$.a.b'"},
     {"json_insert", of_edits, to_json, since_1, "json, path, value, ...", "with the members that it lacked"},
     {"json_object", many(0, of(text, json_value), 2), to_json, since_1, "name, value, ...", "an object"},
@@ -270,6 +272,7 @@ constexpr Function all[] = {
     {"weir_exact_text", of(value, value), to_text, since_5},
     {"weir_exact_to_char", of(value, value), to_text, since_5},
     {"weir_exact_trunc", of(value, value), to_decimal, since_5},
+    {"weir_first_present", at_least(1, of(common, integer)), to_common, never, "", "", window},
     {"weir_integer", of(value), to_integer, since_3},
     {"weir_interval", of(value), to_interval, since_3},
     {"weir_interval_to_char", of(value, text), to_text, since_4},
@@ -282,6 +285,7 @@ constexpr Function all[] = {
     {"weir_json_number", of(value), to_numeric, since_2},
     {"weir_json_order", of(value), to_any, since_3},
     {"weir_json_value", of(value), to_any, since_3},
+    {"weir_last_present", at_least(1, of(common, integer)), to_common, never, "", "", window},
     {"weir_left", of(text, integer), to_text, since_3},
     {"weir_local", of(timestamp, text), to_time, since_3},
     {"weir_milliseconds", of(value), to_first, since_3},
@@ -289,6 +293,7 @@ constexpr Function all[] = {
     {"weir_only", of(value), to_first, never, "", "", aggregate},
     {"weir_regexp_matches", of(text, text, text), to_json, never},
     {"weir_regexp_substring", of(text, text), to_text, since_3},
+    {"weir_read_time", of(text, text), to_time, since_5},
     {"weir_right", of(text, integer), to_text, since_3},
     {"weir_seconds", of(value), to_any, since_3},
     {"weir_shown_time", of(value), to_text, since_3},
@@ -304,6 +309,7 @@ constexpr Function all[] = {
     {"weir_total", of(value), to_real, never, "", "", aggregate},
     {"weir_try_timestamp", of(value), to_time, since_3},
     {"weir_utc", of(timestamp, text), to_time, since_3},
+    {"weir_uuid", of(text), to_text, since_5},
 };
 
 }  // namespace rows

@@ -13,7 +13,7 @@ namespace {
 constexpr Alias alias_rows[] = {
     {"today", 0, "weir_date(now())", "today's date in UTC"},
     {"yesterday", 0, "weir_date(ago('1d'))", "yesterday's date in UTC"},
-    {"todate", 1, "weir_date($1)", "the same as a::date"},
+    {"todate to_date", 1, "weir_date($1)", "the same as a::date"},
     {"todatetime", 1, "weir_timestamp($1)", "the same as a::timestamp"},
     {"tostartofminute", 1, "bucket($1, '1m')"},
     {"tostartoffiveminutes", 1, "bucket($1, '5m')"},
@@ -25,6 +25,9 @@ constexpr Alias alias_rows[] = {
     {"time_bucket date_trunc datetrunc", 2, "bucket($2, $1)"},
     {"time_bucket date_trunc datetrunc", 3, "bucket($2, $1, $3)"},
     {"extract datepart", 2, "date_part($1, $2)"},
+    {"strptime try_strptime to_timestamp", 2, "weir_read_time($1, $2)",
+     "the time that text a says in the format b: '%d.%m.%Y %H:%M' or 'DD.MM.YYYY HH24:MI'"},
+    {"to_date", 2, "weir_date(weir_read_time($1, $2))", "the date that text a says in the format b, as for strptime"},
     {"datediff", 3, "date_diff($1, $2, $3)"},
     {"timezone", 2, "weir_local($2, $1)", "the same as b AT TIME ZONE a"},
     {"year toyear", 1, "date_part('year', $1)"},
@@ -71,7 +74,7 @@ constexpr Alias alias_rows[] = {
 
 constexpr Alias missing_rows[] = {
     {"formatdatetime date_format toyyyymm", 0, "strftime('%Y-%m-%d %H:%M', ts)"},
-    {"to_date strptime parsedatetimebesteffort make_date", 0, "CAST(x AS DATE) or CAST(x AS TIMESTAMP)"},
+    {"parsedatetimebesteffort make_date", 0, "CAST(x AS DATE) or CAST(x AS TIMESTAMP)"},
     {"date_bin tostartofweek", 0, "bucket(ts, '15m'), or bucket(ts, '1w') for weeks from Monday"},
     {"age", 0, "a - b, which is milliseconds, or date_diff('day', b, a)"},
     {"date_add date_sub dateadd adddays subtractdays", 0, "ts + INTERVAL '1 day'"},

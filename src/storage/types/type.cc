@@ -75,6 +75,7 @@ void set_type(record::Column& column, Type type) {
 
 void copy_type(record::Column& column, const record::Column& model) {
     set_type(column, type_of(model));
+    if (model.subtype == record::Subtype::uuid) column.subtype = model.subtype;
     if (!model.is_exact()) return;
     column.precision = model.precision;
     column.scale = model.scale;

@@ -72,6 +72,11 @@ class StreamJoinPlanner {
         if (query_.joins.size() > 1)
             return refusal_at(query_.joins[1].position,
                               "a join of two streams joins nothing else: use a second derived stream");
+        if (join_.only_filters)
+            return refusal_at(join_.position,
+                              join_.name +
+                                  " is a stream, and SEMI JOIN and ANTI JOIN need a table: for the events "
+                                  "without a partner, write LEFT JOIN ... WHERE its key IS NULL");
         if (join_.is_asof) return refusal_at(join_.position, join_.name + " is a stream, and ASOF needs a table");
         for (const std::size_t side : {stream::left_side, stream::right_side}) {
             if (plan_.sides[side].schema.event_time >= 0) continue;
@@ -117,6 +122,15 @@ class StreamJoinPlanner {
         for (const std::size_t side : {stream::left_side, stream::right_side})
             given[side] = column_type(names[side] = TRY(expression_(values[side], sql::Role::value)).type);
         const auto some = [&given](Type type) { return given[0] == type || given[1] == type; };
+        const bool has_uuid = std::ranges::count(names, sql::some_uuid) == 1;
+        if (has_uuid || (some(Type::json) && (given[0] == given[1] || some(Type::text) || some(Type::any)))) {
+            for (const std::size_t side : {stream::left_side, stream::right_side}) {
+                const std::string value = TRY(expression_(values[side], sql::Role::value)).text.sql;
+                plan_.sides[side].keys.push_back(
+                    {-1, concat(has_uuid ? "weir_uuid(" : "json_canonical(", value, "\n)")});
+            }
+            return true;
+        }
         if (!some(Type::decimal) && (given[0] == given[1] || (!some(Type::timestamp) && !some(Type::boolean))))
             return false;
         const std::string_view common = some(Type::timestamp) ? "TIMESTAMP"

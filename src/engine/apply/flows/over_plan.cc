@@ -39,6 +39,7 @@ class OverPlanner {
     OverPlanner(const sql::JoinedRow& row, sql::FlowExpressions& expressions)
         : row_(row), expressions_(expressions), shape_(sql::stream_shape("", row.schema())) {
         plan.source = plan.joined = row.schema();
+        plan.flushes_all = expressions.semantics() >= 5;
     }
 
     Result<sql::BoundExpression> bind(const sql::Placed& written, sql::Role role = sql::Role::value) {
@@ -59,7 +60,7 @@ class OverPlanner {
         TRY(check_order(written));
         TRY(plan_frame(written, call));
         for (const sql::Placed& key : written.keys)
-            call.keys.push_back(TRY(value(key)));
+            call.keys.push_back(TRY(key_value(key)));
         sql::Placed argument = written.arguments.empty() ? sql::Placed{"1"} : written.arguments[0];
         // iif() gives both the type that they have in common.
         if (written.arguments.size() == 3) {
@@ -125,6 +126,13 @@ class OverPlanner {
         if (column >= 0 && !row_.schema().columns[static_cast<std::size_t>(column)].is_untyped)
             return input({column, ""});
         return input({-1, TRY(bind(written)).text.sql});
+    }
+
+    Result<std::size_t> key_value(const sql::Placed& written) {
+        const sql::BoundExpression bound = TRY(bind(written));
+        const std::string_view function = sql::grouping_function(bound.type, expressions_.semantics());
+        if (function.empty()) return value(written);
+        return input({-1, sql::call_with(function, bound.text.sql)});
     }
 
     Status check_order(const sql::OverCall& written) const {

@@ -22,6 +22,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -261,10 +262,12 @@ class ChangedGroup {
         const sql::RowAggregate& aggregate = step_.aggregates[a];
         std::string text;
         std::vector<Value> values;
+        std::set<std::string> seen;
         bool is_empty = true;
         TRY(state_.for_each_name(values_key(a), "", [&](const Timeline::Item& item) -> Result<bool> {
             values.clear();
             TRY(read_row(item.value, values));
+            if (aggregate.is_distinct && !seen.emplace(values.at(0).text).second) return true;
             text.append(std::exchange(is_empty, false) ? "" : aggregate.separator.value_or(""))
                 .append(values.at(0).text);
             if (text.size() <= joined_values_bytes_max) return true;

@@ -3,6 +3,8 @@
 #include "base/ascii.h"
 #include "record/path.h"
 #include "sql/binder/decimals.h"
+#include "sql/binder/equality.h"
+#include "sql/binder/grouping.h"
 #include "sql/binder/inference.h"
 #include "sql/binder/scope.h"
 #include "sql/binder/steps.h"
@@ -307,6 +309,9 @@ class Binder {
                 TypedTree::replace(operand, *typed_.formed("$1 -> $2", operand, operand.args));
         }
         if (reads_) note_member(node);
+        if (const std::optional<Member> below = member_below_payload(scope, written);
+            below && std::ranges::count(out_.members, *below) == 0)
+            out_.members.push_back(*below);
         if (node.kind != Kind::column) return;
         const Resolved found = resolve(typed_, scope, node, reads_members_);
         const std::optional<Member>& member = found.member;
@@ -354,7 +359,7 @@ class Binder {
 
     void window(const syntax::Window& over, Scope& scope, Node& owner) {
         for (const Expr* part : over.partition_by)
-            expression(*part, scope, owner);
+            group_by_value(typed_, expression(*part, scope, owner));
         Node* key = nullptr;
         for (const syntax::Sort& sort : over.order_by) {
             key = &expression(*sort.value, scope, owner);
@@ -399,6 +404,9 @@ class Binder {
         for (const Select* one : whole.selects) {
             const std::size_t first = branches.size();
             select(*one, scopes.emplace_back(Scope{parent}), owner, branches);
+            warn_of_ungrouped(typed_, scopes.back(), *one,
+                              std::span(whole.order_by).first(whole.selects.size() > 1 ? 0 : whole.order_by.size()),
+                              &whole == outermost_, is_aggregate);
             if (one->compound != Compound::none && one->compound != Compound::union_all)
                 branches[first].token = one->span.first - 1;
             for (std::size_t b = first; b < branches.size(); ++b) {
@@ -416,6 +424,7 @@ class Binder {
             if (count != nullptr) decimal_to_real(typed_, expression(*count, outside, owner));
         check_precedence(whole);
         unite_decimals(branches, owner, common != nullptr && common_of(*common).reads_itself);
+        unite_spellings(branches, owner);
         outputs = combined(branches);
         commons_.resize(outer);
         sort_holes(owner);
@@ -504,6 +513,32 @@ class Binder {
                 type = value->type;
             }
             if (!std::ranges::all_of(forms, &std::string_view::empty)) convert_outputs(branch, forms, owner);
+        }
+    }
+
+    // UNION, INTERSECT and EXCEPT compare bytes, so all branches spell their JSON and their UUIDs in one way.
+    void unite_spellings(std::vector<Outputs>& branches, Node& owner) {
+        if (std::ranges::none_of(branches, &Outputs::token)) return;
+        std::vector<std::string_view> common;
+        for (const Outputs& branch : branches) {
+            common.resize(std::max(common.size(), branch.values.size()));
+            for (std::size_t c = 0; c < branch.values.size(); ++c) {
+                if (is_stored_json(branch.values[c], branch.columns[c].type)) common[c] = "json_canonical($1)";
+                if (branch.columns[c].type.has(of::uuid)) common[c] = "weir_uuid($1)";
+            }
+        }
+        for (Outputs& branch : branches) {
+            std::vector<std::string_view> forms(branch.columns.size());
+            for (std::size_t c = 0; c < branch.values.size(); ++c) {
+                const TypeSet type = branch.columns[c].type;
+                if (common[c].empty() || !type.may_be_text() || type.has(of::uuid)) continue;
+                if (branch.values[c] == nullptr)
+                    forms[c] = common[c];
+                else
+                    typed_.apply(*branch.values[c], common[c], type);
+            }
+            if (branch.is_whole && !std::ranges::all_of(forms, &std::string_view::empty))
+                convert_outputs(branch, forms, owner);
         }
     }
 
@@ -606,7 +641,7 @@ class Binder {
         condition(one.where, scope, owner);
         for (const Expr* term : one.group_by) {
             scope.aliases = term->bare().kind == Kind::column ? for_groups : aliases;
-            group_term(*term, one, scope, owner);
+            group_term(*term, one, outputs, scope, owner);
         }
         scope.aliases = std::move(aliases);
         scope.sees_aggregates = true;
@@ -615,6 +650,8 @@ class Binder {
         if (reads_) read_other_clauses(one, scope, owner);
         for (const syntax::Window* named : one.windows)
             window(*named, scope, owner);
+        for (Node* value : one.is_distinct ? outputs.values : Nodes())
+            if (value != nullptr && is_stored_json(value, value->type)) group_by_value(typed_, *value);
         branches.push_back(std::move(outputs));
     }
 
@@ -690,10 +727,16 @@ class Binder {
             found.series_name = table.columns.empty() ? *table.alias : table.columns[0];
             if (!table.columns.empty()) put({table.end - 3, table.end}, " ", owner);
         } else if (!table.columns.empty())
-            typed_.fail(table.end - 2 * table.columns.size() - 1,
-                        "an alias cannot name columns: write WITH t(a, b) AS (...) SELECT ... FROM t",
-                        Errc::unsupported);
+            typed_.fail(
+                table.end - 2 * table.columns.size() - 1,
+                "an alias cannot name columns of a function: write (SELECT key, value FROM json_each(x)) AS t(a, b)",
+                Errc::unsupported);
         if (table.alias) found.qualifier = *table.alias;
+        if (table.end == table.span.last + 1 &&
+            tree_.tokens[table.span.last].is_one_of({"ANY", "POSITIONAL", "PASTE"}) &&
+            tree_.tokens[table.end].is_one_of({"JOIN", "LEFT", "INNER"}))
+            typed_.warn(concat("there is no ", upper_ascii(found.qualifier), " JOIN, so ", found.qualifier,
+                               " is an alias, and the join is an ordinary one; if that is meant, write AS before it"));
         return found;
     }
 
@@ -775,6 +818,10 @@ class Binder {
                                 concat("column ", column.name, " is a DECIMAL on only one side: write ON a.",
                                        column.name, " = b.", column.name),
                                 Errc::unsupported);
+                if (left->type.has(of::uuid) != column.type.has(of::uuid) || column.type.is(of::json))
+                    typed_.warn(concat("USING and NATURAL compare column ", column.name,
+                                       " by its text; to compare its values, write ON a.", column.name, " = b.",
+                                       column.name));
                 if (never_equal(left->type, column.type))
                     refuse_pair(word, concat(tree_.tokens[word].text, " ", column.name),
                                 concat("write ON a.", column.name, " = b.", column.name));
@@ -784,8 +831,14 @@ class Binder {
     }
 
     // ClickHouse and views take the alias here; SQLite and PostgreSQL take the column.
-    void group_term(const Expr& term, const Select& one, Scope& scope, Node& owner) {
-        expression(term, scope, owner);
+    void group_term(const Expr& term, const Select& one, const Outputs& outputs, Scope& scope, Node& owner) {
+        Node& key = expression(term, scope, owner);
+        const std::optional<std::size_t> item = term.kind == Kind::number ? output_named(term, outputs) : std::nullopt;
+        if (const Node* value = item ? outputs.values[*item] : nullptr; value != nullptr && value->type.is(of::json)) {
+            TypedTree::replace(key, *value);
+            typed_.number_parameters();
+        }
+        group_by_value(typed_, key);
         if (term.kind != Kind::column || term.path.size() != 1) return;
         const std::string& name = term.path[0].text;
         const auto is_other = [&name](const syntax::Item& item) {

@@ -3,6 +3,7 @@
 #include "record/time.h"
 #include "record/time_math.h"
 #include "sql/binder/early_rules.h"
+#include "sql/binder/equality.h"
 #include "sql/binder/inference.h"
 #include "sql/binder/steps.h"
 #include "sql/tokens.h"
@@ -140,6 +141,14 @@ class Comparisons {
             convert(*operands[0], "weir_json_like($1, $2)", {typed_.detach(pattern)});
     }
 
+    // Returns the conversion of both sides of IN where they are JSON documents, or where only one has UUIDs.
+    std::string_view common_spelling(TypeSet a, TypeSet b) const {
+        const TypeSet texts = of::json | of::any | of::text | of::literal;
+        if (typed_.semantics() < 5 || !a.is(texts) || !b.is(texts)) return {};
+        if (a.has(of::uuid) != b.has(of::uuid)) return "weir_uuid($1)";
+        return a.is(of::json) || b.is(of::json) ? "json_canonical($1)" : "";
+    }
+
     void in_query(Node& node, Node& left) {
         const Nodes parts = left.kind == Kind::row ? left.args : Nodes{&left};
         std::vector<std::string_view> forms(std::max(parts.size(), left.columns.size()));
@@ -147,6 +156,11 @@ class Comparisons {
             Node& value = bare(*parts[c]);
             const TypeSet type = value.type, column = node.columns[c];
             if (type.is_time() || column.is_time()) continue;
+            if (const std::string_view form = common_spelling(type, column); !form.empty()) {
+                convert(value, form);
+                forms[c] = form;
+                continue;
+            }
             const bool is_text = type.is_text() || type.is(of::literal);
             if (type.is_json() && column.is_number()) convert(value, "weir_json_number($1)");
             if (type.is_json() && column.is_text() && column.has(of::computed)) convert(value, "CAST($1 AS TEXT)");
@@ -200,6 +214,8 @@ class Comparisons {
             spell_parameters(parts, all[c]);
             if (!typed_.is_early()) warn_of_pairs(parts);
             if (!all[c].is_time()) {
+                compare_uuids(typed_, parts);
+                if (asks == Asks::equality && compare_documents(typed_, parts)) continue;
                 if (typed_.semantics() >= 2 && asks != Asks::set) values(parts, asks);
                 continue;
             }

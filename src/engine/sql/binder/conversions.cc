@@ -2,6 +2,7 @@
 #include "record/time.h"
 #include "sql/binder/decimals.h"
 #include "sql/binder/early_rules.h"
+#include "sql/binder/equality.h"
 #include "sql/binder/inference.h"
 #include "sql/binder/steps.h"
 #include "sql/flow_expressions.h"
@@ -100,6 +101,8 @@ class Conversions {
         if (function == nullptr || special_call(node)) return;
         const Nodes args = node.args;
         const TypeSet first = args[0]->type;
+        if (node.written != nullptr ? node.written->is_distinct : node.source.starts_with("count(DISTINCT"))
+            group_by_value(typed_, *args[0]);
         for (std::size_t i = 0; i < args.size(); ++i) {
             const types::Takes today = function->parameters.at(i);
             argument(node, i, typed_.is_early() ? early::takes(node, today) : today, function->kind);
@@ -259,10 +262,11 @@ class Conversions {
 
     void add_event_order(Node& node) {
         const bool has_measure = node.text.starts_with("arg");
-        if (node.args.size() != (has_measure ? 2U : 1U)) return;
+        const bool has_key = has_measure || node.written == nullptr;  // first(x ORDER BY y) has become first(x, y)
+        if (node.args.size() != (has_key ? 2U : 1U)) return;
         if (!event_order_.empty())
             typed_.add_argument(node, typed_.verbatim(event_order_, node));
-        else if (!has_measure)
+        else if (!has_key)
             typed_.warn(
                 "first() and last() found no time to go by, so they take the rows as they come; write first(x ORDER BY "
                 "ts)");

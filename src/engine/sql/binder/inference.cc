@@ -33,6 +33,7 @@ constexpr auto named_sets = std::to_array<std::pair<std::string_view, TypeSet>>(
     {some_time, of::instant | of::timely | of::unsure},
     {some_number, of::number | of::computed},
     {some_text, of::text | of::computed},
+    {some_uuid, of::text | of::uuid},
     {some_date, of::date | of::computed},
     {some_duration, of::interval | of::computed},
     {real_duration, of::interval | of::real | of::computed},
@@ -116,6 +117,7 @@ TypeSet call_type(const TypedTree& typed, const Node& node) {
         return field == record::TimeField::epoch || field == record::TimeField::second ? of::real : of::integer;
     }
     if (node.text == "weir_time") return of::stamp;
+    if (node.text == "weir_uuid") return of::text | of::uuid;
     if (node.text == "weir_local") return of::timestamp | of::local;
     const types::Function* function = types::find_function(node.text, node.args.size());
     if (function == nullptr || !function->parameters.accepts(node.args.size())) return of::unknown;
@@ -151,7 +153,8 @@ TypeSet operation_type(const TypedTree& typed, const Node& node) {
 // Results show a stored BOOLEAN or JSON as such also behind these.
 bool keeps_stored_form(const Node& node) {
     if (node.calls({"min", "max"})) return node.args.size() == 1;
-    return node.calls({"lag", "lead", "first_value", "last_value", "nth_value", "weir_boolean"});
+    return node.calls({"lag", "lead", "first_value", "last_value", "nth_value", "weir_boolean", "weir_first_present",
+                       "weir_last_present"});
 }
 
 TypeSet present_type(const TypedTree& typed, const Node& node) {
@@ -192,6 +195,7 @@ std::string_view fixed_name_of(TypeSet set) {
     if (set.is(of::integer | of::boolean)) return "INTEGER";
     if (set.is(of::real) && !set.has(of::wide)) return "REAL";
     if (set.is_number() || set.is(of::instant)) return some_number;
+    if (set.is_text() && set.has(of::uuid)) return some_uuid;
     if (set.is_text()) return either("TEXT", some_text);
     if (set.is(of::clock)) return "TIME";
     if (set.is(of::date | of::clock | of::text | of::moment | of::literal) && !set.is(of::literal)) return some_text;
@@ -256,7 +260,7 @@ void walk_typed(TypedTree& typed, Node& node, const std::function<void(Node&)>& 
 }
 
 TypeSet common_type(TypeSet all) {
-    if (all.has(of::literal)) all = all.without(of::literal) | of::text | of::computed;
+    if (all.has(of::literal)) all = all.without(of::literal | of::uuid) | of::text | of::computed;
     const bool is_mixed = all.has(of::text | of::moment) && all.has(of::number | of::boolean) && !all.is_time();
     return is_mixed ? all | of::any : all;
 }

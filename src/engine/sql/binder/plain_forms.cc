@@ -33,6 +33,11 @@ class PlainCall {
         if (const std::string_view instead = types::instead_of(name_); !instead.empty())
             return typed_.fail_near(call_, concat("there is no function ", name_, "(): write ", instead));
         if (written_.is_within_group) return within_group();
+        // SQLite takes DISTINCT only with one argument.
+        if (written_.is_distinct && call_.keys.empty() && args_.size() == 2 &&
+            call_.calls({"string_agg", "group_concat"}))
+            return become(
+                *typed_.call("weir_join", call_, {args_[0], args_[1], string(call_, "ua"), typed_.detach(*args_[0])}));
         if (!call_.keys.empty()) return ordered();
         if (form == CallForm::two_lists)
             return become(name_ == "quantile" ? "percentile_cont($2, $1)" : "percentile_disc($2, $1)");
@@ -460,6 +465,7 @@ class PlainForms {
                 written == syntax::CastForm::try_cast && (name.word == "timestamp" || !typed_.is_early());
             return tries ? "weir_try_timestamp($1)" : "weir_timestamp($1)";
         }
+        if (name.word == "uuid" && typed_.semantics() >= 5) return "weir_uuid(CAST($1 AS TEXT))";
         if (type == Type::boolean) return "weir_boolean($1)";
         if (type == Type::date) return "weir_date($1)";
         if (type == Type::time) return "time($1)";

@@ -152,6 +152,7 @@ class Resolver {
 Source source_of(const TableShape& shape) {
     Source source{shape.name, {}, !shape.columns.empty(), shape.hidden > 0, shape.event_time};
     source.table = shape.name;
+    source.key = shape.key;
     source.columns.reserve(shape.columns.size());
     for (const auto& [name, type] : shape.columns) {
         const bool is_hidden = source.columns.size() + shape.hidden >= shape.columns.size();
@@ -175,6 +176,21 @@ std::string Scope::event_order() const {
     for (const Column& column : first.columns)
         if (column.type.is(of::stamp)) return of + quoted_name(column.name);
     return {};
+}
+
+std::optional<Member> member_below_payload(const Scope& scope, const syntax::Expr& expr) {
+    const bool has_arrow = (expr.is(Op::member) || expr.is(Op::member_value)) && expr.args[1]->kind == Kind::string;
+    const Path written = has_arrow ? expr.args[0]->path : expr.path;
+    for (const Source& source : scope.sources) {
+        const Path path = written.subspan(written.size() > 1 && same_word(written[0].text, source.qualifier) ? 1 : 0);
+        const Column* event = event_of(source);
+        if (event == nullptr || event->stream.empty() || path.empty() || !same_word(path[0].text, event_column) ||
+            has_arrow != (path.size() == 1))
+            continue;
+        const std::string name = has_arrow ? expr.args[1]->text : dotted_name(path.subspan(1));
+        return Member{event->stream, name.substr(name.starts_with("$.") ? 2 : 0), true};
+    }
+    return std::nullopt;
 }
 
 Resolved resolve(TypedTree& typed, const Scope& scope, Node& reference, bool reads_members) {

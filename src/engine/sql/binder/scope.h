@@ -28,8 +28,9 @@ struct Source {
     bool is_known = true;  // false: it may have more columns than these
     bool is_stream = false;
     std::string event_time = {};
-    std::string series_name = {};  // of generate_series() AS g or AS g(i): another name for its column
-    std::string table = {};        // its name in the catalog; empty: a subquery, a WITH or a function
+    std::string series_name = {};       // of generate_series() AS g or AS g(i): another name for its column
+    std::string table = {};             // its name in the catalog; empty: a subquery, a WITH or a function
+    std::vector<std::string> key = {};  // of a table
 
     const Column* find(std::string_view name) const { return find_named(columns, name, &Column::name); }
     // As SQLite calls it.
@@ -64,5 +65,7 @@ struct Resolved {
 // Gives a column reference its type. One that names a member becomes `payload ->> '$.name'`. Whatever is left, SQLite
 // reports.
 Resolved resolve(TypedTree& typed, const Scope& scope, Node& reference, bool reads_members);
+// Returns the member that `payload.a` or `payload ->> 'a'` reads, where `payload` is the event of a stream.
+std::optional<Member> member_below_payload(const Scope& scope, const syntax::Expr& expr);
 
 }  // namespace weir::sql::binder

@@ -54,6 +54,7 @@ void check_milliseconds(TypedTree& typed, Node& number, std::string_view what);
 //                       a BOOLEAN                 "true" is true
 //                       a parameter               as the value of that parameter asks
 //   a number            text                      text is read as a number
+//   JSON, a UUID        another way to write it   see equality.h
 //
 // What is certain to need no conversion stays as it is, so that scans can prune by it. Other pairs keep SQLite's
 // meaning and get a warning. In SEMANTICS 2, what was converted once stays as it is: a CHECK is read again from its

@@ -17,14 +17,16 @@ enum class Measure : std::uint8_t { other, number, duration, date, time };
 struct TypeSet {
     static constexpr std::uint32_t value_bits = 0xffff;  // the others are marks
     static constexpr std::uint32_t decimal_bit = 1U << 15, old_decimal_bit = 1U << 25;
+    static constexpr std::uint32_t uuid_bit = 1U << 30;
     std::uint32_t bits = 0;
     std::uint8_t precision = 0, scale = 0;  // of a DECIMAL, as in record::DecimalType
 
     constexpr TypeSet operator|(TypeSet other) const {
         const bool both_have_digits = has({decimal_bit}) && other.has({decimal_bit});
         const bool differ = both_have_digits && (precision != other.precision || scale != other.scale);
-        return {bits | other.bits, differ ? std::uint8_t{0} : std::max(precision, other.precision),
-                std::max(scale, other.scale)};
+        const bool mixes_uuids = !is_null() && !other.is_null() && has({uuid_bit}) != other.has({uuid_bit});
+        return {(bits | other.bits) & ~(mixes_uuids ? uuid_bit : 0),
+                differ ? std::uint8_t{0} : std::max(precision, other.precision), std::max(scale, other.scale)};
     }
     constexpr TypeSet operator&(TypeSet other) const { return {bits & other.bits}; }
     constexpr TypeSet without(TypeSet other) const { return {bits & ~other.bits, precision, scale}; }
@@ -76,6 +78,8 @@ inline constexpr TypeSet wide{1U << 23};      // a REAL that may be an integer w
 inline constexpr TypeSet promoted{1U << 24};
 // A REAL from a column that version 0.3 declared as DECIMAL.
 inline constexpr TypeSet old_decimal{TypeSet::old_decimal_bit};
+// Text in which every UUID has one spelling. A union keeps the mark only if both sides have it.
+inline constexpr TypeSet uuid{TypeSet::uuid_bit};
 
 inline constexpr TypeSet number = integer | real;
 inline constexpr TypeSet timestamp = stamp | timely;

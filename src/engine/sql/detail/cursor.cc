@@ -211,9 +211,9 @@ Result<const syntax::Expr*> Cursor::tree(std::string_view what) {
 }
 
 Status Cursor::settle_semantics(int& semantics, bool& is_implied) const {
-    if (!needs_fourth_format_ || semantics >= 4) return {};
-    if (semantics != 0) return error("this statement has syntax that needs SEMANTICS 4");
-    semantics = 4;
+    if (semantics >= needed_semantics_) return {};
+    if (semantics != 0) return error(concat("this statement has syntax that needs SEMANTICS ", needed_semantics_));
+    semantics = needed_semantics_;
     is_implied = true;
     return {};
 }

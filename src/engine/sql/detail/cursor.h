@@ -70,7 +70,8 @@ class Cursor {
 
     // Nodes of storage format 3 have a simpler parser. A flow that they could not read gets SEMANTICS 4, which waits
     // for format 4. Errors: invalid_argument (it says an earlier one).
-    void require_fourth_format() { needs_fourth_format_ = true; }
+    void require_fourth_format() { needed_semantics_ = std::max(needed_semantics_, 4); }
+    void require_fifth_format() { needed_semantics_ = 5; }  // the same, one format later
     Status settle_semantics(int& semantics, bool& is_implied) const;
 
     // The text of a span with each gap (white space, comments) as one space.
@@ -101,7 +102,7 @@ class Cursor {
     std::size_t at_ = 0;
     std::shared_ptr<syntax::Tree> tree_;
     std::set<std::string> clauses_;
-    bool needs_fourth_format_ = false;
+    int needed_semantics_ = 0;
 };
 
 constexpr std::int64_t duration_ms_max =

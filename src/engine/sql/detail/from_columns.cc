@@ -125,7 +125,7 @@ std::vector<FromColumns::Column> FromColumns::starred(const syntax::Item& item) 
     const std::string qualifier = dotted_name(item.table);
     std::vector<Column> out;
     for (const Column& column : columns)
-        if (!column.is_hidden &&
+        if (!column.is_hidden && column.table->keeps == syntax::Keeps::pairs &&
             (item.table.empty() ? !column.is_merged : same_word(column.table->qualifier(), qualifier)))
             out.push_back(column);
     return out;

@@ -4,6 +4,7 @@
 #include "sql/detail/edits.h"
 #include "sql/detail/parsers.h"
 #include "sql/detail/view_aggregates.h"
+#include "syntax/parser.h"
 
 #include <array>
 #include <utility>
@@ -24,7 +25,11 @@ bool ends_source(const Token& token) {
 // Empty: none. A word that something unexpected follows is a misspelt clause, and left to be reported as one.
 Result<std::string> parse_alias(Cursor& cursor) {
     if (cursor.accept({"AS"})) return cursor.name("a name after AS");
-    if (!cursor.peek().is_name() || ends_source(cursor.peek()) || !ends_source(cursor.peek(1))) return std::string();
+    if (cursor.sees_any({"SEMI", "ANTI"}) && cursor.peek(1).is_one_of({"JOIN", "LEFT"}) &&
+        !syntax::qualifies_a_name(cursor.tokens(), cursor.peek().text))
+        return std::string();
+    const bool is_followed = ends_source(cursor.peek(1)) || cursor.peek(1).is_one_of({"SEMI", "ANTI"});
+    if (!cursor.peek().is_name() || ends_source(cursor.peek()) || !is_followed) return std::string();
     return cursor.name("an alias");
 }
 
@@ -53,7 +58,15 @@ Result<bool> parse_join(Cursor& cursor, Join& join) {
     if (cursor.sees_any({"RIGHT", "FULL", "NATURAL"}))
         return cursor.unsupported(upper_ascii(where.text) + " JOIN is not supported: use JOIN or LEFT JOIN with ON");
     const bool is_cross = cursor.accept_op(",") || cursor.accept({"CROSS", "JOIN"});
-    if (!is_cross) {
+    if (const Token& word = cursor.peek(cursor.sees({"LEFT"}) ? 1 : 0); !is_cross && word.is_one_of({"SEMI", "ANTI"})) {
+        join.only_filters = true;
+        join.kind = word.is_word("ANTI") ? Join::Kind::left : Join::Kind::inner;
+        cursor.require_fifth_format();
+        cursor.accept({"LEFT"});
+        cursor.next();
+        cursor.accept({"LEFT"});
+        TRY(cursor.expect({"JOIN"}));
+    } else if (!is_cross) {
         const std::size_t before = cursor.at();
         join.is_asof = cursor.accept({"ASOF"});
         if (cursor.accept({"LEFT", "OUTER"}) || cursor.accept({"LEFT"}))
@@ -65,7 +78,7 @@ Result<bool> parse_join(Cursor& cursor, Join& join) {
     }
     join.position = cursor.position();
     if (cursor.sees({"json_each"}) && cursor.peek(1).is("(")) {
-        if (join.is_asof || join.kind == Join::Kind::left)
+        if (join.is_asof || join.only_filters || join.kind == Join::Kind::left)
             return cursor.unsupported(where, "json_each follows a comma: FROM stream, json_each(x)");
         TRY(parse_each(cursor, join));
     } else if (is_cross) {

@@ -81,6 +81,8 @@ Status parse_column_type(Cursor& cursor, record::Column& column) {
     types::set_type(column, *type);
     if (name.is_word("decimal") || name.is_word("numeric")) return parse_decimal_digits(cursor, column);
     if (*type == types::Type::timestamp || *type == types::Type::time) return parse_time_digits(cursor, column);
+    column.names_uuid = name.is_word("uuid");  // without EXACT it is TEXT, until settle_stream() finds that it is new
+    if (column.names_uuid && cursor.accept({"EXACT"})) column.subtype = record::Subtype::uuid;
     if (name.is_word("double")) cursor.accept({"PRECISION"});
     if (name.is_word("character") || name.is_word("char")) cursor.accept({"VARYING"});
     const bool has_length = *type == types::Type::text || *type == types::Type::integer || *type == types::Type::real;

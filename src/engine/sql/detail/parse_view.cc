@@ -183,6 +183,12 @@ class ViewParser {
         TRY(resolve_items());
         TRY(show_implied_window());
         TRY(resolve_expressions());
+        const auto is_ordered = [](const ViewItem& one) {
+            return !one.second_sql.empty() &&
+                   (one.aggregate == AggregateKind::first || one.aggregate == AggregateKind::last);
+        };
+        if (std::ranges::any_of(view_.items, is_ordered) || std::ranges::any_of(view_.inner_aggregates, is_ordered))
+            cursor_.require_fifth_format();
         TRY(cursor_.settle_semantics(view_.semantics, view_.is_semantics_implied));
         if (const std::string_view feature = third_feature(view_);
             semantics_ != nullptr && view_.semantics < 3 && !feature.empty())

@@ -6,6 +6,7 @@
 #include "base/number_text.h"
 #include "sql/detail/edits.h"
 #include "sql/detail/from_columns.h"
+#include "sql/detail/spellings.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
 #include "types/functions.h"
@@ -35,7 +36,11 @@ bool is_aggregate_call(const syntax::Expr& call) {
 }
 
 bool is_rollup_call(const syntax::Expr* term) {
-    return term->is_call("rollup");
+    return term->is_call("rollup") || term->is_call("cube");
+}
+
+bool only_filters(const syntax::Table* table) {
+    return table->keeps != syntax::Keeps::pairs;
 }
 
 std::string made_up_column(std::size_t index) {
@@ -57,7 +62,9 @@ class Step {
     Result<Placed> run() {
         origin_ = span_.first;
         const auto asof = std::ranges::find_if(from_.tables, &syntax::Table::is_asof);
-        if (asof != from_.tables.end())
+        if (const auto filter = std::ranges::find_if(from_.tables, only_filters); filter != from_.tables.end())
+            TRY(filtering_join(**filter));
+        else if (asof != from_.tables.end())
             TRY(asof_join(**asof));
         else if (select_.groups_by_all)
             TRY(group_by_all());
@@ -254,6 +261,69 @@ class Step {
         });
     }
 
+    // SEMI JOIN and ANTI JOIN: the table moves into an EXISTS in WHERE.
+
+    // Returns the first of the tables before `table` that has a column of this name. Null: none has.
+    const syntax::Table* earlier_with(const std::string& name, const syntax::Table& table) const {
+        const FromColumns::Column* column = from_.find(name);
+        return column != nullptr && column->table->span.first < table.span.first ? column->table : nullptr;
+    }
+
+    Status write_partner_test(const syntax::Table& table) {
+        const std::string alias = table.qualifier().empty() ? "the partner" : table.qualifier();
+        write(table.keeps == syntax::Keeps::matched ? " EXISTS (SELECT 1 FROM" : " NOT EXISTS (SELECT 1 FROM");
+        copy({table.span.first, table.end});
+        write(table.qualifier().empty() ? concat(" AS ", quoted_name(alias), " WHERE") : " WHERE");
+        for (const std::string& name : table.using_columns) {
+            const syntax::Table* left = earlier_with(name, table);
+            if (left == nullptr || left->qualifier().empty())
+                return tree_.error(table.end, concat("no earlier table with a name has a column ", name, ": write ON"));
+            write(concat(&name == table.using_columns.data() ? " " : " AND ", quoted_name(alias), ".",
+                         quoted_name(name), " = ", quoted_name(left->qualifier()), ".", quoted_name(name)));
+        }
+        if (table.on != nullptr) {
+            // In the subquery, the table's own column would win in silence.
+            const Expr* ambiguous = nullptr;
+            walk(*table.on, [&](const Expr& part) {
+                if (part.path.size() == 1 && from_.find(part.path[0].text, &table) != nullptr &&
+                    earlier_with(part.path[0].text, table) != nullptr)
+                    ambiguous = &part;
+                return true;
+            });
+            if (ambiguous != nullptr)
+                return tree_.error(ambiguous->token, "ambiguous column name: " + ambiguous->path[0].text);
+            copy(table.on->span);
+        }
+        write(")");
+        return {};
+    }
+
+    Status filtering_join(const syntax::Table& table) {
+        origin_ = table.join_span.first;
+        if (table.on == nullptr && table.using_columns.empty())
+            return tree_.error(origin_, "SEMI JOIN and ANTI JOIN need ON or USING");
+        const auto own =
+            std::ranges::find(select_.from, table.span.first, [](const auto& one) { return one.span.first; });
+        const auto keeps_right = [](const syntax::Table& later) {
+            return later.join == syntax::Join::right || later.join == syntax::Join::full;
+        };
+        if (own == select_.from.end() || std::any_of(own, select_.from.end(), keeps_right))
+            return tree_.error(origin_,
+                               "SEMI JOIN and ANTI JOIN cannot stand in parentheses, or before a RIGHT or FULL JOIN: "
+                               "put them into a subquery");
+        copy({span_.first, table.join_span.first});
+        if (own + 1 != select_.from.end()) copy({(own + 1)->join_span.first, select_.from_end});
+        write(" WHERE");
+        if (select_.where != nullptr) {
+            write(" (");
+            copy(select_.where->span);
+            write(") AND");
+        }
+        TRY(write_partner_test(table));
+        copy({select_.where_end, span_.last});
+        return {};
+    }
+
     // GROUP BY ALL: the numbers of the items that read a row and no group.
 
     // nullptr: all columns outside of aggregates are in `keys`.
@@ -303,8 +373,8 @@ class Step {
         return {};
     }
 
-    // ROLLUP: one SELECT for each set of keys gives the keys, the aggregates and grouping(). The rest reads their
-    // union.
+    // ROLLUP and CUBE: one SELECT for each set of keys gives the keys, the aggregates and grouping(). The rest reads
+    // their union.
 
     using KeySet = std::vector<std::size_t>;  // places in `grouped_`
 
@@ -330,9 +400,29 @@ class Step {
             set.push_back(grouped_place(meant_by(*key)));
     }
 
+    // Each unit doubles the sets: they come with it, and then without it.
+    Status add_cube(const Expr& cube, std::vector<KeySet>& sets) {
+        for (const Expr* unit : cube.args) {
+            std::vector<KeySet> doubled;
+            for (const KeySet& set : sets) {
+                add_keys(*unit, doubled.emplace_back(set));
+                doubled.push_back(set);
+            }
+            sets = std::move(doubled);
+            if (sets.size() > grouping_sets_max)
+                return tree_.error(origin_, concat("CUBE can make at most ", grouping_sets_max,
+                                                   " sets of keys, so it takes at most 4 terms"));
+        }
+        return {};
+    }
+
     Result<std::vector<KeySet>> grouping_sets() {
         std::vector<KeySet> sets(1);
         for (const Expr* term : select_.has_rollup ? std::vector<const Expr*>{nullptr} : select_.group_by) {
+            if (term != nullptr && term->is_call("cube")) {
+                TRY(add_cube(*term, sets));
+                continue;
+            }
             const bool rolls_up = term == nullptr || is_rollup_call(term);
             std::vector<KeySet> longer;
             for (KeySet set : sets) {
@@ -423,7 +513,7 @@ class Step {
         origin_ = select_.where_end;
         for (const syntax::Item& item : select_.items)
             if (item.value == nullptr)
-                return tree_.error(item.span.first, "with ROLLUP, name the columns in place of *");
+                return tree_.error(item.span.first, "with ROLLUP or CUBE, name the columns in place of *");
         const std::vector<KeySet> sets = TRY(grouping_sets());
         const std::size_t key_count = grouped_.size();
         const std::vector<Edit> edits = TRY(regrouped_clauses(key_count));
@@ -513,11 +603,16 @@ class Step {
 bool needs_a_step(const syntax::Select& select) {
     return !select.distinct_on.empty() || select.qualify != nullptr || select.groups_by_all || select.has_rollup ||
            std::ranges::any_of(select.group_by, is_rollup_call) ||
-           std::ranges::any_of(tables_of(select.from), &syntax::Table::is_asof);
+           std::ranges::any_of(tables_of(select.from), &syntax::Table::is_asof) ||
+           std::ranges::any_of(tables_of(select.from), only_filters);
 }
 
 // nullopt: there is none left.
 Result<std::optional<Placed>> next_step(std::string_view text, const syntax::Tree& tree, const FindShape& find) {
+    if (std::vector<Edit> edits = TRY(respell_forms(tree, find)); !edits.empty()) {
+        keep_names(tree, edits);
+        return std::optional(apply_edits(text, 0, text.size(), edits));
+    }
     for (const syntax::Query& query : tree.queries) {
         for (const syntax::Select* select : query.selects) {
             if (!needs_a_step(*select)) continue;

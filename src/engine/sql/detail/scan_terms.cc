@@ -386,7 +386,7 @@ std::size_t ScanTerms::comparison_term(ScanNode left, NodeOp op, ScanNode right)
         const std::size_t column = facts_.at(side).column;
         if (column == none) return false;
         const std::string& type = table_.shape.columns[column].second;
-        return !types::has_word("TEXT INTEGER REAL TIMESTAMP BOOLEAN", type) && !type.starts_with("DECIMAL");
+        return !types::has_word("TEXT INTEGER REAL TIMESTAMP BOOLEAN UUID?", type) && !type.starts_with("DECIMAL");
     };
     const unsigned orders = orders_of(op);
     constexpr auto signs = std::to_array<const char*>({"", " < ", " = ", " <= ", " > ", " <> ", " >= "});

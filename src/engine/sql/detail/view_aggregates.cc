@@ -44,6 +44,10 @@ bool is_bare_call(const Cursor& cursor, const syntax::Expr& expr) {
     return expr.kind == syntax::Kind::call && cursor.token(expr.token).kind == TokenKind::word;
 }
 
+bool is_first_or_last(AggregateKind kind) {
+    return kind == AggregateKind::first || kind == AggregateKind::last;
+}
+
 bool takes_share(AggregateKind kind) {
     return kind == AggregateKind::approx_quantile || kind >= AggregateKind::percentile_cont;
 }
@@ -71,9 +75,17 @@ Result<const syntax::Expr*> read_arguments(const Cursor& cursor, const syntax::E
         TRY(read_share(cursor, name, call));
         return expr.order_by[0].value;
     }
-    if (!expr.order_by.empty())
-        return cursor.unsupported(cursor.token(expr.order_by[0].value->span.first - 2),
-                                  "an aggregate of a view cannot have ORDER BY: use arg_max(x, ts) or arg_min(x, ts)");
+    if (!expr.order_by.empty()) {
+        const syntax::Sort& sort = expr.order_by[0];
+        if (!is_first_or_last(call.kind) || expr.order_by.size() > 1 || sort.has_nulls_first)
+            return cursor.unsupported(cursor.token(sort.value->span.first - 2),
+                                      "here only first() and last() can have ORDER BY, with one term: use last(x ORDER "
+                                      "BY ts), arg_max(x, ts) or arg_min(x, ts)");
+        if (sort.is_descending)
+            call.kind = call.kind == AggregateKind::first ? AggregateKind::last : AggregateKind::first;
+        call.second = sort.value->span;
+        TRY(refuse_aggregates(cursor, *sort.value));
+    }
     if (name == "median") {
         call.quantile = 0.5;
     } else if (call.kind == AggregateKind::arg_max || call.kind == AggregateKind::arg_min || takes_share(call.kind)) {
@@ -100,7 +112,9 @@ std::string aggregate_text(const ViewItem& item) {
     if (item.aggregate == AggregateKind::count_distinct) return "count(DISTINCT " + item.argument_sql + ")";
     const auto* known =
         std::ranges::find_if(aggregates, [&item](const auto& one) { return one.second == item.aggregate; });
-    if (!item.second_sql.empty()) return concat(known->first, "(", item.argument_sql, ", ", item.second_sql, ")");
+    if (!item.second_sql.empty())
+        return concat(known->first, "(", item.argument_sql, is_first_or_last(item.aggregate) ? " ORDER BY " : ", ",
+                      item.second_sql, ")");
     return concat(item.aggregate == AggregateKind::percentile_cont ? "median" : known->first, "(", item.argument_sql,
                   ")");
 }

@@ -14,7 +14,7 @@ namespace weir::sql {
 struct AggregateCall {
     AggregateKind kind = AggregateKind::count_star;
     TokenSpan argument;   // empty of count(*)
-    TokenSpan second;     // y of arg_max and arg_min, q of a percentile
+    TokenSpan second;     // y of arg_max, arg_min and last(x ORDER BY y), q of a percentile
     double quantile = 0;  // what q says
     TokenSpan filter;     // the condition of FILTER (WHERE ...)
 

@@ -84,11 +84,12 @@ struct PlannedAggregate {
     Aggregate kind = Aggregate::count_star;
     Shape shape = Shape::count_rows;
     PlannedInput input;
-    PlannedInput by;         // y of arg_max and arg_min
-    double quantile = 0;     // of approx_quantile and the percentiles
-    bool is_shared = false;  // its accumulator is an earlier one's, who keeps it
-    std::uint32_t word = 0;  // first word of its accumulator
-    std::uint32_t text = 0;  // its first text, where the shape has any
+    PlannedInput by;            // y of arg_max and arg_min
+    double quantile = 0;        // of approx_quantile and the percentiles
+    bool takes_latest = false;  // as in AggregateTerm
+    bool is_shared = false;     // its accumulator is an earlier one's, who keeps it
+    std::uint32_t word = 0;     // first word of its accumulator
+    std::uint32_t text = 0;     // its first text, where the shape has any
 };
 
 struct AggregateLayout {

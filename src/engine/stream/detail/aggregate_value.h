@@ -87,13 +87,13 @@ inline bool replaces_position(bool is_first, const std::uint64_t* present, const
 constexpr std::uint32_t argument_words = position_words + 2;
 
 // `by` is the row's y, not NULL; `present_by` the text of the present one.
-inline bool replaces_argument(bool is_max, const store::Value& by, const RowPosition& position,
+inline bool replaces_argument(bool is_max, bool takes_latest, const store::Value& by, const RowPosition& position,
                               const std::uint64_t* present, std::string_view present_by) {
     if (present[0] == 0) return true;
     const int compared =
         compare_values(by, held_value(present[position_words], present[position_words + 1], present_by));
     if (compared != 0) return is_max == (compared > 0);
-    return replaces_position(true, present, position);
+    return replaces_position(!takes_latest, present, position);
 }
 
 // Sums in words: integers in 128 bits over two of them, reals as the bits of one.

@@ -6,6 +6,7 @@
 #include "sql/rewrite.h"
 #include "sql/settle_stream.h"
 #include "sql/tokens.h"
+#include "statement/detail/column_warnings.h"
 #include "statement/detail/plain_views.h"
 #include "statement/detail/replacing.h"
 #include "statement/detail/run.h"
@@ -15,6 +16,7 @@
 #include "statement/schemas.h"
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <optional>
 #include <string>
@@ -275,6 +277,8 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     Outcome outcome = changed(run, catalog.create(create));
     for (const record::Column& column : create.schema.columns)
         warn_of_old_decimal(column, present->format, outcome);
+    if (const record::StreamPtr made = catalog.snapshot()->stream(create.name); made != nullptr && outcome.has_changed)
+        std::ranges::move(warnings_of_columns(create, *made), std::back_inserter(outcome.summary.value().warnings));
     if (!as_written.query || as_written.query->is_from_topic) return outcome;
     if (!create.query->joins.empty()) warn_of_join_keys(run, create.name, outcome);
     if (const record::StreamPtr source = present->stream(create.query->stream);
@@ -342,6 +346,8 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     std::vector<std::string> warnings;
     if (!alter.new_name.empty()) warnings = rename_warnings(run, alter);
     Outcome outcome = changed(run, run.context.catalog.alter(alter));
+    if (outcome.has_changed && !alter.changes.empty())
+        warnings = warnings_of_unread_values(run, alter, outcome.summary.value().applied_index);
     if (outcome.summary) outcome.summary.value().warnings = std::move(warnings);
     return outcome;
 }

@@ -115,7 +115,7 @@ Status DeleteSearch::check_members() {
     for (const sql::Member& member : query ? query.value().members : std::vector<sql::Member>()) {
         const auto is_about_it = [&member](const std::string& one) { return one.starts_with(warning_about(member)); };
         const sql::TableShape* its = find(member.stream);
-        if (its == nullptr || std::ranges::none_of(warnings(), is_about_it)) continue;
+        if (its == nullptr || member.is_below_payload || std::ranges::none_of(warnings(), is_about_it)) continue;
         const std::string meant = TRY(name_in_place_of(member, *its));
         if (meant.empty()) continue;
         return make_error(Errc::invalid_argument, member.name, " is no column of ", member.stream,
@@ -305,14 +305,16 @@ std::string DeleteSearch::columns_from_json(const record::Stream& relation) cons
         if (column.source == record::ColumnSource::key) value = "_key";
         if (column.source == record::ColumnSource::value && column.path_text.starts_with('$'))
             value = concat("coalesce(", member_of_raw(column.path_text), ", ", value, ")");
-        const std::string type = sql::shown_type(shape.columns[c].second);
+        const std::string type =
+            column.subtype == record::Subtype::uuid ? "UUID" : sql::shown_type(shape.columns[c].second);
         if (!type.empty() && type != "BLOB") value = concat("TRY_CAST(", value, " AS ", type, ")");
         list += concat(", ", value, " AS ", sql::quoted_name(column.name));
     }
     const auto query = sql::rewrite_query("SELECT 1" + from(sql::quoted_name(shape.name)) + deletion_.condition,
                                           [&shape](std::string_view) { return &shape; });
     for (const sql::Member& member : query ? query.value().members : std::vector<sql::Member>())
-        list += concat(", ", member_of_raw(payload + '.' + member.name), " AS ", sql::quoted_name(member.name));
+        if (!member.is_below_payload)
+            list += concat(", ", member_of_raw(payload + '.' + member.name), " AS ", sql::quoted_name(member.name));
     return list + ", raw AS _value, _key";
 }
 

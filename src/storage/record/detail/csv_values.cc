@@ -125,7 +125,7 @@ std::optional<std::string> CsvValues::number_in(std::string_view text, std::int6
 
 // False: it has to stay text.
 bool CsvValues::append_typed(std::string_view text, std::int64_t line, CsvConventions& table, std::string& json) {
-    if (kind_ == Kind::json && (text[0] == '{' || text[0] == '[') && is_json(text)) {
+    if (kind_ == Kind::json && (text[0] == '{' || text[0] == '[' || text[0] == '"') && is_json(text)) {
         const std::size_t begin = json.size();
         json += text;
         std::replace(json.begin() + static_cast<std::ptrdiff_t>(begin), json.end(), '\n', ' ');

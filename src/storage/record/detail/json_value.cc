@@ -65,6 +65,14 @@ Read read_text(const Token& token, std::string& bytes, Cell& cell) {
     return Read::value;
 }
 
+Read read_uuid(const Token& token, std::string& bytes, std::string& scratch, Cell& cell) {
+    const std::optional<std::string> uuid =
+        token.kind == Kind::text ? uuid_of_text(text_of(token, scratch)) : std::nullopt;
+    if (!uuid) return read_text(token, bytes, cell);
+    cell.slice = append_slice(bytes, *uuid);
+    return Read::value;
+}
+
 Read read_date_or_time(Subtype subtype, const Token& token, std::string& bytes, std::string& scratch, Cell& cell) {
     if (token.kind != Kind::text) return Read::wrong_type;
     const std::string_view text = text_of(token, scratch);
@@ -230,6 +238,7 @@ Read read_value(const PlannedColumn& column, const Token& token, ReaderVersion r
         case ColumnType::text:
             if (column.subtype == Subtype::none) return read_text(token, bytes, cell);
             if (column.subtype == Subtype::exact_decimal) return read_exact(column, token, bytes, scratch, cell);
+            if (column.subtype == Subtype::uuid) return read_uuid(token, bytes, scratch, cell);
             return read_date_or_time(column.subtype, token, bytes, scratch, cell);
         case ColumnType::integer:
             if (token.kind == Kind::integer && read_integer({token.begin, token.size}, cell.number)) return Read::value;

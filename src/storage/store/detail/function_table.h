@@ -84,6 +84,7 @@ Status register_third_semantics(sqlite3* db, Warnings* warnings, bool bad_time_i
 Status register_fourth_semantics(sqlite3* db, Warnings* warnings);
 Status register_fifth_semantics(sqlite3* db, Warnings* warnings);
 Status register_byte_functions(sqlite3* db);
+Status register_canonical_forms(sqlite3* db, Warnings* warnings);
 Status register_json_predicates(sqlite3* db);
 Status register_later_string_functions(sqlite3* db);
 Status register_to_char(sqlite3* db, Warnings* warnings);

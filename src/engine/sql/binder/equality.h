@@ -1,0 +1,18 @@
+// Values that are equal although their texts differ: JSON documents and UUIDs. From SEMANTICS 5 on, they get one
+// spelling before SQLite compares their bytes. Private to sql/.
+#pragma once
+
+#include "sql/binder/typed_tree.h"
+
+namespace weir::sql::binder {
+
+// Converts a JSON value that is grouped or counted as distinct. Other types stay as they are.
+void group_by_value(TypedTree& typed, Node& value);
+// Says whether DISTINCT and UNION respell a column. JSON that a function builds keeps the order of its members.
+bool is_stored_json(const Node* value, TypeSet type);
+// Converts the sides of an equality if they are JSON documents. Returns false if they are not.
+bool compare_documents(TypedTree& typed, const Nodes& sides);
+// Converts the other sides of a comparison with a UUID.
+void compare_uuids(TypedTree& typed, const Nodes& sides);
+
+}  // namespace weir::sql::binder

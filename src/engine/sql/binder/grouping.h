@@ -1,0 +1,18 @@
+// Finds the columns of a grouping SELECT that are neither grouped nor aggregated. SQLite reads them from one row of
+// each group, which is seldom what was meant. Private to sql/.
+#pragma once
+
+#include "sql/binder/scope.h"
+
+#include <span>
+
+namespace weir::sql::binder {
+
+using IsAggregate = bool (*)(const syntax::Expr& call);
+
+// Warns of the first such column. It leaves out those that have one value in each group, because an equality or the key
+// of a table fixes them, and those beside a single min() or max(), which come from the row that it chooses.
+void warn_of_ungrouped(TypedTree& typed, const Scope& scope, const syntax::Select& select,
+                       std::span<const syntax::Sort> order_by, bool shows_stars, IsAggregate is_aggregate);
+
+}  // namespace weir::sql::binder

@@ -1,0 +1,18 @@
+// Forms that SQLite can say with a few other words: names of columns behind an alias, a SELECT in parentheses, OFFSET
+// without LIMIT, and IGNORE NULLS. Private to sql/.
+#pragma once
+
+#include "base/result.h"
+#include "sql/detail/edits.h"
+#include "sql/rewrite.h"
+#include "syntax/tree.h"
+
+#include <vector>
+
+namespace weir::sql {
+
+// Returns the next edits that remove these forms from a query, or none if it has none left. Errors: invalid_argument
+// with a position.
+Result<std::vector<Edit>> respell_forms(const syntax::Tree& tree, const FindShape& find);
+
+}  // namespace weir::sql

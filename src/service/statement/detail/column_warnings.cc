@@ -1,0 +1,83 @@
+#include "statement/detail/column_warnings.h"
+
+#include "base/utf8.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+
+namespace weir::statement {
+namespace {
+
+// Returns the SQL for what the event has where the column reads, or nothing if that cannot fail to be read.
+std::string sent_value_of(const record::Column& column) {
+    if (column.source == record::ColumnSource::key) return "_key";
+    if (column.source == record::ColumnSource::header) return "(_headers ->> " + sql::quote_string(column.header) + ")";
+    if (column.source != record::ColumnSource::value) return {};
+    return "(iif(json_valid(_value), _value, NULL) ->> " + sql::quote_string(column.path_text) + ")";
+}
+
+}  // namespace
+
+std::vector<std::string> warnings_of_columns(const sql::CreateStream& create, const record::Stream& stream) {
+    std::vector<std::string> warnings;
+    const record::Schema& schema = stream.schema;
+    for (std::size_t c = 0; c < schema.columns.size(); ++c) {
+        const record::Column& column = schema.columns[c];
+        const int index = static_cast<int>(c);
+        const bool is_key = index == schema.partition_by || std::ranges::count(schema.dedup_key, index) > 0 ||
+                            std::ranges::count(stream.primary_key, index) > 0;
+        const bool is_canonical = create.query && c < create.query->items.size() &&
+                                  sql::next_token(create.query->items[c].value.sql, 0).is_word("json_canonical");
+        if (is_key && column.declared_type() == "JSON" && !is_canonical)
+            warnings.push_back(concat("column ", column.name,
+                                      " is JSON, and as a key it is compared by its text, so a blank or another order "
+                                      "of members makes a second "
+                                      "key; use its members as the key, or json_canonical() in a table AS SELECT"));
+        if (c < create.schema.columns.size() && create.schema.columns[c].names_uuid &&
+            column.subtype != record::Subtype::uuid)
+            warnings.push_back(
+                concat("column ", column.name, " is held as TEXT, so a UUID in capitals is another value. With ",
+                       format_text(Format::v5), ", a new column or ALTER COLUMN ... TYPE UUID mends that"));
+    }
+    return warnings;
+}
+
+std::vector<std::string> warnings_of_unread_values(const Run& run, const sql::AlterStream& alter, LogIndex index) {
+    using Kind = sql::AlterStream::ColumnChange::Kind;
+    const record::StreamPtr stream = run.context.catalog.snapshot()->stream(alter.name);
+    if (stream == nullptr) return {};
+    Request request = run.request;
+    request.parameters.clear();
+    request.on_read = nullptr;
+    request.min_index = {{run.context.catalog.home().id(), index}};
+    std::vector<std::string> warnings;
+    for (const record::Column& column : stream->schema.columns) {
+        const auto changes_it = [&column](const sql::AlterStream::ColumnChange& change) {
+            return (change.kind == Kind::type || change.kind == Kind::source) &&
+                   sql::same_word(change.name, column.name);
+        };
+        const std::string sent = sent_value_of(column);
+        if (sent.empty() || std::ranges::none_of(alter.changes, changes_it)) continue;
+        const std::string events = concat(" FROM ", sql::quoted_if_needed(stream->name), " WHERE ",
+                                          sql::quoted_if_needed(column.name), " IS NULL AND ", sent, " <> ''");
+        std::int64_t count = 0;
+        std::string example;
+        EachRow rows([&](const std::vector<store::Value>& row) {
+            count = row.at(0).integer;
+            example = cut_utf8(row.at(1).text, 40);
+        });
+        const std::string text = concat("SELECT count(*), min(CAST(", sent, " AS TEXT))", events);
+        const auto ran = read_rows({run.context, run.caller, request, rows}, run.context.queries, text, rows);
+        if (!ran)
+            warnings.push_back(concat("the values that column ", column.name, " cannot read were not counted (",
+                                      ran.error().detail, "); to count them, run SELECT count(*)", events));
+        else if (count > 0)
+            warnings.push_back(concat("column ", column.name, " cannot read ", count,
+                                      count == 1 ? " stored value" : " stored values", " as ", column.declared_type(),
+                                      ", such as '", example,
+                                      "', and is NULL there. The events have not changed: SELECT _value", events));
+    }
+    return warnings;
+}
+
+}  // namespace weir::statement

@@ -1,0 +1,16 @@
+// What CREATE and ALTER tell about columns that may not hold what their author expects.
+#pragma once
+
+#include "statement/detail/run.h"
+
+#include <string>
+#include <vector>
+
+namespace weir::statement {
+
+// Warns of JSON columns in a key, and of UUID columns that are held as TEXT. `stream` is the one that was created.
+std::vector<std::string> warnings_of_columns(const sql::CreateStream& create, const record::Stream& stream);
+// Counts the stored values that a column cannot read after this ALTER, which was applied at `index`.
+std::vector<std::string> warnings_of_unread_values(const Run& run, const sql::AlterStream& alter, LogIndex index);
+
+}  // namespace weir::statement
