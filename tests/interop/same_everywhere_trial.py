@@ -165,7 +165,7 @@ class Trial:
         kept = [(i, sec(i), excused(self.case._replace(type=to.type), v)) for i, v in rows]
         kept = [row for row in kept if row[2] is not None or not to.key]  # No key is NULL, on either side.
         self.refusals += [self.rejected[i] for i, _, _ in kept if i in self.rejected]
-        self.node.oracle.execute(f"SET TIME ZONE '{ZONE if way == 'port-insert' else 'UTC'}'")
+        self.node.oracle.execute(f"SET TIME ZONE '{ZONE if way.startswith('port-') else 'UTC'}'")
         again = "(v, sec) DO UPDATE SET id = excluded.id, gone = false" if to.key == "primary" else "DO NOTHING"
         self.node.oracle.cursor().executemany(f"INSERT INTO {to.twin} VALUES (%s, %s, %s, false) ON CONFLICT {again}",
                                               [row for row in kept if row[0] not in self.rejected])
@@ -196,6 +196,20 @@ class Trial:
                 self.sql(f"INSERT INTO {to.name} (id, sec, {to.column}) VALUES ({values})", form)
             except Refused as error:
                 self.rejected[i] = str(error)
+
+    def copy(self, to, rows):
+        with psycopg.connect(self.node.postgres, autocommit=True) as port:
+            port.execute(f"SET TIME ZONE '{ZONE}'")
+            port.add_notice_handler(lambda notice: self.warnings.extend(
+                text for text in [notice.message_primary] if not re.search(NO_EXCUSE, text)))
+            for i, v in rows:
+                try:
+                    with port.cursor().copy(f"COPY {to.name} (id, sec, {to.column}) FROM STDIN") as stream:
+                        stream.write_row((i, sec(i), v))
+                except psycopg.Error as error:
+                    if not error.sqlstate:
+                        raise
+                    self.rejected[i] = error.diag.message_primary
 
     def mirror(self, to, rows):
         """The first rows come by the first copy, and later ones by replication. The source creates a table itself."""

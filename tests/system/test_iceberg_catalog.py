@@ -80,7 +80,7 @@ def test_iceberg_catalog_only_reads_and_gives_readers_their_own_key_for_the_buck
             assert ask(server, TABLES + "/t") == (200, {
                 "metadata-location": "s3://bucket/t/metadata/v7.metadata.json",
                 "metadata": {"current-snapshot-id": 2**63 - 1},
-                "config": {"s3.endpoint": endpoint, "s3.region": "here", "client.region": "here",
+                "config": {"s3.endpoint": endpoint + "/", "s3.region": "here", "client.region": "here",
                            "s3.path-style-access": "true", "s3.access-key-id": "r",
                            "s3.secret-access-key": "secret-that-reads"}})
             assert {line.split()[0] for line in ask(server, "config?warehouse=w")[1]["endpoints"]} == {"GET", "HEAD"}

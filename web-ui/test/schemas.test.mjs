@@ -28,6 +28,10 @@ test("subjects are listed, versions are compared, and a stream shows a field tha
   await page.reload();
   await page.getByRole("region", { name: "Fields" }).getByText("was number").waitFor();
   await looks(page, "stream-fields");
+  await page.getByRole("button", { name: "View for BI tools" }).click();
+  await page.getByRole("button", { name: "Create view" }).click();
+  await page.getByText("View for BI tools: done").waitFor();
+  assert.deepEqual((await node.sql("SELECT amount FROM clicks_fields ORDER BY 1")).rows, [["1"], ["1.50"]]);
   noFaults(page);
   await page.context().close();
 });

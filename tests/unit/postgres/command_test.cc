@@ -41,6 +41,11 @@ TEST_CASE("commands of a session are read by PostgreSQL's grammar") {
     f("COPY (SELECT (1)) TO STDOUT CSV HEADER", "COPY||SELECT (1)");
     f("COPY t TO '/tmp/t'", "0A000 at 10");
     f("COPY t TO STDOUT (ENCODING 'latin1')", "0A000 at 18");
+    f("COPY t FROM '/tmp/t'", "0A000 at 12");
+    f("COPY t (a) FROM STDIN CSV WHERE a > 1", "0A000 at 26");
+    f("INSERT INTO t VALUES (1) RETURNING t.a AS b, *;", "INSERT 0||INSERT INTO t VALUES (1) ");
+    f("INSERT INTO t VALUES (1) RETURNING a,", "42601 at 37");
+    f("SET TIME ZONE INTERVAL '-08:00' HOUR TO MINUTE", "SET||timezone=<-08:00>+08:00;");
     f("FETCH BACKWARD 2 FROM c", "55000 at 6");
     f("COMMIT now", "42601 at 7");
 }

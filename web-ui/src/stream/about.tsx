@@ -71,7 +71,7 @@ export function Schema({ info, declare, reload }: { info: StreamInfo; declare: C
           </table>
         </Wide>
       </section>
-      <Drift key={info.name} stream={info.name} />
+      <Drift key={info.name} stream={info.name} hasPayload={info.columns.some((c) => c.name === "payload" && c.path === "$")} />
       {faults.error.value && !faults.data.value && <Failed problem={faults.error.value} what="Counting dead letters" />}
       <section class="panel">
         <div class="panel-head">

@@ -1,6 +1,8 @@
 // The members that a stream's events have, from the server's sample, and which of them are new or changed their type.
-import { quote, rows, useResource } from "../api.ts";
+import { ident, quote, rows, useResource } from "../api.ts";
 import * as f from "../format.ts";
+import { may } from "../me.ts";
+import { Check, need, Opener, SqlDialog, Field as TextField, useFields } from "../ui/form.tsx";
 import { Shown } from "../ui/states.tsx";
 import { Status, Time, Wide } from "../ui/values.tsx";
 
@@ -16,14 +18,36 @@ interface Field {
 const hour = 3_600_000;
 const firstSeen = (x: Field) => f.millis(x.first_seen) ?? 0;
 
-export function Drift({ stream }: { stream: string }) {
+export function Drift({ stream, hasPayload }: { stream: string; hasPayload: boolean }) {
   const statement = `SELECT field, type, share, first_seen, last_seen, previous_type FROM sys.fields WHERE stream = ${quote(stream)} ORDER BY field, first_seen`;
   const fields = useResource((s) => rows<Field>(statement, { signal: s }), 10_000);
   return (
     <section class="panel">
-      <div class="panel-head"><h2>Fields</h2><span class="dim">seen in a sample of the events</span></div>
+      <div class="panel-head">
+        <h2>Fields</h2>
+        <span class="dim">seen in a sample of the events</span>
+        <span class="spring" />
+        {hasPayload && may("admin") && !!fields.data.value?.length && <Opener label="View for BI tools">{(close) => <FieldView stream={stream} close={close} />}</Opener>}
+      </div>
       <Shown of={fields} what="The sample" rows={2}>{(all) => (all.length === 0 ? <p class="dim pad">No event has been sampled yet.</p> : <Table all={all} />)}</Shown>
     </section>
+  );
+}
+
+function FieldView({ stream, close }: { stream: string; close: () => void }) {
+  const field = useFields();
+  const write = () => {
+    need(field("name"), "Enter a name.");
+    return [`CREATE ${field("replace") ? "OR REPLACE " : ""}VIEW ${ident(field("name"))} AS FIELDS OF ${ident(stream)}`];
+  };
+  return (
+    <SqlDialog title="View for BI tools" verb="Create view" fields={field} write={write} done={close} close={close}>
+      <p>This plain view has a typed column for each of these fields, so PostgreSQL clients list them. It stores nothing. Replace it when the events get new fields.</p>
+      <div class="fields">
+        <TextField label="Name" name="name" value={`${stream.replace(/\W/g, "_")}_fields`} />
+      </div>
+      <Check label="Replace the view if it exists" name="replace" />
+    </SqlDialog>
   );
 }
 

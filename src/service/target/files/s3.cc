@@ -254,7 +254,8 @@ std::map<std::string, std::string> s3_reader_settings(const connection::Connecti
     std::map<std::string, std::string> settings{{"s3.region", region},
                                                 {"client.region", region},
                                                 {"s3.path-style-access", has_bucket_in_host(aws) ? "false" : "true"}};
-    if (!aws.s3_endpoint().empty()) settings["s3.endpoint"] = s3_origin(aws);
+    // ClickHouse appends the bucket to the endpoint as it is.
+    if (!aws.s3_endpoint().empty()) settings["s3.endpoint"] = s3_origin(aws) + '/';
     if (!connection.reader_key_id.empty())
         settings.insert(
             {{"s3.access-key-id", connection.reader_key_id}, {"s3.secret-access-key", connection.reader_secret}});
