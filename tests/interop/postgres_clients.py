@@ -9,9 +9,11 @@ connectorx, asyncpg, chdb and boto3; from npm sequelize and pg, in NODE_PATH; De
 SeaweedFS's `weed`. What is missing is skipped. All servers are started here, on loopback.
 """
 import asyncio
+import atexit
 import contextlib
 import datetime
 import decimal
+import functools
 import io
 import os
 import subprocess
@@ -159,20 +161,24 @@ def test_asyncpg():
         asyncio.run(use(url))
 
 
-@contextlib.contextmanager
+@functools.cache
 def clickhouse():
-    with tempfile.TemporaryDirectory() as folder, contextlib.closing(module("chdb.session").Session(folder)) as session:
-        yield lambda statement: session.query(statement, "CSV").bytes().decode().strip()
+    """Returns a function that runs a statement. A process can have only one session, so it stays open."""
+    session = module("chdb.session").Session()
+    atexit.register(session.close)
+    return lambda statement: session.query(statement, "CSV").bytes().decode().strip()
 
 
 def test_clickhouse_reads_the_postgresql_port():
-    with orders(1) as (server, _), clickhouse() as ask:
+    ask = clickhouse()
+    with orders(1) as (server, _):
         source = f"postgresql('127.0.0.1:{server.postgres}', 'weir', 'orders', 'ann', '')"
         assert ask(f"SELECT id, price, via FROM {source} WHERE id = 1") == '1,0.1,"web"'
 
 
 def test_clickhouse_reads_the_kafka_port():
-    with orders(1, extra=["--kafka", "127.0.0.1:0"]) as (server, _), clickhouse() as ask:
+    ask = clickhouse()
+    with orders(1, extra=["--kafka", "127.0.0.1:0"]) as (server, _):
         with open(server.log.name) as log:
             broker = kafka_address(log.read())
         ask(f"CREATE TABLE orders_in (id Int64, price Float64) ENGINE = Kafka('{broker}', 'orders', "
@@ -180,10 +186,12 @@ def test_clickhouse_reads_the_kafka_port():
         ask("CREATE TABLE orders (id Int64, price Float64) ENGINE = MergeTree ORDER BY id")
         ask("CREATE MATERIALIZED VIEW orders_copy TO orders AS SELECT * FROM orders_in")
         harness.wait_for(lambda: ask("SELECT * FROM orders") == "1,0.1", "the event in ClickHouse", 120)
+        ask("DROP TABLE orders_in SYNC")
 
 
 def test_clickhouse_reads_the_iceberg_catalog():
-    with S3() as s3, tempfile.NamedTemporaryFile("w") as secret, clickhouse() as ask:
+    ask = clickhouse()
+    with S3() as s3, tempfile.NamedTemporaryFile("w") as secret:
         secret.write(s3.secret)
         secret.flush()
         lake = (f'{{ lake = {{ url = "{s3.url[0]}", secret_file = "{secret.name}", reader_key_id = "{s3.key}", '

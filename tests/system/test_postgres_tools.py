@@ -73,6 +73,8 @@ def test_postgres_tools_settings_are_obeyed_or_harmless() -> None:
         session.execute("SET intervalstyle = iso_8601")
         found = session.execute("SELECT interval '1 day 02:00:01.5', interval '0 s', interval '-90 minutes'").pgresult
         assert [found.get_value(0, i) for i in range(3)] == [b"P1DT2H1.5S", b"PT0S", b"PT-1H-30M"]
+        assert rows(session, "SELECT interval 'P1DT2H3M1.5S' = interval '26:03:01.5', interval 'PT1M' = interval '60 s', "
+                             "date '2026-01-01' + interval 'P1M' = '2026-02-01'") == [(True, True, True)]
         assert state(session, "SET intervalstyle = sql_standard") == "22023"
 
 

@@ -1,5 +1,7 @@
 #include "pgsql/types.h"
 
+#include "base/ascii.h"
+
 namespace weir::pgsql {
 namespace {
 
@@ -63,6 +65,29 @@ Type array_of(Type element) {
 Type element_of(Type array) {
     const TypeRow* row = find_type(array);
     return row != nullptr && row->type != array ? row->type : Type::unknown;
+}
+
+std::string interval_in_words(std::string_view text) {
+    constexpr std::string_view letters = "ymwdhms";
+    constexpr std::string_view units[] = {"year", "month", "week", "day", "hour", "minute", "second"};
+    constexpr std::size_t first_of_time = 4;
+    if (text.empty() || lower_letter(text[0]) != 'p') return std::string(text);
+    std::string words;
+    std::size_t next = 0;  // the units come in their order
+    for (const char c : lower_ascii(text.substr(1))) {
+        const std::size_t unit = letters.find(c, next);
+        if (c == 't' && next <= first_of_time) {
+            next = first_of_time;
+        } else if (!is_ascii_letter(c)) {
+            words += c;
+        } else if (unit == std::string_view::npos) {
+            return std::string(text);
+        } else {
+            words.append(" ").append(units[unit]).append(" ");
+            next = unit + 1;
+        }
+    }
+    return std::string(trimmed(words));
 }
 
 std::int16_t size_of(Type type) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <span>
+#include <string>
 #include <string_view>
 
 namespace weir::pgsql {
@@ -59,6 +60,8 @@ Type element_of(Type array);  // unknown: it is no array
 inline bool is_array(Type type) {
     return element_of(type) != Type::unknown;
 }
+// Turns ISO 8601's P1DT2H into '1 day 2 hour'. Other text stays as it is.
+std::string interval_in_words(std::string_view text);
 // For a RowDescription.
 std::int16_t size_of(Type type);
 

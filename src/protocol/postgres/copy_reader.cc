@@ -33,7 +33,7 @@ void pack_field(std::string& values, pgsql::Type type, std::string_view text) {
     } else if (type == pgsql::Type::bytea && text.starts_with("\\x")) {
         if (const auto bytes = from_hex(text.substr(2))) return pack_value(values, store::Value::of_blob(*bytes));
     } else if (type == pgsql::Type::interval) {
-        if (const auto span = record::parse_interval(text); span && span->months == 0)
+        if (const auto span = record::parse_interval(pgsql::interval_in_words(text)); span && span->months == 0)
             return pack_value(values, store::Value::of(span->ms));
     }
     pack_value(values, store::Value::of(text));

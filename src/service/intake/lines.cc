@@ -116,6 +116,7 @@ Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::str
         all.duplicates += one.duplicates;
         all.rejected += one.rejected;
         all.applied_index = std::max(all.applied_index, one.applied_index);
+        if (all.duplicate_of.empty()) all.duplicate_of = std::move(one.duplicate_of);
         if (all.errors.empty()) all.errors = std::move(one.errors);
     }
     return status;

@@ -24,7 +24,7 @@ Result<std::string> masked_event(const record::Schema& schema, std::uint64_t sec
 
 // For INSERT: stores NDJSON, or a batch of another stream's records, and blocks until that is committed. `partitions`
 // has the partition that each record had there, and is empty for NDJSON. Only the leader takes a batch. A dry run of
-// NDJSON stores nothing. The outcome has counts, errors, a status and an index.
+// NDJSON stores nothing. The outcome has counts, errors, duplicates, a status and an index.
 replica::IngestOutcome insert(const Parts& parts, const record::StreamPtr& stream, std::string body,
                               std::span<const PartitionNo> partitions, bool is_dry_run);
 

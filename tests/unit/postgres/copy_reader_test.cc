@@ -11,7 +11,8 @@ namespace {
 
 // The values of two text columns, each with a | after it, or the error. The data arrives in pieces of `step` bytes.
 std::string copied_values(const std::string& options, std::string_view data, std::size_t step) {
-    CopyReader reader(parse_command("COPY t FROM STDIN " + options).value().copy.value_or(CopyOptions()), {{"a"}, {"b"}});
+    CopyReader reader(parse_command("COPY t FROM STDIN " + options).value().copy.value_or(CopyOptions()),
+                      {{"a"}, {"b"}});
     std::string values, shown;
     Checked<> read;
     for (std::size_t at = 0; read && at < data.size(); at += step)

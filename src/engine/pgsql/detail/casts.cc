@@ -17,7 +17,7 @@ namespace {
 constexpr std::pair<std::string_view, Type> other_type_names[] = {
     {"int", Type::int4},     {"decimal", Type::numeric},     {"dec", Type::numeric},
     {"float", Type::float8}, {"timestamp", Type::timestamp}, {"char varying", Type::varchar},
-    {"xid", Type::int8}};
+    {"xid", Type::int8},     {"regprocedure", Type::regproc}};
 
 // Of two types of one category, the later one is their common type.
 constexpr Type widening[] = {Type::int2,     Type::int4,      Type::int8,        Type::oid,    Type::regtype,
@@ -360,7 +360,8 @@ Value Translator::literal(const std::string& text, Type type, std::size_t token)
         if (named == Type::unknown) return lack(token, "42704", "type \"" + text + "\" does not exist here");
         return made(std::to_string(static_cast<std::uint32_t>(named)), type);
     } else if (type == Type::regproc) {
-        return text_value(word.substr(word.find('.') + 1), type);
+        const std::string function = word.substr(0, word.find('('));
+        return text_value(function.substr(function.find('.') + 1), type);
     } else if (category_of(type) == 'N') {
         sql = number_literal(word, type);
         if (sql) return {*sql, type, word};
@@ -381,7 +382,7 @@ Value Translator::literal(const std::string& text, Type type, std::size_t token)
             sql = type == Type::date ? "(DATE '" + record::format_rfc3339(*ms).substr(0, 10) + "')"
                                      : "(TIMESTAMPTZ '" + record::format_rfc3339(*ms) + "')";
     } else if (type == Type::interval) {
-        const std::string length = number_from<double>(word) ? word + " seconds" : word;
+        const std::string length = number_from<double>(word) ? word + " seconds" : interval_in_words(word);
         if (record::parse_interval(length)) sql = "(INTERVAL " + syntax::quote_string(length) + ")";
     } else if (is_json(type)) {
         sql = "json(" + syntax::quote_string(text) + ")";

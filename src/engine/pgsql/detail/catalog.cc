@@ -157,8 +157,12 @@ std::string relation_name(std::string_view oid) {
 Value Translator::relation_oid(const Value& name, bool must_exist) {
     std::string sql = name.sql;
     if (name.constant) {
-        std::string plain = *name.constant;
-        std::erase(plain, '"');
+        std::string plain;
+        bool is_quoted = false;
+        for (const char c : *name.constant) {
+            is_quoted = is_quoted != (c == '"');
+            if (c != '"' && (c != ' ' || is_quoted)) plain += c;
+        }
         if (plain.starts_with("pg_catalog.")) plain.erase(0, plain.find('.') + 1);
         // No row refers to a relation of the catalog, so any number that is its own will do.
         if (const std::string_view* own = find_catalog_relation(plain))
@@ -181,7 +185,9 @@ std::optional<Source> Translator::catalog_source(std::string_view name, const st
     const Filled* rows = std::ranges::find(filled_relations, name, &Filled::name);
     // Drivers tell arrays from other types by the name of their receive function. Other queries about functions need
     // much that we lack, so they must find pg_proc empty. A function is its name here, also in the column oid.
-    const auto is_receive = [](const syntax::Token& token) { return token.is_word("typreceive"); };
+    const auto is_receive = [](const syntax::Token& token) {
+        return token.is_name() && syntax::token_value(token) == "typreceive";
+    };
     const bool is_procs = name == "pg_proc", has_procs = is_procs && std::ranges::any_of(tree_.tokens, is_receive);
     Source out{.is_empty = rows == std::end(filled_relations) || (is_procs && !has_procs)};
     const std::string database = syntax::quote_string(session_.database), user = syntax::quote_string(session_.user);
@@ -224,11 +230,32 @@ std::optional<Value> Translator::catalog_call(const Expr& expr, const Values& ar
     if (args.empty() && name == "pg_is_wal_replay_paused") return made("false", Type::boolean);
     if (args.empty() && (name == "pg_postmaster_start_time" || name == "pg_conf_load_time"))
         return literal(record::format_rfc3339(session_.server_started_at_ms), Type::timestamptz, expr.token);
+    if (name == "translate" && args.size() == 3) return translated_letters(expr, args);
     if (args.size() != 1) return std::nullopt;
     if (name == "age" && is_integer(args[0].type))
         return made(fill("($1 - $2)", {newest_transaction, args[0].sql}), Type::int8);
     if (name == "pg_cancel_backend" || name == "pg_terminate_backend") return signal(expr, args[0]);
     return std::nullopt;
+}
+
+// Tools map the catalog's codes with translate(). Each letter is replaced in turn, so none may be replaced twice.
+Value Translator::translated_letters(const Expr& expr, const Values& args) {
+    std::string sql = coerce(args[0], Type::text).sql, produced;
+    const Value from = coerce(args[1], Type::text), to = coerce(args[2], Type::text);
+    if (!has_constant(from) || !has_constant(to)) return made("NULL", Type::text);
+    const std::string old_letters = from.constant.value_or(""), new_letters = to.constant.value_or("");
+    bool is_supported = old_letters.size() <= 16 &&
+                        std::ranges::all_of(old_letters + new_letters, [](char c) { return (c & 0x80) == 0; });
+    for (std::size_t i = 0; i < old_letters.size() && is_supported; ++i) {
+        const std::string was = old_letters.substr(i, 1), now = i < new_letters.size() ? new_letters.substr(i, 1) : "";
+        if (was == now || old_letters.find(was) < i) continue;
+        is_supported = produced.find(was) == std::string::npos;
+        produced += now;
+        sql = fill("replace($1, $2, $3)", {sql, syntax::quote_string(was), syntax::quote_string(now)});
+    }
+    if (is_supported) return made(sql, Type::text);
+    return lack(expr.token, "0A000",
+                "translate() is supported for up to 16 ASCII characters, if no replacement is itself replaced");
 }
 
 Value Translator::signal(const Expr& expr, const Value& pid) {

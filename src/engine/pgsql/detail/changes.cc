@@ -99,7 +99,7 @@ bool is_only_values(const syntax::Query& query) {
 // Whether the text may be a value of the type that no column reads, whatever its FORMAT is.
 bool is_spelling_of_postgres(std::string_view text, Type type) {
     if (type == Type::boolean) return true;
-    if (type == Type::interval) return text.find_first_of(" :") != std::string_view::npos;
+    if (type == Type::interval) return text.find_first_of(" :P") != std::string_view::npos;
     if (type == Type::bytea) return text.starts_with("\\x");
     const std::string_view last = text.substr(text.rfind(' ') + 1);
     if (!is_moment(type) || last.empty()) return false;

@@ -262,6 +262,7 @@ class Translator {
     std::optional<Source> catalog_source(std::string_view name, const std::string& alias) const;
     std::optional<Source> catalog_function_source(std::string_view name, const std::string& alias) const;
     std::optional<Value> catalog_call(const Expr& expr, const Values& args);
+    Value translated_letters(const Expr& expr, const Values& args);
     Value signal(const Expr& expr, const Value& pid);
     Value relation_oid(const Value& name, bool must_exist);
 

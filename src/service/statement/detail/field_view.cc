@@ -39,7 +39,10 @@ std::string column_name_of(std::string_view path) {
 
 // The sample does not tell whole numbers from others, and a DECIMAL keeps both ids and fractions.
 std::string expression_of(const SampledField& field) {
-    const std::string path = sql::quote_string(field.path), value = "payload->>" + path;
+    std::string steps = field.path;
+    for (std::size_t at = steps.find('\\'); at != std::string::npos; at = steps.find('\\', at + 2))
+        if (steps[at + 1] == '"') steps.replace(at + 1, 1, "u0022");  // a quote would end the step
+    const std::string path = sql::quote_string(steps), value = "payload->>" + path;
     const auto is_only = [&field](const char* type) { return field.types.size() == 1 && field.types.contains(type); };
     if (is_only("number")) return "CAST(" + value + " AS DECIMAL)";
     if (is_only("boolean")) return "CAST(" + value + " AS BOOLEAN)";
