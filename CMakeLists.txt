@@ -92,7 +92,7 @@ target_compile_definitions(weir_flags INTERFACE WEIR_VERSION="${PROJECT_VERSION}
 # What makes the release build shorter. Events and rows do not pass through the cold rooms, but for their hot folders, so -O1
 # does for them. Few rooms catch a library's exceptions; the others compile in a sixth less without.
 string(COMPARE EQUAL "${CMAKE_BUILD_TYPE}" RelWithDebInfo is_release)
-set(cold_rooms server alert catalog statement cli pgsql sql login connection)
+set(cold_rooms server alert catalog statement cli pgsql sql login connection archive)
 set(hot_folders "^(produce|bench)/")
 set(catching_rooms obs target connect)
 
@@ -263,7 +263,7 @@ foreach(dir IN ITEMS
     storage/record storage/syntax storage/types storage/schemas storage/parquet storage/xlsx storage/log storage/dedup storage/store
     engine/sql engine/pgsql engine/stream engine/apply engine/query
     replication/consensus replication/replica replication/shard replication/cluster
-    service/dialect service/auth service/connection service/catalog service/feed service/intake service/statement service/login service/target service/connect service/alert
+    service/dialect service/auth service/connection service/catalog service/feed service/intake service/statement service/login service/target service/archive service/connect service/alert
     protocol/page protocol/http protocol/tcp protocol/kafka protocol/postgres
     app/server app/cli)
   add_subdirectory(src/${dir})

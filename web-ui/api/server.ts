@@ -37,6 +37,17 @@ export const serverPaths: Paths = {
       fails: [404, 409],
     }),
   },
+  "/v1/archive/resume": {
+    post: cluster({
+      id: "resumeShard",
+      summary: "End the hold of a shard that was restored from the archive",
+      about: "It lists the keys, sources and alerts that start, and the streams that lose events to RETAIN.",
+      role: "admin",
+      parameters: [query("yes", "Ends the hold. Without it, nothing changes.", flag())],
+      responses: ok(object({ resumed: flag(), starts: list(object({ kind: text(), name: text(), effect: text() })) })),
+      fails: [409, 504],
+    }),
+  },
   "/v1/config/reload": {
     post: cluster({ id: "reloadSettings", summary: "Read this node's settings again", role: "admin", responses: ok(object({ changed: list(text()), at_next_start: list(text()) })) }),
   },

@@ -1,4 +1,4 @@
-set(cli_uses base record parquet xlsx types obs os tls net log dedup consensus store sql stream replica apply query shard catalog cluster intake auth feed connection login target connect http tcp kafka postgres server)
+set(cli_uses base record parquet xlsx types obs os tls net log dedup consensus store sql stream replica apply query shard catalog cluster intake auth feed connection login target archive connect http tcp kafka postgres server)
 
 room(cli LEVEL 11
   SOURCES exit_code.cc console.cc config_command.cc client/backup_command.cc key_command.cc client/client.cc client/pipe.cc client/rows.cc
@@ -7,7 +7,7 @@ room(cli LEVEL 11
           produce/appended_events.cc produce/binary_rows.cc produce/declare.cc produce/multiline.cc produce/unpack_worker.cc produce/follow.cc produce/produce_command.cc
           client/event_stream.cc client/tail_page.cc client/tail.cc client/connection_command.cc client/sink_command.cc client/dashboard_command.cc client/group_command.cc client/node_command.cc client/status.cc client/histogram.cc bench/load.cc bench/load_run.cc demo/own_server.cc
           demo/own_nodes.cc bench/bench.cc bench/bench_parts.cc bench/bench_sql.cc bench/bench_dedup.cc bench/bench_wal.cc bench/bench_kafka.cc bench/kafka_client.cc bench/nexmark.cc bench/nexmark_queries.cc
-          bench/bench_nexmark.cc demo/demo_traffic.cc demo/demo_failover.cc demo/demo.cc offline/offline.cc offline/doctor.cc offline/inspect.cc offline/force_reconfigure.cc command.cc commands.cc parse.cc help.cc
+          bench/bench_nexmark.cc demo/demo_traffic.cc demo/demo_failover.cc demo/demo.cc offline/offline.cc offline/doctor.cc offline/inspect.cc offline/force_reconfigure.cc offline/restore.cc offline/archive_command.cc command.cc commands.cc parse.cc help.cc
           completion.cc cli.cc port_holder.cc serve.cc
   DECODERS config_command.cc client/pipe.cc client/raw_json.cc produce/access_log.cc produce/json_events.cc produce/event_format.cc client/event_stream.cc client/tail.cc
   USES ${cli_uses}

@@ -43,13 +43,6 @@ std::string contradicted(const std::string& node) {
            node + "`";
 }
 
-std::uint64_t log_to_keep(const Settings& settings) {
-    std::error_code failed;
-    const auto space = std::filesystem::space(settings.data_dir, failed);
-    if (failed || space.capacity == 0) return settings.wal_keep_bytes;
-    return std::min<std::uint64_t>(settings.wal_keep_bytes, space.capacity / wal_keep_disk_share);
-}
-
 Result<log::RecoveredShard> read_own_log(os::Disk& disk, const std::string& data_dir, ShardId shard) {
     log::WalContents found;
     TRY(log::read_wal(disk, data_dir + "/wal", found));
@@ -57,6 +50,13 @@ Result<log::RecoveredShard> read_own_log(os::Disk& disk, const std::string& data
 }
 
 }  // namespace
+
+std::uint64_t log_to_keep(const Settings& settings) {
+    std::error_code failed;
+    const auto space = std::filesystem::space(settings.data_dir, failed);
+    if (failed || space.capacity == 0) return settings.wal_keep_bytes;
+    return std::min<std::uint64_t>(settings.wal_keep_bytes, space.capacity / wal_keep_disk_share);
+}
 
 ClusterMember::ClusterMember(Settings settings, Identity identity, os::Disk& disk, catalog::LocalCatalog& names)
     : settings_(std::move(settings)), identity_(std::move(identity)), disk_(disk), names_(names) {}

@@ -48,6 +48,9 @@ struct Starting {
     bool may_repair = true;                             // false: it has had a copy for damage already
 };
 
+// Returns how much log this node keeps for others or for the archive: storage.wal_keep, or less on a small disk.
+std::uint64_t log_to_keep(const Settings& settings);
+
 class ClusterMember {
   public:
     // `names` and the arguments by reference outlive the member.

@@ -182,6 +182,33 @@ Status read_connection_secrets(Settings& settings) {
     return {};
 }
 
+Result<connection::Connection> load_connection(const TextMap& environment, const ConfigFile& file,
+                                               const std::string& name) {
+    TextMap variables;
+    if (const auto at = environment.find("WEIR_CONNECTIONS"); at != environment.end()) variables.insert(*at);
+    ConfigFile part{file.path, {}, file.entries};
+    std::erase_if(part.entries,
+                  [](const FileEntry& entry) { return !entry.section.empty() || entry.key != "connections"; });
+    for (FileEntry& entry : part.entries)
+        std::erase_if(entry.items, [&name](const FileItem& table) { return table.value.text != name; });
+    return TRY(load_settings({}, variables, part)).settings.connections->named(name);
+}
+
+Status check_archive_connection(const connection::Connection& connection) {
+    if (connection.kind != connection::Kind::s3 && connection.kind != connection::Kind::folder)
+        return bad_connection("an archive needs a connection to S3 or to a folder, and " + connection.name +
+                              " is neither");
+    if (connection.reader_key_id.empty()) return {};
+    return bad_connection("the connection " + connection.name +
+                          " has a reader_key_id, and whoever gets that key could read all data in the archive. Add a "
+                          "connection without one");
+}
+
+Status check_archive(const Settings& settings) {
+    if (settings.archive.to.empty()) return {};
+    return check_archive_connection(TRY(settings.connections->named(settings.archive.to)));
+}
+
 Status check_http_connection(const Settings& settings, const std::string& name) {
     if (name.empty()) return {};
     const connection::Connection* to = settings.connections->find(name);

@@ -2,6 +2,7 @@
 
 #include "alert/alerts.h"
 #include "base/limits.h"
+#include "connect/archiver.h"
 #include "connect/connectors.h"
 #include "http/starting_server.h"
 #include "intake/lines.h"
@@ -14,6 +15,7 @@
 #include "os/process.h"
 #include "server/first_key.h"
 #include "server/identity.h"
+#include "server/resume.h"
 #include "server/server_tables.h"
 #include "shard/copy.h"
 #include "statement/other_shards.h"
@@ -172,7 +174,7 @@ Status Node::open_directory(Opening& opening) {
     }
     if (TRY(is_half_restored(*disk_, settings.data_dir)))
         return make_error(Errc::conflict, "a restore to ", settings.data_dir,
-                          " was interrupted: run `weir backup restore` again");
+                          " was interrupted: run `weir backup restore` or `weir archive restore` again");
     TRY(check_not_falling_open(*disk_, settings));
     opening.identity = TRY(load_identity(*disk_, settings.data_dir, settings.is_clustered() ? settings.node_id : ""));
     catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
@@ -211,6 +213,7 @@ cluster::ClusterState Node::cluster_state() const {
     alone.nodes[0].applied = shard_->visible().value;
     alone.nodes[0].scrub = shard_->scrub_state();
     if (alone.nodes[0].scrub.damaged_files > 0) alone.nodes[0].problem = shard::damage_problem;
+    alone.archive = shard_->archive_state();
     alone.format = alone.nodes[0].format = shard_->format();
     if (holds_format_ && alone.format < format_newest) alone.format_waits_for = "storage.hold_format is set";
     return alone;
@@ -230,7 +233,21 @@ connect::Parts Node::connector_parts() {
         const apply::LastRemoval last = shard_->last_removal(relation);
         return std::pair(last.index, last.is_waiting);
     };
-    return {*catalog_, feed_, *metrics_, *disk_, clock(), connections, self_.name, sink_memory_, last_removal};
+    return {*catalog_,   feed_,      *metrics_,    *disk_,       clock(),
+            connections, self_.name, sink_memory_, last_removal, settings_.now()->settings.archive.to};
+}
+
+void Node::start_archiver() {
+    const auto loaded = settings_.now();
+    const Settings& settings = loaded->settings;
+    if (settings.archive.to.empty()) return;
+    const auto connection = [this, name = settings.archive.to] {
+        return settings_.now()->settings.connections->named(name);
+    };
+    const auto home_id = [this] { return cluster::is_sharded(shards()) ? shards()->home_id() : std::string(); };
+    archiver_ = std::make_unique<connect::Archiver>(
+        connect::ArchiveParts{*catalog_, *shard_, *metrics_, *disk_, clock(), connection, home_id,
+                              settings.data_dir + "/wal", WEIR_VERSION, settings.archive.every_ms});
 }
 
 void Node::make_metrics(const Opening& opening) {
@@ -262,6 +279,8 @@ void Node::make_pools(const Opening& opening) {
     pool.server_tables.push_back(postgres::sessions_table([this] { return postgres_server(); }));
     pool.server_tables.push_back(
         deletions_table([this] { return catalog_->snapshot()->objects; }, [this] { return cluster_state(); }));
+    pool.server_tables.push_back(archive_table([this] { return catalog_->snapshot()->objects; },
+                                               [this] { return cluster_state(); }, opening.identity.shard));
     pool.server_tables.push_back(list_table(pool.server_tables));
     pool.on_damaged_column_file = [this] { compactor_->check_column_files(); };
     pool.on_scan = [this](ObjectId stream) { compactor_->want_column_files(stream); };
@@ -310,6 +329,11 @@ Status Node::open_shard(const Opening& opening) {
         TRY(restore_identity(disk, dir));
         return copy_identity(disk, dir);
     };
+    if (!settings.archive.to.empty()) {
+        shard.archive_wal_bytes = log_to_keep(settings);
+        shard.archive_keep_ms = settings.archive.keep_ms;
+        if (!member_) shard.wal.wal_bytes += shard.archive_wal_bytes;  // a cluster adds the same for its nodes
+    }
     if (member_) member_->set_up(shard, opening.starting.may_repair);
     shard_ = TRY(shard::LocalShard::open(std::move(shard), *disk_, clock(), *metrics_,
                                          [this, all = shards()](std::shared_ptr<const apply::Definitions> definitions) {
@@ -400,6 +424,7 @@ Status Node::open_doors(Opening& opening) {
     http.scrub = [this](shard::ScrubAsk why) { shard_->scrub(why); };
     http.reload = [this] { return reloader_->reload(); };
     http.load_table = std::bind_front(&connect::Connectors::load_table, connectors_.get());
+    http.resume = std::bind_front(resume, std::cref(*statements_));
     http.test_connection = [this](const std::string& name) { return connectors_->test(name); };
     if (tracer_) {
         http.on_trace = [this](http::IngestTrace&& trace) { tracer_->add(std::move(trace)); };
@@ -453,6 +478,7 @@ Status Node::serve() {
     if (kafka_) kafka_->start();
     if (postgres_) postgres_->start();
     alerts_->start();
+    start_archiver();
     sampler_ = std::make_unique<Sampler>(*history_, clock());
     return {};
 }
@@ -474,6 +500,7 @@ Node::~Node() {
     if (activity_writer_) activity_writer_->stop();
     for (query::Pool* pool : {queries_.get(), own_queries_.get(), tail_queries_.get(), alert_queries_.get()})
         if (pool != nullptr) pool->stop();
+    if (archiver_) archiver_->stop();  // after everything that logs
     if (member_) member_->stop();
     if (shard_) shard_->stop();
     if (member_) member_->close();

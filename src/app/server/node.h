@@ -35,6 +35,7 @@ class Alerts;
 }
 
 namespace weir::connect {
+class Archiver;
 class Connectors;
 class MemoryBudget;
 struct Parts;
@@ -91,6 +92,7 @@ class Node {
     cluster::ClusterState cluster_state() const;
     std::vector<cluster::ShardState> shard_states() const;
     connect::Parts connector_parts();
+    void start_archiver();
 
     CurrentSettings settings_;
     std::string shown_host_;
@@ -117,6 +119,7 @@ class Node {
     intake::Ledger ledger_;           // memory that both doors hold
     std::shared_ptr<connect::MemoryBudget> sink_memory_;
     std::shared_ptr<connect::Connectors> connectors_;  // sinks and sources, while this node leads
+    std::unique_ptr<connect::Archiver> archiver_;      // null: there is no archive
     std::unique_ptr<login::Keyring> keyring_;          // changes the doors' keys
     std::unique_ptr<FirstKeyOffer> first_key_;
     std::vector<auth::ApiKey> keys_;  // those that it told last; of its thread

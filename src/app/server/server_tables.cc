@@ -1,5 +1,6 @@
 #include "server/server_tables.h"
 
+#include "apply/archive_objects.h"
 #include "apply/tables.h"
 #include "base/json.h"
 #include "base/number_text.h"
@@ -221,6 +222,28 @@ query::ServerTable list_table(const std::vector<query::ServerTable>& others) {
             {{"name", "TEXT"}},
             [rows] { return rows; },
             [rows](const sql::StreamScope&) { return rows; }};
+}
+
+query::ServerTable archive_table(std::function<std::shared_ptr<const apply::ObjectMap>()> objects,
+                                 cluster::ReadState cluster, ShardId shard) {
+    using Phase = shard::ArchiveState::Phase;
+    const auto rows_now = [objects = std::move(objects), cluster = std::move(cluster), id = shard] {
+        const auto present = objects();
+        const auto history = apply::archive_history(*present);
+        const auto reported = cluster().archive;
+        shard::ArchiveState state = reported.value_or(shard::ArchiveState());
+        if (!reported && history) state = {.phase = Phase::retrying, .error = "the shard has no leader"};
+        if (apply::is_held(*present)) state = {Phase::held};
+        const bool uploads = reported && state.phase != Phase::off && state.phase != Phase::held;
+        return Rows{{number_value(id.value), text_or_null(history && state.phase != Phase::off ? history->id : ""),
+                     text_value(state.phase_name()), number_value(state.lag_ms, uploads), text_or_null(state.error)}};
+    };
+    return {"sys.archive",
+            query::RowsFrom::every_shard,
+            query::typed_columns("shard INTEGER, history TEXT, state TEXT, lag_ms INTEGER, error TEXT"),
+            rows_now,
+            {},
+            true};
 }
 
 }  // namespace weir::server

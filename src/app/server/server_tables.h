@@ -53,4 +53,8 @@ query::ServerTable list_table(const std::vector<query::ServerTable>& others);
 query::ServerTable deletions_table(std::function<std::shared_ptr<const apply::ObjectMap>()> objects,
                                    cluster::ReadState state);
 
+// sys.archive. A node gives the row of its own shard, as its leader reports it.
+query::ServerTable archive_table(std::function<std::shared_ptr<const apply::ObjectMap>()> objects,
+                                 cluster::ReadState cluster, ShardId shard);
+
 }  // namespace weir::server

@@ -148,6 +148,19 @@ constexpr SettingRecord alert_span_record(const char* key, const char* default_t
             show,     true};
 }
 
+template <std::int64_t Settings::Archive::*span_ms, std::int64_t least_ms, std::int64_t most_ms>
+constexpr SettingRecord archive_span_record(const char* key, const char* default_text, const char* help,
+                                            const char* allowed) {
+    const auto apply = [](const SettingInput& input, Settings& s) -> Status {
+        const auto ms = record::parse_duration_ms(input.text);
+        if (!ms || *ms < least_ms || *ms > most_ms) return not_allowed();
+        s.archive.*span_ms = *ms;
+        return {};
+    };
+    const auto show = [](const Settings& s) { return record::format_duration(s.archive.*span_ms); };
+    return {"archive", key, SettingType::text, "", "", default_text, help, allowed, apply, show};
+}
+
 template <auto listener>
 Status apply_port(const SettingInput& input, Settings& settings) {
     std::optional<os::HostPort>& out = (settings.*listener).address;
@@ -566,6 +579,13 @@ constexpr std::array records{
                                                  "alert when a view, consumer group or sink lags by more than this"),
     alert_span_record<&Settings::Alerts::silent_after_ms>(
         "silent_after", "10m", "alert when a stream with regular events has had none for this long"),
+    text_record<is_any_text, &Settings::archive, &Settings::Archive::to>("archive", "to", "",
+                                                                         "the connection that gets a continuous backup",
+                                                                         "the name of a connection to S3 or a folder"),
+    archive_span_record<&Settings::Archive::keep_ms, 1'000, 3'650 * std::int64_t{86'400'000}>(
+        "keep", "7d", "how far back a restore from the archive can go", "a duration from 1s to 3650d"),
+    archive_span_record<&Settings::Archive::every_ms, 100, 30'000>(
+        "every", "2s", "the time between two uploads of the log", "a duration from 100ms to 30s"),
     SettingRecord{"limits", "memory", SettingType::size, "", "", "512MiB", "memory budget for caches and queues",
                   "a size such as 512MiB, at least 64MiB", apply_memory,
                   [](const Settings& s) { return size_text(s.memory_bytes); }},

@@ -269,6 +269,7 @@ class Loader {
         settle_cluster();
         check("alerts.to", check_http_connection(settings, settings.alerts.to));
         check("traces.to", check_http_connection(settings, settings.traces_to));
+        check("archive.to", check_archive(settings));
         check("connections", read_connection_secrets(settings));
     }
 

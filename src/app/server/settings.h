@@ -28,8 +28,9 @@
 #include <vector>
 
 namespace weir::connection {
+struct Connection;
 struct Connections;
-}
+}  // namespace weir::connection
 
 namespace weir::server {
 
@@ -168,6 +169,13 @@ using TextMap = std::map<std::string, std::string, std::less<>>;
 // detail has a line for each mistake, which names the flag, the variable or file:line, the key, the value (not of keys)
 // and what is expected. An unknown WEIR_ variable is a warning, but a mistake where it seems to be about API keys.
 Result<LoadedSettings> load_settings(const TextMap& flags, const TextMap& environment, const ConfigFile& file = {});
+
+// Reads one connection with its secrets, and no other setting. Those may name files that only a server has.
+// Errors: invalid_argument, not_found.
+Result<connection::Connection> load_connection(const TextMap& environment, const ConfigFile& file,
+                                               const std::string& name);
+// Errors: invalid_argument, if an archive cannot be there.
+Status check_archive_connection(const connection::Connection& connection);
 
 void use_log_level(const Settings& settings);  // for this process
 

@@ -66,15 +66,20 @@ std::uint32_t log_number_of(std::uint64_t random) {
     return static_cast<std::uint32_t>(random % 999'999'999 + 1);
 }
 
+std::string rest_entry_head(const log::RecoveredEntry& entry, std::size_t payload_bytes) {
+    std::string head;
+    MessageWriter out(head);
+    out(entry.term, entry.entry_type, static_cast<std::uint32_t>(payload_bytes));
+    return head;
+}
+
 Status write_log_rest(os::Disk& disk, const std::string& wal_dir, const std::vector<log::RecoveredEntry>& entries,
                       const std::string& dir) {
     const auto file = TRY(disk.open(concat(dir, '/', log_rest_file), os::OpenMode::create_new));
     std::uint64_t at = 0;
     for (const log::RecoveredEntry& entry : entries) {
         const std::string payload = TRY(log::read_entry(disk, wal_dir, entry.place));
-        std::string head;
-        MessageWriter out(head);
-        out(entry.term, entry.entry_type, static_cast<std::uint32_t>(payload.size()));
+        const std::string head = rest_entry_head(entry, payload.size());
         const std::string_view pieces[] = {head, payload};
         TRY(file->write_at(at, pieces));
         at += head.size() + payload.size();

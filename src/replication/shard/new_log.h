@@ -18,6 +18,9 @@ namespace weir::shard {
 // A log number from a random value: 1 to 999,999,999.
 std::uint32_t log_number_of(std::uint64_t random);
 
+// Returns what comes before the payload of an entry in log.rest.
+std::string rest_entry_head(const log::RecoveredEntry& entry, std::size_t payload_bytes);
+
 // Writes `entries` of the write-ahead log in `wal_dir` to the file log.rest in `dir`.
 // Errors: those of log::read_entry(), disk_full.
 Status write_log_rest(os::Disk& disk, const std::string& wal_dir, const std::vector<log::RecoveredEntry>& entries,

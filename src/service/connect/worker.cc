@@ -17,6 +17,7 @@ Result<std::string> work(const Channel& channel, const FileReaders& readers) {
     connection.secret = order.text(1);
     connection.set_options(order.text(2));
     if (order.kind == Message::Kind::test) return target::test_connection(connection);
+    if (order.kind == Message::Kind::archive) return run_archive_job(channel, connection, order.text(3));
     if (order.kind == Message::Kind::describe)
         return describe_postgres_source(connection, order.text(3), !order.text(4).empty());
     if (order.kind == Message::Kind::drop_slot) return drop_postgres_slot(connection, order.text(3));

@@ -1,4 +1,5 @@
-// The process of one run of a sink or source, of one test of a connection, or of one load of an Iceberg table.
+// The process of one run of a sink or source, of one test of a connection, of one load of an Iceberg table, or of
+// uploads to the archive.
 #pragma once
 
 #include "base/result.h"

@@ -2,6 +2,7 @@
 //   its answer:   of a fetch that differs, the new digest and all objects; otherwise empty
 #include "login/keyring.h"
 
+#include "apply/archive_objects.h"
 #include "auth/scram.h"
 #include "obs/log.h"
 #include "os/thread.h"
@@ -229,6 +230,10 @@ Status Keyring::change(Step step, std::string_view kind, const std::string& name
         return done.error().code == Errc::not_leader ? cluster::failed_in(cluster::first_shard, done.error())
                                                      : done.error();
     }
+    if (step == Step::put && kind == key_kind && apply::is_held(*parts_.catalog.snapshot()->objects))
+        return Error{
+            Errc::conflict,
+            "stored keys do not work while shard 0 is on hold after a restore: run `weir archive resume` first"};
     if (step == Step::put && parts_.catalog.home().disk_full())
         return Error{Errc::disk_full, "the disk is full; nothing was made: free space, then send it again"};
     TRY(step == Step::put ? parts_.catalog.put_object(its, name, std::move(body))

@@ -2,34 +2,24 @@
 // With several shards, the folder has one such backup for each: shard-0, shard-1, and last the file `shards` that
 // lists them.
 #include "apply/look.h"
-#include "apply/object_store.h"
 #include "apply/stored_files.h"
 #include "cli/client/node_command.h"
 #include "cli/command.h"
-#include "cli/offline/offline.h"
-#include "log/entry.h"
-#include "login/stored.h"
-#include "os/clock.h"
-#include "os/progress.h"
+#include "cli/offline/restore.h"
 #include "os/real_disk.h"
 #include "record/time.h"
-#include "server/identity.h"
 #include "server/setting_values.h"
 #include "shard/copy.h"
-#include "shard/new_log.h"
 
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <cstdio>
 #include <filesystem>
 #include <optional>
-#include <set>
 #include <sstream>
 #include <string_view>
 #include <system_error>
 #include <utility>
-#include <variant>
 #include <vector>
 
 namespace weir::cli {
@@ -39,47 +29,6 @@ namespace {
 constexpr std::string_view backup_marker = "weir-backup";
 constexpr std::string_view backup_marker_text =
     "This folder is a Weirhouse backup. Check it with `weir backup verify`, and put no other files into it.\n";
-
-// On a terminal only: one line that is drawn again and again, and removed at the end.
-class ProgressBar {
-  public:
-    explicit ProgressBar(const Console& console) : console_(console) {}
-    ProgressBar(const ProgressBar&) = delete;
-    ProgressBar& operator=(const ProgressBar&) = delete;
-    ~ProgressBar() {
-        if (next_us_ != 0) std::fputs("\r\033[K", console_.err);
-    }
-
-    // `total` 0: not known yet.
-    void show(std::uint64_t bytes, std::uint64_t total) {
-        constexpr std::uint64_t cells = 30;
-        if (!console_.err_is_terminal || console_.clock->monotonic_us() < next_us_) return;
-        next_us_ = console_.clock->monotonic_us() + 100'000;
-        std::string line = "the server is preparing the backup";
-        if (total > 0) {
-            const std::uint64_t full = bytes * cells / total;
-            line = concat('[', std::string(full, '#'), std::string(cells - full, '.'), "] ",
-                          people_bytes(static_cast<double>(bytes)), " of ", people_bytes(static_cast<double>(total)));
-        }
-        std::fprintf(console_.err, "\r\033[K%s", std::string(beginning_within(line, console_.columns() - 1)).c_str());
-        std::fflush(console_.err);
-    }
-
-  private:
-    const Console& console_;
-    std::int64_t next_us_ = 0;
-};
-
-Result<shard::CopyManifest> fetch_copy(const Console& console, os::Disk& disk, const std::string& dir,
-                                       const shard::AskSender& ask) {
-    ProgressBar bar(console);
-    const auto progress = [&bar](std::uint64_t bytes, std::uint64_t total) {
-        bar.show(bytes, total);
-        if (total == 0) (void)os::Progress().wait_for(1, std::chrono::milliseconds(50));
-        return true;
-    };
-    return shard::download_copy(disk, {dir, concat("backup ", os::random_u64()), {}, {}, progress}, ask);
-}
 
 std::string describe_backup(const shard::CopyManifest& manifest) {
     const std::int64_t last_ms = manifest.point.append_time_ms;
@@ -162,51 +111,6 @@ Result<shard::CopyManifest> verify_backup(const Console& console, const std::str
     return manifest;
 }
 
-// The names of the keys and logins that a backup has.
-struct BackupAccess {
-    std::set<std::string> keys, logins;
-    std::int64_t last_append_ms = 0;
-
-    void set(const std::string& kind, const std::string& name, bool is_present) {
-        if (kind != login::key_kind && kind != login::login_kind) return;
-        std::set<std::string>& names = kind == login::key_kind ? keys : logins;
-        if (is_present)
-            names.insert(name);
-        else
-            names.erase(name);
-    }
-};
-
-Result<BackupAccess> read_backup_access(os::Disk& disk, const std::string& dir, const shard::CopyManifest& backup) {
-    BackupAccess access;
-    access.last_append_ms = backup.point.append_time_ms;
-    if (backup.point.format >= Format::v4) {
-        apply::SideCopy side = TRY(apply::SideCopy::make(disk, dir + "/files"));
-        const auto state = TRY(stream::open_lmdb(TRY(side.state("state")), state_map_bytes));
-        for (const auto& [name, object] : TRY(apply::read_objects(*state)))
-            access.set(name.first, name.second, true);
-    }
-    TRY(shard::read_rest_commands(disk, dir + "/files", [&access](std::string_view bytes) -> Status {
-        const log::Entry entry = TRY(log::decode_entry(bytes));
-        access.last_append_ms = std::max(access.last_append_ms, entry.append_time_ms);
-        for (const log::Section& section : entry.sections) {
-            if (const auto* put = std::get_if<log::ObjectPut>(&section)) access.set(put->kind, put->name, true);
-            if (const auto* drop = std::get_if<log::ObjectDrop>(&section)) access.set(drop->kind, drop->name, false);
-        }
-        return {};
-    }));
-    return access;
-}
-
-// Returns the log entry that ends all logins, because any of them may have ended since the backup. "": there is none.
-std::string entry_ending_logins(const BackupAccess& access) {
-    if (access.logins.empty()) return {};
-    std::string entry = log::encode_entry_head(access.last_append_ms, static_cast<std::uint32_t>(access.logins.size()));
-    for (const std::string& name : access.logins)
-        entry += log::encode_section(log::ObjectDrop{std::string(login::login_kind), name});
-    return entry;
-}
-
 void tell_backup_access(const Console& console, const BackupAccess& access) {
     if (!access.logins.empty()) console.say("The logins in the backup have ended, so users must log in again.");
     if (access.keys.empty()) return;
@@ -216,37 +120,21 @@ void tell_backup_access(const Console& console, const BackupAccess& access) {
                 "can reach the server");
 }
 
-// Until the folder `incoming` is gone, no server starts on the directory, and this can be run again.
 Result<shard::CopyManifest> restore_backup(const Console& console, const std::string& dir, const std::string& data_dir,
                                            bool holds_format, bool rejoins) {
     const auto disk = os::make_real_disk();
     const shard::CopyManifest backup = TRY(read_backup(*disk, dir));
-    if (rejoins && (backup.home_id.empty() || backup.shard != ShardId()))
-        return Error{Errc::invalid_argument, "--rejoin is only for shard 0 of a cluster with several shards"};
-    TRY(disk->make_dirs(data_dir));
-    const os::DirLock lock = TRY(os::DirLock::take(data_dir));
-    const bool has_data = TRY(disk->exists(data_dir + "/wal")) || TRY(disk->exists(data_dir + "/shards"));
-    if (has_data && !TRY(server::is_half_restored(*disk, data_dir))) {
-        return make_error(Errc::conflict, data_dir,
-                          " holds the data of a node: move it away, or choose another folder with --data");
-    }
     // The rest of a log may raise the format.
     const bool has_rest = std::ranges::count(backup.files, shard::log_rest_file, &shard::CopyManifest::File::path) > 0;
     const Format format = holds_format && !has_rest ? backup.point.format : format_newest;
-    const server::Identity identity = TRY(
-        server::make_identity(*disk, data_dir, backup.hash_seed, format, backup.shard, rejoins ? backup.home_id : ""));
+    Restore restore = TRY(Restore::begin(*disk, data_dir, backup, format, rejoins));
     const auto read = [&](const shard::CopyRequest& request) -> Result<std::string> {
         if (request.kind != shard::CopyRequest::Kind::read) return backup.encode();
         return shard::read_piece(*disk, dir + "/files", backup, request);
     };
-    shard::CopyManifest manifest = TRY(fetch_copy(console, *disk, shard::incoming_dir(data_dir), read));
-    const BackupAccess access = TRY(read_backup_access(*disk, dir, backup));
-    // So that the restored node does not serve everybody if its settings have no key.
-    if (!access.keys.empty()) TRY(os::replace_file(*disk, server::stored_keys_file(data_dir), ""));
-    TRY(disk->remove_tree(data_dir + "/wal"));
-    const std::uint32_t log_number = format >= Format::v3 ? shard::log_number_of(os::random_u64()) : 0;
-    manifest.point.index = TRY(shard::install_backup(*disk, data_dir, manifest, server::incarnation_of(identity),
-                                                     log_number, entry_ending_logins(access)));
+    shard::CopyManifest manifest = TRY(fetch_copy(console, *disk, restore.incoming(), read));
+    const BackupAccess access = TRY(restore.read_access(manifest));
+    manifest.point.index = TRY(restore.install(manifest, access));
     tell_backup_access(console, access);
     return manifest;
 }

@@ -1,7 +1,9 @@
 // POST /v1/config/reload: the settings are read again, and what may change while a node runs counts from then on.
 // POST /v1/connections/{name}/test: this node tries a connection of its settings.
+// POST /v1/archive/resume: lists what the end of a restored shard's hold would start, and with `yes` ends it.
 #include "base/json_text.h"
 #include "http/detail/call.h"
+#include "http/detail/read_wait.h"
 
 namespace weir::http {
 
@@ -16,6 +18,18 @@ Result<Answer> handle_test_connection(const RouteContext& context, const Call& c
     if (!context.options.test_connection) return Error{Errc::not_found, "this server has no connections"};
     const std::string found = TRY(context.options.test_connection(call.parameter));
     return json_answer({{"name", call.parameter}, {"found", found}});
+}
+
+Result<Answer> handle_resume(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    TRY(check_known(parameters, {"yes"}));
+    const bool is_confirmed = TRY(flag_parameter(parameters, "yes"));
+    if (!context.options.resume) return Error{Errc::conflict, "this server is not on hold"};
+    std::string starts = "[";
+    const std::vector<HeldBack> held = TRY(context.options.resume(call.caller, is_confirmed));
+    for (const HeldBack& one : held)
+        append_object(starts, {{"kind", one.kind}, {"name", one.name}, {"effect", one.effect}});
+    starts += ']';
+    return json_answer({{"resumed", is_confirmed}, {"starts", RawJson{starts}}});
 }
 
 }  // namespace weir::http

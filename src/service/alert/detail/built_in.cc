@@ -25,6 +25,7 @@ constexpr std::int64_t certificate_within_ms = 7 * std::int64_t{86'400'000};
 constexpr std::int64_t bad_events_min = 10;  // and one in a hundred
 constexpr std::int64_t hot_factor = 4;       // times the average of the other partitions, and one event a millisecond
 constexpr double retain_used_max = 0.5;
+constexpr std::int64_t archive_lag_ms_max = 60'000;
 
 std::string duration_words(std::int64_t ms) {
     return people_duration_ms(static_cast<double>(ms));
@@ -330,11 +331,23 @@ Findings check_transactions(const Health& health, const State&) {
     return found;
 }
 
+Findings check_archive(const Health& health, const State&) {
+    const shard::ArchiveState archive = health.cluster.archive.value_or(shard::ArchiveState());
+    if (archive.error.empty() && archive.lag_ms < archive_lag_ms_max) return Found();
+    const std::string problem = archive.error.empty()
+                                    ? concat("The archive is ", duration_words(archive.lag_ms), " behind.")
+                                    : concat("Uploads to the archive fail: ", foreign(archive.error), ".");
+    return Found{
+        {"archive",
+         problem + " Ingest goes on, but new events are not backed up. Check its connection, and sys.archive."}};
+}
+
 constexpr std::array all_built_in{
     BuiltIn{"sys.node_down", "A node is down", Subject::server, check_nodes},
     BuiltIn{"sys.no_majority", "A node has no majority", Subject::own_node, check_majority},
     BuiltIn{"sys.sqlite_version", "Nodes have different versions of SQLite", Subject::server, check_sqlite},
     BuiltIn{"sys.damaged_data", "Data on a disk is damaged", Subject::server, check_damage},
+    BuiltIn{"sys.archive_failing", "Uploads to the archive fail or lag", Subject::server, check_archive},
     BuiltIn{"sys.disk_space", "A disk will be full", Subject::own_node, check_disk},
     BuiltIn{"sys.certificate", "A certificate expires", Subject::own_node, check_certificate},
     BuiltIn{"sys.query_lag", "Views and queries lag behind ingest", Subject::own_node, check_query_lag},

@@ -23,6 +23,10 @@
 //   note    process   that text; which changed keys are written:      -
 //                     "all", or "some" and the first that is left
 //   end     process   Errc as a number ("": success), text            -
+//
+// The process of the archive gets `archive` (url, secret, options, history), and then answers the server. The kinds
+// from `find_end` on are the calls of archive::Writer. An answer has its result and the bytes that were uploaded. A
+// `note` before it says why a request is repeated.
 #pragma once
 
 #include "base/number_text.h"
@@ -57,7 +61,14 @@ struct Message {
         end,
         answer,
         gap,
-        table
+        table,
+        archive,
+        find_end,
+        put_log,
+        begin_base,
+        put_piece,
+        end_base,
+        expire
     } kind = Kind::answer;
     std::vector<std::string> texts = {};
 

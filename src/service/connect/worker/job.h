@@ -84,6 +84,10 @@ class Job {
     std::int64_t next_report_us_ = 0, next_refusals_us_ = 0;
 };
 
+// Follows the server's orders for one history of the archive, until one fails.
+Result<std::string> run_archive_job(const Channel& channel, const connection::Connection& connection,
+                                    const std::string& history);
+
 Error run_sink(Job& job);
 Error run_file_source(Job& job, const FileReaders& readers);
 Error run_follow_source(Job& job, const FileReaders& readers);

@@ -1,0 +1,308 @@
+// `weir archive ls | verify | restore | resume`. Only `resume` asks a server; the others read the archive itself.
+#include "apply/archive_objects.h"
+#include "apply/parts.h"
+#include "archive/reader.h"
+#include "archive/verify.h"
+#include "base/number_text.h"
+#include "cli/command.h"
+#include "cli/detail/json.h"
+#include "cli/offline/restore.h"
+#include "login/stored.h"
+#include "os/bell.h"
+#include "record/time.h"
+#include "server/settings.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace weir::cli {
+namespace {
+
+struct ArchiveOptions {
+    std::string connection, config, history, to;
+    std::int64_t shard = -1;  // not said
+    bool rejoins = false, is_confirmed = false;
+};
+
+// The damage is the archive's, so the exit code is not that of a failed disk.
+Exit report_archive_error(const Console& console, const Error& error) {
+    Problem problem = problem_of(error);
+    if (error.code == Errc::corrupt) problem.exit = Exit::failed;
+    return report(console, problem);
+}
+
+std::string shard_index_text(ShardId shard, LogIndex index) {
+    return concat(shard.value, ':', index.value);
+}
+
+// Errors: invalid_argument, not_found.
+Result<archive::Reader> open_archive(const Call& call, const ArchiveOptions& options) {
+    const std::string path = options.config.empty() ? call.variable("WEIR_CONFIG") : options.config;
+    const server::ConfigFile file = path.empty() ? server::ConfigFile() : TRY(server::read_config(path));
+    const connection::Connection to = TRY(server::load_connection(call.environment, file, options.connection));
+    TRY(server::check_archive_connection(to));
+    return archive::Reader(to, [](const connection::Retry& retry) {
+        os::Bell().wait_for(std::chrono::milliseconds(retry.pause_ms));
+        return true;
+    });
+}
+
+Result<std::vector<archive::Listing>> find_histories(archive::Reader& reader, const ArchiveOptions& options) {
+    if (!options.history.empty()) TRY(target::check_path(options.history));
+    std::vector<archive::Listing> histories =
+        TRY(archive::list_histories(reader.store(), options.history.empty() ? "" : options.history + '/'));
+    if (!histories.empty()) return histories;
+    return make_error(Errc::not_found, "there is no history", options.history.empty() ? "" : ' ' + options.history,
+                      " in ", reader.store().uri(""));
+}
+
+// ---- ls
+
+// Adds the rows of one history, in the order of their indexes.
+Status add_history_rows(archive::Reader& reader, const archive::Listing& history, RowSet& rows) {
+    if (history.end().value == 0) return {};  // its first base is on its way
+    const ShardId shard = TRY(reader.shard_of(history));
+    std::vector<std::pair<LogIndex, std::vector<Cell>>> found;
+    const auto add = [&](const char* kind, LogIndex index, std::optional<std::int64_t> time_ms,
+                         const std::string& what) {
+        found.emplace_back(index,
+                           std::vector{text_cell(history.id), known_number(shard.value), text_cell(kind),
+                                       text_cell(shard_index_text(shard, index)),
+                                       known_text(time_ms ? record::format_rfc3339(*time_ms) : ""), known_text(what)});
+    };
+    std::int64_t end_ms = 0;
+    for (const LogIndex index : history.bases) {
+        const archive::Base base = TRY(archive::read_base(reader.store(), history.id, index));
+        end_ms = base.head.time_ms;
+        add("base", index, end_ms,
+            concat(people_count_of(std::ssize(base.manifest.files), "file"), ", ",
+                   people_bytes(static_cast<double>(base.head.bytes))));
+    }
+    const std::vector<archive::Mark> marks = TRY(reader.marks(history, {}));
+    for (const archive::Mark& mark : marks)
+        add(mark.kind_name(), mark.index, mark.time_ms, mark.what);
+
+    LogIndex last = history.bases.empty() ? history.log.front().first : history.bases.front();
+    const archive::LogName* last_name = nullptr;
+    const auto last_ms = [&]() -> Result<std::optional<std::int64_t>> {
+        if (last_name == nullptr) return std::optional<std::int64_t>();
+        return std::optional(TRY(reader.log_head(*last_name)).time_ms);
+    };
+    const auto add_gap = [&](std::uint64_t until) -> Status {
+        if (until > last.value)
+            add("gap", last, TRY(last_ms()), concat("the log lacks the entries ", last.value + 1, " to ", until));
+        return {};
+    };
+    for (const archive::LogName& name : history.log) {
+        TRY(add_gap(name.first.value - 1));
+        if (name.last < last) continue;
+        last = name.last;
+        last_name = &name;
+    }
+    TRY(add_gap(history.end().value));
+    add("end", history.end(), last == history.end() ? TRY(last_ms()).value_or(end_ms) : end_ms, "");
+    std::ranges::stable_sort(found, {}, [](const auto& row) { return row.first; });
+    for (auto& row : found)
+        rows.rows.push_back(std::move(row.second));
+    return {};
+}
+
+Exit run_archive_list(const Console& console, archive::Reader& reader, const ArchiveOptions& options,
+                      OutputFormat format) {
+    const auto histories = archive::list_histories(reader.store(), "");
+    if (!histories) return report_archive_error(console, histories.error());
+    RowSet rows{{"history", "shard", "kind", "index", "time", "what"}};
+    Exit exit = Exit::ok;
+    for (const archive::Listing& history : histories.value()) {
+        const Status added = add_history_rows(reader, history, rows);
+        if (added) continue;
+        exit = console.fail(Exit::failed,
+                            printable(concat("history ", history.id, " cannot be listed: ", added.error().detail)),
+                            "weir archive verify " + options.connection);
+    }
+    print_rows(console, rows, format);
+    return exit;
+}
+
+// ---- verify
+
+Result<Exit> verify_archive(const Console& console, archive::Reader& reader, const ArchiveOptions& options) {
+    Exit exit = Exit::ok;
+    const std::vector<archive::Listing> histories = TRY(find_histories(reader, options));
+    for (const archive::Listing& history : histories) {
+        const archive::Verified found = TRY(archive::verify(reader, history));
+        const std::string name = "history " + printable(history.id);
+        for (const std::string& gap : found.gaps)
+            console.say("warning: ", name, ": ", gap);
+        for (const std::string& damage : found.damage)
+            exit = console.fail(Exit::failed, concat(name, ": ", printable(damage)));
+        if (found.damage.empty())
+            console.say(name, " is intact: ", people_count_of(static_cast<std::int64_t>(found.objects), "object"),
+                        ", up to index ", history.end().value);
+    }
+    return exit;
+}
+
+// ---- restore
+
+// Reads --to. An index also says the shard. Errors: invalid_argument.
+Result<archive::Point> read_restore_point(ArchiveOptions& options) {
+    if (options.to.empty()) return archive::Point();
+    if (const auto time_ms = record::parse_rfc3339(options.to)) return archive::Point{.time_ms = time_ms};
+    const std::size_t colon = options.to.find(':');
+    const auto shard = number_from<std::uint16_t>(std::string_view(options.to).substr(0, colon));
+    const auto index = number_from<std::uint64_t>(std::string_view(options.to).substr(colon + 1));
+    if (colon == std::string::npos || !shard || !index)
+        return Error{
+            Errc::invalid_argument,
+            "--to must be a time such as 2026-03-01T14:30:00Z, or an index of `weir archive ls` such as 0:812"};
+    if (options.shard >= 0 && options.shard != *shard)
+        return make_error(Errc::invalid_argument, "--to is an index of shard ", *shard, ", but --shard is ",
+                          options.shard);
+    options.shard = *shard;
+    return archive::Point{.index = LogIndex(*index)};
+}
+
+// Returns the histories that the options leave to choose from. Errors: also not_found, if there is none.
+Result<std::vector<archive::Listing>> restorable_histories(archive::Reader& reader, const ArchiveOptions& options) {
+    std::vector<archive::Listing> chosen, histories = TRY(find_histories(reader, options));
+    for (archive::Listing& history : histories) {
+        if (history.end().value != 0 && (options.shard < 0 || TRY(reader.shard_of(history)).value == options.shard))
+            chosen.push_back(std::move(history));
+    }
+    if (!chosen.empty()) return chosen;
+    return make_error(Errc::not_found, options.history.empty() ? "the archive" : "history " + options.history,
+                      " has nothing to restore", options.shard < 0 ? "" : concat(" of shard ", options.shard));
+}
+
+// Writes the entries after the base to log.rest in `files`, and returns the last one.
+Result<apply::CopyPoint> fetch_log(os::Disk& disk, const std::string& files, archive::Reader& reader,
+                                   const archive::Listing& history, const archive::Base& base,
+                                   const archive::Point& point) {
+    const auto file = TRY(disk.open(concat(files, '/', shard::log_rest_file), os::OpenMode::create_new));
+    std::uint64_t at = 0;
+    return reader.read_log(history, base, point, [&](std::string_view stored) {
+        return file->write_at(std::exchange(at, at + stored.size()), {&stored, 1});
+    });
+}
+
+Status restore_history(const Console& console, archive::Reader& reader, const archive::Listing& history,
+                       const archive::Point& point, const std::string& data_dir, bool rejoins) {
+    const auto disk = os::make_real_disk();
+    const archive::Base base = TRY(reader.base_before(history, point));
+    Restore restore = TRY(Restore::begin(*disk, data_dir, base.manifest, format_newest, rejoins));
+    const std::string files = restore.incoming() + "/files";
+    shard::CopyManifest copy = TRY(fetch_copy(console, *disk, restore.incoming(), reader.sender_of(history, base)));
+    const apply::CopyPoint reached = TRY(fetch_log(*disk, files, reader, history, base, point));
+    const std::vector<archive::Mark> later = TRY(reader.marks(history, reached.index));
+    const std::string checkpoint = std::to_string(base.head.index.value);
+    TRY(os::replace_file(*disk, concat(files, '/', apply::restored_file), checkpoint));
+    if (std::ranges::count(copy.files, apply::restored_file, &shard::CopyManifest::File::path) == 0)
+        copy.files.push_back({apply::restored_file, checkpoint.size(), shard::add_to_checksum(0, checkpoint)});
+
+    BackupAccess access = TRY(restore.read_access(copy));
+    std::vector<std::string> sections{log::encode_section(apply::hold_section(history.id))}, removed;
+    for (const archive::Mark& mark : later) {
+        if (mark.kind != archive::Mark::Kind::key || access.keys.erase(mark.what) == 0) continue;
+        sections.push_back(log::encode_section(log::ObjectDrop{std::string(login::key_kind), mark.what}));
+        removed.push_back(mark.what);
+    }
+    TRY(restore.install(copy, access, std::move(sections)));
+
+    console.say("restored to ", printable(data_dir), ": history ", printable(history.id), ", up to index ",
+                shard_index_text(copy.shard, reached.index), " of ", record::format_rfc3339(reached.append_time_ms));
+    if (point.time_ms && reached.index == history.end() && reached.append_time_ms < *point.time_ms)
+        console.say("warning: that is the end of the history, and it is before the time of --to");
+    if (!removed.empty())
+        console.say("These keys were removed later, and stay removed: ", printable(join_with(removed, ", ")));
+    for (const archive::Mark& mark : later) {
+        if (mark.kind == archive::Mark::Kind::deletion)
+            console.say("warning: the copy still has what was deleted at ", record::format_rfc3339(mark.time_ms),
+                        ". If that was an erasure, repeat it: ", printable(mark.what));
+    }
+    console.say("The copy is on hold: start a server on it, check the data, and then run `weir archive resume`.");
+    return {};
+}
+
+Result<Exit> run_archive_restore(const Call& call, ArchiveOptions options) {
+    const archive::Point point = TRY(read_restore_point(options));
+    archive::Reader reader = TRY(open_archive(call, options));
+    const auto histories = restorable_histories(reader, options);
+    if (!histories) return report_archive_error(call.console, histories.error());
+    if (histories.value().size() > 1) {
+        std::vector<std::string> ids;
+        for (const archive::Listing& history : histories.value())
+            ids.push_back(printable(history.id));
+        return make_error(Errc::invalid_argument, "the archive has several histories (", join_with(ids, ", "),
+                          "): look at `weir archive ls`, and choose one with --history",
+                          options.shard < 0 ? " or --shard" : "");
+    }
+    const Status restored =
+        restore_history(call.console, reader, histories.value().front(), point, call.data_dir(), options.rejoins);
+    return restored ? Exit::ok : report_archive_error(call.console, restored.error());
+}
+
+// ---- resume
+
+Exit run_archive_resume(const Asking& ask, bool is_confirmed) {
+    const Client::Outcome answer =
+        ask.client.post(is_confirmed ? "/v1/archive/resume?yes=true" : "/v1/archive/resume", "application/json", "");
+    if (!answer.ok()) return report(ask.console, answer.problem);
+    const Json told = parse_or_null(answer.answer.body);
+    RowSet rows{{"kind", "name", "effect"}};
+    for (const Json& one : member(told, "starts")) {
+        rows.rows.push_back({text_cell(string_of(member(one, "kind"))), text_cell(string_of(member(one, "name"))),
+                             text_cell(string_of(member(one, "effect")))});
+    }
+    if (!rows.rows.empty() || ask.format != OutputFormat::table) print_rows(ask.console, rows, ask.format);
+    if (!is_confirmed) {
+        ask.console.say("The shard is still on hold. Make sure that the original no longer runs, and add --yes.");
+        return Exit::conflict;
+    }
+    ask.console.say("The hold has ended. Each sink still waits for RESUME SINK ... FROM.");
+    return Exit::ok;
+}
+
+}  // namespace
+
+void declare_archive(Command& weir) {
+    Command& command = weir.add("archive", "list, verify and restore the continuous backup");
+    command.help = {
+        "ls NAME | verify NAME | restore NAME | resume",
+        "  weir archive ls vault --config /etc/weir.toml\n"
+        "  weir archive restore vault --config /etc/weir.toml --data /var/lib/weir --to 2026-03-01T14:30:00Z\n"
+        "  weir archive resume --yes\n",
+        "NAME is a connection of the settings, as in archive.to. Only resume needs a server. A restored copy is on\n"
+        "hold: it answers queries, but takes no events, expires nothing and runs no source, sink or alert.\n"};
+    auto& options = command.keep<ArchiveOptions>();
+    Command& list = command.add("ls", "list the bases, DROPs, DELETEs and gaps of each history");
+    Command& verify = command.add("verify", "read every object, and check that nothing is damaged or missing");
+    Command& restore = command.add("restore", "make a new data directory as of a moment", Effect::write);
+    for (Command* part : {&list, &verify, &restore}) {
+        part->required("NAME", &options.connection, "connection of the archive");
+        part->option("--config", &options.config, "FILE", "configuration file in TOML (WEIR_CONFIG)");
+        if (part != &list) part->option("--history", &options.history, "ID", "only this history");
+    }
+    list.with_output().action = [&](const Call& call) -> Result<Exit> {
+        const OutputFormat format = TRY(call.format());
+        archive::Reader reader = TRY(open_archive(call, options));
+        return run_archive_list(call.console, reader, options, format);
+    };
+    verify.action = [&](const Call& call) -> Result<Exit> {
+        archive::Reader reader = TRY(open_archive(call, options));
+        const Result<Exit> verified = verify_archive(call.console, reader, options);
+        return verified ? verified.value() : report_archive_error(call.console, verified.error());
+    };
+    restore.with_data_dir().option("--to", &options.to, "POINT", "a time in RFC 3339, or an index; default: the end");
+    restore.option("--shard", &options.shard, "N", "which of several shards").between(0, UINT16_MAX);
+    restore.flag("--rejoin", &options.rejoins, "it replaces shard 0 of a cluster whose other shards still run");
+    restore.action = [&](const Call& call) { return run_archive_restore(call, options); };
+    Command& resume = command.add("resume", "end the hold of a restored server", Effect::destroy);
+    resume.flag("--yes", &options.is_confirmed, "do it; without this, only list what would start");
+    resume.with_output().asks([&](const Asking& ask) { return run_archive_resume(ask, options.is_confirmed); });
+}
+
+}  // namespace weir::cli

@@ -1,0 +1,74 @@
+// What `weir backup restore` and `weir archive restore` share: making a data directory from a copy of a shard.
+#pragma once
+
+#include "base/format.h"
+#include "base/result.h"
+#include "cli/console.h"
+#include "os/disk.h"
+#include "os/real_disk.h"
+#include "server/identity.h"
+#include "shard/copy.h"
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace weir::cli {
+
+// On a terminal only: one line that is drawn again and again, and removed at the end.
+class ProgressBar {
+  public:
+    explicit ProgressBar(const Console& console) : console_(console) {}
+    ProgressBar(const ProgressBar&) = delete;
+    ProgressBar& operator=(const ProgressBar&) = delete;
+    ~ProgressBar();
+
+    // `total` 0: not known yet.
+    void show(std::uint64_t bytes, std::uint64_t total);
+
+  private:
+    const Console& console_;
+    std::int64_t next_us_ = 0;
+};
+
+// Runs shard::download_copy() into `dir`, with a progress bar.
+Result<shard::CopyManifest> fetch_copy(const Console& console, os::Disk& disk, const std::string& dir,
+                                       const shard::AskSender& ask);
+
+// The names of the keys and logins that a copy has.
+struct BackupAccess {
+    std::set<std::string> keys, logins;
+    std::int64_t last_append_ms = 0;
+
+    void set(const std::string& kind, const std::string& name, bool is_present);
+};
+
+// A data directory that is being restored. Until install() has ended, no server starts on it, and the restore can be
+// run again.
+class Restore {
+  public:
+    // Locks the directory and gives it an identity. `rejoins`: it replaces shard 0 of a cluster that still runs.
+    // Errors: invalid_argument, conflict (it holds a node's data), io, disk_full.
+    static Result<Restore> begin(os::Disk& disk, const std::string& data_dir, const shard::CopyManifest& copy,
+                                 Format format, bool rejoins);
+
+    // Returns the folder that the copy must be fetched to.
+    std::string incoming() const { return shard::incoming_dir(data_dir_); }
+    Result<BackupAccess> read_access(const shard::CopyManifest& copy) const;
+    // Makes a single node of what was fetched, and returns its last index. The new log begins with an entry that ends
+    // all logins, because any of them may have ended since, and that also has the encoded `sections`.
+    Result<LogIndex> install(const shard::CopyManifest& copy, const BackupAccess& access,
+                             std::vector<std::string> sections = {});
+
+  private:
+    Restore(os::Disk& disk, std::string data_dir, os::DirLock lock, server::Identity identity);
+
+    os::Disk* disk_;
+    std::string data_dir_;
+    os::DirLock lock_;
+    server::Identity identity_;
+    Format format_ = format_newest;
+};
+
+}  // namespace weir::cli

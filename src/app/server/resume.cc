@@ -1,0 +1,88 @@
+#include "server/resume.h"
+
+#include "apply/archive_objects.h"
+#include "login/stored.h"
+#include "obs/log.h"
+#include "record/time.h"
+#include "sql/tokens.h"
+#include "statement/execute.h"
+
+#include <chrono>
+#include <string>
+#include <utility>
+
+namespace weir::server {
+namespace {
+
+constexpr std::chrono::milliseconds resume_catch_up_max{5'000};
+
+class TextRows final : public query::ResultSink {
+  public:
+    bool columns(const std::vector<query::QueryColumn>&) override { return true; }
+    bool row(const std::vector<store::Value>& values) override {
+        std::vector<std::string>& texts = rows.emplace_back();
+        for (const store::Value& value : values)
+            texts.emplace_back(value.text);
+        return true;
+    }
+
+    std::vector<std::vector<std::string>> rows;
+};
+
+Result<std::vector<std::vector<std::string>>> own_rows(const statement::Context& context, const auth::Caller& caller,
+                                                       std::string query) {
+    statement::Request request{.text = std::move(query)};
+    request.arrived_us = context.clock.monotonic_us();
+    request.pool = &context.own_queries;
+    request.stays_here = true;
+    TextRows sink;
+    TRY(statement::execute(context, caller, request, sink).summary);
+    return std::move(sink.rows);
+}
+
+void add_expiring_streams(const statement::Context& context, const auth::Caller& caller,
+                          const catalog::CatalogSnapshot& present, std::vector<http::HeldBack>& held) {
+    const std::int64_t now_ms = std::max(context.catalog.home().append_clock_ms(), context.clock.wall_ms());
+    for (const auto& [name, stream] : present.streams) {
+        if (stream->is_table() || stream->retain_ms >= now_ms) continue;
+        const std::string before = record::format_rfc3339(now_ms - stream->retain_ms);
+        const auto old = own_rows(
+            context, caller,
+            concat("SELECT 'old' FROM ", sql::quoted_name(name), " WHERE _append_time < '", before, "' LIMIT 1"));
+        if (old && old.value().empty()) continue;
+        held.push_back({"stream", name,
+                        concat(old ? "loses" : "may lose", " its events from before ", before, " to RETAIN ",
+                               record::format_duration(stream->retain_ms))});
+    }
+}
+
+}  // namespace
+
+Result<std::vector<http::HeldBack>> resume(const statement::Context& context, const auth::Caller& caller,
+                                           bool is_confirmed) {
+    shard::Handle& home = context.catalog.home();
+    if (!home.ready()) return home.not_ready();
+    if (!TRY(home.catch_up(resume_catch_up_max)))
+        return Error{Errc::recovering, "this node is behind; nothing was changed: send it again"};
+    const auto present = context.catalog.snapshot();
+    if (!apply::is_held(*present->objects))
+        return make_error(Errc::conflict, "shard ", home.id().value, " is not on hold, so there is nothing to resume");
+
+    std::vector<http::HeldBack> held;
+    const auto add_objects = [&](std::string_view kind, const char* effect) {
+        for (const auto& [name, object] : apply::objects_of(*present->objects, *apply::find_catalog_kind(kind)))
+            held.push_back({std::string(kind), std::string(name), effect});
+    };
+    add_objects(login::key_kind, "is accepted again");
+    const auto sources = TRY(own_rows(context, caller, "SELECT name, connection FROM sys.sources ORDER BY name"));
+    for (const std::vector<std::string>& source : sources)
+        held.push_back({"source", source[0], "connects to " + source[1]});
+    add_objects("alert", "is checked, and sends its messages");
+    add_expiring_streams(context, caller, *present, held);
+    if (!is_confirmed) return held;
+    TRY(context.catalog.drop_object(*apply::find_catalog_kind(apply::archive_kind_name), apply::archive_hold_name));
+    obs::log(obs::Level::warning, "hold_ended", {{"key", caller.name}});
+    return held;
+}
+
+}  // namespace weir::server

@@ -1,0 +1,18 @@
+// `weir archive resume`: says what the end of a restored shard's hold would start, and ends it.
+#pragma once
+
+#include "auth/authenticator.h"
+#include "base/result.h"
+#include "http/server.h"
+#include "statement/context.h"
+
+#include <vector>
+
+namespace weir::server {
+
+// It is about this node's shard, and blocks. Without `is_confirmed` it changes nothing.
+// Errors: conflict (the shard is not on hold), and those of statement::execute() and Catalog::drop_object().
+Result<std::vector<http::HeldBack>> resume(const statement::Context& context, const auth::Caller& caller,
+                                           bool is_confirmed);
+
+}  // namespace weir::server
