@@ -243,6 +243,17 @@ SELECT regr_slope(price, id), regr_intercept(price, id), regr_r2(price, id), reg
 
 SELECT id, regr_slope(price, id) OVER (ORDER BY id) FROM kinds ORDER BY id;
 
+SELECT to_timestamp(t, 'DD.MM.YYYY HH24:MI'), to_date(t, 'DD.MM.YYYY HH24:MI'), to_timestamp(t || ' +02',
+  'DD.MM.YYYY HH24:MI TZH'), to_date('5 Mar 2026', 'DD Mon YYYY'), to_timestamp('2026-03-01 10 +02',
+  'YYYY-MM-DD HH24 TZH') FROM (VALUES ('01.07.2026 23:30'), ('25.10.2026 02:30'), (NULL)) v(t) ORDER BY t;
+
+SELECT paid, id % 2, grouping(paid), count(*) FROM kinds GROUP BY CUBE (paid, id % 2);
+
+SELECT id, doc = '{"n": 9.0, "a": []}', doc IS DISTINCT FROM '{"n":100}', doc -> 'b' IN ('{"c": "x"}', '1'), doc -> 'n'
+  <> '10', doc -> 'b' -> 'c' = '"x"', '"1"'::jsonb = '1' FROM kinds ORDER BY id;
+
+SELECT '{"gr\u00fcn": true}'::jsonb ->> 'grün';
+
 -- Differs: `\w` and classes such as `[[:alpha:]]` know only ASCII
 SELECT 'ü' COLLATE "C.utf8" ~ '[[:alnum:]]';
 

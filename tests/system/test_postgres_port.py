@@ -256,6 +256,10 @@ def test_postgres_port_serves_every_node_and_shard() -> None:
                 assert follower.post(name, '{"id": 7}')[0] == 200
                 for session in (near, far):
                     assert session.execute(f"SELECT id FROM {name} WHERE id > %s", [1]).fetchall() == [(7,)]
+            near.execute("CREATE VIEW odd AS SELECT id % 2 = 1 AS is_odd FROM there")
+            assert far.execute("SELECT * FROM odd WHERE is_odd").fetchone()[0] is True
+            many = [f"{i:040}" for i in range(3000)]
+            assert near.execute("SELECT FROM there WHERE lpad(id::text, 40, '0') = ANY(%s)", [many]).rowcount == 1
             far.execute("ALTER STREAM here ADD COLUMN more TEXT")
             assert near.execute("TABLE here").fetchall() == [(7, None)]
             cluster.kill(1)

@@ -2,6 +2,7 @@
 #include "base/ascii.h"
 #include "base/crc32c.h"
 #include "query/catalog_reader.h"
+#include "query/explain.h"
 #include "query/stored_tables.h"
 #include "query/view_db.h"
 #include "sql/tokens.h"
@@ -11,19 +12,6 @@
 
 namespace weir::query {
 namespace {
-
-// As exact as the binder knows it. Results show some of these as a wider type.
-std::string exact_type(const std::string& type) {
-    constexpr std::pair<std::string_view, std::string_view> names[] = {{sql::some_number, "NUMERIC"},
-                                                                       {sql::some_date, "DATE"},
-                                                                       {sql::some_condition, "BOOLEAN"},
-                                                                       {sql::some_document, "JSON"},
-                                                                       {sql::real_duration, "INTERVAL"}};
-    for (const auto& [own, name] : names)
-        if (type == own) return std::string(name);
-    const std::string shown = sql::shown_type(type);
-    return shown.empty() ? "ANY" : shown;
-}
 
 // A tombstone has NULL in the columns of the value, whatever they declare.
 bool is_never_null(const record::Schema& schema, std::size_t c) {
@@ -42,7 +30,7 @@ void add_column_row(OwnedRows& rows, const std::string& table, const std::string
                     number_or_null(is_not_null ? 1 : 0), text_or_null(kind), number_or_null(oid)});
 }
 
-// Finds the types that the columns of plain views have now. A view stores only those that results show.
+// Finds the types that the columns of plain views have now. Version 0.3 stored only those that results show.
 class PlainShapes {
   public:
     // `views`: rows of sys.plain_views, which outlive this object.

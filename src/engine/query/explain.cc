@@ -2,6 +2,7 @@
 
 #include "query/row_source.h"
 #include "query/view_db.h"
+#include "sql/rewrite.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -59,6 +60,18 @@ std::string shown_step(std::string_view detail) {
 }
 
 }  // namespace
+
+std::string exact_type(const std::string& type) {
+    constexpr std::pair<std::string_view, std::string_view> names[] = {{sql::some_number, "NUMERIC"},
+                                                                       {sql::some_date, "DATE"},
+                                                                       {sql::some_condition, "BOOLEAN"},
+                                                                       {sql::some_document, "JSON"},
+                                                                       {sql::real_duration, "INTERVAL"}};
+    for (const auto& [own, name] : names)
+        if (type == own) return std::string(name);
+    const std::string shown = sql::shown_type(type);
+    return shown.empty() ? "ANY" : shown;
+}
 
 std::optional<ExplainStatement> read_explain(std::string_view statement) {
     const auto tokens = sql::tokenize(statement);

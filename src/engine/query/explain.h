@@ -17,6 +17,11 @@
 
 namespace weir::query {
 
+// Before a query, this asks for the types of sys.columns. Version 0.3 reads it as DESCRIBE.
+inline constexpr std::string_view describe_exactly = "DESCRIBE /* exact types */ ";
+// Returns a type of sql::TableShape as exactly as the binder knows it. Results show some of these as a wider type.
+std::string exact_type(const std::string& type);
+
 // What EXPLAIN or DESCRIBE stands before; EXPLAIN QUERY PLAN is no such statement, the engine answers that itself.
 struct ExplainStatement {
     bool is_view = false;

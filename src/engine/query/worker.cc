@@ -454,7 +454,11 @@ class QueryWorker {
         if (explain && explain->lists_columns) {
             const auto columns = compile_query(*reader_, query.sql, parameters);
             if (!columns) return in_text_of(query, columns.error());
-            return answer_columns(columns_of(columns.value(), query.column_types), query.warnings);
+            std::vector<QueryColumn> listed = columns_of(columns.value(), query.column_types);
+            for (std::size_t i = 0; i < std::min(listed.size(), query.column_types.size()); ++i)
+                if (request.sql.starts_with(describe_exactly) && !query.column_types[i].empty())
+                    listed[i].type = exact_type(query.column_types[i]);
+            return answer_columns(listed, query.warnings);
         }
         const std::optional<std::string> by_members = TRY(catalog_->look_up_members(query.sql));
         std::optional<sql::Pushdown> pushed;

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <utility>
 
 namespace weir::pgsql::detail {
@@ -114,6 +115,11 @@ Value Translator::time_arithmetic(const Expr& expr, Value left, Value right) {
     if ((expr.op == Op::multiply || expr.op == Op::divide) && is_interval(left)) {
         right = coerce(right, Type::float8);
         if (!has_months(left)) return made(of(left.sql, right.sql), Type::interval);
+        // A multiple of whole months stays a constant, by which a scan can leave rows out.
+        const record::Interval known = constant_interval(left).value_or(record::Interval{0, 1});
+        const std::optional<std::int16_t> factor = number_from<std::int16_t>(right.constant.value_or(""));
+        if (expr.op == Op::multiply && factor && known.ms == 0 && std::abs(known.months) <= INT16_MAX)
+            return literal(concat(known.months * *factor, " months"), Type::interval, expr.token);
         left = as_span(left);
         return span_of(of(months_of(left) + " * 1.0", right.sql), of(rest_of(left) + " * 1.0", right.sql));
     }

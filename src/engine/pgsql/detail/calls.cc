@@ -185,7 +185,7 @@ std::optional<std::string> formatted_time(std::string_view text, std::string_vie
         const auto* field =
             std::ranges::find_if(fields, [rest](const auto& one) { return rest.starts_with(one.first); });
         if (field == std::end(fields)) {
-            if (rest[0] >= 'a' && rest[0] != 't') return std::nullopt;
+            if (rest[0] >= 'a' && (rest[0] != 't' || rest.starts_with("tz"))) return std::nullopt;
             if (rest[0] != '"' && !is_digit(text[0])) text.remove_prefix(1);
             rest.remove_prefix(1);
             continue;
@@ -201,7 +201,7 @@ std::optional<std::string> formatted_time(std::string_view text, std::string_vie
     return out;
 }
 
-// Whether a format of to_char() has TZ or OF outside of quotes.
+// Whether a format has TZ or OF outside of quotes.
 bool asks_for_zone(std::string_view format) {
     bool is_quoted = false;
     for (std::size_t i = 0; i < format.size(); ++i) {
@@ -396,11 +396,14 @@ std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
         if (!has_constant(letters)) return made("NULL", type);
         if (!text.constant && same_text(*letters.constant, "YYYY-MM-DD"))
             return convert(convert(text, Type::date), type);
-        if (!has_constant(text)) return made("NULL", type);
-        const std::optional<std::string> time = formatted_time(*text.constant, *letters.constant);
-        return time ? literal(*time, type, text.token)
-                    : lack(letters.token, "0A000",
-                           "only YYYY, MM, DD, HH24, MI, SS, MS and US are supported, and the text must fit them");
+        // A constant need not have the format's separators, nor all of its fields.
+        if (const auto time = text.constant ? formatted_time(*text.constant, *letters.constant) : std::nullopt)
+            return literal(*time, type, text.token);
+        const bool has_offset = asks_for_zone(*letters.constant);
+        if (has_offset && type == Type::date)
+            return lack(letters.token, "0A000", "an offset is not supported in to_date(): use to_timestamp()");
+        const std::string read = fill("weir_read_time($1, $2)", {text.sql, letters.sql});
+        return has_offset ? made(read, type) : convert(made(read, Type::timestamp), type);
     }
     return std::nullopt;
 }

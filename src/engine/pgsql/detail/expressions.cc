@@ -470,7 +470,7 @@ Value Translator::comparison(const Expr& expr, Values args) {
         if (!is_equality && expr.op != Op::is)
             return lack(expr.token, "0A000", "an order of JSON values is not supported: cast them");
         for (Value& arg : args)
-            arg.sql = "CAST(json(" + arg.sql + ") AS TEXT)";
+            arg.sql = "json(" + arg.sql + ")";
     }
     return truth(joined(args, expr.op == Op::is && expr.is_negated ? " IS NOT " : sign_of(expr.op)));
 }

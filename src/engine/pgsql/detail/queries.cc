@@ -274,13 +274,13 @@ std::string Translator::key(const Expr& whole, const Selected& of, Scope& scope,
             fail(expr.token, "42P10", "position " + expr.text + " is not in select list");
         return expr.text;
     }
-    if (is_group && (expr.is_call("rollup") || expr.kind == Kind::row)) {
+    if (is_group && (expr.is_call("rollup") || expr.is_call("cube") || expr.kind == Kind::row)) {
         std::string keys;
         for (const Expr* part : expr.args) {
             const std::string one = key(*part, of, scope, true);
             append_to_list(keys, expr.kind != Kind::row && part->bare().kind == Kind::row ? "(" + one + ")" : one);
         }
-        return expr.kind == Kind::row ? keys : "ROLLUP (" + keys + ")";
+        return expr.kind == Kind::row ? keys : concat(upper_ascii(expr.text), " (", keys, ")");
     }
     for (const bool is_exact : {true, false}) {
         if (expr.kind != Kind::column || expr.path.size() != 1) break;

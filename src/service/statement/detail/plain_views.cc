@@ -187,7 +187,9 @@ Outcome perform(const Run& run, const sql::CreatePlainView& create) {
         append_all(columns, columns.empty() ? "" : ", ", sql::quoted_name(row[0].text), " ",
                    type.empty() ? "ANY" : type);
     });
-    auto described = read_rows(run, run.context.own_queries, "DESCRIBE " + sql::quoted_name(view.name), rows, &view);
+    // The shard that lists the view may not know its tables, and then cannot find their types by itself.
+    const std::string describe = concat(query::describe_exactly, "SELECT * FROM ", sql::quoted_name(view.name));
+    auto described = read_rows(run, run.context.own_queries, describe, rows, &view);
     if (!described) {
         Error error = std::move(described).error();
         if (error.position >= 0) error.position += create.query_position;
