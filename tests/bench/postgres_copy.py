@@ -21,7 +21,7 @@ ROWS, RUNS, MEMORY_MAX = 25_000, 3, 512 << 20
 STREAM = ("CREATE STREAM hits (id TEXT, seen_at TIMESTAMP, path TEXT, agent TEXT, status INTEGER, bytes INTEGER, "
           "seconds REAL) RETAIN 1d MAX 1GB")
 HEADER = b"id,seen_at,path,agent,status,bytes,seconds\n"
-BODY = "".join(f'{i:032x},2023-11-14T22:13:20.000Z,/products/{i % 997}/reviews,"Mozilla/5.0 (X11, Linux) Firefox/128.0",'
+BODY = "".join(f'{i:032x},2023-11-14T22:13:20.000Z,/products/{i % 997}/reviews,"Mozilla/5.0 (X11, Linux)",'
                f"{(200, 200, 304, 404)[i % 4]},{i * 37},{i / 1000}\n" for i in range(ROWS)).encode()
 
 

@@ -5,8 +5,8 @@ one through that port, the Kafka port and the Iceberg catalog.
 usage: postgres_clients.py path/to/weir [name-part ...]
 
 It needs from PyPI sqlalchemy, psycopg[binary], psycopg2-binary, pandas, pyarrow, polars, adbc-driver-postgresql,
-connectorx, asyncpg, chdb and boto3; from npm sequelize and pg, in NODE_PATH; Debian's ruby-activerecord and ruby-pg; and
-SeaweedFS's `weed`. What is missing is skipped. All servers are started here, on loopback.
+connectorx, asyncpg, chdb and boto3; from npm sequelize and pg, in NODE_PATH; Debian's ruby-activerecord and ruby-pg;
+and SeaweedFS's `weed`. What is missing is skipped. All servers are started here, on loopback.
 """
 import asyncio
 import atexit

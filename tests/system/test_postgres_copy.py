@@ -35,7 +35,8 @@ def test_postgres_copy_reads_back_what_copy_to_writes() -> None:
                  datetime.timedelta(hours=26)), (2, "") + (None,) * 8, (3, "\\.") + (None,) * 8]
         session.cursor().executemany(f"INSERT INTO kinds VALUES ({', '.join(['%s'] * 10)})",
                                      [(*row[:5], row[5] and '{"a": [1]}', *row[6:]) for row in rows])
-        for i, options in enumerate(("", "CSV HEADER", "(FORMAT csv, DELIMITER ';', ESCAPE '!', NULL 'nil')", "BINARY")):
+        odd = "(FORMAT csv, DELIMITER ';', ESCAPE '!', NULL 'nil')"
+        for i, options in enumerate(("", "CSV HEADER", odd, "BINARY")):
             session.execute(KINDS[:-1].replace("kinds", f"k{i}") + more)
             with session.cursor().copy(f"COPY kinds TO STDOUT {options}") as out:
                 data = b"".join(out)
@@ -57,7 +58,8 @@ def test_postgres_copy_has_the_checks_of_insert() -> None:
                     for name, role, streams in (("ops", "admin", ""), ("till", "writer", ":s"), ("ann", "reader", "")))
     with PostgresServer(env={"WEIR_AUTH_KEYS": keys}) as server, connect(server.postgres, "ops") as ops, \
             connect(server.postgres, "till") as till, connect(server.postgres) as ann:
-        ops.execute("CREATE STREAM s (n INTEGER CHECK (n > 0), DEDUP KEY (n) WITHIN 1d); CREATE VIEW v AS SELECT 1 AS n;"
+        ops.execute("CREATE STREAM s (n INTEGER CHECK (n > 0), DEDUP KEY (n) WITHIN 1d);"
+                    "CREATE VIEW v AS SELECT 1 AS n;"
                     "CREATE STREAM strict (n INTEGER NOT NULL) ON ERROR REJECT;"
                     "CREATE TABLE t (n INTEGER, name TEXT, PRIMARY KEY (n))")
         notices = notices_of(till)
@@ -66,7 +68,8 @@ def test_postgres_copy_has_the_checks_of_insert() -> None:
         assert notices[1].startswith("1 row of 4 went to s_dead_letters. The first: row 2: "), notices
         for session, target, data, want in (
                 (till, "s", "-1\n", "23514"), (till, "strict", "1\n", "42P01"), (ann, "s", "3\n", "42501"),
-                (ops, "strict", "1\n\\N\n", "23502 strict has rejected rows. The first: row 2"), (ops, "v", "1\n", "42P01"),
+                (ops, "strict", "1\n\\N\n", "23502 strict has rejected rows. The first: row 2"),
+                (ops, "v", "1\n", "42P01"),
                 (ops, "s (m)", "1\n", "42703"), (ops, "s", "3\n4\t5\n", "22P04 row 2 of COPY: extra data")):
             assert str(copy(session, f"COPY {target} FROM STDIN", data)).startswith(want), (target, data)
         assert copy(ops, "COPY t FROM STDIN", "1\ta\n2\tb\n1\tc\n") == 3
@@ -84,8 +87,8 @@ def test_postgres_copy_that_fails_says_what_stays() -> None:
         said = copy(session, "COPY wide FROM STDIN", WIDE_ROWS + "300\n")
         stored = numbers(server, "wide")
         assert 0 < len(stored) < 300 and stored == list(range(len(stored)))
-        assert said == (f'22P04 row 301 of COPY: missing data for column "t". COPY has stored {len(stored)} rows of the '
-                        f"first {len(stored)} of its input, and they stay")
+        assert said == (f'22P04 row 301 of COPY: missing data for column "t". COPY has stored {len(stored)} rows of '
+                        f"the first {len(stored)} of its input, and they stay")
 
         wire = Wire(server.postgres)  # the extended protocol, and a message above the limit of all others
         for data, end, want in (WIDE_ROWS, "c", "12GCZ"), ("1\n" + WIDE_ROWS, "c", "12GEZ"), ("1\tx\n", "f", "12GEZ"):
@@ -136,7 +139,8 @@ def test_postgres_returning_gives_what_the_columns_read() -> None:
         session.execute("CREATE STREAM s (n INTEGER CHECK (n > 0), via TEXT DEFAULT 'web', price DECIMAL(6, 2), "
                         "at TIMESTAMP, card TEXT, doc JSON, raw BLOB, ok BOOLEAN, DEDUP KEY (n) WITHIN 1d) "
                         "MASK ('$.card' AS LAST 2)")
-        insert = "INSERT INTO s VALUES (%s, DEFAULT, 1.005, '2026-01-01 09:00', '1234', '[1]', '\\x00', 'yes') RETURNING *"
+        insert = ("INSERT INTO s VALUES (%s, DEFAULT, 1.005, '2026-01-01 09:00', '1234', '[1]', '\\x00', 'yes') "
+                  "RETURNING *")
         for n, binary in (1, False), (2, True):
             returned = session.execute(insert, [n], binary=binary).fetchall()
             assert returned == session.execute("SELECT * FROM s WHERE n = %s", [n]).fetchall()

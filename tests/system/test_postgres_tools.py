@@ -47,8 +47,9 @@ def test_postgres_tools_pgadmin_and_datagrip_list_the_streams() -> None:
                  "ON m.member = h.oid JOIN pg_roles o ON o.oid = m.roleid) SELECT rolname FROM held)) FROM pg_roles r",
                  [(False,)]),
                 ("SELECT c.relname, (SELECT count(*) FROM pg_trigger WHERE tgrelid = c.oid), "
-                 "CASE WHEN c.relkind = 'p' THEN true ELSE false END FROM pg_class c WHERE c.relkind IN ('r', 's', 't', 'p') "
-                 "AND c.relnamespace = 2200::oid AND NOT c.relispartition", [("s", 0, False)]),
+                 "CASE WHEN c.relkind = 'p' THEN true ELSE false END FROM pg_class c "
+                 "WHERE c.relkind IN ('r', 's', 't', 'p') AND c.relnamespace = 2200::oid AND NOT c.relispartition",
+                 [("s", 0, False)]),
                 ("SELECT round(extract(epoch FROM pg_postmaster_start_time() AT TIME ZONE 'UTC')) "
                  "BETWEEN 1e9 AND extract(epoch FROM now()) + 1", [(True,)]),
                 ("SELECT (txid_current() % 4294967296)::varchar::bigint > 0", [(True,)]),
@@ -73,7 +74,7 @@ def test_postgres_tools_settings_are_obeyed_or_harmless() -> None:
         session.execute("SET intervalstyle = iso_8601")
         found = session.execute("SELECT interval '1 day 02:00:01.5', interval '0 s', interval '-90 minutes'").pgresult
         assert [found.get_value(0, i) for i in range(3)] == [b"P1DT2H1.5S", b"PT0S", b"PT-1H-30M"]
-        assert rows(session, "SELECT interval 'P1DT2H3M1.5S' = interval '26:03:01.5', interval 'PT1M' = interval '60 s', "
+        assert rows(session, "SELECT interval 'P1DT2H3M1.5S' = interval '26:03:01.5', interval 'PT1M' = '60 s', "
                              "date '2026-01-01' + interval 'P1M' = '2026-02-01'") == [(True, True, True)]
         assert state(session, "SET intervalstyle = sql_standard") == "22023"
 
@@ -88,9 +89,9 @@ def test_postgres_tools_see_and_stop_queries_with_the_rights_of_cancel_query() -
         assert rows(ops, "SELECT query FROM pg_stat_activity WHERE pid = pg_backend_pid()")[0][0].startswith("SELECT q")
         pid = rows(slow, "SELECT pg_backend_pid()")[0][0]
         find = "SELECT pid FROM pg_stat_activity WHERE usename = 'ann' AND state = 'active' AND query LIKE '-- tile 7%'"
-        for stopper, stop, want in (
-                (ann, f"SELECT pg_cancel_backend({pid})", "57014"),  # Looker
-                (ops, f"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid='{pid}'", "57P01")):  # Superset
+        for stopper, stop, want in (  # as Looker and Superset do it
+                (ann, f"SELECT pg_cancel_backend({pid})", "57014"),
+                (ops, f"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid='{pid}'", "57P01")):
             ended = threads.submit(state, slow, "-- tile 7\n" + ENDLESS)
             wait_for(lambda: rows(ops, find) == [(pid,)], "the slow query", PATIENCE)
             assert rows(bob, "SELECT usename FROM pg_stat_activity") == [("bob",)]
@@ -121,23 +122,28 @@ def test_postgres_tools_statements_without_a_stream_do_not_wait_for_slow_panels(
 
 def test_postgres_tools_see_the_members_of_an_undeclared_stream() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
-        server.post("carts", '{"event_id": "a", "total": 12, "user": {"id": 9007199254740993, "a.b": "x"}, "paid": true,'
-                             ' "tags": [1], "mixed": true, "Total": "t", "user_id": "u", "it\'s \\"q\\"": 1}\n'
+        server.post("carts", '{"event_id": "a", "total": 12, "user": {"id": 9007199254740993, "a.b": "x"}, '
+                             '"paid": true, "tags": [1], "mixed": true, "Total": "t", "user_id": "u", '
+                             '"it\'s \\"q\\"": 1}\n'
                              '{"event_id": "b", "total": 0.5, "mixed": "no", "paid": null}')
         wait_for(lambda: server.sql("SELECT 1 FROM sys.fields WHERE type = 'null'"), "the sample")
         session.execute("CREATE VIEW flat AS FIELDS OF Carts")
         found = session.execute("SELECT * FROM flat ORDER BY event_id")
         first = dict(zip((one.name for one in found.description), found.fetchone()))
-        assert first == {"event_id": "a", "event_type": None, "event_time": None, "key": None, "total": 12, "paid": True,
-                         "mixed": "true", "Total_2": "t", "tags": [1], "user_a.b": "x", "user_id": 9007199254740993,
-                         "user_id_2": "u", 'it\'s "q"': 1}, first
+        assert first == {"event_id": "a", "event_type": None, "event_time": None, "key": None, "total": 12,
+                         "paid": True, "mixed": "true", "Total_2": "t", "tags": [1], "user_a.b": "x",
+                         "user_id": 9007199254740993, "user_id_2": "u", 'it\'s "q"': 1}, first
         assert rows(session, "SELECT sum(total) FROM flat WHERE paid IS NOT false") == [(12.5,)]
         assert rows(session, "SELECT data_type FROM information_schema.columns WHERE table_name = 'flat' "
-                             "AND column_name IN ('paid', 'total') ORDER BY column_name") == [("boolean",), ("numeric",)]
+                             "AND column_name IN ('paid', 'total') ORDER BY 1") == [("boolean",), ("numeric",)]
         server.post("carts", '{"event_id": "c", "coupon": "A"}')
         wait_for(lambda: server.sql("SELECT 1 FROM sys.fields WHERE field = '$.coupon'"), "the new member")
         server.sql("CREATE OR REPLACE VIEW flat AS FIELDS OF carts")
         assert rows(session, "SELECT max(coupon) FROM flat") == [("A",)]
+        server.post("carts", "\n".join(f'{{"total": {n}.5, "paid": true, "coupon": "B"}}' for n in range(12_000)))
+        question = "SELECT coupon, paid, sum(total) FROM flat WHERE total > 1 GROUP BY 1, 2"
+        wait_for(lambda: rows(session, question) and "column file" in str(rows(session, "EXPLAIN " + question)),
+                 "column files", PATIENCE)
         session.execute("CREATE STREAM typed (n INTEGER); CREATE STREAM empty (payload JSON FROM '$')")
         for stream, want in ("nothing", "42P01"), ("typed", "42P01"), ("empty", "55000"):
             assert state(session, f"CREATE VIEW v AS FIELDS OF {stream}") == want

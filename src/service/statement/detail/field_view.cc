@@ -105,9 +105,15 @@ Outcome create_field_view(const Run& run, sql::CreatePlainView create) {
     const std::vector<SampledField> fields = TRY(sampled_fields(run, stream));
     if (fields.empty())
         return make_error(Errc::conflict, "sys.fields knows no member of ", stream, " yet; send some events first");
+    // The column event_time, for example, may read another member than the one of its name.
+    const auto has_column = [&](const SampledField& field) {
+        const int same = here == nullptr ? -1 : here->schema.column(field.path.substr(2));
+        return columns.contains(field.path) &&
+               (same < 0 || here->schema.columns[static_cast<std::size_t>(same)].path_text == field.path);
+    };
     std::size_t left_out = 0;
     for (const SampledField& field : fields) {
-        if (columns.contains(field.path)) continue;
+        if (has_column(field)) continue;
         if (taken.size() >= limits::columns_max || list.size() > field_view_bytes_max) {
             ++left_out;
             continue;
