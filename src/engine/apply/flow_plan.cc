@@ -105,9 +105,10 @@ class FlowPlanner {
         use(bound.sql);
         stream::Input& value = projection.values.emplace_back();
         value.column = row_.column_of(bound.sql);
-        if (value.column >= 0 &&
-            column.is_exact() == row_.schema().columns[static_cast<std::size_t>(value.column)].is_exact())
-            return {};
+        if (value.column >= 0) {
+            const record::Column& given = row_.schema().columns[static_cast<std::size_t>(value.column)];
+            if (column.subtype == given.subtype || (!column.is_held() && !given.is_held())) return {};
+        }
         value.column = -1;
         const sql::BoundExpression made = TRY(bind(bound, column.is_untyped ? sql::Role::member : sql::Role::value));
         const bool has_fraction = column.subtype == record::Subtype::interval && made.type == sql::real_duration;
@@ -170,7 +171,7 @@ class FlowPlanner {
         const record::Stream& table = *planned.source.stream;
         TRY(check_joined_view(join, table, expressions_.semantics()));
         const record::Column& last_key = table.schema.columns[static_cast<std::size_t>(table.primary_key.back())];
-        const bool is_by_time = last_key.type == record::ColumnType::timestamp;
+        const bool is_by_time = last_key.written_type() == record::ColumnType::timestamp;
         if (join.is_asof && !is_by_time && expressions_.semantics() < 4)
             return refusal_at(join.position, "ASOF on a key that is no TIMESTAMP needs SEMANTICS 4");
         if (join.is_asof && last_key.type == record::ColumnType::json) {
@@ -440,6 +441,10 @@ bool unite_types(record::Column& column, const record::Column& other) {
         return true;
     }
     if (a == b) return true;
+    if (column.written_type() == record::ColumnType::timestamp && column.written_type() == other.written_type()) {
+        types::set_type(column, Type::microseconds);
+        return true;
+    }
     types::set_type(column, is_number(a) && is_number(b) ? Type::real : Type::any);
     return (is_number(a) && is_number(b)) || (is_plain(a) && is_plain(b) && (a == Type::any || b == Type::any));
 }
@@ -635,9 +640,11 @@ Status check_decimal_sources(int semantics, const std::vector<sql::ColumnRead>& 
     for (const sql::ColumnRead& read : reads) {
         const record::StreamPtr source = find(read.table);
         const int column = source == nullptr ? -1 : source->schema.column(read.column);
-        if (column >= 0 && source->schema.columns[static_cast<std::size_t>(column)].is_exact())
-            return refusal_at(-1, "column ", read.column, " of ", read.table,
-                              " is a DECIMAL, which needs SEMANTICS 5: leave SEMANTICS out");
+        if (column >= 0 && source->schema.columns[static_cast<std::size_t>(column)].is_held())
+            return refusal_at(
+                -1, "column ", read.column, " of ", read.table, " is a ",
+                source->schema.columns[static_cast<std::size_t>(column)].is_exact() ? "DECIMAL" : "TIMESTAMP(6)",
+                ", which needs SEMANTICS 5: leave SEMANTICS out");
     }
     return {};
 }

@@ -74,7 +74,7 @@ struct FlowPlan {
 Result<FlowPlan> plan_flow(const sql::CreateStream& statement, const sql::FindStream& find);
 Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& statement, const sql::FindStream& find);
 
-// Refuses a new flow that asks for a SEMANTICS before 5, if it reads an exact DECIMAL. 0: it asks for none.
+// Refuses a new flow that asks for a SEMANTICS before 5, if it reads a held value. 0: it asks for none.
 // Errors: invalid_argument.
 Status check_decimal_sources(int semantics, const std::vector<sql::ColumnRead>& reads, const sql::FindStream& find);
 

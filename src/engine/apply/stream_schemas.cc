@@ -30,7 +30,7 @@ std::string column_for(const record::Schema& present, const schemas::Field& fiel
                column.path == std::vector<record::PathStep>{{field.name, -1}};
     };
     const auto is_its_column = [&](const record::Column& column) {
-        if (column.is_exact()) return reads_field(column) && column.stored_type() == type;
+        if (column.is_held()) return reads_field(column) && column.stored_type() == type;
         if (column.subtype == record::Subtype::decimal && !type.starts_with(column.declared_type()))
             return false;  // it may round
         return reads_field(column) && column.type == field.type && column.is_untyped == field.is_untyped;
@@ -142,7 +142,7 @@ Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
         std::map<std::string, std::string> exact_types;
         if (present_.format >= Format::v4) exact_types = schemas::exact_types_of(source);
         for (auto& [field, type] : exact_types)
-            if (present_.format >= Format::v5 && type.starts_with("DECIMAL")) type += " EXACT";
+            if (present_.format >= Format::v5 && !type.empty()) type += " EXACT";
         add_columns(next, *schema.value(), std::move(exact_types), version.version, clauses);
     }
     for (StreamBinding::Version& version : binding.versions)

@@ -66,7 +66,7 @@ class ResultSink {
     virtual ~ResultSink() = default;
     virtual bool columns(const std::vector<QueryColumn>& columns) = 0;
     // Values in the columns' order; TIMESTAMP columns carry epoch ms as integer: the sink formats. A DECIMAL is the
-    // text of its digits. Text is borrowed.
+    // text of its digits, and a TIMESTAMP(6) is RFC 3339. Text is borrowed.
     virtual bool row(const std::vector<store::Value>& values) = 0;
     // Who asks for no such rows gets none.
     virtual bool part(const RowPart& /*part*/) { return false; }

@@ -111,7 +111,7 @@ class ViewPages final : public ShortReads {
         if (std::ranges::all_of(parameters, &std::string::empty, &OwnedValue::text)) return true;
         return std::ranges::all_of(shape.columns, [&page](const auto& column) {
             const std::string& type = column.second;
-            return type == "TEXT" || type == sql::some_text || type == "TIMESTAMP" ||
+            return type == "TEXT" || type == sql::some_text || type.starts_with("TIMESTAMP") ||
                    !sql::find_named(page.compared, column.first);
         });
     }

@@ -3,35 +3,40 @@
 
 #include "query/tables.h"
 #include "record/exact_number.h"
+#include "record/subtypes.h"
 #include "store/value.h"
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace weir::query {
 
-// A DECIMAL becomes the text of its digits, such as 25.00. All other values stay as they are.
+// A DECIMAL becomes the text of its digits, such as 25.00, and a TIMESTAMP(6) becomes RFC 3339. All other values stay
+// as they are.
 class ShownValues {
   public:
     ShownValues() = default;
     // Each of `columns` has a `type`, as in QueryColumn.
     explicit ShownValues(const auto& columns) {
-        for (std::size_t c = 0; c < columns.size(); ++c)
-            if (const auto digits = record::DecimalType::named(columns[c].type)) decimals_.push_back({c, *digits});
+        for (std::size_t c = 0; c < columns.size(); ++c) {
+            const auto digits = record::DecimalType::named(columns[c].type);
+            if (digits || columns[c].type == record::microseconds_type) held_.push_back({c, digits});
+        }
     }
 
     // The result is valid until the next call, and as long as `held` is.
     const std::vector<store::Value>& of(const std::vector<store::Value>& held);
 
   private:
-    struct Decimal {
+    struct Held {
         std::size_t column = 0;
-        record::DecimalType type;
-        std::string digits = {};
+        std::optional<record::DecimalType> digits;  // nothing: it is a TIMESTAMP(6)
+        std::string text = {};
     };
-    std::vector<Decimal> decimals_;
+    std::vector<Held> held_;
     std::vector<store::Value> shown_;
 };
 

@@ -11,6 +11,7 @@
 #include "record/batch.h"
 #include "record/json.h"
 #include "record/json_string.h"
+#include "record/subtypes.h"
 #include "record/time.h"
 #include "store/untyped.h"
 
@@ -367,6 +368,11 @@ class StreamTable final : public store::TableSource {
                 plan.times.narrow(constraint.op, constraint.value);
         }
         const bool none = partitions.empty() || plan.offsets.empty() || plan.times.empty();
+        if (const record::Schema& schema = parts_->stream->schema;
+            schema.event_time >= 0 && schema.columns[static_cast<std::size_t>(schema.event_time)].has_microseconds()) {
+            for (std::int64_t* end : {&plan.times.least, &plan.times.greatest})
+                if (*end != INT64_MIN && *end != INT64_MAX) *end = record::floor_milliseconds(*end);
+        }
         for (const PartitionBound& partition : parts_->partitions) {
             if (none || !partitions.holds(partition.partition)) continue;
             const std::int64_t last = std::min(partition.bound.end_offset - 1, plan.offsets.greatest);

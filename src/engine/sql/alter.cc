@@ -240,11 +240,11 @@ Status bind_checks(CreateStream& stream, std::size_t first) {
     return require_format(static_cast<Format>(semantics), Format::v4, "a function or an operator of this CHECK");
 }
 
-// A new DECIMAL column is exact as soon as the format allows it. `before`: the column so far, or null.
-Status settle_decimal(record::Column& column, const record::Column* before, Format in_force) {
-    const bool stays_old = before != nullptr && before->subtype == record::Subtype::decimal;
-    if (column.subtype == record::Subtype::decimal && !stays_old && in_force >= Format::v5) column.make_exact();
-    return column.is_exact() ? require_format(in_force, Format::v5, "an exact DECIMAL") : Status();
+// A new DECIMAL or TIMESTAMP(6) column is exact as soon as the format allows it. `before`: the column so far, or null.
+Status settle_exactness(record::Column& column, const record::Column* before, Format in_force) {
+    const bool stays_old = before != nullptr && before->subtype == column.subtype;
+    if (column.loses_digits() && !stays_old && in_force >= Format::v5) column.make_exact();
+    return column.is_held() ? require_format(in_force, Format::v5, "an exact " + column.declared_type()) : Status();
 }
 
 // The same for a UUID column, which version 0.3 stored as TEXT.
@@ -283,7 +283,7 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
             present != nullptr && c < present->columns.size() ? &present->columns[c] : nullptr;
         TRY(settle_time_rule(column, before != nullptr ? before->time_rule.get() : nullptr, in_force));
         TRY(check_source(column, in_force));
-        TRY(settle_decimal(column, before, in_force));
+        TRY(settle_exactness(column, before, in_force));
         TRY(settle_uuid(column, before, in_force));
         if (restates_check(column, before)) {
             restated.push_back(c);
@@ -315,14 +315,14 @@ Status settle_stream(AlterStream& statement, Format in_force) {
     for (AlterStream::ColumnChange& change : statement.changes) {
         TRY(require_format(in_force, Format::v4, "changing a column"));
         TRY(settle_time_rule(change.to.column, nullptr, in_force));
-        TRY(settle_decimal(change.to.column, nullptr, in_force));
+        TRY(settle_exactness(change.to.column, nullptr, in_force));
         TRY(settle_uuid(change.to.column, nullptr, in_force));
         TRY(settle_check(change.to.column, in_force));
     }
     for (AlterStream::NewColumn& added : statement.columns) {
         TRY(settle_time_rule(added.column, nullptr, in_force));
         TRY(check_source(added.column, in_force));
-        TRY(settle_decimal(added.column, nullptr, in_force));
+        TRY(settle_exactness(added.column, nullptr, in_force));
         TRY(settle_uuid(added.column, nullptr, in_force));
         if (added.column.is_untyped) TRY(require_format(in_force, Format::v4, "ANY in a topic"));
         TRY(settle_check(added.column, in_force));

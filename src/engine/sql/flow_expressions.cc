@@ -1,5 +1,7 @@
 #include "sql/flow_expressions.h"
 
+#include "record/columns.h"
+#include "record/subtypes.h"
 #include "sql/binder/binder.h"
 #include "sql/row_plan.h"
 #include "sql/tokens.h"
@@ -81,7 +83,18 @@ std::string FlowExpressions::type_of(const std::string& text, const TableShape& 
     return bound ? std::move(bound).value().type : std::string();
 }
 
-std::string aggregate_type(AggregateKind kind, const std::string& argument, int semantics) {
+namespace {
+
+// Says whether the aggregate computes with its values, and so gets the milliseconds of a TIMESTAMP(6).
+bool cuts_microseconds(AggregateKind kind, std::string_view argument) {
+    return argument == record::microseconds_type &&
+           (kind == AggregateKind::sum || kind == AggregateKind::avg || kind >= AggregateKind::approx_quantile);
+}
+
+}  // namespace
+
+std::string aggregate_type(AggregateKind kind, const std::string& given, int semantics) {
+    std::string argument = cuts_microseconds(kind, given) ? "TIMESTAMP" : given;
     if (const auto digits =
             old_decimal_named(argument) ? old_decimal_named(argument) : record::DecimalType::named(argument)) {
         if (kind == AggregateKind::sum) return record::DecimalType{0, digits->scale}.name();
@@ -109,6 +122,7 @@ AggregateArguments aggregate_arguments(AggregateKind kind, std::string_view valu
         return {.order = sort_function(value_type, semantics).empty() ? "" : "weir_json_key"};
     const bool sums = kind == sum || kind == avg;
     if (!sums && kind < approx_quantile) return {};
+    if (cuts_microseconds(kind, value_type)) return {.convert = "weir_us_floor"};
     if (is_decimal_type(value_type)) return {.convert = sums ? "" : "weir_exact_real", .is_exact = sums};
     if (sums && old_decimal_named(value_type)) return {.convert = "weir_exact", .is_exact = true};
     return {.may_be_text = value_type != "INTEGER" && value_type != "REAL"};
@@ -125,6 +139,11 @@ std::string call_with(std::string_view function, const std::string& sql) {
 }
 
 std::string value_for_column(const record::Column& column, std::string_view type, const std::string& sql) {
+    const bool has_microseconds = type == record::microseconds_type;
+    if (column.has_microseconds() && !has_microseconds)
+        return (type == "TIMESTAMP" ? "weir_us_of_ms(" : "weir_us_try(") + sql + "\n)";
+    if (has_microseconds && !column.has_microseconds())
+        return (record::is_sliced(column.type) ? "weir_us_text(" : "weir_us_floor(") + sql + "\n)";
     if (column.is_exact() == is_decimal_type(type)) return sql;
     if (column.is_exact()) return "weir_exact(" + sql + "\n)";
     return (column.type == record::ColumnType::real ? "weir_exact_real(" : "weir_exact_any(") + sql + "\n)";
@@ -153,6 +172,14 @@ KeyLookUp key_look_up(const Placed& value, std::string_view value_type, std::str
     const bool is_number = from == Type::integer || from == Type::real || from == Type::decimal;
     if (to == Type::decimal) {
         wrap("CAST(", " AS DECIMAL)");
+    } else if (to == Type::microseconds) {
+        wrap("TRY_CAST(", " AS TIMESTAMP(6))");
+    } else if (from == Type::microseconds) {
+        const bool is_text = to == Type::text || to == Type::any;
+        const bool steps_back = !is_text && std::exchange(look_up.is_strict, false);
+        wrap("CAST((", concat(steps_back ? ") - 0.001 AS " : ") AS ", is_text            ? "TEXT)"
+                                                                      : to == Type::date ? "DATE)"
+                                                                                         : "TIMESTAMP)"));
     } else if (to == Type::timestamp) {
         wrap("TRY_CAST(", " AS TIMESTAMP)");
     } else if (to == Type::date && from == Type::timestamp) {
@@ -166,7 +193,7 @@ KeyLookUp key_look_up(const Placed& value, std::string_view value_type, std::str
     } else if (from == Type::decimal || (from == Type::timestamp && (to == Type::text || to == Type::any))) {
         wrap("CAST(", to == Type::text || from == Type::timestamp ? " AS TEXT)" : " AS REAL)");
     }
-    if (to == Type::text && (is_number || from == Type::timestamp))
+    if (to == Type::text && (is_number || from == Type::timestamp || from == Type::microseconds))
         look_up.warning = concat("the key ", key_name, " is TEXT, and is joined with a ", is_number ? "number" : "time",
                                  ". Several keys can equal one value, as '7' and '07' do, and the join finds only the "
                                  "one that is written as the value is shown; give both sides one type");

@@ -67,7 +67,8 @@ AggregateArguments aggregate_arguments(AggregateKind kind, std::string_view valu
 std::string_view sort_function(std::string_view type, int semantics);
 // Returns the call of `function` with a bound value, or the value alone if there is no function.
 std::string call_with(std::string_view function, const std::string& sql);
-// Converts a bound value of this type for a column of another type, if only one of them is a DECIMAL.
+// Converts a bound value of this type for a column of another type, if only one of them is a DECIMAL or a
+// TIMESTAMP(6).
 std::string value_for_column(const record::Column& column, std::string_view type, const std::string& sql);
 
 // How a join finds the row whose key equals a value, or with ASOF is the greatest up to it.

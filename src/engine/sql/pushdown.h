@@ -71,7 +71,9 @@ struct PushedScan {
         Kind kind = Kind::other;
         std::string sql;  // over a table of all inputs
         std::vector<std::size_t> inputs = {};
-        std::int64_t grain_ms = 1;  // above 1: its only input is a time, and it has one value in each such bucket
+        // Above 1: its only input is a time, and it has one value in each such bucket. Of a TIMESTAMP(6) it counts
+        // microseconds.
+        std::int64_t grain_ms = 1;
         std::vector<std::size_t> operands = {};  // terms
         unsigned orders = 0;                     // as in Condition
     };

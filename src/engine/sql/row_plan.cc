@@ -474,7 +474,7 @@ class RowViewPlanner {
         const std::vector<RowColumn>& columns = scope.rows.columns;
         const auto time = std::ranges::find_if(columns, [&columns](const RowColumn& column) {
             return column.table == columns[0].table && !column.name.empty() &&
-                   column_of_type({}, column.type).type == record::ColumnType::timestamp;
+                   column_of_type({}, column.type).written_type() == record::ColumnType::timestamp;
         });
         if (time == columns.end()) return order;
         scope.use(*time);
@@ -766,10 +766,11 @@ record::Column column_of_type(const std::string& name, const std::string& type) 
         column.scale = digits->scale;
         return column;
     }
-    types::set_type(column, stored == real_duration ? types::Type::interval
-                            : stored == some_text   ? types::Type::text
-                            : stored.ends_with('?') ? types::Type::any
-                                                    : types::type_named(stored).value_or(types::Type::any));
+    types::set_type(column, stored == real_duration    ? types::Type::interval
+                            : stored == "TIMESTAMP(6)" ? types::Type::microseconds
+                            : stored == some_text      ? types::Type::text
+                            : stored.ends_with('?')    ? types::Type::any
+                                                       : types::type_named(stored).value_or(types::Type::any));
     return column;
 }
 

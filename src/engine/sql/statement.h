@@ -154,7 +154,8 @@ struct CreateView {
 //   3  expressions have PostgreSQL's syntax and functions, and the rules of binder/early_rules.h. Needs format 3
 //   4  expressions are those of today's queries, and the definition stores what became of them (Printed). Its columns
 //      have the types of their expressions. Needs format 4
-//   5  DECIMAL is exact, the keys of joins compare as in a query, and computed JSON in a view is JSON. JSON is compared
+//   5  DECIMAL and TIMESTAMP(6) are exact, the keys of joins compare as in a query, and computed JSON in a view is
+//   JSON. JSON is compared
 //      by value, a view without keys always has its row, first() and last() over a table go by time, and FLUSH ends the
 //      wait of all events in OVER. Needs format 5
 constexpr int view_semantics = 5;

@@ -8,6 +8,7 @@
 #include "query/row_source.h"
 #include "record/exact_number.h"
 #include "record/json_syntax.h"
+#include "record/subtypes.h"
 
 #include <algorithm>
 #include <set>
@@ -38,6 +39,7 @@ parquet::Type ParquetResult::type_of(std::size_t column) const {
     static constexpr std::pair<std::string_view, Type> declared[] = {
         {"TEXT", Type::text}, {"INTEGER", Type::int64},          {"REAL", Type::real}, {"BOOLEAN", Type::boolean},
         {"JSON", Type::json}, {"TIMESTAMP", Type::timestamp_ms}, {"BLOB", Type::blob}};
+    if (columns_[column].type == record::microseconds_type) return Type::timestamp_us;
     std::vector<Type> candidates;
     for (const auto& [name, type] : declared)
         if (name == columns_[column].type) candidates.push_back(type);
@@ -86,6 +88,15 @@ Status ParquetResult::write(std::size_t column, const store::Value& value) {
                               record::DecimalType{field.precision, field.scale}.name(),
                               " holds; CAST it to a wider DECIMAL or to TEXT");
         writer_->add_bytes(column, *bytes);
+        return {};
+    }
+    if (type == parquet::Type::timestamp_us) {
+        const std::optional<std::int64_t> us = record::parse_microseconds(value.text);
+        if (!us)
+            return make_error(Errc::invalid_argument, "column ", columns_[column].name,
+                              " is outside of the years 0000 ", "to 9999 in row ", writer_->rows() + 1,
+                              "; CAST it to TIMESTAMP or TEXT");
+        writer_->add_integer(column, *us);
         return {};
     }
     if (!fits_parquet_type(type, value))

@@ -7,6 +7,7 @@
 #include "base/number_text.h"
 #include "record/json.h"
 #include "record/json_syntax.h"
+#include "record/subtypes.h"
 #include "record/time.h"
 
 #include <array>
@@ -162,9 +163,11 @@ void append_json_value(std::string& out, std::string_view type, const store::Val
 void append_columns(std::string& out, const std::vector<query::QueryColumn>& columns) {
     out += '[';
     for (const query::QueryColumn& column : columns) {
-        // Clients know a DECIMAL as REAL.
+        // Clients know a DECIMAL as REAL, and a TIMESTAMP(6) as TIMESTAMP.
         if (is_decimal(column.type))
             append_object(out, {{"name", column.name}, {"type", "REAL"}, {"declared", column.type}});
+        else if (column.type == record::microseconds_type)
+            append_object(out, {{"name", column.name}, {"type", "TIMESTAMP"}, {"declared", column.type}});
         else
             append_object(out, {{"name", column.name}, {"type", column.type}});
     }

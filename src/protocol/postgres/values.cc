@@ -8,6 +8,7 @@
 #include "record/json.h"
 #include "record/json_look_up.h"
 #include "record/json_syntax.h"
+#include "record/subtypes.h"
 #include "record/time.h"
 
 #include <algorithm>
@@ -63,16 +64,19 @@ std::optional<std::int64_t> as_integer(Type type, const Value& value) {
 }
 
 std::optional<std::int64_t> as_microseconds(Type type, const Value& value) {
+    if (value.type == ValueType::real && type == Type::interval && std::abs(value.real) < 1e15)
+        return std::llround(value.real * 1000);
+    const std::string text = concat(type == Type::time ? "1970-01-01 " : "", value.text);
     std::optional<std::int64_t> ms;
     if (value.type == ValueType::integer)
         ms = value.integer;
     else if (value.type == ValueType::real && std::abs(value.real) < 1e15)
         ms = std::llround(value.real);
     else if (value.type == ValueType::text && type != Type::interval)
-        ms = record::parse_time_literal(concat(type == Type::time ? "1970-01-01 " : "", value.text));
+        ms = record::parse_time_literal(text);
     if (!ms || *ms < -(std::int64_t{1} << 52) || *ms > std::int64_t{1} << 52) return std::nullopt;
     if (type != Type::interval && !record::is_calendar_time(*ms)) return std::nullopt;
-    return *ms * 1000;
+    return value.type == ValueType::text ? record::microseconds_of(text, *ms) : *ms * 1000;
 }
 
 // ---- pieces of text

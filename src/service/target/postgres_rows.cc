@@ -148,7 +148,7 @@ std::string mirrored_type(const PostgresColumn& column) {
         return is_declared ? concat("DECIMAL(", precision, ", ", scale, ')') : "DECIMAL";
     }
     if (name == "timestamp" || name == "timestamptz")
-        return column.modifier >= 0 && column.modifier <= 3 ? "TIMESTAMP" : column.is_key ? "TEXT" : "TIMESTAMP(6)";
+        return column.modifier >= 0 && column.modifier <= 3 ? "TIMESTAMP" : "TIMESTAMP(6)";
     if (name == "date" || name == "time") return name == "date" ? "DATE" : "TIME";
     constexpr std::array of_kinds{"TEXT", "INTEGER", "REAL", "BOOLEAN", "TIMESTAMP", "JSON", "BLOB", "TEXT"};
     const PostgresType::Kind kind = PostgresType::named(name).kind;

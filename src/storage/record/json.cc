@@ -14,6 +14,7 @@
 #include "record/exact_number.h"
 #include "record/identity.h"
 #include "record/registered_schemas.h"
+#include "record/subtypes.h"
 #include "record/time.h"
 #include "record/time_rule.h"
 
@@ -47,6 +48,12 @@ std::uint32_t size32(std::size_t size) {
     return static_cast<std::uint32_t>(size);
 }
 
+// Returns a record's own time as a column of times holds it.
+std::int64_t time_in_column(const Column& column, std::int64_t ms) {
+    constexpr std::int64_t ms_max = INT64_MAX / 1000;
+    return column.has_microseconds() ? std::clamp(ms, -ms_max, ms_max) * 1000 : ms;
+}
+
 // The text of a column's value that keys and partitions are made of; fixed-width types are written into `buffer`.
 std::string_view value_text(const ColumnBatch& batch, std::size_t c, const Column& column, std::size_t row,
                             std::string& buffer) {
@@ -54,6 +61,7 @@ std::string_view value_text(const ColumnBatch& batch, std::size_t c, const Colum
     if (column.is_exact()) return buffer = shown_decimal(batch.text(c, row), {column.precision, column.scale});
     if (is_sliced(type)) return batch.text(c, row);
     const std::int64_t number = batch.columns[c].number[row];
+    if (column.has_microseconds()) return buffer = format_microseconds(number);
     if (type == ColumnType::boolean) return number != 0 ? "true" : "false";
     if (type == ColumnType::timestamp) return buffer = format_rfc3339(number);
     char digits[32];
@@ -193,7 +201,7 @@ class RecordParts {
     Read read(const Column& column, const PlannedColumn& planned, const StoredEvent& event, std::string& bytes,
               Cell& cell) {
         if (column.source == ColumnSource::timestamp) {
-            cell.number = event.time_ms;
+            cell.number = time_in_column(column, event.time_ms);
             return Read::value;
         }
         const std::string_view part = part_of(column, event);
@@ -654,7 +662,9 @@ bool JsonDecoder::State::take_time(const char* begin, const char* end, std::uint
     const bool borrows_time = call.record.is_tombstone() && column.source != ColumnSource::timestamp;
     if (column.source != ColumnSource::timestamp && !borrows_time) {
         const Token& t = token(static_cast<std::size_t>(schema.event_time));
-        const Read read = detail::read_time(column.time_rule.get(), t, call.out->reader, scratch, ms);
+        const auto read_time = column.has_microseconds() ? detail::read_microseconds : detail::read_time;
+        const Read read = read_time(column.time_rule.get(), t, call.out->reader, scratch, ms);
+        if (column.has_microseconds()) ms = floor_milliseconds(ms);
         if (read != Read::value && call.forgives()) {
             if (read != Read::null) time_ms = event_time_unreadable;
             return true;
@@ -689,12 +699,17 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
         const PlannedColumn& planned_column = scanner.plan().column(c);
         const bool is_event_time = static_cast<int>(c) == schema.event_time;
         if (is_event_time && !is_stamped(time_ms)) {
-            put_value(batch.columns[c], false, row, Cell{time_ms, {}});  // has been read already
+            Cell cell{time_in_column(schema.columns[c], time_ms), {}};  // take_time() has read the milliseconds
+            if (schema.columns[c].has_microseconds() && planned_column.source != ColumnSource::timestamp &&
+                !is_tombstone)
+                cell.number = microseconds_of(detail::text_of(token(c), scratch), time_ms);
+            put_value(batch.columns[c], false, row, cell);
             continue;
         }
         // For CHECKs; the append time is not known yet.
         if (planned_column.source == ColumnSource::timestamp || (is_tombstone && is_event_time)) {
-            put_value(batch.columns[c], false, row, Cell{is_stamped(time_ms) ? call.now_ms : time_ms, {}});
+            const std::int64_t ms = is_stamped(time_ms) ? call.now_ms : time_ms;
+            put_value(batch.columns[c], false, row, Cell{time_in_column(schema.columns[c], ms), {}});
             continue;
         }
         if (is_tombstone && planned_column.source == ColumnSource::value) {
@@ -887,7 +902,7 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
             column.number.push_back(0);
         const bool is_of_value = planned_column.source == ColumnSource::value;
         if (event.is_tombstone() && static_cast<int>(c) == schema.event_time) {
-            put_value(column, sliced, row, Cell{event.time_ms, {}});
+            put_value(column, sliced, row, Cell{time_in_column(schema.columns[c], event.time_ms), {}});
             continue;
         }
         if ((is_of_value && event.is_null) || put_shared(out, c, planned_column, row)) continue;
@@ -897,7 +912,7 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
                                 : parts.read(schema.columns[c], planned_column, event, out.bytes, cell);
         // A time that the door found too far ahead counts as none.
         if ((schema.lenient || schema.keeps_all()) && static_cast<int>(c) == schema.event_time && read == Read::value &&
-            cell.number != event.time_ms)
+            (schema.columns[c].has_microseconds() ? floor_milliseconds(cell.number) : cell.number) != event.time_ms)
             read = Read::wrong_type;
         if (read == Read::value)
             put_value(column, sliced, row, cell);

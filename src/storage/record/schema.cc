@@ -14,16 +14,21 @@ std::string Column::declared_type() const {
     if (subtype == Subtype::time) return "TIME";
     if (subtype == Subtype::interval) return "INTERVAL";
     if (subtype == Subtype::decimal || is_exact()) return DecimalType{precision, scale}.name();
-    if (subtype == Subtype::microseconds) return "TIMESTAMP(6)";
+    if (subtype == Subtype::microseconds || has_microseconds()) return "TIMESTAMP(6)";
     return std::string(is_untyped ? "ANY" : type_name(type));
 }
 
 std::string Column::stored_type() const {
     if (subtype == Subtype::uuid) return "UUID EXACT";
-    return declared_type() + (is_exact() ? " EXACT" : "");
+    return declared_type() + (is_held() ? " EXACT" : "");
 }
 
 void Column::make_exact() {
+    if (subtype == Subtype::microseconds) {
+        type = ColumnType::integer;
+        subtype = Subtype::exact_microseconds;
+        return;
+    }
     type = ColumnType::text;
     subtype = Subtype::exact_decimal;
     if (names_digits) return;

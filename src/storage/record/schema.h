@@ -26,13 +26,14 @@ NumberFormat number_format_named(std::string_view name);   // in any letter case
 // What a column's type says beyond the ColumnType that holds its values.
 enum class Subtype : std::uint8_t {
     none,
-    date,           // TEXT: '2026-03-01'
-    time,           // TEXT: '23:30:00', or '23:30:00.250'
-    interval,       // INTEGER: milliseconds
-    decimal,        // REAL, whose sinks write the event's digits: a DECIMAL of version 0.3
-    microseconds,   // TIMESTAMP; sinks write its microseconds
-    exact_decimal,  // TEXT: what exact_number.h holds
-    uuid,           // TEXT: a UUID is in lower case and has its hyphens. Other text stays as it is
+    date,                // TEXT: '2026-03-01'
+    time,                // TEXT: '23:30:00', or '23:30:00.250'
+    interval,            // INTEGER: milliseconds
+    decimal,             // REAL, whose sinks write the event's digits: a DECIMAL of version 0.3
+    microseconds,        // TIMESTAMP, whose sinks write the event's microseconds: a TIMESTAMP(6) of version 0.3
+    exact_decimal,       // TEXT: what exact_number.h holds
+    uuid,                // TEXT: a UUID is in lower case and has its hyphens. Other text stays as it is
+    exact_microseconds,  // INTEGER: microseconds since 1970
 };
 
 // One step of a JSON path: `.name` or `[n]`.
@@ -96,10 +97,17 @@ struct Column {
     std::vector<EarlierDefault> earlier_defaults = {};  // the oldest first
 
     bool is_exact() const { return subtype == Subtype::exact_decimal; }
+    bool has_microseconds() const { return subtype == Subtype::exact_microseconds; }
+    // Says whether its values are held in a form that only the binder may compute with.
+    bool is_held() const { return is_exact() || has_microseconds(); }
+    // Says whether it is a DECIMAL or a TIMESTAMP(6) of version 0.3.
+    bool loses_digits() const { return subtype == Subtype::decimal || subtype == Subtype::microseconds; }
     bool rounds() const { return is_exact() && precision != 0 && !keeps_places; }
     // Returns the type as it is written, which tells more than how its values are held.
-    ColumnType written_type() const { return is_exact() ? ColumnType::real : type; }
-    void make_exact();  // of a decimal
+    ColumnType written_type() const {
+        return is_exact() ? ColumnType::real : has_microseconds() ? ColumnType::timestamp : type;
+    }
+    void make_exact();  // of a column that loses digits
 
     std::string declared_type() const;  // "TEXT", "ANY", "DATE", "DECIMAL(12, 2)"
     std::string stored_type() const;    // as a stored definition has it: "DECIMAL(12, 2) EXACT"

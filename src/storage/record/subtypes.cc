@@ -103,4 +103,16 @@ std::int64_t microseconds_of(std::string_view token, std::int64_t ms) {
     return ms * 1000 + detail::value_of_digits(finer);
 }
 
+std::optional<std::int64_t> parse_microseconds(std::string_view text) {
+    const std::optional<std::int64_t> ms = parse_time(text);
+    return ms && is_calendar_time(*ms) ? std::optional(microseconds_of(text, *ms)) : std::nullopt;
+}
+
+std::string format_microseconds(std::int64_t us) {
+    const std::int64_t ms = floor_milliseconds(us), finer = (us % 1000 + 1000) % 1000;
+    std::string text = format_rfc3339(ms);
+    if (finer != 0 && is_calendar_time(ms)) text.insert(text.size() - 1, std::to_string(1000 + finer).substr(1));
+    return text;
+}
+
 }  // namespace weir::record

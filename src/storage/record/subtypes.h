@@ -23,4 +23,15 @@ std::string digits_of(std::string_view token, NumberFormat format, double value)
 // The time that a TIMESTAMP column has read from `token` as `ms`, with the three digits that it has cut off.
 std::int64_t microseconds_of(std::string_view token, std::int64_t ms);
 
+// A TIMESTAMP(6) is held as microseconds since 1970, and this is the name of its type.
+inline constexpr std::string_view microseconds_type = "TIMESTAMP(6)";
+// Reads what parse_time() reads, with six digits of the second. Returns nothing outside of the years 0000 to 9999.
+std::optional<std::int64_t> parse_microseconds(std::string_view text);
+// Writes RFC 3339 with three digits of the second, or with six if it needs them.
+std::string format_microseconds(std::int64_t us);
+// Returns the millisecond that the microsecond is in.
+constexpr std::int64_t floor_milliseconds(std::int64_t us) {
+    return us / 1000 - (us % 1000 < 0 ? 1 : 0);
+}
+
 }  // namespace weir::record

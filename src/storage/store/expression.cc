@@ -216,7 +216,10 @@ class SqliteExpression final : public Expression {
             TRY(detail::register_fourth_semantics(db, nullptr));
             TRY(detail::register_rounded_math(db));
         }
-        if (semantics_ >= Semantics::fifth) TRY(detail::register_fifth_semantics(db, nullptr));
+        if (semantics_ >= Semantics::fifth) {
+            TRY(detail::register_fifth_semantics(db, nullptr));
+            TRY(detail::register_microsecond_functions(db, nullptr, use_ == Use::again));
+        }
         TRY(detail::status_of(db, sqlite3_create_module_v2(db, "batch", &batch_module, &source_, nullptr),
                               "register batch"));
         // The first use makes the table, which the authoriser would take for a CREATE.

@@ -14,8 +14,18 @@
 //   weir_date(t)                 '2026-03-06'
 //   weir_interval(x)             a length of time in whole ms, from a number or from text such as '2 days'
 //   weir_add_months(t, n), weir_local(t, zone), weir_utc(t, zone), weir_strftime(format, t), weir_date_modifier(text)
+//
+// SEMANTICS 5 adds those of TIMESTAMP(6), which is held as microseconds. What would overflow is NULL.
+//
+//   weir_us(x), weir_us_try(x)   as weir_timestamp(x) and weir_try_timestamp(x), with six digits of the second
+//   weir_us_of_ms(x)             a time or a length of time, from milliseconds that may have a fraction
+//   weir_us_floor(t)             the TIMESTAMP that it is in
+//   weir_us_length(d)            a difference as milliseconds with a fraction
+//   weir_us_restore(ms, t)       a TIMESTAMP with the three digits that weir_us_floor(t) has cut off
+//   weir_us_text(t), weir_us_add(a, b), weir_us_subtract(a, b)
 #include "base/utf8.h"
 #include "record/calendar.h"
+#include "record/subtypes.h"
 #include "record/time.h"
 #include "record/time_math.h"
 #include "store/detail/function_table.h"
@@ -213,7 +223,82 @@ void checked_modifier(sqlite3_context* context, int count, sqlite3_value** argum
     if (!has_null(count, arguments)) give_made(context, record::date_modifier(argument_text(arguments[0])));
 }
 
+void give_thousandfold(sqlite3_context* context, std::int64_t ms, std::int64_t more_us = 0) {
+    std::int64_t us = 0;
+    if (!__builtin_mul_overflow(ms, 1000, &us) && !__builtin_add_overflow(us, more_us, &us))
+        sqlite3_result_int64(context, us);
+}
+
+void microseconds_of_ms(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const Value ms = number_argument(context, arguments[0]);
+    if (ms.type == ValueType::integer) give_thousandfold(context, ms.integer);
+    if (ms.type == ValueType::real) give_ms(context, rounded_ms(ms.real * 1000));
+}
+
+template <bool bad_is_null>
+void cast_to_microseconds(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    const Value value = value_of(arguments[0]);
+    if (value.type == ValueType::text) {
+        if (const auto us = record::parse_microseconds(unquoted(value.text))) return sqlite3_result_int64(context, *us);
+        // The other cast reports text that is no time.
+        if (!time_by_size(value)) cast_to_timestamp<bad_is_null>(context, count, arguments);
+        return;
+    }
+    if (!value.is_number()) return;
+    const double size = value.as_double();
+    if (size >= epoch_seconds_min && size < epoch_ms_min && value.type == ValueType::real)
+        return give_ms(context, rounded_ms(size * 1e6));
+    if (size >= epoch_seconds_min && size < epoch_ms_min) return give_thousandfold(context, value.integer * 1000);
+    if (size < epoch_us_min) return microseconds_of_ms(context, count, arguments);
+    const std::int64_t divisor = size >= epoch_ns_min ? 1000 : 1;
+    give_ms(context, value.type == ValueType::real ? rounded_ms(size / static_cast<double>(divisor))
+                                                   : std::optional(value.integer / divisor));
+}
+
+void floor_microseconds(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (!has_null(count, arguments)) give_ms(context, record::floor_milliseconds(sqlite3_value_int64(arguments[0])));
+}
+
+void length_of_microseconds(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (!has_null(count, arguments)) sqlite3_result_double(context, sqlite3_value_double(arguments[0]) / 1000);
+}
+
+void restore_microseconds(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    give_thousandfold(context, sqlite3_value_int64(arguments[0]),
+                      (sqlite3_value_int64(arguments[1]) % 1000 + 1000) % 1000);
+}
+
+void show_microseconds(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (!has_null(count, arguments))
+        give_string(context, record::format_microseconds(sqlite3_value_int64(arguments[0])));
+}
+
+template <bool subtracts>
+void add_microseconds(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const std::int64_t a = sqlite3_value_int64(arguments[0]), b = sqlite3_value_int64(arguments[1]);
+    std::int64_t us = 0;
+    if (!(subtracts ? __builtin_sub_overflow(a, b, &us) : __builtin_add_overflow(a, b, &us)))
+        sqlite3_result_int64(context, us);
+}
+
 }  // namespace
+
+Status register_microsecond_functions(sqlite3* db, Warnings* warnings, bool bad_time_is_null) {
+    const ScalarFunction functions[] = {
+        {"weir_us", 1, bad_time_is_null ? cast_to_microseconds<true> : cast_to_microseconds<false>},
+        {"weir_us_add", 2, add_microseconds<false>},
+        {"weir_us_floor", 1, floor_microseconds},
+        {"weir_us_length", 1, length_of_microseconds},
+        {"weir_us_of_ms", 1, microseconds_of_ms},
+        {"weir_us_restore", 2, restore_microseconds},
+        {"weir_us_subtract", 2, add_microseconds<true>},
+        {"weir_us_text", 1, show_microseconds},
+        {"weir_us_try", 1, cast_to_microseconds<true>},
+    };
+    return register_scalars(db, functions, warnings);
+}
 
 Status register_time_functions(sqlite3* db, Warnings* warnings, bool bad_time_is_null) {
     const ScalarFunction functions[] = {

@@ -27,7 +27,7 @@ constexpr Gives to_any{Rule::fixed, Type::any}, to_integer{Rule::fixed, Type::in
     to_real{Rule::fixed, Type::real}, to_text{Rule::fixed, Type::text}, to_boolean{Rule::fixed, Type::boolean},
     to_time{Rule::fixed, Type::timestamp}, to_date{Rule::fixed, Type::date}, to_time_of_day{Rule::fixed, Type::time},
     to_interval{Rule::fixed, Type::interval}, to_json{Rule::fixed, Type::json}, to_blob{Rule::fixed, Type::blob},
-    to_decimal{Rule::fixed, Type::decimal};
+    to_decimal{Rule::fixed, Type::decimal}, to_microseconds{Rule::fixed, Type::microseconds};
 constexpr Gives to_common{Rule::common}, to_first{Rule::first}, to_number{Rule::number}, to_numeric{Rule::numeric},
     to_mean{Rule::mean};
 
@@ -308,6 +308,15 @@ constexpr Function all[] = {
     {"weir_timestamp", of(value), to_time, since_3},
     {"weir_total", of(value), to_real, never, "", "", aggregate},
     {"weir_try_timestamp", of(value), to_time, since_3},
+    {"weir_us", of(value), to_microseconds, since_5},
+    {"weir_us_add", of(value, value), to_microseconds, since_5},
+    {"weir_us_floor", of(value), to_time, since_5},
+    {"weir_us_length", of(value), to_real, since_5},
+    {"weir_us_of_ms", of(value), to_microseconds, since_5},
+    {"weir_us_restore", of(value, value), to_microseconds, since_5},
+    {"weir_us_subtract", of(value, value), to_microseconds, since_5},
+    {"weir_us_text", of(value), to_text, since_5},
+    {"weir_us_try", of(value), to_microseconds, since_5},
     {"weir_utc", of(timestamp, text), to_time, since_3},
     {"weir_uuid", of(text), to_text, since_5},
 };

@@ -38,8 +38,9 @@ constexpr auto type_rows = std::to_array<TypeRow>({
     {Type::time, "TIME", ColumnType::text, "time", record::Subtype::time},
     {Type::interval, "INTERVAL", ColumnType::integer, "interval", record::Subtype::interval},
     {Type::any, "ANY", ColumnType::json, ""},
-    // Its names stand with REAL, because only a newer definition or SEMANTICS makes them exact.
+    // Their names stand with REAL and TIMESTAMP, because only a newer definition or SEMANTICS makes them exact.
     {Type::decimal, "DECIMAL", ColumnType::text, "", record::Subtype::exact_decimal},
+    {Type::microseconds, "TIMESTAMP(6)", ColumnType::integer, "", record::Subtype::exact_microseconds},
 });
 
 }  // namespace

@@ -51,7 +51,7 @@ TEST_CASE("a mirror's key keeps all digits") {
     f("numeric", digits(18, 0), "DECIMAL(18, 0)", "INTEGER");
     f("numeric", digits(19, 0), "DECIMAL(19, 0)", "DECIMAL(19, 0)");
     f("numeric", digits(39, 2), "DECIMAL", "DECIMAL");
-    f("timestamptz", -1, "TIMESTAMP(6)", "TEXT");
+    f("timestamptz", -1, "TIMESTAMP(6)", "TIMESTAMP(6)");
     f("timestamp", 3, "TIMESTAMP", "TIMESTAMP");
     f("_int4", -1, "JSON", "TEXT");
     f("uuid", -1, "TEXT", "TEXT");

@@ -499,11 +499,12 @@ std::vector<DoctorCheck> Doctor::examine() {
                           "server cannot rebuild their ids, so it would store such an event again if it is resent"
                         : "start a server: it rebuilds those ids from the stream's events");
         for (const std::string& column : inexact_keys(stream.statement))
-            checks_.push_back({"keys of " + name, CheckResult::ok,
-                               "column " + printable(column) +
-                                   " is held with fewer digits than its type has, so two keys can become one",
-                               "create a new stream or table with an exact DECIMAL or a TEXT there, and copy the rows "
-                               "with INSERT; a stream can then take the old name with SWAP"});
+            checks_.push_back(
+                {"keys of " + name, CheckResult::ok,
+                 "column " + printable(column) +
+                     " is held with fewer digits than its type has, so two keys can become one",
+                 "create a new stream or table with the same columns, which are exact there, and copy the rows "
+                 "with INSERT; a stream can then take the old name with SWAP"});
     }
     note("database", restore, check_database());
     note("parts", restore, check_parts());

@@ -6,6 +6,7 @@
 #include "record/json.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
+#include "record/subtypes.h"
 #include "record/time.h"
 
 #include <cmath>
@@ -43,6 +44,8 @@ void append_json_value(std::string& out, const record::Column& column, const sto
         case store::ValueType::integer:
             if (column.type == record::ColumnType::boolean)
                 out += value.integer != 0 ? "true" : "false";
+            else if (column.has_microseconds())
+                record::append_json_string(record::format_microseconds(value.integer), out);
             else if (column.type == record::ColumnType::timestamp)
                 record::append_json_string(record::format_rfc3339(value.integer), out);
             else

@@ -2,6 +2,7 @@
 //
 //   TIMESTAMP  "2026-03-06T08:15:00.000Z"        BOOLEAN  true, false       BLOB  base64       JSON  as it is
 //   a REAL     the shortest digits that read as the same number, with ".0" if it is whole; infinity is null
+//   a TIMESTAMP(6) has six digits of the second if it needs them
 //   a DECIMAL  a number with all its digits, padded to its scale
 //   text that is not UTF-8 is null
 #pragma once

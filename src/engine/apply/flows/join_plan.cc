@@ -131,11 +131,13 @@ class StreamJoinPlanner {
             }
             return true;
         }
-        if (!some(Type::decimal) && (given[0] == given[1] || (!some(Type::timestamp) && !some(Type::boolean))))
+        if (!some(Type::decimal) && !some(Type::microseconds) &&
+            (given[0] == given[1] || (!some(Type::timestamp) && !some(Type::boolean))))
             return false;
-        const std::string_view common = some(Type::timestamp) ? "TIMESTAMP"
-                                        : some(Type::decimal) ? "DECIMAL"
-                                                              : "BOOLEAN";
+        const std::string_view common = some(Type::microseconds) ? "TIMESTAMP(6)"
+                                        : some(Type::timestamp)  ? "TIMESTAMP"
+                                        : some(Type::decimal)    ? "DECIMAL"
+                                                                 : "BOOLEAN";
         for (const std::size_t side : {stream::left_side, stream::right_side}) {
             const sql::Placed key = sql::key_look_up(values[side], names[side], "=", "", common).value;
             plan_.sides[side].keys.push_back({-1, TRY(expression_(key, sql::Role::value)).text.sql});

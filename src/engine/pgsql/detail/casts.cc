@@ -4,6 +4,7 @@
 #include "base/number_text.h"
 #include "pgsql/detail/translator.h"
 #include "record/calendar_interval.h"
+#include "record/subtypes.h"
 #include "record/time.h"
 #include "record/time_math.h"
 
@@ -313,7 +314,7 @@ Value Translator::time_of_text(const std::string& sql, Type to) {
 }
 
 Value Translator::as_text(const Value& value) {
-    constexpr std::string_view clock = "rtrim(rtrim(strftime('%Y-%m-%d %H:%M:%f', $1), '0'), '.')";
+    constexpr std::string_view clock = "rtrim(rtrim(rtrim(replace(rfc3339($1), 'T', ' '), 'Z'), '0'), '.')";
     const auto as = [&value](std::string_view form) { return made(fill(form, {value.sql}), Type::text); };
     if (value.is_absent) return absent(Type::text);
     if (value.type == Type::regclass) return as_text(made(relation_name(value.sql), Type::name));
@@ -379,8 +380,9 @@ Value Translator::literal(const std::string& text, Type type, std::size_t token)
                                 Type::date),
                            type);
         if (const std::optional<std::int64_t> ms = time_of(text, type))
-            sql = type == Type::date ? "(DATE '" + record::format_rfc3339(*ms).substr(0, 10) + "')"
-                                     : "(TIMESTAMPTZ '" + record::format_rfc3339(*ms) + "')";
+            sql = type == Type::date
+                      ? "(DATE '" + record::format_rfc3339(*ms).substr(0, 10) + "')"
+                      : "(TIMESTAMPTZ '" + record::format_microseconds(record::microseconds_of(text, *ms)) + "')";
     } else if (type == Type::interval) {
         const std::string length = number_from<double>(word) ? word + " seconds" : interval_in_words(word);
         if (record::parse_interval(length)) sql = "(INTERVAL " + syntax::quote_string(length) + ")";
@@ -388,7 +390,9 @@ Value Translator::literal(const std::string& text, Type type, std::size_t token)
         sql = "json(" + syntax::quote_string(text) + ")";
     } else if (type == Type::time) {
         if (const auto ms = record::parse_time_literal("1970-01-01 " + word.substr(0, word.find_first_of("+-")))) {
-            const std::string clock = record::format_rfc3339(*ms).substr(11, *ms % 1000 == 0 ? 8 : 12);
+            const std::int64_t us = record::microseconds_of(word, *ms);
+            const std::string time = record::format_microseconds(us);
+            const std::string clock = time.substr(11, us % 1'000'000 == 0 ? 8 : time.size() - 12);
             sql = syntax::quote_string(clock.size() == 8 ? clock : clock.substr(0, clock.find_last_not_of('0') + 1));
         }
     } else {

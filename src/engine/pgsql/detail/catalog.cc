@@ -99,7 +99,7 @@ std::string type_table() {
 }
 
 std::string column_type_oid() {
-    std::string sql = "CASE iif(type GLOB 'DECIMAL*', 'DECIMAL', type)";
+    std::string sql = "CASE split_part(type, '(', 1)";
     for (const ColumnType& row : column_types())
         sql += fill(" WHEN '$1' THEN $2", {row.declared, oid_text(row.type)});
     return sql + " ELSE 25 END";

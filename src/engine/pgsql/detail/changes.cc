@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "pgsql/detail/translator.h"
+#include "record/subtypes.h"
 #include "record/time.h"
 #include "syntax/parser.h"
 
@@ -208,7 +209,7 @@ std::string Translator::assigned_constant(const Value& value, Type to) {
         const bool has_offset = text.find_first_of("+-Zz", 10) != std::string::npos;
         if (record::parse_time(text) == ms && has_offset == (value.type == Type::timestamptz))
             return syntax::quote_string(text);
-        const std::string written = record::format_rfc3339(ms);
+        const std::string written = record::format_microseconds(record::microseconds_of(text, ms));
         return syntax::quote_string(value.type == Type::timestamptz ? written : written.substr(0, written.size() - 1));
     }
     if (category == 'D') return assigned(made(value.sql, value.type), to);

@@ -2,10 +2,12 @@
 
 #include "base/ascii.h"
 #include "record/path.h"
+#include "record/subtypes.h"
 #include "sql/binder/decimals.h"
 #include "sql/binder/equality.h"
 #include "sql/binder/grouping.h"
 #include "sql/binder/inference.h"
+#include "sql/binder/microseconds.h"
 #include "sql/binder/scope.h"
 #include "sql/binder/steps.h"
 #include "sql/tokens.h"
@@ -31,6 +33,12 @@ using syntax::Table;
 constexpr std::size_t tables_max = 500;        // mentions; SQLite joins 64 in one SELECT
 constexpr std::size_t forward_reads_max = 16;  // in a chain, which is bound by recursion
 constexpr std::size_t outputs_max = 4096;      // SQLite allows 2000 columns of a result
+
+constexpr TypeSet held_types = of::decimal | of::microseconds;
+
+std::string_view held_name(TypeSet type) {
+    return type.has(of::decimal) ? "DECIMAL" : "TIMESTAMP(6)";
+}
 
 // Also by another database's name.
 const types::Function* function_called(std::string_view name, std::size_t arguments) {
@@ -151,6 +159,7 @@ class Binder {
         if (role == Role::condition && !typed_.is_early()) convert_condition(typed_, *value);
         promote(typed_, *value);
         if (role == Role::member) decimal_to_any(typed_, *value);
+        if (role == Role::member) microseconds_to_text(typed_, *value);
         if (role == Role::member && value->is(Op::member_value)) {
             TypedTree::replace(*value, *typed_.formed("$1 -> $2", *value, value->args));
             value->type = of::json | of::computed;
@@ -316,8 +325,8 @@ class Binder {
         const Resolved found = resolve(typed_, scope, node, reads_members_);
         const std::optional<Member>& member = found.member;
         note_name(node, written, found);
-        if (node.type.has(of::decimal) && typed_.semantics() < 5)
-            typed_.fail_near(node, "a DECIMAL column needs SEMANTICS 5");
+        if (node.type.has(held_types) && typed_.semantics() < 5)
+            typed_.fail_near(node, concat("a ", held_name(node.type), " column needs SEMANTICS 5"));
         if (member) member_names_.push_back(member->name.substr(0, member->name.find('.')));
         if (member && !member->stream.empty() && std::ranges::count(out_.members, *member) == 0)
             out_.members.push_back(*member);
@@ -368,7 +377,9 @@ class Binder {
         const bool measures =
             over.unit == "RANGE" && std::ranges::any_of(over.bounds, &syntax::Window::Bound::distance);
         if (measures && !over.base.empty()) measured_windows_.push_back(over.base);
-        if (key != nullptr && key->type.has(of::decimal) && (measures || find_named(measured_windows_, over.name))) {
+        const bool is_measured = key != nullptr && (measures || find_named(measured_windows_, over.name));
+        if (is_measured) microseconds_to_timestamp(typed_, *key);
+        if (is_measured && key->type.has(of::decimal)) {
             typed_.warn(
                 "RANGE measures a DECIMAL as a REAL, so a row at its edge may be missed; order by whole units, such as "
                 "CAST(x * 100 AS INTEGER)");
@@ -423,7 +434,9 @@ class Binder {
         for (const Expr* count : {whole.limit, whole.offset})
             if (count != nullptr) decimal_to_real(typed_, expression(*count, outside, owner));
         check_precedence(whole);
-        unite_decimals(branches, owner, common != nullptr && common_of(*common).reads_itself);
+        const bool is_recursive = common != nullptr && common_of(*common).reads_itself;
+        unite_microseconds(branches, owner, is_recursive);
+        unite_decimals(branches, owner, is_recursive);
         unite_spellings(branches, owner);
         outputs = combined(branches);
         commons_.resize(outer);
@@ -483,6 +496,46 @@ class Binder {
     void refuse_pair(std::size_t token, const std::string& what, const std::string& instead) {
         typed_.fail(token, what + " compares a TIMESTAMP with text, which it never equals: " + instead,
                     Errc::unsupported);
+    }
+
+    // Where a branch gives a TIMESTAMP(6), all do or none does. `is_recursive`: as below.
+    void unite_microseconds(std::vector<Outputs>& branches, Node& owner, bool is_recursive) {
+        std::vector<TypeSet> all;
+        std::vector<std::size_t> finer_columns;
+        for (const Outputs& branch : branches) {
+            all.resize(std::max(all.size(), branch.columns.size()));
+            for (std::size_t c = 0; c < branch.columns.size(); ++c) {
+                const Node* value = c < branch.values.size() ? branch.values[c] : nullptr;
+                const auto us = record::parse_microseconds(value == nullptr ? "" : literal_of(*value).value_or(""));
+                if (!us) all[c] = all[c] | branch.columns[c].type;
+                if (us.value_or(0) % 1000 != 0) finer_columns.push_back(c);
+            }
+        }
+        // Beside a TIMESTAMP a literal would lose its microseconds, also on its way into a TIMESTAMP(6) column.
+        for (const std::size_t c : finer_columns)
+            if (all[c].is(of::stamp)) all[c] = all[c] | of::microseconds;
+        const std::vector<Column> first = branches[0].columns;
+        for (Outputs& branch : branches) {
+            std::vector<std::string_view> forms(branch.columns.size());
+            for (std::size_t c = 0; c < std::min(forms.size(), first.size()); ++c) {
+                TypeSet& type = branch.columns[c].type;
+                const bool keeps =
+                    is_recursive ? first[c].type.has(of::microseconds) : are_microsecond_branches(all[c]);
+                if (!all[c].has(of::microseconds) || type.is_null() || type.has(of::microseconds) == keeps) continue;
+                const bool is_cut = is_recursive && first[c].type.is(of::stamp);
+                forms[c] = keeps ? microseconds_form(type) : is_cut ? "weir_us_floor($1)" : "weir_us_text($1)";
+                Node* value = c < branch.values.size() ? std::exchange(branch.values[c], nullptr) : nullptr;
+                if (value != nullptr && (is_recursive || (keeps && std::ranges::count(branch.aliased, c) == 0))) {
+                    // SQLite allows no subquery around the SELECT that reads its own table.
+                    if (keeps) to_microseconds(typed_, *value);
+                    if (!keeps) typed_.apply(*value, forms[c], is_cut ? of::timestamp : time_among_text);
+                    branch.values[c] = value;
+                    forms[c] = {};
+                }
+                type = keeps ? of::microseconds | of::computed : is_cut ? of::timestamp : time_among_text;
+            }
+            if (!std::ranges::all_of(forms, &std::string_view::empty)) convert_outputs(branch, forms, owner);
+        }
     }
 
     // Where a branch gives a DECIMAL, all do or none does. `is_recursive`: the later ones have read the first one's
@@ -603,7 +656,7 @@ class Binder {
                                    top->calls({"count", "length", "epoch_ms", "avg", "rfc3339", "min", "max"}));
             const bool first_counts =
                 first.is(of::stamp | of::date) || !first.has(of::computed) || (is_named && !top->type.is_null());
-            const bool shows_first = first_counts && !first.is_null() && !type.has(of::decimal);
+            const bool shows_first = first_counts && !first.is_null() && !type.has(held_types);
             shown_.push_back(shown_type(name_of(shows_first ? first : all.columns[c].type)));
         }
         return all;
@@ -657,14 +710,14 @@ class Binder {
 
     void conditions(const std::vector<Table>& from, Scope& scope, Node& owner) {
         for (const Table& table : from) {
-            const auto has_decimal = [](const Source& source) {
-                return std::ranges::any_of(source.columns, [](const Column& c) { return c.type.has(of::decimal); });
+            const auto has_held_type = [](const Source& source) {
+                return std::ranges::any_of(source.columns, [](const Column& c) { return c.type.has(held_types); });
             };
             // Its columns would have no types.
-            if (!table.tables.empty() && table.alias && std::ranges::any_of(scope.sources, has_decimal))
+            if (!table.tables.empty() && table.alias && std::ranges::any_of(scope.sources, has_held_type))
                 typed_.fail(table.span.first,
-                            "a join in parentheses cannot have an alias beside DECIMAL columns: write (SELECT * FROM "
-                            "...) AS name",
+                            "a join in parentheses cannot have an alias beside DECIMAL or TIMESTAMP(6) columns: write "
+                            "(SELECT * FROM ...) AS name",
                             Errc::unsupported);
             conditions(table.tables, scope, owner);
             condition(table.on, scope, owner);
@@ -813,10 +866,10 @@ class Binder {
                 const std::size_t word = table.is_natural ? table.join_span.first : table.end;
                 note_read(source, *left, ColumnRead::By::join, table.join_span);
                 note_read(right, column, ColumnRead::By::join, table.join_span);
-                if (left->type.has(of::decimal) != column.type.has(of::decimal))
+                if ((left->type & held_types).bits != (column.type & held_types).bits)
                     typed_.fail(word,
-                                concat("column ", column.name, " is a DECIMAL on only one side: write ON a.",
-                                       column.name, " = b.", column.name),
+                                concat("column ", column.name, " is a ", held_name(left->type | column.type),
+                                       " on only one side: write ON a.", column.name, " = b.", column.name),
                                 Errc::unsupported);
                 if (left->type.has(of::uuid) != column.type.has(of::uuid) || column.type.is(of::json))
                     typed_.warn(concat("USING and NATURAL compare column ", column.name,

@@ -453,10 +453,16 @@ void add_bucket_bounds(TypedTree& typed, Node& condition) {
     Node* time = bucket.args[0];
     const std::optional<std::int64_t> size_ms = record::parse_duration_ms(literal_of(*bucket.args[1]).value_or(""));
     const bool is_constant = value->calls({"now", "ago", "weir_time"}) && std::ranges::all_of(value->args, is_string);
-    if (time->kind != Kind::column || !time->type.is(of::stamp) || !size_ms || !is_constant) return;
+    const bool is_finer = time->calls({"weir_us_floor"}) && time->args.size() == 1;
+    if (is_finer) time = time->args[0];
+    if (time->kind != Kind::column || !time->type.is(is_finer ? of::microseconds : of::stamp) || !size_ms ||
+        !is_constant)
+        return;
+    const auto bound = [is_finer](const std::string& ms) { return is_finer ? "weir_us_of_ms(" + ms + ")" : ms; };
     std::string form = "($1";
-    if (condition.op != Op::less && condition.op != Op::less_equal) form += " AND $2 >= $3";
-    if (condition.op != Op::greater && condition.op != Op::greater_equal) form += concat(" AND $2 < $3 + ", *size_ms);
+    if (condition.op != Op::less && condition.op != Op::less_equal) form += " AND $2 >= " + bound("$3");
+    if (condition.op != Op::greater && condition.op != Op::greater_equal)
+        form += " AND $2 < " + bound(concat("$3 + ", *size_ms));
     TypedTree::replace(condition, *typed.verbatim(form + ")", condition, {typed.detach(condition), time, value}));
 }
 

@@ -4,6 +4,7 @@
 #include "sql/binder/early_rules.h"
 #include "sql/binder/equality.h"
 #include "sql/binder/inference.h"
+#include "sql/binder/microseconds.h"
 #include "sql/binder/steps.h"
 #include "sql/flow_expressions.h"
 #include "sql/tokens.h"
@@ -37,6 +38,7 @@ class Conversions {
     }
 
     void step(Node& node) {
+        convert_microseconds(typed_, node);
         convert_decimals(typed_, node);
         if (node.kind == Kind::call && !node.args.empty()) call(node);
         if (node.kind == Kind::cast) cast(node);
@@ -55,6 +57,7 @@ class Conversions {
     }
 
     void to_text(Node& node) {
+        microseconds_to_text(typed_, node);
         if (node.type.is_time())
             typed_.convert(node, node.type.may_be_text() ? "weir_time_text($1)" : "rfc3339($1)", shown_text);
     }
@@ -108,6 +111,8 @@ class Conversions {
             argument(node, i, typed_.is_early() ? early::takes(node, today) : today, function->kind);
         }
         if (function->parameters.at(0) == types::Takes::format && is_string(*args[0])) formatted(args);
+        for (Node* given : function->parameters.at(0) == types::Takes::format ? args : Nodes())
+            microseconds_to_timestamp(typed_, *given);
         if (function->kind != types::Kind::table)
             branches(branches_of(node), function->gives.rule == types::Rule::common);
         if (node.calls({"first", "last", "arg_max", "arg_min"})) add_event_order(node);

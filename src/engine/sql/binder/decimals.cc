@@ -222,21 +222,9 @@ class Decimals {
 
     // `is_set`: the last operand is a query behind IN.
     void compared(const Nodes& operands, bool is_set) {
-        std::vector<Nodes> parts;  // by column
-        std::vector<TypeSet> all;
-        Nodes queries;
-        for (Node* operand : operands) {
-            const bool is_query = (is_set && operand == operands.back()) ||
-                                  (operand->kind == Kind::subquery && operand->columns.size() > 1);
-            const Nodes row = is_query ? Nodes() : operand->kind == Kind::row ? operand->args : Nodes{operand};
-            if (is_query) queries.push_back(operand);
-            all.resize(std::max({all.size(), row.size(), is_query ? operand->columns.size() : 0}));
-            parts.resize(all.size());
-            for (std::size_t c = 0; c < row.size(); ++c)
-                all[c] = all[c] | parts[c].emplace_back(row[c])->type;
-            for (std::size_t c = 0; is_query && c < operand->columns.size(); ++c)
-                all[c] = all[c] | operand->columns[c];
-        }
+        ComparedColumns columns = compared_columns(operands, is_set);
+        const std::vector<Nodes>& parts = columns.parts;
+        std::vector<TypeSet>& all = columns.types;
         const auto has_time = [&all](std::size_t c) { return all[c].measure() >= Measure::duration; };
         const auto is_real_arithmetic = [](const Node* part) {
             return (is_sum(*part) || is_product(*part)) && !part->type.is(of::integer);
@@ -252,7 +240,7 @@ class Decimals {
                     to_exact(*part);
             }
         }
-        for (Node* query : queries) {
+        for (Node* query : columns.queries) {
             std::vector<std::string_view> forms(query->columns.size());
             for (std::size_t c = 0; c < forms.size(); ++c) {
                 TypeSet& type = query->columns[c];

@@ -23,6 +23,7 @@ constexpr auto named_sets = std::to_array<std::pair<std::string_view, TypeSet>>(
     {"TEXT", of::text},
     {"BOOLEAN", of::boolean | of::spelled},
     {"TIMESTAMP", of::timestamp},
+    {"TIMESTAMP(6)", of::microseconds},
     {"DATE", of::date},
     {"TIME", of::clock},
     {"INTERVAL", of::interval},
@@ -184,6 +185,7 @@ std::string_view fixed_name_of(TypeSet set) {
         return set.has(of::computed) ? computed : stored;
     };
     if (set.is(of::stamp)) return "TIMESTAMP";
+    if (set.is(of::microseconds)) return "TIMESTAMP(6)";
     if (set.is_time()) return some_time;
     const bool is_loose = set.has(of::unsure);  // the early rules named such a set after one of its types
     if (set.has(of::date) && (is_loose || set.is(of::date))) return either("DATE", some_date);
@@ -294,6 +296,24 @@ Nodes branches_of(const Node& node) {
         if (takes == types::Takes::common || takes == types::Takes::ordered) branches.push_back(node.args[i]);
     }
     return branches;
+}
+
+ComparedColumns compared_columns(const Nodes& operands, bool is_set) {
+    ComparedColumns columns;
+    std::vector<TypeSet>& all = columns.types;
+    for (Node* operand : operands) {
+        const bool is_query =
+            (is_set && operand == operands.back()) || (operand->kind == Kind::subquery && operand->columns.size() > 1);
+        const Nodes row = is_query ? Nodes() : operand->kind == Kind::row ? operand->args : Nodes{operand};
+        if (is_query) columns.queries.push_back(operand);
+        all.resize(std::max({all.size(), row.size(), is_query ? operand->columns.size() : 0}));
+        columns.parts.resize(all.size());
+        for (std::size_t c = 0; c < row.size(); ++c)
+            all[c] = all[c] | columns.parts[c].emplace_back(row[c])->type;
+        for (std::size_t c = 0; is_query && c < operand->columns.size(); ++c)
+            all[c] = all[c] | operand->columns[c];
+    }
+    return columns;
 }
 
 Measure measure_in_sum(const TypedTree& typed, const Node& term) {

@@ -20,6 +20,15 @@ TypeSet common_type(TypeSet all);  // of their union
 // The arguments of which a function gives one, or the results of CASE.
 Nodes branches_of(const Node& node);
 
+// The operands of a comparison, which may be rows or queries, column by column.
+struct ComparedColumns {
+    std::vector<Nodes> parts;    // without those of the queries
+    std::vector<TypeSet> types;  // of the parts and the queries together
+    Nodes queries;
+};
+// `is_set`: the last operand is a query behind IN.
+ComparedColumns compared_columns(const Nodes& operands, bool is_set);
+
 struct Sum {
     Measure measure = Measure::number;
     bool has_interval = false;   // one that was written as such

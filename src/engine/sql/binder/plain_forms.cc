@@ -412,6 +412,7 @@ class PlainForms {
         finish(*args[1]);
         if (same_word(literal_of(*args[1]).value_or(""), "utc")) {
             become(node, "weir_timestamp($1)", {args[0]});
+            node.keeps_microseconds = true;
             return {.has_zone = true};
         }
         // As in PostgreSQL, what a local clock shows is converted back.
@@ -463,6 +464,8 @@ class PlainForms {
         if (type == Type::timestamp) {
             const bool tries =
                 written == syntax::CastForm::try_cast && (name.word == "timestamp" || !typed_.is_early());
+            if (typed_.semantics() >= 5 && name.numbers.size() == 1 && name.numbers[0] > "3")
+                return tries ? "weir_us_try($1)" : "weir_us($1)";
             return tries ? "weir_try_timestamp($1)" : "weir_timestamp($1)";
         }
         if (name.word == "uuid" && typed_.semantics() >= 5) return "weir_uuid(CAST($1 AS TEXT))";

@@ -168,13 +168,14 @@ std::string Scope::event_order() const {
     const std::string of = first.qualifier.empty() ? "" : quoted_name(first.qualifier) + ".";
     if (first.is_stream) {
         const std::string arrival = of + "_append_time";
-        const std::string time = first.event_time.empty()
-                                     ? arrival
-                                     : concat("coalesce(", of, quoted_name(first.event_time), ", ", arrival, ")");
+        std::string own = of + quoted_name(first.event_time);
+        if (const Column* column = first.find(first.event_time); column != nullptr && column->type.is(of::microseconds))
+            own = "weir_us_floor(" + own + ")";
+        const std::string time = first.event_time.empty() ? arrival : concat("coalesce(", own, ", ", arrival, ")");
         return concat(time, ", ", of, "_partition, ", of, "_offset");
     }
     for (const Column& column : first.columns)
-        if (column.type.is(of::stamp)) return of + quoted_name(column.name);
+        if (column.type.is(of::stamp) || column.type.is(of::microseconds)) return of + quoted_name(column.name);
     return {};
 }
 

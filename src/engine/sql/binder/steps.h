@@ -26,7 +26,7 @@ void make_one_value(TypedTree& typed, Node& row);
 //   a quotient      INTEGER and REAL branches      a REAL
 //   a branch        a date beside a time           a time; beside other text, the time becomes text
 //
-// decimals.h has the rules of DECIMAL, which come first.
+// microseconds.h and decimals.h have the rules of TIMESTAMP(6) and DECIMAL, which come first.
 //
 // `event_order`: "key, key" for first(), last() and arg_max(); empty if the rows have no time.
 void convert_operands(TypedTree& typed, Node& root, std::string_view event_order);

@@ -15,7 +15,8 @@ namespace weir::sql::binder {
 enum class Measure : std::uint8_t { other, number, duration, date, time };
 
 struct TypeSet {
-    static constexpr std::uint32_t value_bits = 0xffff;  // the others are marks
+    static constexpr std::uint32_t microseconds_bit = 1U << 26;
+    static constexpr std::uint32_t value_bits = 0xffff | microseconds_bit;  // the others are marks
     static constexpr std::uint32_t decimal_bit = 1U << 15, old_decimal_bit = 1U << 25;
     static constexpr std::uint32_t uuid_bit = 1U << 30;
     std::uint32_t bits = 0;
@@ -64,6 +65,7 @@ inline constexpr TypeSet any{1U << 12};
 inline constexpr TypeSet blob{1U << 13};
 inline constexpr TypeSet other{1U << 14};
 inline constexpr TypeSet decimal{TypeSet::decimal_bit};
+inline constexpr TypeSet microseconds{TypeSet::microseconds_bit};  // a TIMESTAMP(6)
 
 // Marks, which say more about the values.
 inline constexpr TypeSet timely{1U << 16};    // compared as a time

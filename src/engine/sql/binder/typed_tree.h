@@ -54,8 +54,9 @@ struct Node {
     std::vector<TypeSet> columns = {};      // of `query`, as far as each is known by its position
 
     TypeSet type = of::unknown;
-    bool has_given_type = false;  // a column, a subquery or a cast to JSON: nothing is inferred
-    int converted_in = 0;         // the step
+    bool has_given_type = false;      // a column, a subquery or a cast to JSON: nothing is inferred
+    bool keeps_microseconds = false;  // it is the cast that AT TIME ZONE 'UTC' has become
+    int converted_in = 0;             // the step
 
     std::string_view source = {};
     std::vector<Hole> holes = {};

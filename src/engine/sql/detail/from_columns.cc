@@ -67,7 +67,7 @@ class ColumnLister {
         const TableShape* shape = find_(table.name);
         for (std::size_t i = 0; shape != nullptr && i < shape->columns.size(); ++i) {
             const auto& [name, type] = shape->columns[i];
-            out.push_back({name, nullptr, type == "TIMESTAMP", i + shape->hidden >= shape->columns.size()});
+            out.push_back({name, nullptr, type.starts_with("TIMESTAMP"), i + shape->hidden >= shape->columns.size()});
         }
         is_complete_ = is_complete_ && !out.empty();
         return out;

@@ -59,8 +59,9 @@ Status parse_time_digits(Cursor& cursor, record::Column& column) {
             column.subtype = record::Subtype::microseconds;
         TRY(cursor.expect_op(")", "the digits of a second"));
     }
-    if (column.type == record::ColumnType::timestamp && cursor.accept({"WITH", "TIME", "ZONE"})) return {};
-    cursor.accept({"WITHOUT", "TIME", "ZONE"});
+    if (column.type != record::ColumnType::timestamp || !cursor.accept({"WITH", "TIME", "ZONE"}))
+        cursor.accept({"WITHOUT", "TIME", "ZONE"});
+    if (column.loses_digits() && cursor.accept({"EXACT"})) column.make_exact();
     return {};
 }
 
@@ -245,7 +246,7 @@ class StreamParser {
         if (column.written_type() == record::ColumnType::real && zone.empty())
             column.number_format = record::number_format_named(format);
         if (column.number_format != record::NumberFormat::plain) return {};
-        if (column.type != record::ColumnType::timestamp)
+        if (column.written_type() != record::ColumnType::timestamp)
             return cursor_.error(
                 first, concat("FORMAT and ZONE only apply to a TIMESTAMP, and column ", column.name, " is ",
                               record::type_name(column.written_type()), "; a REAL takes FORMAT 'money' or 'percent'"));
@@ -302,7 +303,7 @@ class StreamParser {
             column.header = TRY(text_behind("HEADER", "'trace_id'"));
             column.path_text = "HEADER " + quote_string(column.header);
         } else if (cursor_.accept({"TIMESTAMP"})) {
-            if (column.type != record::ColumnType::timestamp || column.time_rule != nullptr)
+            if (column.written_type() != record::ColumnType::timestamp || column.time_rule != nullptr)
                 return cursor_.error(first, "FROM TIMESTAMP needs a TIMESTAMP column without FORMAT or ZONE");
             column.source = record::ColumnSource::timestamp;
             column.path_text = "TIMESTAMP";
@@ -485,7 +486,7 @@ class StreamParser {
         if (event_time_) {
             schema().event_time = TRY(index_of(*event_time_));
             const record::Column& column = schema().columns[static_cast<std::size_t>(schema().event_time)];
-            if (column.type != record::ColumnType::timestamp)
+            if (column.written_type() != record::ColumnType::timestamp)
                 return error_at(event_time_->position, concat("EVENT TIME needs a TIMESTAMP column; ", column.name,
                                                               " is ", record::type_name(column.written_type())));
         } else if (!stream_.query && time_option_ != nullptr) {

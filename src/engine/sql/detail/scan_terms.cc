@@ -311,7 +311,12 @@ std::string ScanTerms::text(ScanNode node) {
     return "(" + apply_edits(table_.sql, table_.tree.begin(node->span), table_.tree.end(node->span), edits).sql + ")";
 }
 
+// Returns whether it is a TIMESTAMP column, or the milliseconds of a TIMESTAMP(6) column.
 bool ScanTerms::is_time_column(ScanNode node) const {
+    if (node->is_call("weir_us_floor") && node->args.size() == 1) {
+        const std::size_t column = facts_.at(operand_at(node, 0)).column;
+        return column != none && table_.shape.columns[column].second == "TIMESTAMP(6)";
+    }
     return facts_.at(node).column != none && table_.shape.columns[facts_.at(node).column].second == "TIMESTAMP";
 }
 
@@ -356,6 +361,7 @@ std::size_t ScanTerms::add_term(ScanNode node, const std::string& sql, TermKind 
         if (std::ranges::find(added.inputs, input_of(input)) == added.inputs.end())
             added.inputs.push_back(input_of(input));
     if (added.inputs.size() == 1) added.grain_ms = kind == TermKind::bucket ? bucket_size(node) : grain(node);
+    if (added.grain_ms > 1 && !is_time_column(inputs_in(node).front())) added.grain_ms *= 1000;  // microseconds
     return combined_term(std::move(added));
 }
 
@@ -372,7 +378,8 @@ std::size_t ScanTerms::combined_term(PushedScan::Term added) {
 
 std::size_t ScanTerms::term(ScanNode node) {
     if (input_of(node) != none) return add_term(node, text(node), TermKind::input);
-    if (bucket_size(node) > 0) return add_term(node, text(node), TermKind::bucket);
+    if (bucket_size(node) > 0 && input_of(operand_at(node, 0)) != none)
+        return add_term(node, text(node), TermKind::bucket);
     const auto is_row = [](ScanNode side) { return side->kind == NodeKind::row; };
     const bool may_compute =
         is_term(node) && facts_.at(node).has_input && std::ranges::none_of(operands_of(node), is_row);
@@ -386,7 +393,8 @@ std::size_t ScanTerms::comparison_term(ScanNode left, NodeOp op, ScanNode right)
         const std::size_t column = facts_.at(side).column;
         if (column == none) return false;
         const std::string& type = table_.shape.columns[column].second;
-        return !types::has_word("TEXT INTEGER REAL TIMESTAMP BOOLEAN UUID?", type) && !type.starts_with("DECIMAL");
+        return !types::has_word("TEXT INTEGER REAL TIMESTAMP TIMESTAMP(6) BOOLEAN UUID?", type) &&
+               !type.starts_with("DECIMAL");
     };
     const unsigned orders = orders_of(op);
     constexpr auto signs = std::to_array<const char*>({"", " < ", " = ", " <= ", " > ", " <> ", " >= "});

@@ -120,7 +120,7 @@ void append_columns(std::string& out, const record::Schema& schema) {
         append_comma(out);
         out += '{';
         append_members(out, {{"name", c.name}, {"type", c.is_untyped ? "ANY" : record::type_name(c.written_type())}});
-        if (c.is_exact()) append_member(out, "declared", c.declared_type());
+        if (c.is_held()) append_member(out, "declared", c.declared_type());
         if (c.time_rule != nullptr && !c.time_rule->format().empty())
             append_member(out, "format", c.time_rule->format());
         if (c.number_format != record::NumberFormat::plain)

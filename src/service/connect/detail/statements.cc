@@ -96,7 +96,7 @@ Status create_mirror(const Parts& parts, const sql::ChangeConnector& said, const
     for (const int key : create->primary_key) {
         // Before format 5, only TEXT keeps all digits of a key.
         record::Column& column = create->schema.columns[static_cast<std::size_t>(key)];
-        if (column.subtype != record::Subtype::decimal) continue;
+        if (!column.loses_digits()) continue;
         column.type = record::ColumnType::text;
         column.subtype = record::Subtype::none;
     }

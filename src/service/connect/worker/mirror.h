@@ -55,8 +55,10 @@ class Mirror {
                 continue;
             found++;
             const std::string type = target::mirrored_type(key);
-            if (own->type != record::ColumnType::text &&
-                (own->declared_type() != type || own->subtype == record::Subtype::decimal))
+            // The key of an exact DECIMAL keeps all digits, whatever its type says.
+            const bool is_whole = own->is_exact() && (key.type_name == "numeric" || type == "INTEGER");
+            if (own->written_type() != record::ColumnType::text && !is_whole &&
+                (own->declared_type() != type || own->loses_digits()))
                 return misfit(
                     concat("its key column ", own->name, " must be ", type, ", or different keys could become one"));
         }
@@ -74,7 +76,7 @@ class Mirror {
         return nullptr;
     }
 
-    // Names the columns that only one side has, and those that hold a number less exactly than PostgreSQL does.
+    // Names the columns that only one side has, and those that hold a value less exactly than PostgreSQL does.
     std::string warning(const target::PostgresTable& source) const {
         std::string text;
         for (const target::PostgresColumn& column : source.columns)
@@ -84,10 +86,15 @@ class Mirror {
             if (std::ranges::count(source.columns, column.path[0].name, &target::PostgresColumn::name) == 0)
                 text += "column " + column.name + " gets no values from PostgreSQL; ";
         for (const target::PostgresColumn& column : source.columns) {
-            const record::Column* const own = column.type_name == "numeric" ? column_for(column.name) : nullptr;
-            if (own != nullptr && own->subtype == record::Subtype::decimal)
-                text += "column " + own->name + " keeps about 15 digits, until the table is created again; ";
-            if (own != nullptr && column.is_key && own->declared_type() == "TEXT")
+            const bool is_number = column.type_name == "numeric";
+            const record::Column* const own = column_for(column.name);
+            if (own == nullptr || (!is_number && target::mirrored_type(column) != "TIMESTAMP(6)")) continue;
+            if (own->loses_digits())
+                text += concat("column ", own->name, " keeps ", is_number ? "about 15 digits" : "milliseconds",
+                               ", until the table is created again; ");
+            // A masked column has to be TEXT.
+            const bool is_masked = std::ranges::count(table_->schema.masks, own->path, &record::Mask::path) > 0;
+            if (column.is_key && !is_masked && own->declared_type() == "TEXT")
                 text += "column " + own->name + " compares as text, until the table is created again; ";
         }
         return text;

@@ -8,6 +8,7 @@
 #include "connect/worker/readers.h"
 #include "connect/worker/verifier.h"
 #include "record/exact_number.h"
+#include "record/subtypes.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -291,8 +292,12 @@ class SinkRun {
 
     std::uint64_t shape() const {
         std::string text = target_->identity();
-        for (const target::Column& column : sink_.relation.columns)
+        for (const target::Column& column : sink_.relation.columns) {
             text += concat('\n', static_cast<int>(column.type), column.name);
+            if (column.subtype != record::Subtype::none)
+                text +=
+                    concat('\n', static_cast<int>(column.subtype), ',', int{column.precision}, ',', int{column.scale});
+        }
         return std::hash<std::string>()(text);
     }
 
@@ -630,6 +635,10 @@ target::Column column_of(const Job& job, const std::string& name, std::string_vi
         column.subtype = record::Subtype::decimal;
         column.precision = digits->in_files().precision;
         column.scale = digits->in_files().scale;
+    }
+    if (sql_type == record::microseconds_type) {
+        column.type = timestamp;
+        column.subtype = record::Subtype::microseconds;
     }
     // The targets of older sinks have text there.
     if (sql_type == "DATE" && job.definition.created_in >= Format::v5) column.subtype = record::Subtype::date;

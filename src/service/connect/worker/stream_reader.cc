@@ -36,8 +36,8 @@ namespace {
 using query::Cursor;
 using query::EventQuery;
 
-// The digits of a stream's TIMESTAMP(6) columns, and of DECIMAL columns from version 0.3. Their values are a double and
-// milliseconds, so the events are read a second time, with these columns as JSON.
+// The digits of a stream's DECIMAL and TIMESTAMP(6) columns. Those from version 0.3 hold a double and milliseconds, so
+// the events are read a second time, with these columns as JSON.
 class ExactValues {
   public:
     // `schema` outlives it.
@@ -46,7 +46,7 @@ class ExactValues {
         as_json_.registered = schema.registered;
         for (std::size_t c = 0; c < schema.columns.size(); c++) {
             const record::Column& column = schema.columns[c];
-            if (column.subtype != record::Subtype::decimal && column.subtype != record::Subtype::microseconds) continue;
+            if (!column.loses_digits()) continue;
             columns_.push_back(c);
             record::Column& token = as_json_.columns.emplace_back();
             const bool is_member = column.source == record::ColumnSource::value;
@@ -67,9 +67,12 @@ class ExactValues {
     void finish(Rows& rows) const {
         for (std::size_t c = 0; c < schema_.columns.size(); c++) {
             const record::Column& column = schema_.columns[c];
-            for (std::size_t r = 0; column.is_exact() && r < rows.rows.size(); r++) {
-                std::string_view& text = rows.cells[r * schema_.columns.size() + c].text;
-                if (!text.empty()) text = rows.keep(record::shown_decimal(text, {column.precision, column.scale}));
+            for (std::size_t r = 0; column.is_held() && r < rows.rows.size(); r++) {
+                store::Value& cell = rows.cells[r * schema_.columns.size() + c];
+                if (cell.type == store::ValueType::null) continue;
+                cell = store::Value::of(
+                    rows.keep(column.is_exact() ? record::shown_decimal(cell.text, {column.precision, column.scale})
+                                                : record::format_microseconds(cell.integer)));
             }
         }
         for (std::size_t r = 0; r < rows.rows.size(); r++) {
@@ -82,11 +85,8 @@ class ExactValues {
                     const record::NumberFormat format = schema_.columns[columns_[t]].number_format;
                     cell = store::Value::of(rows.keep(record::digits_of(token, format, cell.real)));
                 } else if (cell.type == store::ValueType::integer && record::is_calendar_time(cell.integer)) {
-                    const std::int64_t below_ms = record::microseconds_of(token, cell.integer) - cell.integer * 1000;
-                    if (below_ms == 0) continue;
-                    std::string time = record::format_rfc3339(cell.integer);
-                    time.insert(time.size() - 1, std::to_string(1000 + below_ms).substr(1));  // before the Z
-                    cell = store::Value::of(rows.keep(time));
+                    const std::int64_t us = record::microseconds_of(token, cell.integer);
+                    if (us % 1000 != 0) cell = store::Value::of(rows.keep(record::format_microseconds(us)));
                 }
             }
         }
@@ -112,8 +112,8 @@ class StreamReader final : public RowReader {
         for (const record::Column& column : schema.columns) {
             target::Column& added = relation_.columns.emplace_back(
                 column_of(job_, column.name,
-                          column.is_exact() ? column.declared_type() : std::string(record::type_name(column.type))));
-            if (!column.is_exact()) {
+                          column.is_held() ? column.declared_type() : std::string(record::type_name(column.type))));
+            if (!column.is_held()) {
                 added.subtype = column.subtype;
                 added.precision = column.precision;
                 added.scale = column.scale;

@@ -8,6 +8,7 @@
 #include "query/events.h"
 #include "query/view_rows.h"
 #include "record/exact_number.h"
+#include "record/subtypes.h"
 #include "store/database.h"
 #include "stream/aggregation.h"
 #include "stream/row_key.h"
@@ -277,8 +278,12 @@ class ShardViewReader final : public ViewReader {
         keys_.push_back(out.keep(key));
     }
 
-    // A key has its DECIMALs as they are held. A part that the view does not select has no type, but its bytes tell.
+    // A key has its values as they are held. A part that the view does not select has no type, but the bytes of a
+    // DECIMAL tell it.
     Value shown_key(std::size_t column, Value part, Rows& out) const {
+        if (relation_.columns[column].subtype == record::Subtype::microseconds &&
+            part.type == store::ValueType::integer)
+            return Value::of(out.keep(record::format_microseconds(part.integer)));
         const auto type = column < shape_.columns.size() ? record::DecimalType::named(shape_.columns[column].type)
                                                          : record::DecimalType();
         if (type && part.type == store::ValueType::text) part.text = out.keep(record::shown_decimal(part.text, *type));

@@ -90,13 +90,14 @@ void warn_of_join_keys(const Run& run, const std::string& name, Outcome& outcome
         outcome.summary.value().warnings.push_back(warning);
 }
 
-// A DECIMAL column that is created before format 5 stays a REAL for good.
-void warn_of_old_decimal(const record::Column& column, Format in_force, Outcome& outcome) {
-    if (!outcome.summary || !outcome.has_changed || in_force >= Format::v5 ||
-        column.subtype != record::Subtype::decimal)
-        return;
+// A DECIMAL or a TIMESTAMP(6) column that is created before format 5 stays a REAL or a TIMESTAMP.
+void warn_of_lost_digits(const record::Column& column, Format in_force, Outcome& outcome) {
+    if (!outcome.summary || !outcome.has_changed || in_force >= Format::v5 || !column.loses_digits()) return;
+    const bool is_decimal = column.subtype == record::Subtype::decimal;
     outcome.summary.value().warnings.push_back(
-        concat("column ", column.name, " is held as a REAL with about 15 digits, because an exact DECIMAL needs ",
+        concat("column ", column.name,
+               is_decimal ? " is held as a REAL with about 15 digits, because an exact DECIMAL needs "
+                          : " is held as milliseconds, because an exact TIMESTAMP(6) needs ",
                format_text(Format::v5), "; once that is in force, ALTER COLUMN ... TYPE makes it exact"));
 }
 
@@ -276,7 +277,7 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     if (!create.schema.masks.empty()) TRY(check_maskable(run, create.name, create.schema.subject));
     Outcome outcome = changed(run, catalog.create(create));
     for (const record::Column& column : create.schema.columns)
-        warn_of_old_decimal(column, present->format, outcome);
+        warn_of_lost_digits(column, present->format, outcome);
     if (const record::StreamPtr made = catalog.snapshot()->stream(create.name); made != nullptr && outcome.has_changed)
         std::ranges::move(warnings_of_columns(create, *made), std::back_inserter(outcome.summary.value().warnings));
     if (!as_written.query || as_written.query->is_from_topic) return outcome;

@@ -308,10 +308,15 @@ class Inserter {
         return &schema.columns[static_cast<std::size_t>(schema.event_time)];
     }
 
+    // Returns SQL that reads a TIMESTAMP or a TIMESTAMP(6) column as a TIMESTAMP.
+    static std::string milliseconds_of(const std::string& column) {
+        return "CAST(" + sql::quoted_name(column) + " AS TIMESTAMP)";
+    }
+
     // The event time that a copied event will have, or else the one that it has, as SQL over the source.
     std::string event_time() const {
         const record::Column* old = event_time_of_source();
-        std::string known = old == nullptr ? "NULL" : sql::quoted_name(old->name);
+        std::string known = old == nullptr ? "NULL" : milliseconds_of(old->name);
         if (stream_->schema.event_time < 0) return known;
         const record::Column& own = stream_->schema.columns[static_cast<std::size_t>(stream_->schema.event_time)];
         if (own.source != record::ColumnSource::value || (old != nullptr && old->path == own.path)) return known;
@@ -325,10 +330,10 @@ class Inserter {
         const auto own = std::ranges::find(columns, record::ColumnSource::timestamp, &record::Column::source);
         if (own == columns.end()) return "NULL";
         for (const query::QueryColumn& column : shown)
-            if (column.type == "TIMESTAMP" && sql::same_word(column.name, own->name))
-                return sql::quoted_name(column.name);
+            if (column.type.starts_with("TIMESTAMP") && sql::same_word(column.name, own->name))
+                return milliseconds_of(column.name);
         const record::Column* old = event_time_of_source();
-        return old == nullptr ? "NULL" : sql::quoted_name(old->name);
+        return old == nullptr ? "NULL" : milliseconds_of(old->name);
     }
 
     Status store(std::string body, std::span<const PartitionNo> partitions = {}, bool is_dry_run = false) {

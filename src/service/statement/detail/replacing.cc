@@ -54,7 +54,8 @@ bool reads_part_of(const record::Column& column, const record::Column& shown) {
 }
 
 bool reads_times_alike(const record::Column& a, const record::Column& b) {
-    if (a.type != record::ColumnType::timestamp || b.type != record::ColumnType::timestamp) return true;
+    if (a.written_type() != record::ColumnType::timestamp || b.written_type() != record::ColumnType::timestamp)
+        return true;
     const auto rule_of = [](const record::Column& column) {
         return column.time_rule == nullptr ? std::pair<std::string, std::string>()
                                            : std::pair(column.time_rule->format(), column.time_rule->zone());

@@ -2,6 +2,7 @@
 #include "base/limits.h"
 #include "record/exact_number.h"
 #include "record/json_look_up.h"
+#include "record/subtypes.h"
 #include "statement/detail/run.h"
 #include "statement/packed_values.h"
 
@@ -33,6 +34,10 @@ void pack_column(std::string& out, const record::Column& column, const record::C
     using store::Value;
     if (batch.columns[place].present[row] == 0) return pack_value(out, Value::null());
     if (column.type == record::ColumnType::real) return pack_value(out, Value::of(batch.real(place, row)));
+    if (column.has_microseconds()) {
+        const std::string time = record::format_microseconds(batch.columns[place].number[row]);
+        return pack_value(out, Value::of(std::string_view(time)));
+    }
     if (!record::is_sliced(column.type)) return pack_value(out, Value::of(batch.columns[place].number[row]));
     std::string text(batch.text(place, row));
     if (column.is_exact()) text = record::shown_decimal(text, {column.precision, column.scale});

@@ -4,6 +4,7 @@
 #include "base/json_text.h"
 #include "record/json_look_up.h"
 #include "record/json_syntax.h"
+#include "record/subtypes.h"
 #include "record/time.h"
 #include "sql/rewrite.h"
 
@@ -38,8 +39,8 @@ Status add_member(EventMember& event, const record::Column& column, std::size_t 
 void append_inserted(std::string& out, const record::Column& column, const std::string& type, const Value& value,
                      const std::optional<SessionZone>& zone) {
     const bool is_boolean = type == "BOOLEAN" || column.type == record::ColumnType::boolean;
-    const bool is_number =
-        column.type == record::ColumnType::integer || column.written_type() == record::ColumnType::real;
+    const record::ColumnType written = column.written_type();
+    const bool is_number = written == record::ColumnType::integer || written == record::ColumnType::real;
     const bool is_json = column.type == record::ColumnType::json && (!column.is_untyped || type == "JSON");
     switch (value.type) {
         case ValueType::null:
@@ -57,7 +58,9 @@ void append_inserted(std::string& out, const record::Column& column, const std::
             return append_json_real(out, value.real);
         case ValueType::text:
             if (sql::is_decimal_type(type)) return append_all(out, value.text);
-            if (zone && column.type == record::ColumnType::timestamp && column.time_rule == nullptr)
+            if (const auto ms = type == record::microseconds_type ? record::parse_time(value.text) : std::nullopt)
+                return is_number ? append_all(out, *ms) : append_json_string(out, value.text);
+            if (zone && written == record::ColumnType::timestamp && column.time_rule == nullptr)
                 if (const auto time = zone->with_offset(value.text)) return append_json_string(out, *time);
             if (!is_json || !record::is_json(value.text)) return append_json_string(out, value.text, JsonStyle::stored);
             out += record::compact_json(value.text);

@@ -18,7 +18,7 @@ std::optional<std::string> SessionZone::with_offset(std::string_view text) const
     const std::optional<std::int64_t> wall_ms = record::parse_time(text);
     if (!wall_ms || never_utc_->read(text) == wall_ms) return std::nullopt;
     std::string written = record::format_rfc3339(clock_ ? clock_->to_utc(*wall_ms) : *wall_ms - offset_ms_);
-    // Sinks write the microseconds that an event has.
+    // A TIMESTAMP(6) reads the microseconds too.
     const std::size_t point = text.find('.', text.rfind(':'));
     const std::string_view rest = point == std::string_view::npos ? std::string_view() : text.substr(point + 1);
     const std::string_view fraction = rest.substr(0, rest.find_first_not_of("0123456789"));

@@ -446,6 +446,9 @@ class MongoTarget final : public Target {
                 TRY(JsonToBson::add(out, mongo_field(columns[c].name), row.values[c].text, false));
             else if (columns[c].subtype == record::Subtype::decimal && row.values[c].type == store::ValueType::text)
                 out.decimal(mongo_field(columns[c].name), row.values[c].text);
+            else if (const auto ms =
+                         columns[c].type == Type::timestamp ? record::parse_rfc3339(row.values[c].text) : std::nullopt)
+                out.date(mongo_field(columns[c].name), *ms);  // a time with microseconds comes as text
             else
                 add_scalar(out, mongo_field(columns[c].name), columns[c].type, row.values[c]);
         }

@@ -245,8 +245,8 @@ std::string wrong_type_message(const Column& column, const Token& token) {
     if (token.kind == Kind::text || token.kind == Kind::integer || token.kind == Kind::real) {
         std::string scratch;
         const std::string_view text = text_of(token, scratch);
-        if (column.type == ColumnType::timestamp && !has_format) message += ": " + time_fault(text);
-        if (column.written_type() == ColumnType::real || column.type == ColumnType::integer)
+        if (column.written_type() == ColumnType::timestamp && !has_format) message += ": " + time_fault(text);
+        if (column.written_type() == ColumnType::real || column.written_type() == ColumnType::integer)
             message += number_advice(column, text);
     }
     return within_limit(std::move(message));
@@ -257,16 +257,17 @@ std::string fitting_type(const Column& column, const Token& token) {
     if (token.kind != Kind::text && token.kind != Kind::integer && token.kind != Kind::real) return "TEXT";
     std::string scratch;
     const std::string_view text = text_of(token, scratch);
-    if (column.type == ColumnType::timestamp) {
+    if (column.written_type() == ColumnType::timestamp) {
         const std::vector<std::string> formats = formats_that_read(text);
         if (formats.empty()) return "TEXT";
         const bool has_zone = column.time_rule != nullptr && !column.time_rule->zone().empty();
         return concat("TIMESTAMP FORMAT '", formats.size() == 1 ? formats[0] : "...", "'",
                       has_zone ? " ZONE '" + column.time_rule->zone() + "'" : "");
     }
-    if (column.type != ColumnType::integer && column.written_type() != ColumnType::real) return "TEXT";
+    if (column.written_type() != ColumnType::integer && column.written_type() != ColumnType::real) return "TEXT";
     // A REAL would round an integer that is too long.
-    if (column.type == ColumnType::integer && text.find('.') != text.npos && number_of_text(text)) return "REAL";
+    if (column.written_type() == ColumnType::integer && text.find('.') != text.npos && number_of_text(text))
+        return "REAL";
     for (const NumberFormat format : {NumberFormat::money, NumberFormat::percent})
         if (format != column.number_format && !digits_of_formatted(text).empty() && !number_of_text(text) &&
             formatted_number(format, text, '.'))

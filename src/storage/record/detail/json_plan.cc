@@ -8,7 +8,9 @@
 #include "record/detail/json_value.h"
 #include "record/exact_number.h"
 #include "record/json_syntax.h"
+#include "record/subtypes.h"
 #include "record/time.h"
+#include "record/time_math.h"
 
 #include <bit>
 #include <utility>
@@ -93,6 +95,11 @@ DefaultValue literal_default(ColumnType type, std::string_view sql) {
 }
 
 DefaultValue literal_default(const Column& column) {
+    if (column.has_microseconds()) {
+        const DefaultValue time = literal_default(ColumnType::timestamp, column.default_sql);
+        if (!time.present || !is_calendar_time(time.number)) return {};
+        return {true, microseconds_of(column.default_sql, time.number), {}};
+    }
     if (!column.is_exact()) return literal_default(column.type, column.default_sql);
     const std::optional<ExactNumber> number =
         ExactNumber::parse(trim(column.default_sql), column.rounds() ? std::optional<int>(column.scale) : std::nullopt);

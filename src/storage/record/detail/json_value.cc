@@ -7,6 +7,7 @@
 #include "record/exact_number.h"
 #include "record/subtypes.h"
 #include "record/time.h"
+#include "record/time_math.h"
 #include "record/time_rule.h"
 
 #include <array>
@@ -230,6 +231,15 @@ Read read_time(const TimeRule* rule, const Token& token, ReaderVersion reader, s
     return ms ? Read::value : Read::wrong_type;
 }
 
+Read read_microseconds(const TimeRule* rule, const Token& token, ReaderVersion reader, std::string& scratch,
+                       std::int64_t& out) {
+    const Read read = read_time(rule, token, reader, scratch, out);
+    if (read != Read::value) return read;
+    if (!is_calendar_time(out)) return Read::wrong_type;
+    out = microseconds_of(text_of(token, scratch), out);
+    return Read::value;
+}
+
 Read read_value(const PlannedColumn& column, const Token& token, ReaderVersion reader, std::string& bytes,
                 std::string& scratch, Cell& cell) {
     if (token.kind == Kind::absent || token.kind == Kind::null) return Read::null;
@@ -241,6 +251,8 @@ Read read_value(const PlannedColumn& column, const Token& token, ReaderVersion r
             if (column.subtype == Subtype::uuid) return read_uuid(token, bytes, scratch, cell);
             return read_date_or_time(column.subtype, token, bytes, scratch, cell);
         case ColumnType::integer:
+            if (column.subtype == Subtype::exact_microseconds)
+                return read_microseconds(column.time_rule.get(), token, reader, scratch, cell.number);
             if (token.kind == Kind::integer && read_integer({token.begin, token.size}, cell.number)) return Read::value;
             return convert(type, token, reader, scratch, cell.number);
         case ColumnType::real: {
@@ -275,7 +287,7 @@ Read first_read_value(const PlannedColumn& column, const Token& token, ReaderVer
     // FORMAT and ZONE are younger than these events.
     if (column.type == ColumnType::timestamp && column.time_rule == nullptr)
         return read_first_time(token, scratch, cell.number) ? Read::value : Read::wrong_type;
-    if (column.type == ColumnType::integer) {
+    if (column.type == ColumnType::integer && column.subtype != Subtype::exact_microseconds) {
         const bool is_read = token.kind == Kind::integer && read_integer({token.begin, token.size}, cell.number);
         return is_read ? Read::value : Read::wrong_type;
     }

@@ -29,6 +29,9 @@ std::string_view text_of(const Token& token, std::string& scratch);
 
 // `token` as epoch milliseconds, by the column's rule where it has one; empty text is null. `scratch` as in text_of().
 Read read_time(const TimeRule* rule, const Token& token, ReaderVersion reader, std::string& scratch, std::int64_t& out);
+// Does the same for a TIMESTAMP(6), which takes only the years 0000 to 9999.
+Read read_microseconds(const TimeRule* rule, const Token& token, ReaderVersion reader, std::string& scratch,
+                       std::int64_t& out);
 
 // `token` as a value of the column: fixed-width types into cell.number, the others appended to `bytes` with cell.slice.
 // Text and numbers are converted where nothing is lost; empty text is null for the fixed-width types.
