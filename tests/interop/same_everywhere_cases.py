@@ -220,8 +220,6 @@ def milliseconds(text):
 #   - A file that is written keeps the old name of a column (streams.md), so `compare` reads both names.
 EXCUSES = {
     "TIMESTAMP keeps milliseconds (streams.md)": Excuse(lambda c: c.type == "TIMESTAMP", sent=milliseconds),
-    "the port shows times with milliseconds (postgres.md)": Excuse(
-        lambda c: (c.type, c.way_out) == ("TIME", "port-query"), read=lambda trial, x: milliseconds(str(x))),
     "a computed condition is 1 or 0 (sql.md)": Excuse(
         lambda c: c.type == "BOOLEAN" and c.role in ("min-max", "computed"),
         read=lambda trial, x: {0: False, 1: True}.get(x, x)),

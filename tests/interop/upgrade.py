@@ -48,6 +48,7 @@ SHARED_STATEMENTS = [
 NEW_STATEMENTS = [
     "CREATE TABLE {}by_key FROM TOPIC {}typed",
     "CREATE STREAM {}ledger (amount DECIMAL(12, 2) EXACT)",
+    "CREATE STREAM {}trades (at TIMESTAMP(6) EXACT)",
     "CREATE MATERIALIZED VIEW {}fifth AS SELECT count(*) AS n FROM {}typed SEMANTICS 5",
 ]
 
@@ -180,6 +181,38 @@ def test_a_single_node_can_go_back_while_it_holds_the_format() -> None:
             assert new.cli("backup", "create", data + "/raised").returncode == 0
         old_program_refuses(data + "/d", data + "/raised")
         check_health(data + "/d", Programs.new)
+
+
+def test_old_decimals_and_microseconds_keep_their_values_ids_and_flows() -> None:
+    event = '{"id":123456789012345678,"amount":%s,"at":"2026-03-05T08:15:00.%sZ"}'
+    queries = [f"SELECT * FROM {name} ORDER BY 1, 2" for name in ("s", "total", "doubled", "latest")]
+    with tempfile.TemporaryDirectory(prefix="weir-test-") as data:
+        with running(Programs.old), Server(data) as old:
+            old.sql("CREATE STREAM s (id DECIMAL(20, 0), amount DECIMAL(12, 2), at TIMESTAMP(6), "
+                    "DEDUP KEY (id, at) WITHIN 1d)")
+            old.sql("CREATE MATERIALIZED VIEW total AS SELECT sum(amount) AS amount, max(at) AS at FROM s")
+            old.sql("CREATE STREAM doubled AS SELECT amount * 2 AS amount, at + INTERVAL '1 day' AS due FROM s")
+            old.sql("CREATE TABLE latest (at TIMESTAMP(6), amount DECIMAL(12, 2), PRIMARY KEY (at))")
+            for name in "s", "latest":
+                lines = event % ("0.1", "001001") + "\n" + event % ("0.205", "002001")
+                assert old.post(name, lines)[1]["accepted"] == 2
+            for flow in "total", "doubled":
+                harness.wait_live(old, flow)
+            rows = [old.sql(query) for query in queries]
+            old.kill()
+        with Server(data) as new:
+            wait_for(lambda: new.sql("SELECT format FROM sys.nodes") == [[5]], "format 5", PATIENCE)
+            assert [new.sql(query) for query in queries] == rows
+            assert new.post("s", event % ("0.1", "001001"))[1]["duplicates"] == 1
+            assert new.post("s", event % ("0.2", "003001"))[1]["accepted"] == 1
+            assert new.sql("SELECT * FROM total") == [[0.505, "2026-03-05T08:15:00.003Z"]]
+            new.sql("CREATE STREAM copied (id DECIMAL(20, 0), amount DECIMAL(12, 2), at TIMESTAMP(6))")
+            new.sql("INSERT INTO copied SELECT * FROM s")
+            assert new.sql("SELECT min(id), max(at) FROM copied") == [
+                [123456789012345678, "2026-03-05T08:15:00.003001Z"]]
+        ran = subprocess.run([Programs.new, "doctor", "--data", data + "/d"], capture_output=True, text=True)
+        notes = [line for line in (ran.stdout + ran.stderr).splitlines() if line.startswith("note: keys of ")]
+        assert ran.returncode == 0 and len(notes) == 3, ran  # id and at of the stream, and at of the table
 
 
 def test_a_cluster_is_upgraded_under_load_one_node_at_a_time() -> None:

@@ -12,6 +12,7 @@ from decimal import Decimal
 from harness import Server, wait_for
 from sharded import Sharded
 from targets import PostgresTarget, becomes, settings
+from test_doctor import diagnosis
 from test_export import Postgres
 from test_postgres_port import PostgresServer, connect
 from test_released import WITH_DELETIONS, unpack
@@ -365,6 +366,28 @@ def test_decimal_columns_round_with_a_warning_and_keys_keep_all_digits():
         assert shown(server, "SELECT amount / 0, amount % 0 FROM s WHERE id = 3") == ["|"]
         assert "SEMANTICS 5" in refusal(server, "CREATE STREAM d AS SELECT amount + 1 AS x FROM s SEMANTICS 4")
         assert "DECIMAL on only one side" in refusal(server, "SELECT * FROM s JOIN (SELECT 1 AS id) USING (id)")
+
+
+def test_decimal_overflows_in_flows_are_null_and_counted_once():
+    counts = "SELECT name, overflows FROM sys.views ORDER BY name"
+    with Server() as server:
+        server.sql("CREATE STREAM s (id INTEGER, d DECIMAL)")
+        server.sql("CREATE STREAM squares AS SELECT id, d * d AS x FROM s")
+        server.sql("CREATE MATERIALIZED VIEW highest AS SELECT id, max(d) AS d FROM s GROUP BY id")
+        server.sql("CREATE MATERIALIZED VIEW products AS SELECT id, d * d AS x FROM highest")
+        server.sql("CREATE MATERIALIZED VIEW total AS SELECT sum(d) AS x FROM s")
+        comes_to(server, "SELECT DISTINCT state FROM sys.views", ["live"])
+        send(server, "s", '{"id":1,"d":9e999}', '{"id":2,"d":9e999}', '{"id":3,"d":3}')
+        want = ["highest|0", "products|2", "squares|2", "total|1"]
+        comes_to(server, counts, want)
+        for flow in "squares", "products":
+            assert shown(server, f"SELECT x FROM {flow} ORDER BY id") == ["", "", "9"]
+        assert shown(server, "SELECT x FROM total") == [""]
+        server.kill()
+        server.start()
+        comes_to(server, counts, want)
+        server.stop()
+        assert diagnosis(server.data + "/d")["overflows of squares"]["found"].startswith("2 DECIMAL results")
 
 
 def test_decimal_columns_of_version_0_3_keep_their_values_until_they_are_altered():

@@ -65,7 +65,7 @@ def test_avro_values_and_other_bytes_reach_postgres_unchanged():
         assert postgres.rows("SELECT coalesce(payload::text, 'NULL') FROM t WHERE _offset > 0 ORDER BY _offset") == [
             '"plain"', '{"base64": "/gA="}', '""', "null", "NULL"]
         assert server.sql("SELECT amount::text, seen FROM t WHERE amount > 0") == [
-            ["12345678901234567.89", "2026-03-05T08:15:00.123Z"]]
+            ["12345678901234567.89", "2026-03-05T08:15:00.123456Z"]]
         registry(server, "PUT", "config/t-value", {"compatibility": "NONE"})
         assert register(server, "t-value", schema(4)) == 2
         assert server.sql("SELECT count(amount_v2) FROM t") == [[1]]  # the first column would round

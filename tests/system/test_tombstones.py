@@ -127,6 +127,21 @@ def test_tombstones_a_table_from_a_topic_meets_compaction_masks_and_delete():
         assert "CREATE TABLE by_time FROM TOPIC t" in answer["warnings"][0]
 
 
+def test_tombstones_and_a_table_from_a_topic_keep_exact_keys_and_times():
+    one, other, at = "12345678901234567890.1", "12345678901234567890.2", "2024-01-01T00:00:00.000001Z"
+    with KafkaServer() as server:
+        server.sql("CREATE STREAM t (id DECIMAL(22, 2) FROM KEY, amount DECIMAL(5, 2) NOT NULL, at TIMESTAMP(6), "
+                   "EVENT TIME at, DEDUP KEY (id, at) WITHIN 1h) PARTITIONS 1" + COMPACT)
+        server.sql("CREATE TABLE live FROM TOPIC t")
+        row = json.dumps({"amount": 1.005, "at": at}).encode()
+        records = [(one.encode(), row), (other.encode(), row), (one.encode(), None)]
+        assert produce(server.kafka, "t", batch(records)) == (0, 0)
+        assert server.sql(f"SELECT amount::text, at FROM t WHERE id = {one} ORDER BY _offset") == \
+            [["1.01", at], [None, "1970-01-01T00:00:05.002Z"]]
+        assert server.sql("SELECT id::text, amount::text, at FROM live") == [[other + "0", "1.01", at]]
+        assert is_healthy(server)
+
+
 def test_tombstones_from_topic_says_why_it_is_refused():
     with KafkaServer() as server:
         server.sql("CREATE STREAM t " + TOPIC.format(1))

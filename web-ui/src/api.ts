@@ -147,7 +147,7 @@ export async function sendEvents<T extends { accepted: number }>(path: string, b
 }
 
 export interface SqlAnswer {
-  columns: { name: string; type: string; declared?: string }[]; // a DECIMAL is declared, and has the type REAL
+  columns: { name: string; type: string; declared?: string }[]; // a DECIMAL has the type REAL, and a TIMESTAMP(6) TIMESTAMP
   rows: Json[][];
   truncated: boolean;
   applied_index: string;

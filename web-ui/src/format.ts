@@ -177,11 +177,15 @@ export function clock(ms: number, { withMs = true, withSeconds = true } = {}): s
   return `${pad(d.getUTCHours())}:${pad(d.getUTCMinutes())}${withSeconds ? `:${pad(d.getUTCSeconds())}` : ""}${withSeconds && withMs ? `.${pad(d.getUTCMilliseconds(), 3)}` : ""}`;
 }
 
+// Returns the three digits that a TIMESTAMP(6) has behind its milliseconds, or "".
+export const finerDigits = (text: string) => /\.\d{3}(\d{3})Z$/.exec(text)?.[1] ?? "";
+
 // 2026-08-21 14:03:22.123 +02:00
 export const time = (ms: number) => `${day(ms)} ${clock(ms)} ${offsetOf(ms)}`;
 
 // 14:03:22, with what is not zero behind it and the day where it is not today.
-export const shortTime = (ms: number) => `${day(ms) === day(Date.now()) ? "" : `${day(ms)} `}${clock(ms, { withMs: ms % 1000 !== 0 })}`;
+export const shortTime = (ms: number) => shortFineTime(ms, "");
+export const shortFineTime = (ms: number, finer: string) => `${day(ms) === day(Date.now()) ? "" : `${day(ms)} `}${clock(ms, { withMs: ms % 1000 !== 0 || finer !== "" })}${finer}`;
 
 export function ago(ms: number, now = Date.now()): string {
   const s = Math.max(0, Math.round((now - ms) / 1000));

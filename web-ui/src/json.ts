@@ -14,7 +14,7 @@ export class Exact {
 
 export interface Options {
   raw?: string; // members of this name are not read: their value is the text as it stands
-  exact?: boolean; // every number whose text a double would not give back is Exact, 1.0 too; else integers alone
+  exact?: boolean; // every number whose text a double would not give back is Exact, 1.0 too; else those that lose digits
 }
 
 export class SyntaxFault extends Error {}
@@ -89,10 +89,18 @@ export const plain = (token: string) => (token.startsWith('"') ? unquote(token) 
 
 export type Json = null | boolean | number | string | Exact | Json[] | { [name: string]: Json };
 
+const significantDigits = (number: string) => number.replace(/[eE].*|\D/g, "").replace(/^0+|0+$/g, "");
+
+// Says whether the double is another number than its token, as it is for a long id or a long DECIMAL.
+function losesDigits(token: string, value: number): boolean {
+  if (Number.isInteger(value) && !Number.isSafeInteger(value)) return true;
+  return token.length > 16 && significantDigits(token) !== significantDigits(String(value));
+}
+
 export function parse(text: string, options: Options = {}): Json {
   // Without a number that a double might change there is nothing to lose, and the browser's own is ten times as fast:
   // 10,000 streams are 2 MB.
-  if (options.raw === undefined && !options.exact && !/\d{16}/.test(text)) {
+  if (options.raw === undefined && !options.exact && !/\d{16}|[\d.]{17}/.test(text)) {
     try {
       return JSON.parse(text) as Json;
     } catch {
@@ -109,7 +117,7 @@ export function parse(text: string, options: Options = {}): Json {
     const token = text.slice(start, at);
     const value = Number(token);
     if (token === "" || Number.isNaN(value)) fault();
-    if (options.exact ? String(value) !== token : Number.isInteger(value) && !Number.isSafeInteger(value))
+    if (options.exact ? String(value) !== token : losesDigits(token, value))
       return new Exact(token);
     return value;
   };

@@ -15,6 +15,7 @@ export interface ViewInfo {
   windowed: f.Num;
   late: f.Num;
   unmatched?: f.Num; // events that found no row in a joined table
+  overflows?: f.Num; // DECIMAL results that became NULL
   windows?: string | null; // tumble, hop or session; null: it has no window
   replacement_progress?: f.Num; // 0 to 1 while CREATE OR REPLACE builds the new definition
 }

@@ -477,7 +477,7 @@ Status Applier::drop_view(ObjectId id) {
                                  store::quote_name(late_table(id)));
     for (const char* rows : {"_objects WHERE id", "_views WHERE view", "_watermarks WHERE view", "_windows WHERE view",
                              "_view_windows WHERE view", "_erased_rows WHERE view", "_removed_rows WHERE view",
-                             "_flows WHERE id", "_sources WHERE flow"})
+                             "_flows WHERE id", "_overflows WHERE view", "_sources WHERE flow"})
         append_all(removal, "; DELETE FROM ", rows, " = ", id.packed());
     exec_later(std::move(removal));
     tell_gone(id, view.name);

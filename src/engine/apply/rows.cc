@@ -8,6 +8,7 @@
 #include "base/crc32c.h"
 #include "obs/log.h"
 #include "os/thread.h"
+#include "record/overflows.h"
 
 #include <algorithm>
 #include <utility>
@@ -207,6 +208,7 @@ Status Applier::write_row(View& view, std::string_view key, const std::vector<Va
 
 // A row view has none: it writes each row at once.
 Status Applier::write_dirty_rows(View& view) {
+    const record::OverflowScope counting(view.overflow_count(writes_rows()));
     os::Pauses pauses(rows_a_turn);
     const auto on_row = [&](std::string_view key, const std::vector<Value>& row) {
         pauses.step();
@@ -241,6 +243,9 @@ Status Applier::write_view_rows(View& view) {
     if ((view.op && view.op->has_dirty_rows()) || (view.table && view.table->has_dirty_rows()))
         TRY(write_dirty_rows(view));
     if (!view.is_plain_view()) TRY(write_flow_counts(view));
+    if (view.overflows > 0)
+        TRY(database_->run("INSERT INTO _overflows VALUES (?1, ?2) ON CONFLICT DO UPDATE SET results = results + ?2",
+                           id, std::exchange(view.overflows, 0)));
     for (std::size_t i = 0; view.stateful() && i < view.inputs.size(); i++) {
         const stream::InputWatermarks& marks = view.stateful()->watermarks(i);
         const Stream& input = *view.inputs[i];

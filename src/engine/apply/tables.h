@@ -36,6 +36,7 @@ CREATE TABLE IF NOT EXISTS _views(view INTEGER PRIMARY KEY, row_count INTEGER NO
 CREATE TABLE IF NOT EXISTS _view_windows(view INTEGER PRIMARY KEY, kind TEXT);
 CREATE TABLE IF NOT EXISTS _removed_rows(view INTEGER PRIMARY KEY, last_key BLOB NOT NULL);
 CREATE TABLE IF NOT EXISTS _erased_rows(view INTEGER PRIMARY KEY, rows INTEGER NOT NULL);
+CREATE TABLE IF NOT EXISTS _overflows(view INTEGER PRIMARY KEY, results INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _flows(id INTEGER PRIMARY KEY, kind TEXT NOT NULL, stream INTEGER, unmatched INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _sources(flow INTEGER NOT NULL, source INTEGER NOT NULL, PRIMARY KEY (flow, source)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS _watermarks(view INTEGER NOT NULL, partition INTEGER NOT NULL, watermark INTEGER,
@@ -55,6 +56,8 @@ CREATE TABLE IF NOT EXISTS _changes(stream INTEGER NOT NULL, number INTEGER NOT 
 constexpr int changes_kept = 100;
 // _flows: derived streams and tables, which are of the kind 'stream' in _objects, and views that join. `stream` is the
 // first that it reads; _sources has all its streams and tables. A table's rows are stored as a view's are.
+// _overflows: how often a flow has computed a DECIMAL with too many digits. It is this node's own, because a sum counts
+// each time that its row is written.
 // _removed_rows: the greatest _k that KEEP has removed from a view.
 // _erased_rows: the flows that DELETE has changed. `rows` counts only in a view with a row for each group.
 // _watermarks.partition, of the right stream of a join: its number plus right_partitions_from.

@@ -3,6 +3,7 @@
 #include "base/concat.h"
 #include "base/number_text.h"
 #include "record/detail/decimal.h"
+#include "record/overflows.h"
 
 #include <algorithm>
 #include <array>
@@ -384,12 +385,16 @@ void DecimalSum::add(std::string_view held, int times) {
 }
 
 std::optional<std::string> DecimalSum::total() const {
-    return sum_.fits() ? std::optional(sum_.held()) : std::nullopt;
+    if (sum_.fits()) return sum_.held();
+    count_overflow();
+    return std::nullopt;
 }
 
 std::optional<std::string> DecimalSum::mean(std::int64_t count) const {
     const std::optional<ExactNumber> quotient = sum_.fits() ? sum_.divided_by(ExactNumber(count)) : std::nullopt;
-    return quotient && quotient->fits() ? std::optional(quotient->held()) : std::nullopt;
+    if (quotient && quotient->fits()) return quotient->held();
+    if (count != 0) count_overflow();
+    return std::nullopt;
 }
 
 }  // namespace weir::record

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/encodings.h"
 #include "base/limits.h"
+#include "record/overflows.h"
 #include "store/database.h"
 #include "store/detail/function_table.h"
 #include "store/detail/guards.h"
@@ -340,8 +341,10 @@ class SqliteExpression final : public Expression {
             value = Value::null();
             if (sqlite3_step(apart_[e].get()) == SQLITE_ROW) {
                 keep(sqlite3_column_value(apart_[e].get(), 0), value, out);
-            } else if (out.failure.empty()) {
-                out.failure = sqlite3_errmsg(db_.get());
+            } else {
+                const std::string_view failure = sqlite3_errmsg(db_.get());
+                if (failure == detail::numeric_overflow) record::count_overflow();
+                if (out.failure.empty()) out.failure = failure;
             }
             sqlite3_reset(apart_[e].get());
         }

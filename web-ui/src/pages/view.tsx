@@ -97,6 +97,7 @@ function Numbers({ s }: { s: Standing }) {
       <Tile name={v.kind === "stream" ? "Events written" : "Rows"} value={f.count(v.rows)} note={`from ${f.full(v.windowed, "events")}`} />
       <Tile name="Filtered out" value={f.count(v.filtered)} note="of the events seen, by WHERE" />
       {Number(v.unmatched) > 0 && <Tile name="Unmatched" value={f.count(v.unmatched ?? 0)} note="found no row in a joined table" />}
+      {Number(v.overflows) > 0 && <Tile name="Overflows" value={f.count(v.overflows ?? 0)} note="results above 1,000 digits became NULL" tone="warn" />}
       {v.windows !== null && (
         <>
           <Tile name="Late" value={f.count(v.late)} note={`${f.percent(Number(v.late), Number(v.seen))} of the events seen`} tone={Number(v.late) > 0 ? "warn" : ""} />

@@ -12,7 +12,7 @@ export interface Table {
 export interface Column {
   name: string;
   type: string;
-  declared?: string; // of a DECIMAL in a result, whose type is REAL
+  declared?: string; // of a DECIMAL or a TIMESTAMP(6) in a result
 }
 export interface Catalog {
   tables: Table[];

@@ -1,7 +1,7 @@
 // The rows: of a hundred thousand only those in sight are in the document. A row opens to its whole values.
 import { useSignal } from "@preact/signals";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
-import { clock, day, millis, zoneName } from "../format.ts";
+import { clock, day, finerDigits, millis, zoneName } from "../format.ts";
 import { plain, pretty } from "../json.ts";
 import { Copy } from "../ui/copy.tsx";
 import { Dialog } from "../ui/dialog.tsx";
@@ -16,7 +16,7 @@ function shown(token: string, type: string): string {
   const text = plain(token.length > 8 * shownMax && token.startsWith('"') ? `${token.slice(0, shownMax).replace(/\\[^]?[^]{0,4}$/, "")}…"` : token);
   if (type === "TIMESTAMP") {
     const ms = millis(text);
-    if (ms !== undefined) return `${day(ms)} ${clock(ms)}`;
+    if (ms !== undefined) return `${day(ms)} ${clock(ms)}${finerDigits(text)}`;
   }
   return (text.length > shownMax ? `${text.slice(0, shownMax)}…` : text).replace(/\r?\n/g, " ↵ ");
 }

@@ -43,7 +43,7 @@ export function RetentionDialog({ info, ...rest }: Props) {
 }
 
 const typeOf = (c: Column) => (c.format && /^(money|percent|excel)$/.test(c.format) ? `${c.declared ?? c.type} FORMAT '${c.format}'` : (c.declared ?? c.type));
-const formatOf = (c: Column) => (typeOf(c) === "TIMESTAMP" ? (c.format ?? "") : "");
+const formatOf = (c: Column) => (/^TIMESTAMP(\(6\))?$/.test(typeOf(c)) ? (c.format ?? "") : "");
 const typeSql = (type: string, format: string, zone: string) => `${type}${format && ` FORMAT ${quote(format)}`}${zone && ` ZONE ${quote(zone)}`}`;
 const pathOf = (member: string) => (member.startsWith("$") ? member : `$${member.split(".").map(step).join("")}`);
 // The server has a DEFAULT as SQL. The field has it as people write it.
@@ -88,7 +88,7 @@ export function ColumnDialog({ info, column, ...rest }: Props & { column?: Colum
           </div>
           {field("type").startsWith("TIMESTAMP") && (
             <div class="fields">
-              {field("type") === "TIMESTAMP" && <Field label="Format" name="format" value={column && formatOf(column)} placeholder="any clear one, or %d/%m/%Y" />}
+              {/^TIMESTAMP(\(6\))?$/.test(field("type")) && <Field label="Format" name="format" value={column && formatOf(column)} placeholder="any clear one, or %d/%m/%Y" />}
               <Field label="Time zone" name="zone" value={column?.zone} placeholder="UTC, or Europe/Berlin" />
             </div>
           )}

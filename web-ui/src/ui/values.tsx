@@ -16,7 +16,7 @@ export const Bytes = ({ of }: { of: f.Num }) => (
 // `short`: the zone stands above, today is not named.
 export const Time = ({ at, short }: { at: string | number | null | undefined; short?: boolean }) => {
   const ms = f.millis(at);
-  return ms === undefined ? <span class="dim">–</span> : <time class="num" dateTime={new Date(ms).toISOString()} title={`${new Date(ms).toISOString()}, ${f.ago(ms)}`}>{short ? f.shortTime(ms) : f.time(ms)}</time>;
+  return ms === undefined ? <span class="dim">–</span> : <time class="num" dateTime={new Date(ms).toISOString()} title={`${new Date(ms).toISOString()}, ${f.ago(ms)}`}>{short ? f.shortFineTime(ms, f.finerDigits(String(at))) : f.time(ms)}</time>;
 };
 
 // What a view says first, in a sentence: is all well.

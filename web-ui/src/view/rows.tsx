@@ -123,7 +123,7 @@ const topOf = (p: Page) => {
 function Cell({ token, type }: { token: string; type: string }) {
   if (token === "null") return <span class="dim">NULL</span>;
   const text = plain(token);
-  if (type === "TIMESTAMP") return <Time at={text} short />;
+  if (type.startsWith("TIMESTAMP")) return <Time at={text} short />;
   if (type === "REAL" && /\.\d{4,}$/.test(text)) return <span title={text}>{Number(text).toFixed(3)}</span>;
   return <>{type === "INTEGER" ? f.full(text) : text}</>;
 }

@@ -519,6 +519,15 @@ std::vector<DoctorCheck> Doctor::examine() {
              view.stream == id ? "DROP and CREATE it, and send its rows again"
                                : "DROP and CREATE it: it is rebuilt from the events that are still retained",
              check_view(id, view));
+        // An earlier version's view.db has no _overflows.
+        const Result<std::int64_t> overflows =
+            database_ ? number_of(concat("SELECT coalesce(sum(results), 0) FROM _overflows WHERE view = ", id.packed()))
+                      : Result<std::int64_t>(0);
+        if (overflows && overflows.value() > 0)
+            checks_.push_back(
+                {"overflows of " + printable(view.name), CheckResult::ok,
+                 people_count_of(overflows.value(), "DECIMAL result") + " had more than 1,000 digits and became NULL",
+                 "round the values before you multiply or add them, or leave them out with WHERE"});
     }
     return std::move(checks_);
 }

@@ -161,9 +161,10 @@ struct Applier::View {
     std::map<ObjectId, std::unique_ptr<stream::Timeline>> overlays;  // by table, while it is built
     std::vector<stream::Timeline*> timelines;                        // of `table` and `overlays`
     FlowHistory history;
-    bool changed = true;         // since the last checkpoint
-    bool touched = false;        // since the last row commit
-    bool state_changed = false;  // `state`, since the last row commit
+    std::uint64_t overflows = 0;  // since the last row commit
+    bool changed = true;          // since the last checkpoint
+    bool touched = false;         // since the last row commit
+    bool state_changed = false;   // `state`, since the last row commit
     std::unique_ptr<store::Statement> put_row, delete_row, put_late;
     std::shared_ptr<Build> build;                     // until the entry "view live", stopped on the way or not
     std::vector<stream::LateRow> late;                // of the batch that it is being fed
@@ -173,6 +174,8 @@ struct Applier::View {
     View* replaces = nullptr;
     View* replacement = nullptr;
     std::string replacement_failure;
+    // Returns where its overflows are counted. A replay finds those that view.db has already, so it gets null.
+    std::uint64_t* overflow_count(bool writes_rows) { return writes_rows || build ? &overflows : nullptr; }
     bool stopped() const { return state.starts_with("stopped"); }
     bool is_plain_view() const { return kind == FlowKind::view && tables.empty() && followed.empty() && !rows; }
     Follower& follower() const { return rows ? static_cast<Follower&>(*rows) : *joined_views; }

@@ -10,6 +10,7 @@
 #include "apply/flows/flows.h"
 #include "apply/tables.h"
 #include "base/number_text.h"
+#include "record/overflows.h"
 
 #include <algorithm>
 #include <utility>
@@ -73,9 +74,11 @@ Status Applier::Flows::tell_readers(View& source, std::string_view key, const st
     shown.reserve(source.plan.columns.size());
     for (const ViewColumn& column : source.plan.columns)
         if (row != nullptr) shown.push_back(as_stored(row->at(column.slot), column.type));
-    for (View* reader : source.readers)
+    for (View* reader : source.readers) {
+        const record::OverflowScope counting(reader->overflow_count(self_.writes_rows()));
         if (!reader->stopped())
             TRY(after_telling(*reader, reader->follower().put(source.id, key, row != nullptr ? &shown : nullptr)));
+    }
     return {};
 }
 
@@ -83,6 +86,7 @@ Status Applier::Flows::tell_readers(View& source, std::string_view key, const st
 Status Applier::Flows::drain_readers(View& source) {
     const std::int64_t removed_ms = source.op ? source.op->removed_before_ms() : INT64_MIN;
     for (View* reader : source.readers) {
+        const record::OverflowScope counting(reader->overflow_count(self_.writes_rows()));
         make_due(*reader);
         if (!reader->stopped() && removed_ms != INT64_MIN)
             TRY(after_telling(*reader, reader->follower().remove_before(source.id, stream::row_key_from(removed_ms))));

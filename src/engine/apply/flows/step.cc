@@ -3,6 +3,7 @@
 #include "apply/flows/flows.h"
 #include "base/limits.h"
 #include "obs/log.h"
+#include "record/overflows.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -49,6 +50,7 @@ Status Applier::Flows::end_entry(std::int64_t append_ms) {
 }
 
 Status Applier::Flows::step(View& view, Entry& entry) {
+    const record::OverflowScope counting(view.overflow_count(self_.writes_rows()));
     if (!view.stopped()) TRY(run(view, entry));
     return publish(view);
 }
