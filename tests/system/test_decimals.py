@@ -325,6 +325,9 @@ def test_decimal_has_its_digits_in_every_output():
                 assert list(map(str, cursor.fetchone())) == [LONG, "25.00", "25.00", "2.5", "-1E-18"]
             session.execute("INSERT INTO copied (k) VALUES (%s)", [Decimal(NEXT)])
             assert session.execute("SELECT max(k) FROM copied").fetchall() == [(Decimal(NEXT),)]
+            cursor = session.execute("SELECT amount, x.k, 1::numeric(5, 1), amount + 1 FROM (SELECT * FROM s) x")
+            assert [(c.precision, c.scale) for c in cursor.description] == [(12, 2), (38, 18), (5, 1), (None, None)]
+            assert session.execute("SELECT amount FROM s UNION SELECT k FROM s").description[0].scale is None
             query = "SELECT format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = 's'::regclass"
             assert session.execute(query + " AND attname = 'amount'").fetchall() == [("numeric(12,2)",)]
 

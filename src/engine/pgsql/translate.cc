@@ -82,7 +82,8 @@ Translation Translator::run(const syntax::Query& root) {
     for (Field& item : whole.items) {
         const Type type = item.value.type;
         if (type == Type::regclass || type == Type::regtype || type == Type::regproc) item.value = as_text(item.value);
-        out.columns.push_back({item.name, type == Type::span ? Type::interval : item.value.type});
+        out.columns.push_back(
+            {item.name, type == Type::span ? Type::interval : item.value.type, item.value.shown_modifier()});
     }
     out.sql = whole.sql();
     // The engine wants as many arguments as the highest number that is left in the SQL.
@@ -148,7 +149,7 @@ void add_column(std::vector<Relation>& relations, std::string_view table, std::s
                 std::string_view column, std::string_view type) {
     if (relations.empty() || relations.back().name != table)
         relations.push_back({std::string(table), {}, kind == "stream"});
-    relations.back().columns.push_back({std::string(column), type_of_column(type)});
+    relations.back().columns.push_back({std::string(column), type_of_column(type), modifier_of_column(type)});
 }
 
 Translation translate(std::string_view text, const Session& session, std::span<const Parameter> parameters) {

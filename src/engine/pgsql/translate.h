@@ -19,6 +19,7 @@ namespace weir::pgsql {
 struct Column {
     std::string name;
     Type type = Type::text;
+    std::int32_t modifier = -1;  // as in pg_attribute.atttypmod
 };
 
 // A stream, table or view, or a table of `sys`.

@@ -1,6 +1,7 @@
 #include "pgsql/types.h"
 
 #include "base/ascii.h"
+#include "record/exact_number.h"
 
 namespace weir::pgsql {
 namespace {
@@ -93,6 +94,11 @@ std::string interval_in_words(std::string_view text) {
 std::int16_t size_of(Type type) {
     const TypeRow* row = find_type(type);
     return row != nullptr && row->type == type ? row->size : std::int16_t{-1};
+}
+
+std::int32_t modifier_of_column(std::string_view declared) {
+    const std::optional<record::DecimalType> digits = record::DecimalType::named(declared);
+    return digits && digits->precision != 0 ? digits->precision * 65536 + digits->scale + 4 : -1;
 }
 
 Type type_of_column(std::string_view declared) {

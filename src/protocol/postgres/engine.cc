@@ -61,7 +61,7 @@ class JobSink final : public query::ResultSink {
 std::vector<pgsql::Column> typed(const JobSink::Columns& columns) {
     std::vector<pgsql::Column> result;
     for (const query::QueryColumn& column : columns)
-        result.push_back({column.name, pgsql::type_of_column(column.type)});
+        result.push_back({column.name, pgsql::type_of_column(column.type), pgsql::modifier_of_column(column.type)});
     return result;
 }
 

@@ -221,7 +221,7 @@ void put_columns(std::string& out, std::span<const pgsql::Column> columns, const
         body.append(7, '\0');  // the end of the name, no table, and no place in one
         put32(body, static_cast<std::uint32_t>(columns[i].type));
         put16(body, pgsql::size_of(columns[i].type));
-        put32(body, -1);  // no modifier
+        put32(body, columns[i].modifier);
         put16(body, is_binary(binary, i) ? 1 : 0);
     }
     put_message(out, 'T', body);

@@ -195,7 +195,9 @@ Value Translator::cast(const Expr& expr, Scope& scope) {
     if (type == Type::numeric) {
         const std::string digits =
             numbers.empty() ? "" : concat("(", numbers[0], ", ", numbers.size() > 1 ? numbers[1] : "0", ")");
-        return made(concat("CAST(", value.sql, " AS NUMERIC", digits, ")"), type);
+        Value exact = made(concat("CAST(", value.sql, " AS NUMERIC", digits, ")"), type);
+        exact.modifier = modifier_of_column("DECIMAL" + digits);
+        return exact;
     }
     // Without a length, `char` has one character.
     if (numbers.empty() && type == Type::bpchar && expr.type->word != "bpchar" &&

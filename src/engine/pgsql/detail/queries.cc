@@ -52,7 +52,8 @@ std::string result_name(const syntax::Tree& tree, const Expr& whole, bool& is_we
 std::vector<Column> columns_of(const Selected& selected, const std::vector<std::string>& names) {
     std::vector<Column> columns;
     for (const Field& item : selected.items)
-        columns.push_back({columns.size() < names.size() ? names[columns.size()] : item.name, item.value.type});
+        columns.push_back({columns.size() < names.size() ? names[columns.size()] : item.name, item.value.type,
+                           item.value.shown_modifier()});
     return columns;
 }
 
@@ -152,8 +153,11 @@ Selected Translator::compound(const syntax::Query& query, Scope& scope, CommonTa
         for (const Selected& part : parts)
             values.push_back(part.items[column].value);
         unify(values);
+        const bool has_one_modifier =
+            std::ranges::count(values, values[0].modifier, &Value::modifier) == std::ssize(values);
         for (std::size_t i = 0; i < parts.size(); ++i) {
             parts[i].items[column].value = std::move(values[i]);
+            if (!has_one_modifier) parts[i].items[column].value.modifier = -1;
             parts[i].items[column].value.is_absent = false;
         }
     }

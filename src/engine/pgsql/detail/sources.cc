@@ -25,6 +25,10 @@ std::string_view without_schema(std::string_view name) {
                : name;
 }
 
+Value column_value(std::string sql, const Column& column) {
+    return {.sql = std::move(sql), .type = column.type, .modifier = column.modifier};
+}
+
 }  // namespace
 
 Source Translator::from(const std::vector<Table>& tables, Scope& scope) {
@@ -162,7 +166,7 @@ Source Translator::named_source(const Table& table, Scope& scope, const std::str
         if (common == at->with.end()) continue;
         Source out{common->printed, {}, common->is_empty};
         for (const Column& column : common->columns)
-            out.fields.push_back({"", column.name, made(concat(alias, ".c", out.fields.size()), column.type)});
+            out.fields.push_back({"", column.name, column_value(concat(alias, ".c", out.fields.size()), column)});
         return out;
     }
     if (std::optional<Source> catalog = catalog_source(without_database(table.name), alias)) return std::move(*catalog);
@@ -192,7 +196,7 @@ const Relation* Translator::stored_relation(const std::string& name, std::size_t
 std::vector<Field> Translator::fields_of(const Relation& relation, const std::string& alias) {
     std::vector<Field> fields;
     for (const Column& column : relation.columns)
-        fields.push_back({"", column.name, made(alias + "." + syntax::quoted_name(column.name), column.type)});
+        fields.push_back({"", column.name, column_value(alias + "." + syntax::quoted_name(column.name), column)});
     for (const auto& [name, type] : hidden_fields)
         if (relation.has_hidden_columns)
             fields.push_back({"", std::string(name), made(concat(alias, ".", name), type), false, true});

@@ -51,6 +51,9 @@ struct Value {
     std::optional<std::vector<Value>> elements = {};  // of an array that is written out
     std::string member = {};                          // of x ->> y: what scans read fast, but true is 1 there
     std::string argument_name = {};                   // it is no value, but the x of x => y. The next argument is y
+    std::int32_t modifier = -1;                       // of a numeric column or cast
+
+    std::int32_t shown_modifier() const { return type == Type::numeric ? modifier : -1; }
 };
 using Values = std::vector<Value>;
 
