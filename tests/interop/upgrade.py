@@ -47,6 +47,8 @@ SHARED_STATEMENTS = [
 # Only the new program knows these. They must wait for format 5.
 NEW_STATEMENTS = [
     "CREATE TABLE {}by_key FROM TOPIC {}typed",
+    "CREATE STREAM {}uuids (id UUID EXACT)",
+    "CREATE MATERIALIZED VIEW {}latest AS SELECT last(n ORDER BY price) AS n FROM {}typed",
     "CREATE STREAM {}ledger (amount DECIMAL(12, 2) EXACT)",
     "CREATE STREAM {}trades (at TIMESTAMP(6) EXACT)",
     "CREATE MATERIALIZED VIEW {}fifth AS SELECT count(*) AS n FROM {}typed SEMANTICS 5",
