@@ -226,16 +226,17 @@ query::ServerTable list_table(const std::vector<query::ServerTable>& others) {
 
 query::ServerTable archive_table(std::function<std::shared_ptr<const apply::ObjectMap>()> objects,
                                  cluster::ReadState cluster, ShardId shard) {
-    using Phase = shard::ArchiveState::Phase;
+    using ArchivePhase = shard::ArchiveState::Phase;
     const auto rows_now = [objects = std::move(objects), cluster = std::move(cluster), id = shard] {
         const auto present = objects();
         const auto history = apply::archive_history(*present);
         const auto reported = cluster().archive;
         shard::ArchiveState state = reported.value_or(shard::ArchiveState());
-        if (!reported && history) state = {.phase = Phase::retrying, .error = "the shard has no leader"};
-        if (apply::is_held(*present)) state = {Phase::held};
-        const bool uploads = reported && state.phase != Phase::off && state.phase != Phase::held;
-        return Rows{{number_value(id.value), text_or_null(history && state.phase != Phase::off ? history->id : ""),
+        if (!reported && history) state = {.phase = ArchivePhase::retrying, .error = "the shard has no leader"};
+        if (apply::is_held(*present)) state = {ArchivePhase::held};
+        const bool uploads = reported && state.phase != ArchivePhase::off && state.phase != ArchivePhase::held;
+        return Rows{{number_value(id.value),
+                     text_or_null(history && state.phase != ArchivePhase::off ? history->id : ""),
                      text_value(state.phase_name()), number_value(state.lag_ms, uploads), text_or_null(state.error)}};
     };
     return {"sys.archive",

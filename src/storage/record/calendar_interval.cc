@@ -13,7 +13,7 @@ namespace weir::record {
 namespace {
 
 constexpr std::int64_t interval_day_ms = 86'400'000, interval_month_ms = 30 * interval_day_ms;
-constexpr std::int64_t held_zero = 10'000'000'000'000'000;
+constexpr std::int64_t held_interval_zero = 10'000'000'000'000'000;
 constexpr std::size_t held_digits = 17;
 constexpr double held_months_max = 1e6, held_ms_max = 1e15;
 
@@ -28,7 +28,7 @@ std::optional<std::string> held_interval(double months, double ms) {
     if (!(std::abs(months) <= held_months_max && std::abs(ms) <= held_ms_max)) return std::nullopt;
     const auto whole = static_cast<std::int64_t>(months);
     const std::int64_t rest_ms = std::llround(ms + (months - std::trunc(months)) * interval_month_ms);
-    return concat(zero_padded(held_zero + whole * interval_month_ms + rest_ms, held_digits), " ", whole);
+    return concat(zero_padded(held_interval_zero + whole * interval_month_ms + rest_ms, held_digits), " ", whole);
 }
 
 std::optional<Interval> interval_of_held(std::string_view text) {
@@ -36,7 +36,7 @@ std::optional<Interval> interval_of_held(std::string_view text) {
     const auto length = number_from<std::int64_t>(text.substr(0, held_digits));
     const auto months = number_from<std::int32_t>(text.substr(held_digits + 1));
     if (!length || !months || std::abs(static_cast<double>(*months)) > held_months_max) return std::nullopt;
-    const std::int64_t ms = *length - held_zero - *months * interval_month_ms;
+    const std::int64_t ms = *length - held_interval_zero - *months * interval_month_ms;
     if (std::abs(static_cast<double>(ms)) > 2 * held_ms_max) return std::nullopt;
     return Interval{*months, ms};
 }

@@ -242,16 +242,16 @@ Status get_codes(WireReader& in, std::size_t count, Chunk& chunk) {
 }
 
 // Which rows have a value: `bits` is null if all or none do.
-struct Levels {
+struct PresentRows {
     std::size_t values = 0;
     const char* bits = nullptr;
 };
 
-Result<Levels> get_levels(WireReader& in, std::size_t rows) {
+Result<PresentRows> get_levels(WireReader& in, std::size_t rows) {
     WireReader run(in.bytes());
     const std::uint64_t head = read_varint(run);
-    if (head == rows << 1) return Levels{run.u8() != 0 ? rows : 0};
-    Levels levels{0, run.take((rows + 7) / 8).data()};
+    if (head == rows << 1) return PresentRows{run.u8() != 0 ? rows : 0};
+    PresentRows levels{0, run.take((rows + 7) / 8).data()};
     if (!run.ok() || head != ((rows + 7) / 8 << 1 | 1)) return broken_page("unknown definition levels");
     for (std::size_t row = 0; row < rows; ++row)
         levels.values += unpacked(levels.bits, row, 1);
@@ -309,7 +309,7 @@ Result<Chunk> read_pages(std::string_view bytes, Physical type, bool is_required
     }
     if (page.kind != data_page || static_cast<std::size_t>(page.count) != rows) return broken_page("other rows");
     WireReader in(page.body());
-    const Levels levels = is_required ? Levels{rows} : TRY(get_levels(in, rows));
+    const PresentRows levels = is_required ? PresentRows{rows} : TRY(get_levels(in, rows));
     const bool has_codes = page.encoding == static_cast<int>(Encoding::dictionary);
     if (has_codes) {
         TRY(get_codes(in, levels.values, chunk));
