@@ -71,9 +71,9 @@ def test_follow_stores_each_line_once():
     loses, lost = threading.Event(), []
 
     def proxy(request):
-        body, is_lost = request.rfile.read(int(request.headers["Content-Length"])), loses.is_set()
+        body, is_lost = request.rfile.read(int(request.headers["Content-Length"] or 0)), loses.is_set()
         try:
-            status, _, answer = server.request("POST", request.path, body, dict(request.headers))
+            status, _, answer = server.request(request.command, request.path, body, dict(request.headers))
         except (OSError, http.client.HTTPException):
             is_lost = True
         return lost.append(body) if is_lost else (status, answer)

@@ -121,6 +121,48 @@ export const dataPaths: Paths = {
       fails: [404, 409, 504],
     }),
   },
+  "/v1/streams/{stream}/proposal": {
+    post: events({
+      id: "proposeColumns",
+      summary: "Propose the columns for a file",
+      about: "The body is the file, or its first 4 MiB. Nothing is stored or created.",
+      role: "writer",
+      parameters: [
+        stream,
+        query("cut", "The body is only the beginning of the file.", flag()),
+        query("date_order", "How to read a date such as 3/5/2026.", choice(["", "dmy", "mdy"])),
+        query("each", "The path of the array that has the events, such as $.Records."),
+        query("types", "The body's first line is a JSON object with the SQL types of members, as /v1/unpack gives it.", flag()),
+        query("follow", "The file is a log that grows, so its events are kept for 30 days.", flag()),
+        query("text_column", "The name of one more TEXT column for the statement."),
+      ],
+      body: { ...json({ anyOf: [anyObject(), list(anyObject())] }), "application/x-ndjson": text(), "text/csv": text(), "application/octet-stream": bytes },
+      responses: ok(ref("Proposal")),
+    }),
+  },
+  "/v1/streams/{stream}/identity": {
+    get: events({
+      id: "getStreamIdentity",
+      summary: "Tell which cluster and which stream a name stands for",
+      about: "A sender that keeps a position compares them with the header Weir-Stream of its last response.",
+      role: "any",
+      parameters: [stream],
+      responses: ok(object({ cluster_id: text(), "stream_id?": text("Absent if there is no such stream."), "renamed?": flag("It got its name by SWAP or RENAME TO.") })),
+      fails: [404],
+    }),
+  },
+  "/v1/unpack": {
+    post: events({
+      id: "unpackFile",
+      summary: "Turn a Parquet file or an Excel workbook into text",
+      about: "The file and its rows can have 64 MiB each. Nothing is stored.",
+      role: "writer",
+      parameters: [query("sheet", "The sheet of a workbook. Without it, the first visible one that has values is read.")],
+      body: { "application/octet-stream": bytes },
+      responses: { 200: response("A line of JSON with content_type, sheets, notes and, for Parquet, types. Then the rows, in that content type.", { "text/plain": text() }) },
+      fails: [504],
+    }),
+  },
   "/v1/sql": {
     post: sql({
       id: "runStatement",

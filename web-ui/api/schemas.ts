@@ -30,6 +30,34 @@ const group = {
 };
 
 export const schemas: Record<string, Part> = {
+  Proposal: object({
+    rows: integer("How many were looked at."),
+    content_type: text("The type with which to send the file."),
+    "table?": object({ separator: text(), header: flag(), title_rows: integer(), leading_rows: list(text()) }),
+    "envelope?": text("The file is one object, and most of it is the array at this path."),
+    columns: list(
+      object({
+        label: text("Its header, or its member's name."),
+        "path?": text("Absent in a table without a header."),
+        name: text(),
+        type: text("The type of the proposed choice."),
+        declared: flag("The stream has a column for this path already."),
+        values: integer("Rows that have one."),
+        unique: flag(),
+        "max_future?": text("What MAX FUTURE it needs as the event time."),
+        first_values: list(text()),
+        first_dates: list(text(), "The first values in words, if they begin with a day or a month."),
+        choices: list(object({ type: text(), sql: text("The type with its FORMAT."), rejected: integer(), "first_rejected?": text() })),
+      }),
+    ),
+    "ambiguous_date?": text("A date whose own column does not show its order."),
+    "date_order?": choice(["dmy", "mdy"]),
+    "event_time?": text(),
+    "id?": text(),
+    retain: text(),
+    notes: list(text()),
+    "statement?": text("The CREATE STREAM. It is absent until the order of dates is known."),
+  }),
   Problem: object(
     {
       type: text(),

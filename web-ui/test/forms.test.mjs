@@ -71,6 +71,7 @@ test("a file whose rows do not fit stores nothing until it is sent again; an exi
   await choose("Type of column2", "Number");
   await choose("Keep the rows", "for 30 days");
   await shows('"order" REAL');
+  await page.getByText("1 of 3 values would not fit, such as none").waitFor();
   await click("Send");
   await page.getByText("Nothing was stored: 1 of 3 rows would be rejected.").waitFor();
   assert.equal((await node.ask("/v1/streams/stock")).status, 404);
@@ -85,6 +86,35 @@ test("a file whose rows do not fit stores nothing until it is sent again; an exi
   await page.getByText("The rows are deleted 30 days after this upload").waitFor();
   await page.getByText("Dry run: 1 event would be stored.").waitFor();
   await looks(page, "upload");
+  await end();
+});
+
+test("a Parquet file, an envelope and a budget with future months are loaded", async () => {
+  const { page, click, choose, upload, shows, closed, end } = await visitor("/s/");
+  await upload("orders.parquet", fs.readFileSync(new URL("../../tests/system/files/dictionary.parquet", import.meta.url)));
+  await shows("price DECIMAL(22, 2)");
+  await shows("DEDUP KEY (order_id)");
+  await page.getByText("NaN or infinity is stored as null").waitFor();
+  await looks(page, "upload-parquet");
+  await click("Send");
+  await closed();
+  assert.deepEqual(await rows("SELECT count(*), max(to_city) FROM orders"), [[3, "Köln"]]);
+
+  await page.goto(`${node.url}/s/`);
+  await upload("trail.json", JSON.stringify({ Records: [{ name: "Get" }, { name: "Put" }] }));
+  await click("Send 2 events");
+  await closed();
+
+  await page.goto(`${node.url}/s/`);
+  await upload("budget.csv", "Month,Cost\n2020-01-01,$-\n2999-01-01,$(5.00)\n");
+  await shows("MAX FUTURE");
+  await looks(page, "upload-future");
+  await choose("Time column", "None: the time of the upload");
+  await page.getByText("MAX FUTURE").first().waitFor({ state: "detached" });
+  await choose("Time column", "Month");
+  await click("Send");
+  await closed();
+  assert.deepEqual(await rows("SELECT count(*), sum(cost) FROM budget"), [[2, -5]]);
   await end();
 });
 

@@ -115,19 +115,6 @@ test("an axis has one scale, and its currency in front", () => {
   assert.equal(format.withUnit(15_000, "€"), "€ 15 k");
 });
 
-test("a file's first rows propose its header, its types and the order of its dates", async () => {
-  const [file, columns] = [await load("stream/file.ts"), await load("stream/columns.ts")];
-  const proposed = (text) => {
-    const { rows } = file.csvOf(text, false);
-    return file.csvColumns(rows, file.headerOf(rows)).map((c) => `${c.label} ${c.type}`).join(", ");
-  };
-  assert.equal(proposed("Report\n\nday;sum;zip\n01.02.26;1.234,50 €;007\n02.02.26;(5 €);120\n03.02.26;;1\nTotal;1.229,50 €;\n"), "day TIMESTAMP, sum REAL FORMAT 'money', zip TEXT");
-  assert.equal(proposed("sep=|\nname|2024|2025\na, b|5%|1,5\n"), "name TEXT, 2024 REAL FORMAT 'percent', 2025 REAL");
-  assert.equal(proposed("10.0.0.1,2026-01-31 10:00,true\n"), "column1 TEXT, column2 TIMESTAMP, column3 BOOLEAN");
-  assert.deepEqual([["1/2/2026"], ["1/2/2026", "13/2/2026"], ["2/13/26"], ["1.2.2026"], ["13/13/2026"]].map((dates) => columns.ordersOf(dates).join()), ["dmy,mdy", "dmy", "mdy", "dmy", ""]);
-  assert.equal(columns.timeFormat(["", "3/5/26 1:05 PM"], "mdy"), "%m/%d/%y %I:%M %p");
-});
-
 test("only a tile's own parameters are bound, and only a plain range follows the dashboard", async () => {
   const { bound, followingRange } = await load("dashboard/parameters.ts");
   assert.deepEqual(bound(`SELECT :a, ':a', x::a, ":a", :b -- :c`, new Map([["a", "'"], ["b", null]])), { query: `SELECT ?1, ':a', x::a, ":a", ?2 -- :c`, params: ["'", null] });
@@ -161,9 +148,7 @@ test("hits are the texts that the filter searches for, and a link cannot make th
   for (const pattern of ["(a+)+$", "a*a*a*b", "\\s+\\s+x", "a\\s+\\s+x", "[", "\\"]) assert.equal(hitsOf([`regexp_like(m, '${pattern}', 'i')`]), undefined, pattern);
 });
 
-test("a file proposes its stream's name, and tells which columns are left out", async () => {
-  const [{ streamNameOf, leftOut }, { typeOfTexts }] = [await load("stream/file.ts"), await load("stream/columns.ts")];
+test("a file proposes its stream's name", async () => {
+  const { streamNameOf } = await load("stream/file.ts");
   assert.deepEqual(["Sales (1).csv", "Umsätze.csv", "2026 Q1.csv", "Продажи.csv"].map(streamNameOf), ["sales_1", "umsatze", "upload_2026_q1", "upload"]);
-  assert.deepEqual(leftOut([["a", "a", "", ""], ["1", "2", "3", ""]], 0), [1, 2]);
-  assert.equal(typeOfTexts(["(12.50)", "1,200.00"]), "REAL FORMAT 'money'");
 });

@@ -20,7 +20,7 @@ constexpr std::size_t rows_piece_bytes = 64 * limits::kib, json_row_bytes_max = 
 struct SchemaNode {
     const Footer::Column* field = nullptr;
     std::string member;  // its name as a JSON string, and a colon
-    detail::Levels levels;
+    detail::ValueLevels levels;
     std::vector<std::size_t> children;
     std::size_t first_column = 0, end_column = 0;  // of those below it
     std::int64_t nonfinite = 0;                    // values that became null

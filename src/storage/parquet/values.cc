@@ -18,7 +18,7 @@ Status read_rows(const Source& source, const Footer& footer,
         std::size_t held_bytes = 0;
         std::deque<detail::ColumnValues> columns;
         for (std::size_t c = 0; c < values.size(); c++) {
-            const detail::Levels most{footer.columns[c].is_required ? 0U : 1U, 0};
+            const detail::ValueLevels most{footer.columns[c].is_required ? 0U : 1U, 0};
             columns.emplace_back(source, footer.columns[c], group.chunks[c], most, held_bytes);
         }
         for (std::size_t row = 0; row < group.rows; row++) {

@@ -93,7 +93,7 @@ export function SourceDialog({ connections: all, ...rest }: Props) {
         <div class="fields">
           <Select label="Connection" name="connection" of={optionsOf(connections)} />
           <Field label={target} name="target" placeholder={example} />
-          {target === "Files" && <Select label="Format" name="format" of={[["", "by the file's name"], "CSV", "NDJSON", ["COMBINED", "access log"], ["RAW", "lines of text"]]} />}
+          {target === "Files" && <Select label="Format" name="format" of={[["", "by the file's name"], "CSV", "NDJSON", ["COMBINED", "access log"], ["RAW", "lines of text"], ["PARQUET", "Parquet"], ["XLSX", "Excel workbook"]]} />}
           {kind === "kafka" && <Select label="Begin with" name="start" of={starts} />}
         </div>
         {kind === "folder" && <Check label="Follow files that grow, such as logs" name="follow" />}

@@ -70,7 +70,7 @@ export default function StreamPage({ rest }: PageProps) {
     <>
       {name ? <Stream key={`${name} ${sent.value}`} name={name} rest={rest} chooser={chooser} /> : (
         <Empty title="Upload a file" icon="send" first>
-          <p>Drop a CSV, JSON or NDJSON file here. You see its first rows and a dry run before anything is stored.</p>
+          <p>Drop a CSV, Excel, JSON or Parquet file here. You see its first rows and a dry run before anything is stored.</p>
           {chooser}
         </Empty>
       )}

@@ -1,7 +1,10 @@
 // The fields that choose a name and a type for each column, beside its first values, and the SQL that they stand for.
+import * as f from "../format.ts";
 import { place } from "../prefs.ts";
+import { ident } from "../sql/ident.ts";
 import { Field, type Fields, need, Select } from "../ui/form.tsx";
-import { type Candidate, columnSql, dateInWords, type DateOrder, localTimes, namesOf, ordersOf, present, types } from "./columns.ts";
+import { type Candidate, type Choice, type Proposal, types } from "./columns.ts";
+import { literal } from "./fields.ts";
 
 const valuesShown = 3;
 
@@ -9,31 +12,38 @@ const valuesShown = 3;
 const idOf = (what: string, c: Candidate) => `${what} ${c.path ?? c.label}`;
 export const nameNow = (field: Fields, c: Candidate) => field(idOf("name", c));
 export const typeNow = (field: Fields, c: Candidate) => field(idOf("type", c));
-const datesOf = (field: Fields, all: Candidate[]) => all.filter((c) => typeNow(field, c) === "TIMESTAMP").flatMap((c) => localTimes(c.values));
+const choiceNow = (field: Fields, c: Candidate) => c.choices.find((choice) => choice.type === typeNow(field, c));
+const labelOf = ({ type }: Choice) => types.find(([id]) => id === type)?.[1] ?? (type === "DECIMAL" ? "Exact number" : type);
+const openDate = (proposal: Proposal, field: Fields) => (proposal.columns.some((c) => typeNow(field, c) === "TIMESTAMP") ? proposal.ambiguous_date : undefined);
 
-// `taken`: names that the stream has already.
-export function ColumnFields({ all, taken = [], field }: { all: Candidate[]; taken?: string[]; field: Fields }) {
-  const names = namesOf(all, taken);
-  const dates = datesOf(field, all);
-  const orders = ordersOf(dates);
-  const order = field("order") as DateOrder | "";
+function Values({ of, choice }: { of: Candidate; choice: Choice | undefined }) {
+  const shown = choice?.type === "TIMESTAMP" && of.first_dates.length > 0 ? of.first_dates : of.first_values.filter(Boolean);
+  return (
+    <span>
+      <span class="mono dim">{shown.slice(0, valuesShown).map((v) => v.slice(0, 40)).join(" · ") || (of.values > 0 ? "empty in the first rows" : "no values")}</span>
+      {choice?.first_rejected !== undefined && <small class="misfit">{f.full(choice.rejected)} of {f.full(of.values, "values")} would not fit, such as <code>{choice.first_rejected.slice(0, 40)}</code></small>}
+    </span>
+  );
+}
+
+// `all`: those of the proposal's columns that are offered.
+export function ColumnFields({ proposal, all, field }: { proposal: Proposal; all: Candidate[]; field: Fields }) {
   const here = place.value || Intl.DateTimeFormat().resolvedOptions().timeZone;
-  const shown = (c: Candidate) => present(c.values).slice(0, valuesShown).map((v) => (order && typeNow(field, c) === "TIMESTAMP" ? dateInWords(v, order) : v.slice(0, 40)));
   return (
     <>
       <div class="form-rows" role="group" aria-label="Columns">
         <div aria-hidden="true"><span>Column</span><span>Type</span><span>First values</span></div>
-        {all.map((c, i) => (
+        {all.map((c) => (
           <div key={idOf("row", c)}>
-            <Field isBare label={`Name of ${c.label}`} name={idOf("name", c)} value={names[i]} />
-            <Select isBare label={`Type of ${c.label}`} name={idOf("type", c)} value={c.type} of={c.path ? [...types, ["", "Not a column"]] : types} />
-            <span class="mono dim">{shown(c).join(" · ") || "no values"}</span>
+            <Field isBare label={`Name of ${c.label}`} name={idOf("name", c)} value={c.name} />
+            <Select isBare label={`Type of ${c.label}`} name={idOf("type", c)} value={c.type} of={[...c.choices.map((choice) => [choice.type, labelOf(choice)] as const), ...(c.path ? [["", "Not a column"] as const] : [])]} />
+            <Values of={c} choice={choiceNow(field, c)} />
           </div>
         ))}
       </div>
       {all.some((c) => typeNow(field, c).startsWith("TIMESTAMP")) && (
         <div class="fields">
-          {dates.length > 0 && <Select label="Date order" name="order" value={orders.length === 1 ? orders[0] : ""} of={[["", "Choose"], ["dmy", "Day first"], ["mdy", "Month first"]]} />}
+          {openDate(proposal, field) && <Select label="Date order" name="order" value={proposal.date_order} of={[["", "Choose"], ["dmy", "Day first"], ["mdy", "Month first"]]} />}
           <Select label="Time zone of times without one" name="zone" of={[["", "UTC"], ...(here === "UTC" ? [] : [here])]} />
         </div>
       )}
@@ -41,18 +51,17 @@ export function ColumnFields({ all, taken = [], field }: { all: Candidate[]; tak
   );
 }
 
-const folded = (name: string) => name.toLowerCase().replace(/[ _]/g, "");
-
-export function columnsSql(all: Candidate[], field: Fields): string[] {
-  const chosen = all.filter((c) => typeNow(field, c));
-  const [date] = datesOf(field, all);
+export function columnsSql(proposal: Proposal, all: Candidate[], field: Fields): string[] {
+  const chosen = all.filter((c) => choiceNow(field, c));
+  const date = openDate(proposal, field);
   need(chosen.length > 0, "Choose a type for at least one column.");
-  need(!date || field("order"), `Choose the date order: does ${date} begin with the day or the month?`);
+  need(!date || proposal.date_order === field("order"), `Choose the date order: does ${date} begin with the day or the month?`);
   return chosen.map((c) => {
     const name = nameNow(field, c);
     need(name, `Enter a name for ${c.label}.`);
     // The server gives a header to the column of that name, whatever the column reads.
-    need(folded(name) === folded(c.label) || !all.some((other) => other.path && folded(other.label) === folded(name)), `${name} is the name of another field. Choose another name for ${c.label}.`);
-    return columnSql(c, name, typeNow(field, c), field("order") as DateOrder, field("zone"));
+    need(!all.some((other) => other !== c && other.path && other.label === name), `${name} is the name of another field. Choose another name for ${c.label}.`);
+    const zone = typeNow(field, c).startsWith("TIMESTAMP") && field("zone");
+    return [ident(name), choiceNow(field, c)!.sql, zone && `ZONE ${literal(zone)}`, c.path && c.path !== `$.${name}` && `FROM ${literal(c.path)}`].filter(Boolean).join(" ");
   });
 }

@@ -1,13 +1,12 @@
 // Dialogs that propose a statement from the newest events: "Count by" and "Declare columns".
-import { useMemo } from "preact/hooks";
-import { ident } from "../api.ts";
+import { ident, useResource } from "../api.ts";
 import { full } from "../format.ts";
 import { go, viewPath } from "../router.tsx";
 import { Field as TextField, need, Select, SqlDialog, useFields } from "../ui/form.tsx";
 import type { StreamInfo } from "./about.tsx";
 import { ColumnFields, columnsSql } from "./columns-form.tsx";
 import type { Field } from "./fields.ts";
-import { jsonColumns } from "./file.ts";
+import { proposalFor, sentenceOf } from "./file.ts";
 import { chips, whereOf } from "./scope.ts";
 import { type Measure, viewName, viewSql } from "./statements.ts";
 
@@ -30,15 +29,18 @@ export function CountBy({ stream, by, measure, onClose }: { stream: string; by: 
 
 export function Declare({ info, sample, done, onClose }: { info: StreamInfo; sample: string[]; done: () => void; onClose: () => void }) {
   const field = useFields();
-  const all = useMemo(() => jsonColumns(sample).filter((c) => !info.columns.some((has) => has.path === c.path)), []);
+  const proposed = useResource((signal) => proposalFor(info.name, { rows: new Blob([sample.join("\n")]), sheets: [], notes: [] }, { order: field("order") }, signal));
+  const proposal = proposed.data.value;
+  const all = proposal?.columns.filter((c) => !c.declared) ?? [];
   const write = () => {
+    need(proposal, proposed.error.value ? sentenceOf(proposed.error.value) : "Reading the events …");
     need(all.length > 0, "Every member of these events has a column already.");
-    return [`ALTER STREAM ${ident(info.name)}\n  ${columnsSql(all, field).map((column) => `ADD COLUMN ${column}`).join(",\n  ")}`];
+    return [`ALTER STREAM ${ident(info.name)}\n  ${columnsSql(proposal, all, field).map((column) => `ADD COLUMN ${column}`).join(",\n  ")}`];
   };
   return (
     <SqlDialog title="Declare columns" verb="Add the columns" fields={field} write={write} done={done} close={onClose}>
       <p>These columns fit the newest {full(sample.length, "events")}. They read the stored events too. Senders notice nothing: a value that does not fit is NULL.</p>
-      {all.length > 0 && <ColumnFields all={all} taken={info.columns.map((c) => c.name)} field={field} />}
+      {proposal && all.length > 0 && <ColumnFields proposal={proposal} all={all} field={field} />}
     </SqlDialog>
   );
 }

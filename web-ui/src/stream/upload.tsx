@@ -6,16 +6,13 @@ import * as f from "../format.ts";
 import { may } from "../me.ts";
 import { go, streamPath } from "../router.tsx";
 import { say } from "../say.ts";
-import { Dialog } from "../ui/dialog.tsx";
 import { Check, type Fields, FormDialog, Select, useFields } from "../ui/form.tsx";
 import { Status, Wide } from "../ui/values.tsx";
 import type { StreamInfo } from "./about.tsx";
 import { retentions } from "./alter.tsx";
 import { ColumnFields, columnsSql, nameNow, typeNow } from "./columns-form.tsx";
-import { type Candidate, present } from "./columns.ts";
-import { type Beginning, beginningOf, csvColumns, headerOf, jsonColumns, leftOut, streamNameOf, titleRowsMost } from "./file.ts";
-
-const rowsShown = 5;
+import type { Candidate, Proposal } from "./columns.ts";
+import { mediaType, proposalFor, sentenceOf, sourceOf, streamNameOf } from "./file.ts";
 
 interface Outcome {
   accepted: number;
@@ -34,23 +31,12 @@ interface Props {
 const total = (o: Outcome) => o.accepted + o.duplicates + o.rejected;
 const counts = (o: Outcome) => [o.duplicates > 0 && f.full(o.duplicates, "duplicates"), o.rejected > 0 && `${f.full(o.rejected)} rejected`].filter(Boolean).map((part) => `, ${part}`).join("");
 
-export function Upload(props: Props) {
-  const beginning = useResource(() => beginningOf(props.file));
-  const title = `Send ${props.file.name}${props.stream && ` to ${props.stream}`}`;
-  if (beginning.error.value) return <Dialog title={title} onClose={props.onClose}><div class="form"><p class="status err" role="alert">{beginning.error.value.detail}</p></div></Dialog>;
-  return beginning.data.value ? <Form {...props} title={title} beginning={beginning.data.value} /> : null;
-}
-
-function streamSql(name: string, all: Candidate[], field: Fields): string {
-  const time = all.find((c) => c.label === field("time"));
-  const lines = [...columnsSql(all, field), ...(time ? [`EVENT TIME ${ident(nameNow(field, time))}`] : [])];
+function streamSql(name: string, proposal: Proposal, field: Fields): string {
+  const [time, id] = ["time", "id"].map((what) => proposal.columns.find((c) => c.label === field(what)));
+  const lines = columnsSql(proposal, proposal.columns, field);
+  if (time) lines.push(`EVENT TIME ${ident(nameNow(field, time))}${time.max_future ? ` MAX FUTURE ${time.max_future}` : ""}`);
+  if (id) lines.push(`DEDUP KEY (${ident(nameNow(field, id))}) WITHIN ${field("retain") === "1d" ? "1d" : "7d"}`);
   return `CREATE STREAM ${ident(name)} (\n  ${lines.join(",\n  ")}\n) PARTITIONS 1 RETAIN ${field("retain")}`;
-}
-
-// A header of "" leaves the layout to the server.
-function mediaType(beginning: Beginning, header: string): string {
-  if (beginning.type !== "text/csv" || header === "") return beginning.type;
-  return `text/csv; separator="${beginning.separator.replace("\t", "tab")}"; ${header === "-1" ? "header=absent" : `header=present; title-rows=${header}`}`;
 }
 
 function expiry(retain: string): string {
@@ -58,24 +44,27 @@ function expiry(retain: string): string {
   return ms ? `The rows are deleted ${f.period(ms)} after this upload, whatever dates they have.` : "The rows do not expire.";
 }
 
-function Form({ file, stream, title, beginning, onClose, onSent }: Props & { title: string; beginning: Beginning }) {
+export function Upload({ file, stream, onClose, onSent }: Props) {
   const field = useFields();
   const name = useSignal(stream || streamNameOf(file.name));
   const path = () => `/v1/streams/${encodeURIComponent(name.value)}`;
   const existing = useResource((signal) => get<StreamInfo>(path(), { signal }).catch((e: Problem) => (e.status === 404 ? "new" as const : Promise.reject(e))));
   const info = existing.error.value ? undefined : existing.data.value;
   const isDeclaring = field("declare") !== "";
-  const rows = beginning.type === "text/csv" ? beginning.rows : undefined;
-  const found = useMemo(() => headerOf(rows ?? []), []);
-  const header = Number(field("header") || found);
-  const all = useMemo(() => (beginning.type === "text/csv" ? csvColumns(beginning.rows, header) : jsonColumns(beginning.events)), [header]);
-  const lost = useMemo(() => leftOut(rows ?? [], header), [header]);
-  const type = () => mediaType(beginning, field("header"));
-  const dryRun = () => sendEvents<Outcome>(`${path()}/events?dry_run=true`, file, type());
+  const source = useResource((signal) => sourceOf(file, field("sheet"), signal));
+  const proposed = useResource((signal) => source.data.value && proposalFor(name.value, source.data.value, { header: field("header"), order: field("order"), each: field("each") }, signal));
+  const proposal = proposed.data.value;
+  const all = proposal?.columns ?? [];
+  const isReading = source.loading.value || proposed.loading.value;
+  const failure = source.error.value ?? proposed.error.value;
+  // The server refuses a table without a header unless it is told so.
+  const type = () => mediaType(source.data.value!, proposed.data.value!.content_type, field("header") || (proposed.data.value!.table?.header === false ? "-1" : ""));
+  const events = (query: string) => `${path()}/events?${query}${field("each") && `&each=${encodeURIComponent(field("each"))}`}`;
+  const dryRun = () => sendEvents<Outcome>(events("dry_run=true"), source.data.value!.rows, type());
   // A stream that is still to be declared cannot be tried yet.
-  const tried = useResource(() => (existing.data.value || existing.error.value) && !field("declare") ? dryRun() : undefined);
+  const tried = useResource(() => (proposed.data.value && (existing.data.value || existing.error.value) && !field("declare") ? dryRun() : undefined));
   const dry = isDeclaring || tried.error.value || tried.loading.value ? undefined : tried.data.value;
-  const write = () => (isDeclaring ? [streamSql(name.value, all, field)] : []);
+  const write = () => (isDeclaring && proposal && !failure ? [streamSql(name.value, proposal, field)] : []);
 
   const created = useRef(""); // the statement, while the file may not have arrived
   const warned = useSignal(""); // the statement whose rejections the user has seen
@@ -98,30 +87,40 @@ function Form({ file, stream, title, beginning, onClose, onSent }: Props & { tit
   const idempotencyKey = useMemo(() => crypto.getRandomValues(new Uint32Array(4)).join("-"), [name.value]);
   const send = async (_: Fields, [statement]: string[]) => {
     if (statement && statement !== created.current) await declare(statement);
-    const sent = await sendEvents<Outcome>(`${path()}/events`, file, type(), idempotencyKey);
+    const sent = await sendEvents<Outcome>(events(""), source.data.value!.rows, type(), idempotencyKey);
     say(`Stored ${f.full(sent.accepted, "events")}${counts(sent)}`);
     go(streamPath(name.value));
     onSent();
   };
 
   const times = all.filter((c) => typeNow(field, c).startsWith("TIMESTAMP"));
-  const headers = (rows ?? []).slice(0, titleRowsMost).flatMap((row, i) => (present(row).length > 0 ? [[String(i), `Row ${i + 1}: ${row.join(", ").slice(0, 60)}`] as const] : []));
+  const ids = all.filter((c) => c.unique && /^(TEXT|INTEGER)$/.test(typeNow(field, c)));
+  const labelOf = (column: string | undefined, among: Candidate[]) => among.find((c) => c.name === column)?.label;
+  const future = times.find((c) => c.label === field("time"))?.max_future;
+  const headers = proposal?.table?.leading_rows.flatMap((row, i) => (row ? [[String(i), `Row ${i + 1}: ${row}`] as const] : []));
+  const found = proposal?.table?.header ? `row ${proposal.table.title_rows + 1}` : "there is none";
+  const sheets = useMemo(() => source.data.value?.sheets ?? [], [source.data.value === undefined]); // in the order of the first response
   return (
-    <FormDialog title={title} verb={dry ? `Send ${f.full(total(dry), "events")}` : "Send"} fields={field} write={write} isReady={!existing.loading.value && (isDeclaring || Boolean(dry?.accepted))} submit={send} close={onClose}>
+    <FormDialog title={`Send ${file.name}${stream && ` to ${stream}`}`} verb={dry ? `Send ${f.full(total(dry), "events")}` : "Send"} fields={field} write={write} isReady={!existing.loading.value && !isReading && !failure && (isDeclaring || Boolean(dry?.accepted))} submit={send} close={onClose}>
       <div class="fields">
         {!stream && <label>Stream<input type="text" spellcheck={false} defaultValue={name.value} onChange={(e) => (name.value = e.currentTarget.value.trim() || name.value)} /></label>}
-        {rows && <Select label="Header" name="header" value={isDeclaring ? found : ""} of={[...(isDeclaring ? [] : [["", "Detect it"] as const]), ...headers, ["-1", "There is none"]]} />}
+        {sheets.length > 1 && <Select label="Sheet" name="sheet" of={sheets.map((sheet, i) => [i === 0 ? "" : sheet, sheet] as const)} />}
+        {headers && <Select label="Header" name="header" of={[["", field("header") ? "Detect it" : `Detected: ${found}`], ...headers, ["-1", "There is none"]]} />}
+        {proposal?.envelope && <Select label="Events" name="each" of={[[proposal.envelope, `Each element of ${proposal.envelope.slice(2)}`], ["", "The whole file is one"]]} />}
       </div>
-      {info === "new" && may("admin") && <Check label="Declare the columns of this new stream" name="declare" isOn={rows !== undefined} />}
-      {isDeclaring ? (
+      {proposal && info === "new" && may("admin") && <Check label="Declare the columns of this new stream" name="declare" isOn={Boolean(proposal.table ?? source.data.value?.types)} />}
+      {source.data.value?.notes.map((note) => <Status key={note} tone="warn">{sentenceOf(note)}</Status>)}
+      {failure ? <p class="status err" role="alert">{sentenceOf(failure)}</p> : !proposal ? <p class="dim" role="status">Reading the file …</p> : isDeclaring ? (
         <>
-          <ColumnFields all={all} field={field} />
-          {lost.length > 0 && <Status tone="warn">These columns have no name or a repeated one, and are not stored: {lost.map((i) => i + 1).join(", ")}. To keep them, rename them in the file.</Status>}
+          <ColumnFields proposal={proposal} all={all} field={field} />
+          {proposal.notes.map((note) => <Status key={note} tone="warn">{sentenceOf(note)}</Status>)}
           <div class="fields">
-            <Select label="Time column" name="time" value={times.find((c) => present(c.values).length === c.values.length)?.label} of={[["", "None: the time of the upload"], ...times.map((c) => c.label)]} />
-            <Select label="Keep the rows" name="retain" value="FOREVER" of={retentions} />
+            <Select label="Time column" name="time" value={labelOf(proposal.event_time, times)} of={[["", "None: the time of the upload"], ...times.map((c) => c.label)]} />
+            {ids.length > 0 && <Select label="Id column" name="id" value={labelOf(proposal.id, ids)} of={[["", "None: keep every row"], ...ids.map((c) => c.label)]} />}
+            <Select label="Keep the rows" name="retain" value={proposal.retain} of={retentions} />
           </div>
-          <p class="dim">{expiry(field("retain"))} All of them are checked before any is stored.</p>
+          {future && <Status tone="warn">{field("time")} has times in the future, so the stream gets MAX FUTURE {future}. If they are plans and not events, choose no time column.</Status>}
+          <p class="dim">{expiry(field("retain"))} {field("id") && "A row whose id was stored shortly before is dropped as a duplicate. "}All rows are checked before any is stored.</p>
         </>
       ) : (
         <div class="upload stack">
@@ -138,8 +137,8 @@ function Form({ file, stream, title, beginning, onClose, onSent }: Props & { tit
 const FirstRows = ({ all }: { all: Candidate[] }) => all.length === 0 ? null : (
   <Wide name="The first rows">
     <table class="table">
-      <thead><tr>{all.map((c, i) => <th key={i}>{c.label || "(no name)"}</th>)}</tr></thead>
-      <tbody>{all[0]!.values.slice(0, rowsShown).map((_, r) => <tr key={r}>{all.map((c, i) => <td key={i} class="mono">{c.values[r]!.slice(0, 80)}</td>)}</tr>)}</tbody>
+      <thead><tr>{all.map((c, i) => <th key={i}>{c.label}</th>)}</tr></thead>
+      <tbody>{Array.from({ length: Math.max(...all.map((c) => c.first_values.length)) }, (_, r) => <tr key={r}>{all.map((c, i) => <td key={i} class="mono">{c.first_values[r]}</td>)}</tr>)}</tbody>
     </table>
   </Wide>
 );

@@ -47,7 +47,7 @@ function FirstRun({ first, onDone }: { first: { name: string } | undefined; onDo
       )}
       <h2>Or</h2>
       <ul class="first-more">
-        {may("write") && <li><Link to="/s/" class="button">Upload a file</Link> <span class="dim">sends CSV or JSON from this browser</span></li>}
+        {may("write") && <li><Link to="/s/" class="button">Upload a file</Link> <span class="dim">sends CSV, Excel, JSON or Parquet from this browser</span></li>}
         <li><code>weir demo</code> <span class="dim">starts a second server with live traffic from a sample web shop</span></li>
         <li><code>{cliOf("produce test events.ndjson")}</code> <span class="dim">sends a file with one JSON object per line</span></li>
         <li><code>{cliOf("sql \"CREATE STREAM orders (order_id TEXT, total REAL, DEDUP KEY (order_id) WITHIN 7d)\"")}</code> <span class="dim">declares a schema before the first event</span></li>

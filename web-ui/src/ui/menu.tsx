@@ -20,7 +20,7 @@ interface Entry {
   to: string;
 }
 
-const upload: Entry = { label: "Upload a file", about: "send CSV or JSON to a stream", to: "/s/" };
+const upload: Entry = { label: "Upload a file", about: "send CSV, Excel, JSON or Parquet to a stream", to: "/s/" };
 
 export function Palette() {
   const text = useSignal("");

@@ -56,8 +56,10 @@ Status check_endpoint(const Change& said, Kind kind) {
     if (!has_files(kind))
         return said.format.empty() && said.every_ms == 0 ? Status()
                                                          : invalid_connector("FORMAT and EVERY are only for files");
-    if (said.is_source && !is_format({"ndjson", "csv", "combined", "raw"}))
-        return invalid_connector("a source reads the formats NDJSON, CSV, COMBINED and RAW");
+    if (said.is_source && !is_format({"ndjson", "csv", "combined", "raw", "parquet", "xlsx"}))
+        return invalid_connector("a source reads the formats NDJSON, CSV, COMBINED, RAW, PARQUET and XLSX");
+    if (said.follows && (said.format == "parquet" || said.format == "xlsx"))
+        return invalid_connector("FOLLOW is for text that grows, and not for PARQUET or XLSX");
     if (!said.is_source && !is_format({"parquet", "ndjson", "iceberg"}))
         return invalid_connector("a sink writes the formats PARQUET, NDJSON and ICEBERG");
     if (said.is_source && said.from != Change::From::unsaid)
@@ -187,6 +189,8 @@ Result<Kind> kind_of_endpoint(const Parts& parts, const Change& said) {
 Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, const Change& said) {
     const Kind kind = TRY(kind_of_endpoint(parts, said));
     if (said.follows) TRY(require_format(parts.catalog.snapshot()->format, Format::v4, "FOLLOW"));
+    if (said.is_source && (said.format == "parquet" || said.format == "xlsx"))
+        TRY(require_format(parts.catalog.snapshot()->format, Format::v5, "a source with FORMAT PARQUET or XLSX"));
     Definition definition;
     definition.said = said;
     definition.id = catalog::random_id();

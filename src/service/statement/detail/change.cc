@@ -10,6 +10,7 @@
 #include "statement/detail/plain_views.h"
 #include "statement/detail/replacing.h"
 #include "statement/detail/run.h"
+#include "statement/detail/stored_members.h"
 #include "statement/detail/untyped_columns.h"
 #include "statement/freshness.h"
 #include "statement/other_shards.h"
@@ -350,6 +351,7 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     if (outcome.has_changed && !alter.changes.empty())
         warnings = warnings_of_unread_values(run, alter, outcome.summary.value().applied_index);
     if (outcome.summary) outcome.summary.value().warnings = std::move(warnings);
+    warn_of_stored_members(run, alter, outcome);
     return outcome;
 }
 

@@ -127,7 +127,7 @@ Error ColumnValues::damaged() const {
             "the Parquet column " + column_.name + " is damaged, or has an encoding that is not supported"};
 }
 
-Result<Levels> ColumnValues::peek() {
+Result<ValueLevels> ColumnValues::peek() {
     if (peeked_) return *peeked_;
     while (left_ <= 0)
         TRY(read_page());
@@ -135,11 +135,11 @@ Result<Levels> ColumnValues::peek() {
     const std::optional<std::uint32_t> definition = most_.definition == 0 ? 0 : definitions_.next();
     const std::optional<std::uint32_t> repetition = most_.repetition == 0 ? 0 : repetitions_.next();
     if (!definition || !repetition || *definition > most_.definition) return damaged();
-    return peeked_.emplace(Levels{*definition, *repetition});
+    return peeked_.emplace(ValueLevels{*definition, *repetition});
 }
 
 Result<PlainValue> ColumnValues::next() {
-    const Levels levels = TRY(peek());
+    const ValueLevels levels = TRY(peek());
     peeked_.reset();
     taken_++;
     if (levels.definition < most_.definition) return PlainValue();

@@ -19,7 +19,7 @@ namespace weir::parquet::detail {
 
 // Where a value stands in a nested row: how many of the optional and repeated fields above it are present, and in which
 // of the repeated ones it begins a new element.
-struct Levels {
+struct ValueLevels {
     std::uint32_t definition = 0, repetition = 0;
 };
 
@@ -44,7 +44,7 @@ class ColumnValues {
   public:
     // `most`: the levels of the column itself. `held_bytes` counts the pages of all columns that are read together.
     // All arguments must outlive it, and it must not move.
-    ColumnValues(const Source& source, const Footer::Column& column, const Footer::StoredChunk& chunk, Levels most,
+    ColumnValues(const Source& source, const Footer::Column& column, const Footer::StoredChunk& chunk, ValueLevels most,
                  std::size_t& held_bytes)
         : source_(source),
           column_(column),
@@ -55,7 +55,7 @@ class ColumnValues {
 
     bool is_at_end() const { return taken_ >= chunk_.statistics.values; }
     // Returns the levels of the next value without taking it.
-    Result<Levels> peek();
+    Result<ValueLevels> peek();
     // Takes the next value, which lasts until the next call of either method.
     Result<PlainValue> next();
     Error damaged() const;
@@ -73,12 +73,12 @@ class ColumnValues {
     const Source& source_;
     const Footer::Column& column_;
     const Footer::StoredChunk& chunk_;
-    const Levels most_;
+    const ValueLevels most_;
     std::size_t& held_bytes_;
     std::size_t own_bytes_ = 0;  // of held_bytes_
     std::uint64_t offset_;       // of the next page
     std::int64_t taken_ = 0;
-    std::optional<Levels> peeked_;
+    std::optional<ValueLevels> peeked_;
     std::string dictionary_page_, page_, level_bytes_, decoded_;
     std::vector<std::string_view> dictionary_;
     // Of page_.

@@ -161,6 +161,18 @@ char customary_mark(NumberFormat format, const Formatted& parts) {
     return std::ranges::find(leading, parts.before) != leading.end() ? '.' : '\0';
 }
 
+// Moves the currency of "$(5.00)" into its parentheses, and reads "$-" as 0.
+std::optional<std::string> in_parentheses(std::string_view text) {
+    const std::size_t open = text.find_first_of("(-");
+    if (open == text.npos || text.size() > formatted_bytes_max) return std::nullopt;
+    const std::size_t close = text[open] == '(' ? text.find(')', open) : open;
+    if (close == text.npos) return std::nullopt;
+    const std::string_view before = without_spaces(text.substr(0, open)),
+                           after = without_spaces(text.substr(close + 1));
+    if (before.empty() == after.empty() || !is_currency(before.empty() ? after : before)) return std::nullopt;
+    return open == close ? "0" : concat("(", before, text.substr(open + 1, close - open - 1), after, ")");
+}
+
 }  // namespace
 
 bool is_plain_number(std::string_view text) {
@@ -261,14 +273,16 @@ std::optional<std::string> formatted_number(NumberFormat format, std::string_vie
 
 std::optional<std::string> from_accounting(std::string_view text) {
     text = without_spaces(text);
-    const std::size_t open = text.find_first_of("(-");
-    if (open == text.npos || text.size() > formatted_bytes_max) return std::nullopt;
-    const std::size_t close = text[open] == '(' ? text.find(')', open) : open;
-    if (close == text.npos) return std::nullopt;
-    const std::string_view before = without_spaces(text.substr(0, open)),
-                           after = without_spaces(text.substr(close + 1));
-    if (before.empty() == after.empty() || !is_currency(before.empty() ? after : before)) return std::nullopt;
-    return open == close ? "0" : concat("(", before, text.substr(open + 1, close - open - 1), after, ")");
+    if (const std::size_t comma = text.find(','); text.size() <= formatted_bytes_max && comma != text.npos &&
+                                                  digits_at(text, comma + 1) == 2 &&
+                                                  text.substr(comma + 3).starts_with(',')) {
+        const std::size_t last = text.rfind(',');
+        if (digits_at(text, last + 1) != group_digits) return std::nullopt;
+        std::string plain(text);
+        std::erase(plain, ',');
+        return in_parentheses(plain).value_or(plain);
+    }
+    return in_parentheses(text);
 }
 
 std::string_view digits_of_formatted(std::string_view text) {

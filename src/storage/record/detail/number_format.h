@@ -37,8 +37,9 @@ char decimal_mark_of(std::string_view text);
 // one such as $3.499.
 std::optional<std::string> formatted_number(NumberFormat format, std::string_view text, char decimal_mark = 0);
 
-// Rewrites what the accounting format of spreadsheets shows, so that formatted_number() reads it: "$-" is "0", and
-// "$(5.00)" is "($5.00)". Returns nothing for other text. Only tables are read so, before their events are stored.
+// Rewrites what the accounting format of spreadsheets shows, so that formatted_number() reads it: "$-" is "0",
+// "$(5.00)" is "($5.00)", and India's "$5,29,550" is "$529550". Returns nothing for other text. Only tables are read
+// so, before their events are stored.
 std::optional<std::string> from_accounting(std::string_view text);
 
 // The digits and marks of an amount or a percentage; empty: `text` has neither a currency nor a percent sign.

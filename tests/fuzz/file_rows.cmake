@@ -1,0 +1,1 @@
+fuzz_target(file_rows SOURCE file_rows.cc USES parquet xlsx record base)
