@@ -1,0 +1,491 @@
+"""The continuous backup, in a folder. tests/interop/archive.py repeats the loss of a cluster with S3."""
+import contextlib
+import datetime
+import json
+import os
+import re
+import shutil
+import socket
+import subprocess
+
+import harness
+from archives import (Vault, index_of, loses_only_the_last_uploads, stored_numbers,
+                      survives_a_drop_and_the_loss_of_all_disks, wait_for_alert, wait_for_state)
+from harness import Server, problem, wait_for
+from kafka_port import KafkaServer, Wire
+from sharded import Sharded
+from targets import Receiver, becomes, settings, workers_of
+from test_damage import flip, segments
+from test_delete import files_with
+from test_erased import wait_slowly
+from test_kafka_produce import batch, produce
+from test_logins import KEYS, add_key, bearer, key_command, log_in, rows, status_for
+from test_main_job import fill, small_disk, turned_away
+from test_mirrors import LogicalPostgres
+from test_postgres_port import PostgresServer, connect, driver
+from three_nodes import FAULTS_SOURCE, PATIENCE, STREAM, VIEW, events
+
+COUNT = "SELECT count(*) FROM s"
+DAY = 86_400
+
+
+def begin(vault, server, count=10):
+    """The stream s and its view get into the log after the first base."""
+    wait_for_state(server, "running")
+    server.sql(STREAM)
+    server.sql(VIEW.format("v"))
+    send(server, range(count))
+    vault.wait_for(server)
+
+
+def send(server, numbers):
+    status, answer = server.post("s", events(numbers))
+    assert (status, answer.get("accepted")) == (200, len(numbers)), answer
+
+
+def ahead(vault, days):
+    return {"LD_PRELOAD": harness.preloaded(vault.folder, FAULTS_SOURCE), "WEIR_TEST_SECONDS_AHEAD": str(days * DAY)}
+
+
+def refused_start(data, env=None):
+    done = subprocess.run([harness.WEIR, "serve", "--data", data + "/d", "--http", "127.0.0.1:0"], text=True,
+                          capture_output=True, timeout=PATIENCE, env=dict(os.environ, **(env or {})))
+    assert done.returncode != 0, done
+    return done.stderr
+
+
+def test_archive_survives_a_killed_leader_a_drop_and_wiped_disks():
+    with Vault() as vault:
+        survives_a_drop_and_the_loss_of_all_disks(vault)
+
+
+def test_archive_lacks_only_the_last_uploads_after_a_kill_of_all_nodes():
+    with Vault() as vault:
+        loses_only_the_last_uploads(vault)
+
+
+def test_archive_restores_to_a_time_and_uploads_at_a_mark_and_at_a_stop():
+    with Vault(every="30s") as vault, Server(env=vault.env) as server:
+        wait_for_state(server, "running")
+        for statement in STREAM, VIEW.format("v"), "CREATE STREAM other (n INTEGER)":
+            server.sql(statement)
+        send(server, range(5))
+        (moment,), = server.sql("SELECT max(_append_time) FROM s")
+        server.sql("DROP STREAM other")
+        wait_for(lambda: vault.objects("marks"), "the mark")
+        send(server, range(5, 8))
+        assert server.stop() == 0
+        assert vault.restored(COUNT) == [[8]]
+        assert vault.restored(COUNT, "--to", moment) == [[5]]
+        assert "end of the history" in vault.restore("--to", "2999-01-01T00:00:00Z")[1]
+        assert "does not go back that far" in vault.restore("--to", "2001-01-01T00:00:00Z", code=5)[1]
+        assert "ends before that" in vault.restore("--to", "0:99999", code=5)[1]
+        vault.restore("--shard", "1", code=5)
+        vault.restore("--history", "none", code=5)
+        vault.restore("--to", "yesterday", code=2)
+        assert "holds the data of a node" in vault.run("restore", "--data", server.data + "/d", code=6)
+        server.start()
+        send(server, range(8, 9))
+        assert server.stop() == 0
+        assert len(vault.rows("end")) == 1 and not vault.rows("gap") and vault.restored(COUNT) == [[9]]
+
+
+def test_archive_never_restores_a_flipped_bit_or_a_missing_object():
+    with Vault() as vault:
+        with Server(env=vault.env) as server:
+            begin(vault, server)
+            server.sql("DROP MATERIALIZED VIEW v")
+            vault.wait_for(server)
+            send(server, range(10, 12))
+            assert server.stop() == 0
+        base, = vault.objects("bases")
+        needed = next(path for path in vault.objects("log") if int(path[-20:]) > int(base[-20:]))
+        before_drop = ["--to", vault.rows("drop")[0]["index"]]
+        for path in base, needed, vault.objects("pieces")[0], vault.objects("marks")[0]:
+            name = os.path.relpath(path, vault.path)
+            flip(path)
+            assert name + " is damaged" in vault.run("verify", code=1)
+            data, said = vault.restore(*before_drop, "--history", name.split("/")[0], code=1)
+            assert name + " is damaged" in said, said
+            if path == needed:
+                assert "was interrupted" in refused_start(data)
+                interrupted = data
+            flip(path)
+            os.rename(path, path + ".gone")
+            assert re.search("is missing|no complete base", vault.run("verify", code=1))
+            if "/marks/" not in path:
+                vault.restore(code=5 if path == base else 1)
+            os.rename(path + ".gone", path)
+        vault.run("verify")
+        vault.run("restore", "--data", interrupted + "/d")
+        with Server(data=interrupted) as copy:
+            assert copy.sql(COUNT) == [[12]]
+        assert copy.cli("doctor", "--data", interrupted + "/d").returncode == 0
+
+
+def test_archive_that_is_away_gets_the_kept_log_or_a_gap_and_a_new_base():
+    with Vault() as vault, Server(env=vault.env | {"WEIR_STORAGE_WAL_KEEP": "1MiB"}) as server:
+        def send_while_away(numbers):
+            with vault.unmounted():
+                for at in range(0, len(numbers), 1000):
+                    send(server, numbers[at:at + 1000])
+                wait_for_alert(server, True)
+                assert server.sql("SELECT state, lag_ms > 0, error LIKE '%vault%' FROM sys.archive") == [
+                    ["retrying", 1, 1]]
+                assert server.stop() == 0  # it makes a checkpoint
+            server.start()
+            vault.wait_for(server)
+            wait_for_alert(server, False)
+
+        begin(vault, server)
+        send_while_away(range(10, 20))
+        assert len(vault.rows("base", "gap")) == 1 and vault.restored(COUNT) == [[20]]
+        send_while_away(range(20, 8000))
+        gap, = vault.rows("gap")
+        assert len(vault.rows("base")) == 2 and server.metric("weir_archive_gaps_total") == 1
+        assert "never uploaded" in vault.run("verify")
+        assert gap["index"] in vault.restore("--to", f"0:{index_of(gap) + 1}", code=5)[1]
+        assert vault.restored(COUNT, "--to", gap["index"]) == [[20]] and vault.restored(COUNT) == [[8000]]
+
+
+def test_archive_whose_bucket_never_answers_stops_nothing():
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        url = f"s3://key@lake/weir?endpoint=http://127.0.0.1:{silent.getsockname()[1]}"
+        with Vault((url, "secret")) as vault, Server(env=vault.env) as server:
+            server.sql(STREAM)
+            for number in range(20):
+                send(server, [number])
+            becomes(lambda: server.sql("SELECT state, lag_ms > 500 FROM sys.archive"), [["starting", 1]], "the lag")
+            silent.close()
+            wait_for_alert(server, True)
+            send(server, [20])
+            assert server.sql(COUNT) == [[21]] and server.stop() == 0
+
+
+def test_archive_begins_a_new_history_when_an_old_disk_is_put_back():
+    with Vault() as vault, Server(env=vault.env) as server:
+        begin(vault, server)
+        assert server.stop() == 0
+        shutil.copytree(server.data + "/d", vault.folder + "/snapshot")
+        server.start()
+        send(server, range(10, 15))
+        assert server.stop() == 0
+        first, = vault.rows("end")
+        shutil.rmtree(server.data + "/d")
+        os.rename(vault.folder + "/snapshot", server.data + "/d")
+        with vault.unmounted():  # so that its log is the longer one when it looks
+            server.start()
+            for number in range(100, 110):
+                send(server, [number])
+        vault.wait_for(server)
+        (second,), = server.sql("SELECT history FROM sys.archive")
+        assert second != first["history"] and first in vault.rows("end")
+        assert "several histories" in vault.restore(code=2)[1]
+        assert [vault.restored(COUNT, "--history", one) for one in (first["history"], second)] == [[[15]], [[20]]]
+        vault.run("verify")
+
+
+def test_archive_reuses_pieces_and_expires_unless_the_clock_has_jumped():
+    def later(days):
+        """Starts so many days later, and waits for the new base and for the expiry after it."""
+        orphan = os.path.join(os.path.dirname(vault.objects("pieces")[0]), "0" * 64)
+        open(orphan, "w").close()
+        with Server(data=vault.folder, env=env | ahead(vault, days)) as server:
+            send(server, [1000 + days])
+            after = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=days - 1)
+            becomes(lambda: vault.rows("base")[-1]["time"] > after.isoformat(), True, "a base of that day")
+            wait_for(lambda: not os.path.exists(orphan), "the expiry", PATIENCE)
+            if days == 4:
+                becomes(lambda: vault.rows("base")[0]["time"] > first["time"] and not vault.objects("marks"), True,
+                        "the oldest base expires")
+
+    with Vault() as vault:
+        env = vault.env | {"WEIR_ARCHIVE_KEEP": "1d"}
+        with Server(data=vault.folder, env=env) as server:
+            begin(vault, server)
+            server.sql("ALTER STREAM s SET RETAIN 1000d")
+            server.sql("DROP MATERIALIZED VIEW v")
+            server.sql("CREATE STREAM quiet (n INTEGER) RETAIN 1000d")
+            assert server.post("quiet", '{"n":1}')[0] == 200
+        first, = vault.rows("drop")
+        later(2)
+        later(4)
+        vault.restore("--to", first["index"], code=5)
+        kept = vault.rows("base")
+        folders = {int(path.split("/")[-2]) for path in vault.objects("pieces")}
+        digests = [os.path.basename(path) for path in vault.objects("pieces")]
+        assert len(set(digests)) == len(digests) and min(folders) < index_of(kept[-1])
+        later(50)  # retention is paused for a day
+        assert vault.rows("base")[:len(kept)] == kept
+        vault.run("verify")
+        assert vault.restored("SELECT count(*) FROM s UNION ALL SELECT count(*) FROM quiet") == [[13], [1]]
+
+
+def test_archive_hold_keeps_expired_events_and_runs_nothing():
+    with Receiver() as hook, Vault() as vault:
+        inbox = vault.folder + "/inbox"
+        os.mkdir(inbox)
+        vault.env |= settings(vault.folder, vault="file://" + vault.path, hook=hook.url, inbox="file://" + inbox)
+        with Server(env=vault.env) as server:
+            begin(vault, server)
+            for statement in ["ALTER STREAM s SET RETAIN 1d", "CREATE STREAM files (n INTEGER)",
+                              "CREATE SOURCE reader FROM inbox('*.ndjson') INTO files",
+                              "CREATE SINK writer FROM files INTO hook",
+                              "CREATE ALERT any AS SELECT n FROM files EVERY 100ms TO hook"]:
+                server.sql(statement)
+            assert server.cli("archive", "resume", "--yes").returncode == 6
+        with open(inbox + "/a.ndjson", "w") as file:
+            file.write('{"n":1}\n')
+        os.utime(inbox + "/a.ndjson", (1, 1))
+        uploaded = vault.objects("*")
+        with Server(data=vault.restore()[0], env=vault.env | ahead(vault, 3)) as copy:
+            for _ in range(2):
+                status, headers, body = copy.request("POST", "/v1/streams/s/events", events([99]))
+                assert status == 503 and "retry-after" in headers and b"weir archive resume" in body, body
+                assert copy.sql_answer("INSERT INTO files VALUES (1)")[0] == 503
+                assert copy.request("GET", "/readyz")[0] == 200
+                assert copy.sql("SELECT state FROM sys.archive") == [["held"]]
+                copy.sql("CREATE STREAM IF NOT EXISTS new (n INTEGER)")
+                copy.sql("DELETE FROM s WHERE n = 0")
+                assert copy.sql(COUNT) == [[9]] and not workers_of(copy.pid())
+                copy.kill()
+                copy.start()
+            listed = copy.cli("archive", "resume", "-o", "ndjson")
+            starts = [(row["kind"], row["name"]) for row in map(json.loads, listed.stdout.splitlines())]
+            assert listed.returncode == 6 and starts == [("source", "reader"), ("alert", "any"), ("stream", "s")], listed
+            assert copy.sql(COUNT + " UNION ALL SELECT count(*) FROM files") == [[9], [0]]
+            assert not hook.messages and vault.objects("*") == uploaded
+
+            assert copy.cli("archive", "resume", "--yes").returncode == 0
+            becomes(lambda: copy.sql(COUNT + " UNION ALL SELECT count(*) FROM files"), [[0], [1]], "RETAIN, the source")
+            wait_for(lambda: hook.messages, "the alert's message", PATIENCE)
+            becomes(lambda: copy.sql("SELECT state, error LIKE '%RESUME SINK%' FROM sys.sinks"), [["stopped", 1]],
+                    "the sink waits")
+            wait_for_state(copy, "running")
+
+
+def test_archive_hold_accepts_no_stored_key_and_removed_keys_stay_removed():
+    with Vault() as vault:
+        with Server(env=vault.env | KEYS) as server:
+            becomes(lambda: rows(server, "ops", "SELECT state FROM sys.archive"), [["running"]], "the first base")
+            stays, goes = add_key(server, "stays?role=reader"), add_key(server, "goes?role=reader")
+            shop = add_key(server, "shop?role=admin&streams=shop")
+            login = log_in(server, "ops")
+            for key in stays, shop:
+                assert rows(server, key, "SELECT * FROM sys.archive") == []
+                assert server.request("POST", "/v1/archive/resume", headers=bearer(key))[0] == 403
+            rows(server, "ops", "CREATE STREAM shop (n INTEGER)")
+            rows(server, "ops", "DROP STREAM shop")
+            assert key_command(server, "rm", "goes").returncode == 0
+        drop, key = vault.rows("drop", "key")
+        data, said = vault.restore("--to", drop["index"])
+        assert key["what"] == "goes" and "stay removed: goes" in said, said
+        assert "has stored API keys" in refused_start(data)
+        with Server(data=data, env=KEYS) as copy:
+            callers = [login, bearer(goes), bearer(stays), bearer(shop)]
+            assert [status_for(copy, one) for one in callers] == [401] * 4
+            assert copy.request("POST", "/v1/keys/new?role=reader", headers=bearer("ops"))[0] == 409
+            assert key_command(copy, "rm", "shop").returncode == 0
+            answer = json.loads(copy.request("POST", "/v1/archive/resume?yes=true", headers=bearer("ops"))[2])
+            assert answer["resumed"] and [one["name"] for one in answer["starts"]] == ["stays"], answer
+            becomes(lambda: [status_for(copy, one) for one in callers], [401, 401, 200, 401], "the stored key")
+
+
+def test_archive_delete_waits_for_its_upload_and_replays_with_masks_and_alter():
+    with Vault(every="30s") as vault:
+        with Server(env=vault.env) as server:
+            wait_for_state(server, "running")
+            server.sql("CREATE STREAM s (name TEXT, card TEXT, MASK card WITH HASH)")
+            assert server.post("s", '{"name":"ann-2468","card":"card-1357"}\n{"name":"bob","card":"x"}')[0] == 200
+            server.sql("ALTER STREAM s ADD COLUMN n INTEGER")
+            assert server.post("s", '{"name":"cy","n":3}')[0] == 200
+            before = server.sql("SELECT * FROM s ORDER BY name")
+            notes = {row[0]: row[3] for row in server.sql("DELETE FROM s WHERE name = 'ann-2468'", timeout_ms=60_000)}
+            assert "archive.keep" in notes["archive"], notes
+            becomes(lambda: server.sql("SELECT done FROM sys.deletions"), [[True]], "the purge")
+            assert files_with(server, "ann-2468") == []
+            server.kill()
+        deletion, = vault.rows("delete", "gap")
+        assert deletion["what"] == "DELETE FROM s WHERE name = ?", deletion
+        assert vault.restored("SELECT * FROM s ORDER BY name") == before[1:]
+        data, said = vault.restore("--to", deletion["index"])
+        assert "repeat it: DELETE FROM s WHERE name = ?" in said, said
+        with Server(data=data) as copy:
+            assert copy.sql("SELECT * FROM s ORDER BY name") == before
+            assert files_with(copy, "ann-2468") and not files_with(copy, "card-1357")
+
+
+def test_archive_that_is_away_holds_up_a_delete_for_a_minute():
+    with Vault() as vault, Server(env=vault.env) as server:
+        begin(vault, server)
+        assert server.post("s", '{"id":"ann-2468","n":77,"ts":1700000000000}')[0] == 200
+        with vault.unmounted():
+            server.sql("DELETE FROM s WHERE id = 'ann-2468'", timeout_ms=5_000)
+            assert server.sql("SELECT done FROM sys.deletions") == [[False]]
+            wait_slowly(lambda: server.sql("SELECT done FROM sys.deletions") == [[True]], "the purge")
+            assert files_with(server, "ann-2468") == []
+        vault.wait_for(server)
+        assert vault.rows("gap") and vault.restored(COUNT) == [[10]]
+
+
+def test_archive_with_the_kafka_and_postgresql_ports():
+    with Vault() as vault:
+        with KafkaServer(env=vault.env) as server, contextlib.closing(Wire(server.kafka)) as wire:
+            wait_for_state(server, "running")
+            wire.create("latest", **{"cleanup.policy": "compact", "segment.ms": "100"})
+            assert produce(server.kafka, "latest", batch([(b"k", b"1"), (b"k", b"2")]))[0] == 0
+            wire.create("gone")
+            wire.delete("gone")
+        assert [row["what"] for row in vault.rows("drop")] == ["DROP STREAM gone CASCADE"]
+        with PostgresServer(data=vault.restore()[0], extra=["--kafka", "127.0.0.1:0"]) as copy:
+            with open(copy.log.name) as log:
+                kafka = re.findall(r"Kafka +(\S+)", log.read())[0]
+            assert produce(kafka, "latest", batch([(b"k", b"3")]))[0] == 5  # LEADER_NOT_AVAILABLE
+            copy.sql("CREATE STREAM s (n INTEGER)")
+            with connect(copy.postgres) as session:
+                try:
+                    session.execute("INSERT INTO s VALUES (1)")
+                    raise AssertionError("it was stored")
+                except driver().Error as error:
+                    assert error.sqlstate == "57P03" and "weir archive resume" in str(error), error
+            assert copy.sql("SELECT _value FROM latest ORDER BY _offset DESC LIMIT 1") == [["2"]]
+            assert copy.cli("archive", "resume", "--yes").returncode == 0
+            assert produce(kafka, "latest", batch([(b"k", b"3")])) == (0, 2)
+
+
+def test_archive_hold_leaves_the_slot_of_a_mirror_alone():
+    slots = "SELECT count(*) FROM pg_replication_slots"
+    with LogicalPostgres() as postgres, Vault(pg=postgres.url) as vault:
+        postgres.rows("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
+        with Server(env=vault.env) as server:
+            server.sql("CREATE SOURCE t FROM pg('public.t') INTO t")
+            becomes(lambda: server.sql("SELECT count(*) FROM t"), [[1]], "the copy")
+            vault.wait_for(server)
+            moment = vault.rows("end")[0]["index"]
+            postgres.rows("INSERT INTO t VALUES (2)")
+            written, = postgres.rows("SELECT pg_current_wal_lsn()")
+            becomes(lambda: postgres.table(f"SELECT confirmed_flush_lsn >= '{written}' FROM pg_replication_slots"),
+                    [[True]], "the slot moves on")
+        with Server(data=vault.restore("--to", moment)[0], env=vault.env) as copy:
+            copy.sql("DROP SOURCE t")
+            assert postgres.table(slots) == [[1]]
+        with Server(data=vault.restore("--to", moment)[0], env=vault.env) as copy:
+            assert copy.cli("archive", "resume", "--yes").returncode == 0
+            becomes(lambda: copy.sql("SELECT state, error LIKE '%FROM BEGINNING%' FROM sys.sources"), [["stopped", 1]],
+                    "the source stops")
+
+
+def test_archive_has_its_connection_to_itself_and_waits_for_the_format():
+    with Vault(hook="http://127.0.0.1:9/") as vault:
+        def refusal(**env):
+            return refused_start(vault.folder, vault.env | env)
+
+        assert "no connection named other" in refusal(WEIR_ARCHIVE_TO="other")
+        assert "S3 or to a folder" in refusal(WEIR_ARCHIVE_TO="hook")
+        assert "from 100ms to 30s" in refusal(WEIR_ARCHIVE_EVERY="1h")
+        assert "has a reader_key_id" in refusal(WEIR_CONNECTIONS='{vault = {url = "s3://k@lake?endpoint=http://'
+                                                '127.0.0.1:9", reader_key_id = "r", reader_secret_file = "/none"}}')
+        with Server(data=vault.folder, env=vault.env | {"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
+            becomes(lambda: server.sql("SELECT error LIKE '%format 5%' FROM sys.archive"), [[1]], "the reason")
+            server.sql(STREAM)
+            assert not os.listdir(vault.path)
+        with Server(data=vault.folder, env=vault.env) as server:
+            for statement in "CREATE SINK k FROM s INTO vault('s')", "CREATE SOURCE k FROM vault('*') INTO s":
+                answer = server.sql_answer(statement)
+                assert problem(answer)[0] == 400 and b"belongs to the archive" in answer[2], answer
+            vault.wait_for(server)
+            assert server.cli("backup", "create", vault.folder + "/b").returncode == 0
+        assert server.cli("backup", "restore", vault.folder + "/b", "--data", vault.folder + "/r/d").returncode == 0
+        with Server(data=vault.folder + "/r") as copy:
+            send(copy, [1])
+            assert copy.sql("SELECT * FROM sys.archive") == [[0, None, "off", None, None]]
+        # The commands read a file too, and need none of the files that only a server reads.
+        with open(vault.folder + "/weir.toml", "w") as file:
+            file.write(f'[tls]\ncert_file = "/none"\n[connections.vault]\nurl = "file://{vault.path}"\n'
+                       '[connections.db]\nurl = "postgresql://db/x"\nsecret_file = "/none"\n')
+        vault.env = {}
+        assert "is intact" in vault.run("verify", "--config", file.name)
+
+
+def test_archive_of_two_shards():
+    with Vault() as vault, Sharded(env=vault.env) as cluster:
+        cluster.start()
+        home, other = cluster.nodes
+        for shard, node in enumerate(cluster.nodes):
+            node.sql(f"CREATE STREAM s{shard} (n INTEGER) SHARD {shard}")
+            assert node.post(f"s{shard}", '{"n":1}')[0] == 200
+        for node in cluster.nodes:
+            becomes(lambda: node.sql("SELECT shard, state FROM sys.archive ORDER BY 1"),
+                    [[0, "running"], [1, "running"]], "both shards")
+            vault.wait_for(node)
+        assert "--shard" in vault.restore(code=2)[1]
+        # The base that knows of the other shard may still be on its way.
+        becomes(lambda: bool(vault.restore("--shard", "0", "--rejoin")), True, "a base for --rejoin")
+        home.wipe()
+        vault.run("restore", "--data", home.dir, "--shard", "0", "--rejoin")
+        cluster.start()
+        becomes(lambda: other.sql("SELECT state FROM sys.archive ORDER BY shard"), [["held"], ["running"]], "the hold")
+        assert [home.post(name, '{"n":2}')[0] for name in ("s0", "s1")] == [503, 200]
+        home.command("archive", "resume", "--yes")
+        vault.wait_for(other)
+        other.wipe()
+        vault.run("restore", "--data", other.dir, "--shard", "1")
+        other.start()
+        other.wait_for_output("holds a restored shard 1")
+        cluster.form([other])
+        cluster.wait_until_whole()
+        assert other.post("s1", '{"n":3}')[0] == 503
+        other.command("archive", "resume", "--yes")
+        assert home.sql("SELECT count(*) FROM s0 UNION ALL SELECT count(*) FROM s1") == [[1], [2]]
+
+
+def test_archive_takes_no_base_of_damaged_files():
+    with Vault() as vault:
+        with Server(data=vault.folder) as server:
+            server.sql("CREATE STREAM s (id TEXT, n INTEGER) PARTITIONS 1 RETAIN 7d MAX 1MB")
+            for first in range(0, 1500, 300):
+                send(server, range(first, first + 300))
+        flip(segments(vault.folder + "/d")[1])
+        with Server(data=vault.folder, env=vault.env) as server:
+            wait_for_alert(server, True)
+            assert "Damaged data is not copied" in server.sql("SELECT error FROM sys.archive")[0][0]
+            assert not vault.objects("bases")
+
+
+def test_archive_gives_up_its_log_on_a_full_disk():
+    with Vault() as vault, small_disk("400m") as point, Server(data=point, env=vault.env) as server:
+        begin(vault, server)
+        with vault.unmounted():
+            send(server, range(10, 20))
+            server.sql("CREATE STREAM gone (n INTEGER)")
+            filler = fill(point)
+            wait_for(lambda: turned_away(server, "gone"), "503 disk_full")
+            server.sql("DROP STREAM gone")
+            wait_slowly(lambda: "drop stream" not in server.cli("inspect", "wal", "--data", point + "/d").stdout.decode(),
+                        "the log is given up")
+        becomes(lambda: server.sql("SELECT error LIKE '%disk%' FROM sys.archive"), [[1]], "the base waits for room")
+        os.unlink(filler)
+        vault.wait_for(server)
+        assert vault.rows("gap") and vault.restored(COUNT) == [[20]]
+
+
+def test_archive_restore_replays_with_another_sqlite():
+    with Vault() as vault:
+        with Server(data=vault.folder) as server:
+            for statement in STREAM, VIEW.format("v"):
+                server.sql(statement)
+            (version,), = server.sql("SELECT sqlite FROM sys.nodes")
+        with Server(data=vault.folder, env=vault.env) as server:
+            wait_for_state(server, "running")
+            send(server, range(10))
+        data = vault.restore()[0]
+        with open(data + "/d/shards/0/state/data.mdb", "r+b") as file:
+            state = file.read()
+            file.seek(0)
+            file.write(state.replace(version.encode(), b"2" + version[1:].encode()))
+        marker = data + "/d/shards/0/restored.index"
+        os.rename(marker, marker + ".away")
+        assert "would be evaluated again" in refused_start(data)
+        os.rename(marker + ".away", marker)
+        with Server(data=data) as copy, open(copy.log.name) as log:
+            assert stored_numbers(copy) == set(range(10)) and "sqlite_version_changed" in log.read()
