@@ -46,6 +46,8 @@ SHARED_STATEMENTS = [
 ]
 # Only the new program knows these. They must wait for format 5.
 NEW_STATEMENTS = [
+    "ALTER TABLE {}latest SET RETAIN 30d",
+    "ALTER STREAM {}typed ALTER COLUMN later SET DEFAULT 'new' FROM NOW",
     "CREATE TABLE {}by_key FROM TOPIC {}typed",
     "CREATE STREAM {}uuids (id UUID EXACT)",
     "CREATE MATERIALIZED VIEW {}latest AS SELECT last(n ORDER BY price) AS n FROM {}typed",

@@ -7,6 +7,7 @@
 #include "apply/registry.h"
 #include "apply/tables.h"
 #include "base/limits.h"
+#include "sql/alter_columns.h"
 #include "sql/statement.h"
 
 #include <algorithm>
@@ -201,7 +202,8 @@ Status Applier::define_stream(const log::DefineStream& define, std::int64_t appe
 
 // Another definition of a stream, from this entry on. Everything that hangs on it changes here, at one place of the
 // log.
-Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
+Status Applier::alter_stream(Stream& stream, const log::DefineStream& sent) {
+    log::DefineStream define = sent;
     const record::Stream& old = *stream.def;
     // CREATE proposed twice, as after a crash; or this very ALTER.
     if (define.version == 1 || (define.version == old.version && define.statement == old.statement)) return {};
@@ -212,6 +214,15 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
     auto create = TRY(stored_stream(define.name, define.statement));
     create.schema.registered = TRY(schemas_of_stream(find_in(objects_.snapshot()), old.id));
     TRY(sql::check_change(TRY(stored_stream(old.name, old.statement)), create, format() >= Format::v4));
+    std::vector<std::int64_t> starts, ends;
+    for (const auto& partition : stream.partitions) {
+        starts.push_back(partition->start_offset());
+        ends.push_back(partition->end_offset());
+    }
+    if (TRY(sql::end_earlier_defaults(create.schema, starts, ends))) {
+        define.statement = sql::definition(create);
+        TRY(sql::check_length(define.statement, "with the offsets of its earlier DEFAULTs"));
+    }
     const record::Schema& schema = create.schema;
     const bool times_change =
         schema.delay_ms != old.schema.delay_ms || schema.idle_after_ms != old.schema.idle_after_ms;
@@ -225,7 +236,7 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
     TRY(check_definition_bytes(define.statement.size(), old.statement.size()));
     const record::StreamPtr def = stream_of(define, create, old.created_at_ms);
     TRY(flush_logs());  // segment boundaries depend on the definition in force at append time
-    TRY(flows_->alter(stream, def, create));
+    TRY(flows_->alter(stream, def, create, define.readers));
     TRY(add_partitions(stream, *def));
     stream.past_max_future_ms = std::max(stream.past_max_future_ms, old.schema.max_future_ms);
     const std::int64_t old_within_ms = old.schema.dedup_within_ms;
@@ -260,7 +271,7 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
     record_change(def->id, def->name, define.author);
     tell_stream(def);
     if (recovered_ && outputs_.stream_altered) outputs_.stream_altered(facts_of(stream, false));
-    return {};
+    return flows_->restate(define.readers, last_append_ms_);
 }
 
 // RENAME TO and SWAP WITH. Files, offsets and ids go by the stream's id, so only names change.
@@ -345,6 +356,13 @@ Status Applier::check_replaceable(const View& view, const Stream& stream, const 
                               " from the events, and RETAIN has removed some of them (partition ", p, " of ",
                               stream.def->name, " begins at offset ", log.start_offset(),
                               "): rows would be lost. Add FROM RETAINED if you no longer need them");
+        }
+        // Version 0.3 does not refuse it, and every node must decide alike.
+        if (log.state().rewrites.compacted_below > 0 && !create.from_retained && format() >= Format::v5) {
+            return make_error(Errc::conflict, "OR REPLACE recomputes the rows of view ", view.name,
+                              " from the events, and ", stream.def->name,
+                              " has been compacted, so it has only the last event of each key: "
+                              "rows would be lost. Add FROM RETAINED if you no longer need them");
         }
         if (create.from_now && log.end_offset() > 0) {
             return make_error(Errc::conflict, "OR REPLACE with FROM NOW: the rows of the events in ", stream.def->name,

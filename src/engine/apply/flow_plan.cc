@@ -2,6 +2,7 @@
 
 #include "apply/flows/join_plan.h"
 #include "base/limits.h"
+#include "sql/alter_columns.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
 #include "store/expression.h"
@@ -402,6 +403,7 @@ void take_whole_schema(record::Schema& schema, const record::Schema& source) {
     schema.registered.reset();
     schema.masks.clear();
     schema.revision = 0;
+    sql::number_columns(schema, nullptr, false);
     schema.dedup_key.clear();
     schema.dedup_within_ms = 0;
     for (record::Column& column : schema.columns) {
@@ -484,6 +486,7 @@ Result<record::Stream> settle_selects(sql::CreateStream& statement, const sql::F
     bool keeps_bytes = !statement.is_table;
     for (const sql::FlowQuery* select : query.selects())
         keeps_bytes = keeps_bytes && select->is_whole_event() &&
+                      !sql::has_earlier_defaults(TRY(source_of(*select, find))->schema) &&
                       (select == &query || have_one_layout(model.schema, TRY(source_of(*select, find))->schema));
     std::vector<bool> is_null;
     for (sql::FlowQuery* select : query.selects()) {
@@ -556,6 +559,10 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
     statement.retain_ms = std::exchange(query.retain_ms, {}).value_or(model ? model->retain_ms : source.retain_ms);
     statement.retain_bytes = std::exchange(query.retain_bytes, {}).value_or(model ? model->retain_bytes : -1);
     if (replaces) query.from_now = present->query->from_now;
+    if (replaces && statement.is_table) {  // _deleted moves behind a new column
+        const bool grows = statement.schema.columns.size() != present->schema.columns.size();
+        statement.schema.revision = present->schema.revision + (grows ? 1 : 0);
+    }
     TRY(plan_flow(statement, find));
     if (semantics >= 4) {  // by the text that apply will read
         query.printed =

@@ -43,6 +43,9 @@ class ObjectStore {
     // For a checkpoint: what changed since the last one.
     Status collect(stream::StateChanges& changes);
     const ObjectMap& all() const { return objects_; }
+    std::size_t bytes_of_kind(const std::string& kind) const {
+        return totals_.contains(kind) ? totals_.at(kind).bytes : 0;
+    }
     std::shared_ptr<const ObjectMap> snapshot();
 
   private:

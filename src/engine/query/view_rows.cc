@@ -66,9 +66,11 @@ class ShardViewRows final : public ViewRows {
             view.columns.push_back({column, type == sql::some_duration ? "" : sql::shown_type(type)});
             if (type == sql::some_number || type == sql::some_duration) view.numbers.push_back(column);
         }
-        constexpr const char* object = "SELECT id, state, CAST(progress AS REAL) FROM main._objects WHERE name = ?1";
+        constexpr const char* object =
+            "SELECT id, state, CAST(progress AS REAL), version FROM main._objects WHERE name = ?1";
         for (const OwnedRow& row : TRY(select_rows(*reader_, object, {Value::of(found->name)}))) {
             view.id = id_of(row[0].integer);
+            view.version = row[3].integer;
             if (row[1].text == "building")
                 return make_error(Errc::building, "view ", name, " is being built (",
                                   static_cast<int>(row[2].real * 100), " %)");
@@ -86,8 +88,15 @@ class ShardViewRows final : public ViewRows {
 
     Result<LogIndex> read_rows(const ViewShape& view, const std::function<Status()>& work) {
         return in_snapshot(*reader_, [&]() -> Result<LogIndex> {
-            if (TRY(select_rows(*reader_, "SELECT 1 FROM main._objects WHERE id = ?1", {id_value(view.id)})).empty())
-                return Error{Errc::not_found, "the view was dropped"};
+            const auto now = TRY(
+                select_rows(*reader_, "SELECT version, name FROM main._objects WHERE id = ?1", {id_value(view.id)}));
+            if (now.empty()) return Error{Errc::not_found, "the view was dropped"};
+            const auto is_same = [](const QueryColumn& a, const QueryColumn& b) {
+                return a.name == b.name && a.type == b.type;
+            };
+            if (now[0][0].integer != view.version &&
+                !std::ranges::equal(view.columns, TRY(shape_in_snapshot(now[0][1].text)).columns, is_same))
+                return make_error(Errc::recovering, "the columns of ", now[0][1].text, " have changed: read it again");
             TRY(work());
             return read_applied(*reader_);
         });

@@ -24,6 +24,7 @@ struct ViewShape {
     ObjectId id;
     std::vector<QueryColumn> columns;
     std::vector<std::string> numbers = {};  // the columns without a type that can only hold numbers, such as sum(a * b)
+    std::int64_t version = 0;               // of its definition
 };
 
 // Owner: one thread.

@@ -4,6 +4,7 @@
 #include "record/stream.h"
 #include "record/time.h"
 #include "record/time_rule.h"
+#include "sql/alter_columns.h"
 #include "sql/detail/parsers.h"
 #include "sql/flow_expressions.h"
 #include "sql/settle_stream.h"
@@ -22,8 +23,9 @@ class AlterParser {
     explicit AlterParser(Cursor& cursor) : cursor_(cursor) {}
 
     Result<AlterStream> parse() {
+        alter_.is_table = cursor_.next().is_word("TABLE");
         alter_.if_exists = TRY(cursor_.if_exists());
-        alter_.name = TRY(cursor_.name("a stream after ALTER STREAM"));
+        alter_.name = TRY(cursor_.name(alter_.is_table ? "a table after ALTER TABLE" : "a stream after ALTER STREAM"));
         alter_.compacts = cursor_.accept({"COMPACT"});
         if (alter_.compacts) return std::move(alter_);
         alter_.is_swap = cursor_.accept({"SWAP", "WITH"});
@@ -45,8 +47,9 @@ class AlterParser {
             return cursor_.error(where, "RENAME TO and SWAP WITH need a statement of their own");
         if (where.is_word("MODIFY")) return cursor_.unsupported(where, "MODIFY: write ALTER COLUMN name TYPE ...");
         if (where.is_one_of({"ALTER", "RENAME", "DROP"})) {
-            alter_.changes.push_back(TRY(parse_column_change(cursor_)));
-            return {};
+            const AlterStream::ColumnChange& change = alter_.changes.emplace_back(TRY(parse_column_change(cursor_)));
+            const bool is_default = change.kind == AlterStream::ColumnChange::Kind::default_value;
+            return is_default ? cursor_.once(where, "the DEFAULT of " + lower_ascii(change.name)) : Status();
         }
         (void)cursor_.accept({"SET"});
         return setting();
@@ -162,9 +165,19 @@ Status add(CreateStream& stream, const AlterStream::NewColumn& added) {
                                             "add DEFAULT ..., or leave NOT NULL out");
     if (stream.schema.columns.size() == limits::columns_max)
         return error_at(added.position, concat("a stream has at most ", limits::columns_max, " columns"));
-    stream.schema.columns.push_back(std::move(column));
-    stream.check_places.push_back(added.check_places);
-    stream.default_places.push_back(added.default_places);
+    const auto has_path = [&column](const record::Column& other) { return other.path == column.path; };
+    if (stream.is_table && column.path == default_path(column.name) &&
+        std::ranges::any_of(stream.schema.columns, has_path))
+        return error_at(added.position,
+                        concat("another column is still sent as ", column.path_text,
+                               ", so give this one another member with FROM '$.name'"),
+                        Errc::conflict);
+    column.number = ++stream.schema.last_number;
+    column.earlier_defaults.clear();
+    const std::ptrdiff_t behind = stream.is_table ? 1 : 0;  // _deleted stays the last
+    stream.schema.columns.insert(stream.schema.columns.end() - behind, std::move(column));
+    stream.check_places.insert(stream.check_places.end() - behind, added.check_places);
+    stream.default_places.insert(stream.default_places.end() - behind, added.default_places);
     return {};
 }
 
@@ -273,6 +286,7 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
     if (statement.is_table || statement.query)
         TRY(require_format(in_force, Format::v3, statement.is_table ? "a table" : "a derived stream"));
     if (statement.query && statement.query->is_from_topic) TRY(require_format(in_force, Format::v5, "FROM TOPIC"));
+    number_columns(statement.schema, present, statement.is_table);
     statement.schema.revision = present != nullptr ? present->revision : 0;
     if (present != nullptr && present->may_have_tombstones()) remember_tombstones(statement.schema);
     if (!statement.schema.masks.empty()) TRY(require_format(in_force, Format::v4, "MASK"));
@@ -309,11 +323,14 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
 }
 
 Status settle_stream(AlterStream& statement, Format in_force) {
+    statement.keeps_numbers = in_force >= Format::v5;
+    if (statement.is_table) TRY(require_format(in_force, Format::v5, "ALTER TABLE"));
     if (statement.compacts) TRY(require_format(in_force, Format::v4, "COMPACT"));
     if (statement.masks) TRY(require_format(in_force, Format::v4, "MASK"));
     if (!statement.new_name.empty()) TRY(require_format(in_force, Format::v4, "renaming a stream"));
     for (AlterStream::ColumnChange& change : statement.changes) {
         TRY(require_format(in_force, Format::v4, "changing a column"));
+        if (change.from_now) TRY(require_format(in_force, Format::v5, "a DEFAULT with FROM NOW"));
         TRY(settle_time_rule(change.to.column, nullptr, in_force));
         TRY(settle_exactness(change.to.column, nullptr, in_force));
         TRY(settle_uuid(change.to.column, nullptr, in_force));
@@ -347,14 +364,15 @@ Result<AlterStream> parse_alter_stream(Cursor& cursor) {
     return AlterParser(cursor).parse();
 }
 
-Result<CreateStream> altered(CreateStream stream, const AlterStream& statement) {
+Result<CreateStream> altered(CreateStream stream, const AlterStream& as_written) {
+    const AlterStream statement = stream.is_table ? TRY(table_alteration(stream, as_written)) : as_written;
     record::Schema& schema = stream.schema;
     stream.if_not_exists = stream.or_replace = false;
-    const bool changes_columns = !statement.changes.empty();
-    if ((changes_columns || !statement.columns.empty()) && (stream.is_table || stream.query))
-        return error_at(changes_columns ? statement.changes[0].to.position : statement.columns[0].position,
-                        stream.is_table ? stream.name + " is a table, whose columns cannot be changed: create another"
-                                        : stream.name + " has the columns of its SELECT: use CREATE OR REPLACE STREAM");
+    const bool changes_columns = !statement.changes.empty() || (stream.is_table && !statement.columns.empty());
+    if ((changes_columns || !statement.columns.empty()) && stream.query)
+        return error_at(statement.changes.empty() ? statement.columns[0].position : statement.changes[0].to.position,
+                        concat(stream.name, " has the columns of its SELECT: use CREATE OR REPLACE ",
+                               stream.is_table ? "TABLE" : "STREAM"));
     const std::size_t columns_before = schema.columns.size();
     stream.check_places.assign(columns_before, {});
     stream.written_check_places.clear();
@@ -364,6 +382,7 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& statement) 
         TRY(change_column(stream, change));
     for (const auto& added : statement.columns)
         TRY(add(stream, added));
+    if (changes_columns && !statement.keeps_numbers) number_columns(schema, nullptr, stream.is_table);
     const auto stays = [](const record::Column& a, const record::Column& b) {
         return a.name == b.name && reads_alike(a, b);
     };
@@ -440,16 +459,22 @@ Status check_change(const CreateStream& from, const CreateStream& to, bool chang
         return refuse(from.query ? "it must keep its AS SELECT" : "events are sent to it, so it cannot have AS SELECT");
     if (from.query && to.query && from.query->stream != to.query->stream)
         return refuse("it must go on reading " + from.query->stream);
+    // Apply checks that a table AS SELECT has only gained items.
+    const std::size_t kept = old.columns.size() - (from.is_table ? 1 : 0);
     const auto query_of = [](const CreateStream& stream) { return stream.query ? query_text(*stream.query) : ""; };
-    if (from.is_table && (old.columns.size() != now.columns.size() || from.primary_key != to.primary_key ||
-                          query_of(from) != query_of(to)))
-        return refuse("a table keeps its columns, its key and its SELECT");
+    const bool gains_items = from.query && now.columns.size() > old.columns.size();
+    if (from.is_table && !changes_columns &&
+        (from.primary_key != to.primary_key ||
+         (!gains_items && (old.columns.size() != now.columns.size() || query_of(from) != query_of(to)))))
+        return refuse(from.query ? "a table keeps its key and its SELECT, and can only gain columns at the end"
+                                 : "a table keeps its key, and only ALTER TABLE changes its columns");
     const auto needs_alter = [&](const std::string& why, const std::string& clause) {
         return make_error(Errc::conflict, "stream ", from.name, " cannot be changed this way: ", why,
-                          ". If that is intended, use ALTER STREAM ", quoted_if_needed(from.name), clause);
+                          ". If that is intended, use ALTER ", from.is_table ? "TABLE " : "STREAM ",
+                          quoted_if_needed(from.name), clause);
     };
     if (!changes_columns && old.masks != now.masks) return needs_alter("its MASK would change", " SET MASK");
-    for (std::size_t c = 0; !changes_columns && c < old.columns.size(); ++c) {
+    for (std::size_t c = 0; !changes_columns && c < kept; ++c) {
         const std::string& name = old.columns[c].name;
         if (now.column(name) < 0) return needs_alter("column " + name + " is missing", " DROP COLUMN");
         if (c >= now.columns.size() || !same_column(old.columns[c], now.columns[c]))
@@ -465,6 +490,7 @@ Status check_change(const CreateStream& from, const CreateStream& to, bool chang
             return refuse("column " + now.columns[c].name +
                           " is new and NOT NULL without a DEFAULT, so stored events would have no value");
     }
+    if (!std::ranges::equal(from.primary_key, to.primary_key, is_same)) return refuse("a table keeps its key");
     if (!is_same(old.event_time, now.event_time))
         return refuse("EVENT TIME must remain " + name_of(old, old.event_time) + ", because windows depend on it");
     if (!std::ranges::equal(old.dedup_key, now.dedup_key, is_same))

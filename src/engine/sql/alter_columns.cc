@@ -1,11 +1,21 @@
-// ALTER COLUMN, RENAME COLUMN and DROP COLUMN. A column is only a way to read events, so no stored byte changes.
+// ALTER COLUMN, RENAME COLUMN and DROP COLUMN. A column is only a way to read events, so no stored event changes.
+//
+// A stored definition has what ALTER leaves behind after a column's other parts:
+//
+//   n INTEGER DEFAULT (2) WAS (NULL) BEFORE (40, 0) WAS (1) BEFORE (75, 3) NUMBER 7
+//
+// NUMBER is left out where it follows that of the column before. BEFORE has an offset for each partition, or is BEFORE
+// NOW in the entry that apply completes.
 #include "sql/alter_columns.h"
 
+#include "base/text.h"
+#include "record/exact_number.h"
 #include "record/time_rule.h"
 #include "sql/detail/parsers.h"
 #include "sql/reads.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace weir::sql {
 namespace {
@@ -35,7 +45,9 @@ Status rename_in_checks(CreateStream& stream, const std::string& from, const std
 }
 
 // Empty: the column does not decide where an event is stored.
-std::string role_of(const record::Schema& schema, int column) {
+std::string role_of(const CreateStream& stream, int column) {
+    const record::Schema& schema = stream.schema;
+    if (std::ranges::count(stream.primary_key, column) > 0) return "in the PRIMARY KEY";
     if (column == schema.event_time) return "the EVENT TIME";
     if (std::ranges::count(schema.dedup_key, column) > 0) return "in the DEDUP KEY";
     return column == schema.partition_by ? "the column of PARTITIONS ... BY" : "";
@@ -58,8 +70,9 @@ Status drop_column(CreateStream& stream, int index, std::int64_t position) {
                 Errc::conflict);
     for (int* later : {&schema.event_time, &schema.partition_by})
         if (*later > index) --*later;
-    for (int& later : schema.dedup_key)
-        if (later > index) --later;
+    for (std::vector<int>* key : {&schema.dedup_key, &stream.primary_key})
+        for (int& later : *key)
+            if (later > index) --later;
     return {};
 }
 
@@ -77,7 +90,97 @@ Result<ChangeKind> parse_change_kind(Cursor& cursor) {
         {"TYPE", "SET FROM", "SET DEFAULT", "SET CHECK", "DROP DEFAULT", "DROP CHECK", "DROP NOT NULL"});
 }
 
+// Whether every value of a table's column fits the other type.
+bool is_wider(const record::Column& from, const record::Column& to) {
+    using record::ColumnType;
+    if (from.stored_type() == to.stored_type()) return true;
+    if (to.declared_type() == "TEXT") return from.type != ColumnType::json && from.type != ColumnType::blob;
+    if (from.is_exact() && to.is_exact())
+        return from.precision != 0 && from.scale == to.scale && to.precision > from.precision;
+    return from.declared_type() == "INTEGER" && to.declared_type() == "REAL";
+}
+
+// Returns why a table cannot have the change. Empty: it can.
+std::string table_change_fault(const record::Column& column, const AlterStream::ColumnChange& change) {
+    if (column.name == deleted_column) return "_deleted marks a row's deletion, and cannot be changed";
+    if (change.kind == ChangeKind::type && !is_wider(column, change.to.column))
+        return concat("column ", column.name, " is ", column.declared_type(),
+                      ", and a table's column can only become TEXT, REAL for INTEGER, or a DECIMAL with more digits "
+                      "and the same scale. For another type, add a column and send the rows again");
+    if (change.kind == ChangeKind::source)
+        return "the rows of a table are not read from their events again: add a column with that FROM";
+    if (change.kind == ChangeKind::nullable && column.stated_check().starts_with("_deleted IS TRUE OR "))
+        return concat("the NOT NULL of column ", column.name, " is a part of its CHECK: use DROP CHECK or SET CHECK");
+    if (change.kind == ChangeKind::default_value && column.not_null && change.to.column.default_sql.empty())
+        return concat("column ", column.name, " is NOT NULL, so it needs its DEFAULT: use DROP NOT NULL first");
+    return {};
+}
+
+// Whether `b` is `a`, except that it may have got another DEFAULT with FROM NOW.
+bool reads_stored_alike(const record::Column& a, record::Column b) {
+    if (!b.earlier_defaults.empty() && b.earlier_defaults != a.earlier_defaults) {
+        b.default_sql = b.earlier_defaults.back().sql;
+        b.earlier_defaults = a.earlier_defaults;
+    }
+    return reads_alike(a, b);
+}
+
+// Whether the text has a star, NATURAL, or a word that is spelled like the column.
+bool mentions(std::string_view text, std::string_view column) {
+    const Result<std::vector<Token>> tokens = tokenize(text);
+    if (!tokens) return true;
+    const std::vector<Token>& all = tokens.value();
+    for (std::size_t t = 0; t + 1 < all.size(); ++t) {
+        const Token before = t == 0 ? all.back() : all[t - 1];
+        const bool begins_item = before.is_one_of({"SELECT", "DISTINCT", "ALL"}) || before.is(",") || before.is(".");
+        if ((all[t].is("*") && begins_item) || all[t].is_word("NATURAL")) return true;
+        if (all[t].is_name() && !before.is_word("AS") && !all[t + 1].is("(") && same_word(token_value(all[t]), column))
+            return true;
+    }
+    return false;
+}
+
 }  // namespace
+
+Status parse_column_history(Cursor& cursor, record::Column& column) {
+    if (cursor.next().is_word("NUMBER")) {
+        column.number = static_cast<std::uint32_t>(TRY(cursor.integer("NUMBER", 1, INT32_MAX)));
+        return {};
+    }
+    record::EarlierDefault earlier{cursor.text(TRY(cursor.parenthesised("WAS")))};
+    if (earlier.sql == "NULL") earlier.sql.clear();
+    TRY(cursor.expect({"BEFORE"}));
+    if (!cursor.accept({"NOW"})) {
+        TRY(cursor.expect_op("(", "BEFORE"));
+        do {
+            earlier.end_offsets.push_back(TRY(cursor.integer("BEFORE", 0, INT64_MAX)));
+        } while (cursor.accept_op(","));
+        TRY(cursor.expect_op(")", "the offsets after BEFORE"));
+    }
+    column.earlier_defaults.push_back(std::move(earlier));
+    return {};
+}
+
+std::string column_history_text(const record::Schema& schema, std::size_t column) {
+    const record::Column& own = schema.columns[column];
+    std::string out;
+    for (const record::EarlierDefault& earlier : own.earlier_defaults) {
+        append_all(out, " WAS (", earlier.sql.empty() ? "NULL" : earlier.sql, ") BEFORE ");
+        for (const std::int64_t& offset : earlier.end_offsets)
+            append_all(out, &offset == earlier.end_offsets.data() ? "(" : ", ", offset);
+        out += earlier.end_offsets.empty() ? "NOW" : ")";
+    }
+    const std::uint32_t next = column == 0 ? 1 : schema.columns[column - 1].number + 1;
+    return own.number > next ? concat(out, " NUMBER ", own.number) : out;
+}
+
+Result<AlterStream> table_alteration(const CreateStream& table, AlterStream statement) {
+    if (table.query || (statement.changes.empty() && statement.columns.empty())) return statement;
+    if (!statement.is_table) return error_at(-1, table.name + " is a table: use ALTER TABLE to change its columns");
+    for (AlterStream::ColumnChange& change : statement.changes)
+        change.from_now = change.kind == ChangeKind::default_value;  // its rows keep their values
+    return statement;
+}
 
 Result<AlterStream::ColumnChange> parse_column_change(Cursor& cursor) {
     const Token& verb = cursor.next();
@@ -94,6 +197,7 @@ Result<AlterStream::ColumnChange> parse_column_change(Cursor& cursor) {
         const bool has_value = !cursor.sees({"DROP"});
         change.kind = TRY(parse_change_kind(cursor));
         if (has_value) change.to = TRY(parse_column_part(cursor, change.kind, change.name));
+        change.from_now = change.kind == ChangeKind::default_value && cursor.accept({"FROM", "NOW"});
     }
     change.to.position = position;
     return change;
@@ -108,6 +212,8 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
     record::Column& column = schema.columns[c];
     const record::Column before = column;
     const record::Column& to = change.to.column;
+    if (const std::string why = stream.is_table ? table_change_fault(column, change) : ""; !why.empty())
+        return error_at(change.to.position, why, Errc::conflict);
     switch (change.kind) {
         case ChangeKind::type:
             column.type = to.type;
@@ -125,6 +231,10 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
             column.header = to.header;
             break;
         case ChangeKind::default_value:
+            if (change.from_now)
+                column.earlier_defaults.push_back({column.default_sql});
+            else
+                column.earlier_defaults.clear();
             column.default_sql = to.default_sql;
             stream.default_places[c] = change.to.default_places;
             break;
@@ -146,12 +256,13 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
         case ChangeKind::drop:
             break;
     }
-    const std::string role = role_of(schema, index);
+    const std::string role = role_of(stream, index);
     if (!role.empty() && (change.kind == ChangeKind::drop || !reads_alike(before, column)))
         return error_at(change.to.position,
                         concat("column ", before.name, " is ", role,
-                               ", which decides how events are stored. To change it, create a second "
-                               "stream, SWAP the two, and INSERT the old events"),
+                               stream.is_table ? ", so it can only be renamed. To change it, create another table"
+                                               : ", which decides how events are stored. To change it, create a second "
+                                                 "stream, SWAP the two, and INSERT the old events"),
                         Errc::conflict);
     return change.kind == ChangeKind::drop ? drop_column(stream, index, change.to.position) : Status();
 }
@@ -160,17 +271,82 @@ bool reads_alike(const record::Column& a, const record::Column& b) {
     // With NOT NULL, the DEFAULT also stands in for what cannot be read.
     return a.stored_type() == b.stored_type() && a.path == b.path && a.source == b.source && a.header == b.header &&
            a.default_sql == b.default_sql && (a.not_null == b.not_null || a.default_sql.empty()) &&
-           a.number_format == b.number_format &&
+           a.earlier_defaults == b.earlier_defaults && a.number_format == b.number_format &&
            (a.time_rule == b.time_rule || (a.time_rule && b.time_rule && b.time_rule->continues(*a.time_rule)));
 }
 
-std::vector<std::string> changed_columns(const record::Schema& from, const record::Schema& to) {
-    std::vector<std::string> names;
+std::vector<ColumnFate> column_fates(const record::Schema& from, const record::Schema& to, Format in_force) {
+    std::vector<ColumnFate> fates;
+    fates.reserve(from.columns.size());
     for (const record::Column& column : from.columns) {
-        const auto now = std::ranges::find(to.columns, column.name, &record::Column::name);
-        if (now == to.columns.end() || !reads_alike(column, *now)) names.push_back(column.name);
+        const auto now = in_force >= Format::v5 ? std::ranges::find(to.columns, column.number, &record::Column::number)
+                                                : std::ranges::find(to.columns, column.name, &record::Column::name);
+        const bool is_dropped = now == to.columns.end();
+        fates.push_back({is_dropped ? -1 : static_cast<int>(now - to.columns.begin()),
+                         is_dropped || !reads_stored_alike(column, *now)});
     }
-    return names;
+    return fates;
+}
+
+Renaming renaming_of(const record::Stream& from, const record::Schema& to) {
+    Renaming renaming{from.name, {}};
+    for (const record::Column& column : from.schema.columns) {
+        const auto now = std::ranges::find(to.columns, column.number, &record::Column::number);
+        if (now != to.columns.end() && now->name != column.name) renaming.columns.push_back({column.name, now->name});
+    }
+    return renaming;
+}
+
+void number_columns(record::Schema& schema, const record::Schema* present, bool is_table) {
+    const std::size_t behind = is_table ? 1 : 0;  // _deleted has no number
+    schema.last_number = present == nullptr ? 0 : present->last_number;
+    for (std::size_t c = 0; c + behind < schema.columns.size(); ++c) {
+        record::Column& column = schema.columns[c];
+        const bool is_new = present == nullptr || c + behind >= present->columns.size();
+        column.number = is_new ? ++schema.last_number : present->columns[c].number;
+        column.earlier_defaults.clear();
+        if (!is_new) column.earlier_defaults = present->columns[c].earlier_defaults;
+    }
+}
+
+Result<bool> end_earlier_defaults(record::Schema& schema, const std::vector<std::int64_t>& start_offsets,
+                                  const std::vector<std::int64_t>& end_offsets) {
+    bool has_ended = false;
+    for (record::Column& column : schema.columns) {
+        std::vector<record::EarlierDefault>& all = column.earlier_defaults;
+        if (all.empty() || !all.back().end_offsets.empty()) continue;
+        has_ended = true;
+        all.back().end_offsets = end_offsets;
+        std::vector<record::EarlierDefault> kept;
+        std::vector<std::int64_t> covered = start_offsets;
+        for (record::EarlierDefault& earlier : all) {
+            bool has_events = &earlier == &all.back();  // that one shows the flows that this is FROM NOW
+            for (std::size_t p = 0; p < std::min(covered.size(), earlier.end_offsets.size()); ++p) {
+                has_events = has_events || earlier.end_offsets[p] > covered[p];
+                covered[p] = std::max(covered[p], earlier.end_offsets[p]);
+            }
+            if (has_events) kept.push_back(std::move(earlier));
+        }
+        all = std::move(kept);
+        if (all.size() > earlier_defaults_max)
+            return make_error(Errc::too_large, "the stored events have ", earlier_defaults_max,
+                              " earlier DEFAULTs of column ", column.name,
+                              ", which is the limit: wait until RETAIN has removed the oldest");
+    }
+    return has_ended;
+}
+
+bool has_earlier_defaults(const record::Schema& schema) {
+    for (const record::Column& column : schema.columns)
+        for (const record::EarlierDefault& earlier : column.earlier_defaults)
+            if (std::ranges::any_of(earlier.end_offsets, [](std::int64_t end) { return end > 0; })) return true;
+    return false;
+}
+
+bool may_read_before_format_5(const Statement& flow, std::string_view statement, std::string_view column) {
+    const auto* derived = std::get_if<CreateStream>(&flow);
+    return derived != nullptr && derived->query ? mentions(query_text(*derived->query), column)
+                                                : mentions(statement, column);
 }
 
 }  // namespace weir::sql

@@ -1,14 +1,45 @@
 // Which column of a stream or a table is which, after ALTER has renamed, dropped or added some.
 #pragma once
 
+#include "base/format.h"
+#include "base/result.h"
 #include "record/schema.h"
+#include "record/stream.h"
+#include "sql/reads.h"
+#include "sql/statement.h"
 
+#include <cstddef>
+#include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace weir::sql {
 
-// The columns of `from` that `to` lacks, or reads in another way.
-std::vector<std::string> changed_columns(const record::Schema& from, const record::Schema& to);
+constexpr std::size_t earlier_defaults_max = 16;  // of one column
+
+// What has become of one column.
+struct ColumnFate {
+    int index = -1;           // in the new definition; -1: it was dropped
+    bool is_changed = false;  // it was dropped, or stored events now give it other values
+};
+// Returns one for each column of `from`. Before format 5 a column is known by its name, so a renamed one was dropped.
+std::vector<ColumnFate> column_fates(const record::Schema& from, const record::Schema& to, Format in_force);
+// Returns the columns that have another name in `to`. Needs format 5.
+Renaming renaming_of(const record::Stream& from, const record::Schema& to);
+
+// Gives the columns of a CREATE the numbers and the earlier DEFAULTs that they have in `present`, or new numbers if
+// that is null or lacks them.
+void number_columns(record::Schema& schema, const record::Schema* present, bool is_table);
+// Gives the DEFAULTs that were just changed with FROM NOW the stream's end offsets, and forgets those that no stored
+// event has any more. False: there was no such change. Errors: too_large.
+Result<bool> end_earlier_defaults(record::Schema& schema, const std::vector<std::int64_t>& start_offsets,
+                                  const std::vector<std::int64_t>& end_offsets);
+// Whether some events have another DEFAULT than new ones, so that their bytes alone do not tell their values.
+bool has_earlier_defaults(const record::Schema& schema);
+
+// Whether version 0.3 takes a flow's statement to read this column. It goes by the words. Until format 5 every node
+// must refuse the same changes, so this must never change.
+bool may_read_before_format_5(const Statement& flow, std::string_view statement, std::string_view column);
 
 }  // namespace weir::sql

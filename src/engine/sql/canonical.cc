@@ -119,7 +119,7 @@ std::string canonical(const CreateStream& statement) {
     const std::string query = statement.query ? query_text(*statement.query) : "";
     if (schema.columns.empty()) return out + query;
     for (std::size_t c = 0; c < schema.columns.size() - (statement.is_table ? 1 : 0); ++c)
-        out += (c == 0 ? " (" : ", ") + column_text(schema.columns[c]);
+        out += (c == 0 ? " (" : ", ") + column_text(schema.columns[c]) + column_history_text(schema, c);
     if (!statement.primary_key.empty()) out += ", PRIMARY KEY (" + column_names(schema, statement.primary_key);
     if (statement.is_table) out += ")";
     std::string times = concat(" DELAY ", record::format_duration(schema.delay_ms), " MAX FUTURE ",
@@ -142,6 +142,8 @@ std::string canonical(const CreateStream& statement) {
     out += masks_text(schema.masks);
     if (schema.lenient) out += " LENIENT";
     if (schema.revision > 0) out += concat(" REVISION ", schema.revision);
+    if (schema.last_number > std::ranges::max(schema.columns, {}, &record::Column::number).number)
+        out += concat(" LAST NUMBER ", schema.last_number);
     // Derived events keep their time, whether a column shows it or not.
     if (statement.query && schema.event_time < 0) out += times;
     return out + query;

@@ -104,13 +104,11 @@ Result<Statement> parse_drop(Cursor& cursor) {
 }
 
 Result<Statement> parse_alter(Cursor& cursor) {
-    if (cursor.accept({"STREAM"})) return Statement(TRY(parse_alter_stream(cursor)));
-    if (cursor.sees({"TABLE"}))
-        return cursor.unsupported("ALTER TABLE is not supported: create another table, and send the rows again");
+    if (cursor.sees_any({"STREAM", "TABLE"})) return Statement(TRY(parse_alter_stream(cursor)));
     if (cursor.sees_any({"MATERIALIZED", "VIEW"}))
         return cursor.unsupported(
             "ALTER of a view: use CREATE OR REPLACE MATERIALIZED VIEW, which recomputes its rows");
-    return cursor.unexpected({"STREAM"});
+    return cursor.unexpected({"STREAM", "TABLE"});
 }
 
 struct Shown {

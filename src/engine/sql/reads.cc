@@ -22,17 +22,14 @@ Result<syntax::Parsed<syntax::Expr>> stored_expression(std::string_view text) {
     return syntax::read_expression(text, syntax::Grammar::sqlite);
 }
 
-// A table's rows have neither `_deleted` nor the hidden columns of a stream.
-TableShape source_shape(const record::Stream& source) {
-    TableShape shape = stream_shape(source.name, source.schema);
-    if (source.is_table()) shape.columns.resize(shape.columns.size() - std::exchange(shape.hidden, 0) - 1);
-    return shape;
-}
-
 TableShape with_new_names(TableShape shape, const Renaming& renaming) {
     for (auto& column : shape.columns)
         if (const std::string* name = renaming.new_name({shape.name, {}, column.first})) column.first = *name;
     return shape;
+}
+
+Error name_is_taken() {
+    return {Errc::conflict, "the new name already means something else there"};
 }
 
 // Checks that a text reads, after the renaming, exactly the columns that it read before.
@@ -44,7 +41,7 @@ Status check_same_reads(std::vector<ColumnRead> before, const std::vector<Column
         return a.table == b.table && a.qualifier == b.qualifier && a.column == b.column && a.member == b.member;
     };
     if (std::ranges::equal(before, after, is_same)) return {};
-    return Error{Errc::conflict, "the new name already means something else there"};
+    return name_is_taken();
 }
 
 std::vector<Edit> name_edits(const std::vector<ColumnRead>& reads, const Renaming& renaming) {
@@ -58,6 +55,97 @@ std::vector<Edit> name_edits(const std::vector<ColumnRead>& reads, const Renamin
             edits.push_back({Edit::Order::opens, read.name.from, read.name.from, quoted_if_needed(*name) + "."});
     }
     return edits;
+}
+
+// Returns the expression with the new names in the places of `reads`.
+std::string with_names(std::string_view text, const std::vector<ColumnRead>& reads, const Renaming& renaming) {
+    std::vector<Edit> edits = name_edits(reads, renaming);
+    return apply_edits(text, 0, text.size(), edits).sql;
+}
+
+std::vector<NamedShape> with_new_names(std::span<const NamedShape> sources, const Renaming& renaming) {
+    std::vector<NamedShape> later;
+    for (const NamedShape& source : sources)
+        later.push_back({source.qualifier, with_new_names(source.shape, renaming)});
+    return later;
+}
+
+// Returns the list of items that the star of `renamed` stands for.
+std::string star_written_out(const std::vector<ColumnRead>& reads, const ColumnRead& renamed,
+                             const Renaming& renaming) {
+    std::vector<const ColumnRead*> own;
+    for (const ColumnRead& read : reads)
+        if (read.by == By::star && read.name == renamed.name) own.push_back(&read);
+    const bool is_bare = renamed.name.to == renamed.name.from + 1 && own.front()->qualifier == own.back()->qualifier;
+    std::string list;
+    for (const ColumnRead* read : own) {
+        const std::string* name = renaming.new_name(*read);
+        append_all(list, list.empty() ? "" : ", ",
+                   is_bare || read->qualifier.empty() ? "" : quoted_if_needed(read->qualifier) + ".",
+                   name == nullptr ? "" : quoted_if_needed(*name) + " AS ", quoted_if_needed(read->column));
+    }
+    return list;
+}
+
+// Gives each item without an alias that an edit changes the name that it has had.
+void keep_item_names(const syntax::Tree& tree, std::vector<Edit>& edits) {
+    const std::vector<Edit> changes = edits;
+    for (const syntax::Select& select : tree.selects) {
+        for (const syntax::Item& item : select.items) {
+            if (item.value == nullptr || item.alias) continue;
+            const std::size_t from = tree.begin(item.span), to = tree.end(item.span);
+            if (std::ranges::none_of(changes, [=](const Edit& edit) { return from <= edit.from && edit.from < to; }))
+                continue;
+            const std::vector<syntax::Name>& path = item.value->bare().path;
+            const std::string name(path.empty() ? tree.text(item.span) : path.back().text);
+            edits.push_back({Edit::Order::names, to, to, " AS " + quoted_if_needed(name)});
+        }
+    }
+}
+
+Result<std::string> renamed_query(std::string_view text, const FindShape& find, const Renaming& renaming,
+                                  bool is_view) {
+    const auto parsed = TRY(read_query(text, syntax::Grammar::weir));
+    const std::vector<ColumnRead> before = binder::query_reads(parsed.tree, *parsed.root, find, is_view).columns;
+    const bool has_using = std::ranges::count(before, By::join, &ColumnRead::by) > 0;
+    std::vector<Edit> edits = name_edits(before, renaming);
+    for (const ColumnRead& read : before) {
+        if (renaming.new_name(read) == nullptr) continue;
+        if (read.by == By::join || (read.by == By::star && has_using))
+            return Error{Errc::conflict, "it joins with USING or NATURAL, which go by names: write ON"};
+        if (!read.is_sure)
+            return make_error(Errc::conflict, "it reads ", read.column,
+                              " beside a table whose columns are not known here: write ", read.qualifier, ".",
+                              read.column);
+        if (read.by == By::star && std::ranges::count(edits, read.name.from, &Edit::from) == 0)
+            edits.push_back(
+                {Edit::Order::opens, read.name.from, read.name.to, star_written_out(before, read, renaming)});
+    }
+    keep_item_names(parsed.tree, edits);
+    std::string renamed = apply_edits(text, 0, text.size(), edits).sql;
+    TableShape last;
+    const FindShape later = [&](std::string_view name) {
+        const TableShape* shape = find(name);
+        return shape == nullptr ? nullptr : &(last = with_new_names(*shape, renaming));
+    };
+    const auto again = TRY(read_query(renamed, syntax::Grammar::weir));
+    TRY(check_same_reads(before, binder::query_reads(again.tree, *again.root, later, is_view).columns, renaming));
+    return renamed;
+}
+
+// Returns which key or aggregate each item and each name in HAVING and in a computed column stands for.
+std::vector<int> slots_named(const CreateView& view) {
+    std::vector<int> slots;
+    const auto add = [&slots](const std::vector<RowPiece>& pieces) {
+        for (const RowPiece& piece : pieces)
+            slots.insert(slots.end(), {piece.key, piece.aggregate});
+    };
+    for (const ViewItem& item : view.items) {
+        slots.push_back(item.key);
+        add(item.computed);
+    }
+    add(view.having);
+    return slots;
 }
 
 // Whether a name in HAVING stands for an item of the view, and not for the column that is spelled like it.
@@ -111,9 +199,11 @@ std::vector<TableShape> planned_shapes(const CreateView& view, const FindStream&
     const auto add = [&](const std::string& name) {
         const record::StreamPtr source = find(name);
         if (source == nullptr) return;
-        shapes.push_back(source_shape(*source));
-        shapes.back().columns.resize(planned_width(view, *source));
-        shapes.back().hidden = 0;
+        const TableShape now = source_shape(*source);
+        TableShape& shape = shapes.emplace_back(TableShape{now.name, {}});
+        for (const std::uint32_t number : planned_numbers(view, *source))
+            if (const int column = source->schema.numbered(number); column >= 0)
+                shape.columns.push_back(now.columns[static_cast<std::size_t>(column)]);
     };
     add(view.stream);
     for (const Join& join : view.joins)
@@ -146,6 +236,14 @@ std::optional<ColumnRead> copied_column(std::string_view text, std::span<const N
     if (reads.columns.size() != 1 || reads.columns[0].value != TextSpan{tree.begin(whole.span), tree.end(whole.span)})
         return std::nullopt;
     return reads.columns[0];
+}
+
+TableShape source_shape(const record::Stream& source) {
+    TableShape shape = stream_shape(source.name, source.schema);
+    if (!source.is_table()) return shape;
+    shape.columns.resize(source.schema.columns.size() - 1);  // without _deleted
+    shape.hidden = 0;
+    return shape;
 }
 
 std::vector<NamedShape> flow_sources(const std::string& stream, const std::string& alias,
@@ -193,20 +291,52 @@ Result<std::vector<ColumnRead>> flow_reads(const CreateView& view, const FindStr
 }
 
 const std::string* Renaming::new_name(const ColumnRead& read) const {
-    const Column* renamed = read.table == table ? find_named(columns, read.column, &Column::from) : nullptr;
+    const bool is_of_it = !read.table.empty() && (read.table == table || read.table == changes_table);
+    const Column* renamed = is_of_it ? find_named(columns, read.column, &Column::from) : nullptr;
     return renamed == nullptr ? nullptr : &renamed->to;
 }
 
 Result<std::string> renamed_in_expression(std::string_view text, std::span<const NamedShape> sources,
                                           const Renaming& renaming) {
     const Reads before = TRY(expression_reads(text, sources));
-    std::vector<Edit> edits = name_edits(before.columns, renaming);
-    std::string renamed = apply_edits(text, 0, text.size(), edits).sql;
-    std::vector<NamedShape> later(sources.begin(), sources.end());
-    for (NamedShape& source : later)
-        source.shape = with_new_names(source.shape, renaming);
-    TRY(check_same_reads(before.columns, TRY(expression_reads(renamed, later)).columns, renaming));
+    std::string renamed = with_names(text, before.columns, renaming);
+    const Reads after = TRY(expression_reads(renamed, with_new_names(sources, renaming)));
+    TRY(check_same_reads(before.columns, after.columns, renaming));
     return renamed;
+}
+
+Result<std::string> renamed_in_query(std::string_view text, const FindShape& find, const Renaming& renaming) {
+    return renamed_query(text, find, renaming, false);
+}
+
+Result<FlowQuery> renamed_in_flow(FlowQuery query, const FindStream& find, const Renaming& renaming) {
+    for (FlowQuery* select : query.selects()) {
+        const std::vector<NamedShape> sources = flow_sources(select->stream, select->alias, select->joins, find);
+        for (std::string* text : texts_of(*select)) {
+            std::string renamed = TRY(renamed_in_expression(*text, sources, renaming));
+            if (query.is_from_topic && renamed != *text)
+                return Error{Errc::conflict, "a table FROM TOPIC has the names of its stream"};
+            *text = std::move(renamed);
+        }
+    }
+    return query;
+}
+
+Result<CreateView> renamed_in_flow(CreateView view, const FindStream& find, const Renaming& renaming) {
+    if (view.is_row_view) {
+        view.query = {TRY(renamed_query(view.query.sql, finder_of(planned_shapes(view, find)), renaming, true))};
+        return view;
+    }
+    const std::vector<NamedShape> sources = flow_sources(view.stream, view.alias, view.joins, find);
+    for (std::string* text : texts_of(view))  // HAVING comes first, while the keys still have their old texts
+        *text = text == &view.having_sql ? with_names(*text, TRY(reads_in_view(view, *text, sources)), renaming)
+                                         : TRY(renamed_in_expression(*text, sources, renaming));
+    // GROUP BY and HAVING can also name the items.
+    const std::string text = definition(view);
+    Result<CreateView> again = stored_view(text);
+    if (!again || definition(again.value()) != text || slots_named(again.value()) != slots_named(view))
+        return name_is_taken();
+    return again;
 }
 
 }  // namespace weir::sql

@@ -37,6 +37,8 @@ struct ColumnRead {
     TextSpan name = {};       // the column's name without its qualifier, or else the member, the star or the JOIN
     std::string member = {};  // "user.id", if only that member of the column is read
     TextSpan value = {};      // the expression that is the column or the member; empty: the member stays JSON
+    // False: a table whose columns are not known stands between the name and this column, or is under the same star.
+    bool is_sure = true;
 };
 
 struct Reads {
@@ -56,6 +58,8 @@ Result<Reads> expression_reads(std::string_view text, std::span<const NamedShape
 // Returns the column or member whose value the whole expression is. Nothing: it computes something.
 std::optional<ColumnRead> copied_column(std::string_view text, std::span<const NamedShape> sources);
 
+// Returns the columns of a stream, or those of the rows of a table or a view.
+TableShape source_shape(const record::Stream& source);
 // Returns what FROM and JOIN give to the expressions of a derived stream, a table, or a view that groups a stream.
 std::vector<NamedShape> flow_sources(const std::string& stream, const std::string& alias,
                                      const std::vector<Join>& joins, const FindStream& find);
@@ -70,12 +74,18 @@ struct Renaming {
     };
     std::string table;
     std::vector<Column> columns;
+    std::string changes_table = {};  // another table with the same columns; empty: none
 
     const std::string* new_name(const ColumnRead& read) const;  // null: that column keeps its name
 };
-// Returns the expression with the new names. `sources` has the old ones. Errors: those of the parser; conflict (a name
-// would then mean something else).
+// These return the text with the new names, and are given the tables with the old ones. The columns of a result keep
+// their names, so a star may be written out. Errors: those of the parser; conflict (the new text would mean something
+// else).
 Result<std::string> renamed_in_expression(std::string_view text, std::span<const NamedShape> sources,
                                           const Renaming& renaming);
+Result<std::string> renamed_in_query(std::string_view text, const FindShape& find, const Renaming& renaming);
+// These leave `printed` as it is.
+Result<FlowQuery> renamed_in_flow(FlowQuery query, const FindStream& find, const Renaming& renaming);
+Result<CreateView> renamed_in_flow(CreateView view, const FindStream& find, const Renaming& renaming);
 
 }  // namespace weir::sql

@@ -10,6 +10,7 @@
 #include "types/type.h"
 
 #include <algorithm>
+#include <array>
 #include <numeric>
 #include <utility>
 
@@ -19,6 +20,9 @@ namespace {
 using syntax::Expr;
 using Exprs = std::vector<const Expr*>;
 using StepKind = RowStep::Kind;
+
+// What stands before a source's name in a definition: its columns are those from 1 to n, or those that are listed.
+constexpr std::string_view printed_width = "(width) ", printed_numbers = "(columns) ";
 
 struct TypedTerm {
     RowTerm term;
@@ -246,11 +250,16 @@ class RowViewPlanner {
         return windowed.window;
     }
 
-    std::size_t width_of(const record::Stream& source) {
-        const std::string what = "(width) " + source.name;
-        const std::size_t width = planned_width(view_, source);
-        if (std::ranges::count(plan_.printed, what, &Printed::written) == 0) note(what, std::to_string(width));
-        return width;
+    std::vector<std::uint32_t> numbers_of(const record::Stream& source) {
+        std::vector<std::uint32_t> numbers = planned_numbers(view_, source);
+        const bool are_first = numbers.empty() || numbers.back() == numbers.size();
+        const std::string what = concat(are_first ? printed_width : printed_numbers, source.name);
+        std::string list;
+        for (const std::uint32_t number : numbers)
+            append_all(list, list.empty() ? "" : " ", number);
+        if (std::ranges::count(plan_.printed, what, &Printed::written) == 0)
+            note(what, are_first ? std::to_string(numbers.size()) : list);
+        return numbers;
     }
 
     Result<RowRelation> plan_source(const syntax::Table& table, std::string& name) {
@@ -269,19 +278,27 @@ class RowViewPlanner {
         }
         RowRelation rows{.step = plan_.steps.size(), .is_events = !source.is_table()};
         const TableShape shape = stream_shape(name, source.schema);
-        step.used.resize(width_of(source));
-        for (std::size_t c = 0; c < step.used.size(); ++c) {
+        for (const std::uint32_t number : numbers_of(source))
+            step.columns.push_back(source.schema.numbered(number));
+        step.used.resize(step.columns.size());
+        for (const int index : step.columns) {
+            const auto c = static_cast<std::size_t>(index);
+            if (index < 0) {
+                rows.columns.push_back(new_column({}, {}));
+                continue;
+            }
             RowColumn& column = rows.columns.emplace_back(
                 new_column(shape.columns[c].first, source.view ? source.view->types[c] : shape.columns[c].second));
             if (expressions_.semantics() < 5 && old_decimal_named(column.type)) column.type = "REAL";
             column.source = static_cast<int>(rows.step);
-            column.source_column = c;
+            column.source_column = rows.columns.size() - 1;
         }
         if (rows.is_events) rows.key = {"_event_time", "_partition", "_offset"};
         if (source.view) rows.key = source.view->key_names;
         for (std::size_t part = 0; part < source.primary_key.size(); ++part) {
             if (source.primary_key[part] < 0) continue;
-            RowColumn& column = rows.columns[static_cast<std::size_t>(source.primary_key[part])];
+            const auto key = std::ranges::find(step.columns, source.primary_key[part]);
+            RowColumn& column = rows.columns.at(static_cast<std::size_t>(key - step.columns.begin()));
             column.part = static_cast<int>(part);
             if (!source.view) rows.key.push_back(column.name);
         }
@@ -746,10 +763,28 @@ Result<RowPlan> plan_rows(const CreateView& view, const FindStream& find, const 
     return with_origin(RowViewPlanner(view, TRY(tokenize(view.query.sql)), find, check).plan(), view.query.places);
 }
 
-std::size_t planned_width(const CreateView& view, const record::Stream& source) {
-    const std::size_t now = source.schema.columns.size() - (source.is_table() ? 1 : 0);
-    const auto stored = std::ranges::find(view.printed, "(width) " + source.name, &Printed::written);
-    return stored == view.printed.end() ? now : std::min(now, number_from<std::size_t>(stored->type).value_or(now));
+bool is_row_view_note(const Printed& printed) {
+    const auto begins_it = [&printed](std::string_view kind) { return printed.written.starts_with(kind); };
+    return std::ranges::any_of(std::array{printed_column, printed_key, printed_width, printed_numbers}, begins_it);
+}
+
+std::vector<std::uint32_t> planned_numbers(const CreateView& view, const record::Stream& source) {
+    std::vector<std::uint32_t> numbers;
+    for (const Printed& one : view.printed) {
+        if (one.written == concat(printed_width, source.name)) {
+            numbers.resize(std::min({leading_number<std::size_t>(one.type), std::size_t{source.schema.last_number},
+                                     std::size_t{limits::columns_max}}));
+            std::iota(numbers.begin(), numbers.end(), 1);
+            return numbers;
+        }
+        if (one.written != concat(printed_numbers, source.name)) continue;
+        for (std::size_t at = 0; at < one.type.size(); at = std::min(one.type.find(' ', at), one.type.size()) + 1)
+            numbers.push_back(leading_number<std::uint32_t>(std::string_view(one.type).substr(at)));
+        return numbers;
+    }
+    for (std::size_t c = 0; c + (source.is_table() ? 1 : 0) < source.schema.columns.size(); ++c)
+        numbers.push_back(source.schema.columns[c].number);
+    return numbers;
 }
 
 record::Column column_of_type(const std::string& name, const std::string& type) {
@@ -780,6 +815,7 @@ record::Stream view_as_table(const CreateView& view, const TableShape& shape) {
     record::ViewColumns& rows = table.view.emplace();
     for (const auto& [name, type] : shape.columns) {
         table.schema.columns.push_back(column_of_type(name, type));
+        table.schema.columns.back().number = ++table.schema.last_number;
         rows.types.push_back(type);
     }
     table.schema.columns.push_back(member_column(std::string(deleted_column), record::ColumnType::boolean));

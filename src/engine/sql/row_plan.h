@@ -62,6 +62,8 @@ struct RowStep {
     bool only_grows = false;               // that input is events, which never change
 
     record::StreamPtr source = {};
+    // For each column that it gives: the column of `source`, or -1 if that was dropped; and whether anything reads it.
+    std::vector<int> columns = {};
     std::vector<bool> used = {};
     ViewWindow window = {};
 
@@ -94,8 +96,12 @@ Result<RowPlan> plan_rows(const CreateView& view, const FindStream& find, const 
 // number of the column that shows it, or empty.
 constexpr std::string_view printed_column = "(column) ", printed_key = "(key) ";
 
-// Returns how many columns of this source the view sees: a later one must not change what a star or a name means.
-std::size_t planned_width(const CreateView& view, const record::Stream& source);
+// Whether it is one of those or a list of a source's columns, and no expression.
+bool is_row_view_note(const Printed& printed);
+
+// Returns the numbers of the columns that this source had when the view was created. A later column must not change
+// what a star or a name means, and a dropped one must not move the others in the view's state.
+std::vector<std::uint32_t> planned_numbers(const CreateView& view, const record::Stream& source);
 
 // A column for values of this type of a TableShape.
 record::Column column_of_type(const std::string& name, const std::string& type);

@@ -2,6 +2,7 @@
 
 #include "apply/archive_objects.h"
 #include "apply/flow_plan.h"
+#include "apply/restate.h"
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/number_text.h"
@@ -224,6 +225,23 @@ Status settle_defaults(sql::CreateStream& statement) {
         column.default_sql = sql::quote_string(*read);
     }
     return sql::check_length(sql::canonical(statement), "with the values of its DEFAULTs");
+}
+
+// A DEFAULT that FROM NOW sets to what it is changes nothing. Earlier ones must fit the column's type, as the present
+// one must. Errors: invalid_argument.
+Status settle_earlier_defaults(sql::CreateStream& statement) {
+    for (record::Column& column : statement.schema.columns) {
+        std::vector<record::EarlierDefault>& all = column.earlier_defaults;
+        if (!all.empty() && all.back().end_offsets.empty() && all.back().sql == column.default_sql) all.pop_back();
+        for (record::EarlierDefault& earlier : all) {
+            sql::CreateStream then;
+            then.schema.columns = {column};
+            then.schema.columns[0].default_sql = earlier.sql;
+            TRY(prefixed<void>(settle_defaults(then), "stored events have an earlier "));
+            earlier.sql = then.schema.columns[0].default_sql;
+        }
+    }
+    return {};
 }
 
 // What a statement of the log defines, to compare with another.
@@ -524,7 +542,15 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
     }
     const std::string statement = sql::definition(std::move(next));
     if (definition_of(stream.statement) == statement) return Changed{false, stream.id, shard_->visible()};
-    const log::DefineStream define{stream.id, stream.version + 1, stream.name, statement, author_of(sent, statement)};
+    log::DefineStream define{stream.id, stream.version + 1, stream.name, statement, author_of(sent, statement)};
+    if (const auto present = snapshot(); present->format >= Format::v5) {
+        record::Stream later = stream;
+        later.statement = statement;
+        later = sql::stream_of(TRY(stream_of(later)), statement);
+        later.id = stream.id;
+        define.readers =
+            TRY(apply::restated_readers(*present, stream, std::make_shared<record::Stream>(std::move(later))));
+    }
     return change(define, stream.id);
 }
 
@@ -532,6 +558,8 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
 Result<Changed> LocalCatalog::replace(const record::Stream& stream, const sql::CreateStream& statement) {
     auto present = TRY(stream_of(stream));
     TRY(sql::check_change(present, statement));
+    if (statement.is_table && statement.schema.columns.size() != present.schema.columns.size())
+        TRY(require_format(snapshot()->format, Format::v5, "a new column of a table"));
     if (const std::string loss = sql::loss_text(present, statement); !loss.empty())
         return make_error(Errc::conflict, "OR REPLACE never removes events, but ", loss,
                           ". If that is intended, use ALTER STREAM ", stream.name, " SET ...");
@@ -572,13 +600,17 @@ Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
     if (stream == nullptr) {
         if (as_written.if_exists) return Changed{false, {}, shard_->visible()};
         const bool is_view = present->view(as_written.name) != nullptr;
-        return make_error(Errc::not_found, "there is no stream named ", as_written.name,
-                          is_view ? "; it is a view, so use CREATE OR REPLACE MATERIALIZED VIEW" : "");
+        return make_error(Errc::not_found, "there is no ", as_written.is_table ? "table" : "stream", " named ",
+                          as_written.name, is_view ? "; it is a view, so use CREATE OR REPLACE MATERIALIZED VIEW" : "");
     }
+    if (as_written.is_table && !stream->is_table())
+        return make_error(Errc::not_found, "there is no table named ", stream->name,
+                          "; it is a stream, so use ALTER STREAM");
     if (as_written.compacts) return change(log::Compact{stream->id});
     if (!as_written.new_name.empty()) return rename(*stream, as_written);
     auto next = TRY(sql::altered(TRY(stream_of(*stream)), as_written));
     TRY(settle_defaults(next));
+    TRY(settle_earlier_defaults(next));
     TRY(check_checks(next));
     return redefine(*stream, std::move(next), as_written.sent);
 }

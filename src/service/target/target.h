@@ -44,6 +44,9 @@ struct Column {
     record::Subtype subtype = record::Subtype::none;
     std::uint8_t precision = 0, scale = 0;                   // of a decimal
     std::optional<std::vector<record::PathStep>> path = {};  // where an event's JSON has it
+    // Of a column of a stream or a table: its record::Column::number, and what it is called now if that is not `name`.
+    std::uint32_t number = 0;
+    std::string new_name = {};
 };
 
 struct Relation {
@@ -142,6 +145,8 @@ class Target {
     virtual Status sweep(const std::string& /*pass*/, std::int64_t /*kept_before_ms*/) { return {}; }
     // A run may continue the pass of the run before it, unless this text has changed, as it does with a new table.
     virtual std::string identity() const { return {}; }
+    // True: it renames its columns where it can, and warning() names the others (column_names.h).
+    virtual bool follows_names() const { return false; }
     // With Traits::notes_keys: an earlier run has written or refused these rows in this pass.
     virtual Status recall(std::span<const Row> /*rows*/) { return {}; }
     virtual std::size_t held_bytes() const { return 0; }  // of memory, until commit()

@@ -111,16 +111,32 @@ void drop_slack(DecodedEvents& out) {
 }
 
 // A column that is not in the event, or cannot be read there.
-void put_absent(ColumnBatch& batch, std::size_t c, std::size_t row, const PlannedColumn& planned, bool takes_default) {
+void put_absent(ColumnBatch& batch, std::size_t c, std::size_t row, const PlannedColumn& planned,
+                const detail::DefaultValue& fallback, bool takes_default) {
     ColumnData& column = batch.columns[c];
-    column.present[row] = takes_default && planned.fallback.present ? 1 : 0;
+    column.present[row] = takes_default && fallback.present ? 1 : 0;
     if (!is_sliced(planned.type)) {
-        column.number[row] = takes_default ? planned.fallback.number : 0;
+        column.number[row] = takes_default ? fallback.number : 0;
         return;
     }
     // Thousands of rows may have it: those from before an ALTER that added the column.
-    if (takes_default && column.fallback.size == 0) column.fallback = append_slice(batch.bytes, planned.fallback.text);
+    const bool is_other =
+        !planned.earlier_fallbacks.empty() &&
+        std::string_view(batch.bytes).substr(column.fallback.offset, column.fallback.size) != fallback.text;
+    if (takes_default && (column.fallback.size == 0 || is_other))
+        column.fallback = append_slice(batch.bytes, fallback.text);
     column.slice[row] = takes_default ? column.fallback : Slice{};
+}
+
+// Returns the DEFAULT that the column had when the event was stored.
+const detail::DefaultValue& default_of_event(const Column& column, const PlannedColumn& planned,
+                                             const StoredEvent& event) {
+    const auto partition = static_cast<std::size_t>(event.partition);
+    for (std::size_t d = 0; d < planned.earlier_fallbacks.size(); ++d) {
+        const std::vector<std::int64_t>& ends = column.earlier_defaults[d].end_offsets;
+        if (partition < ends.size() && event.offset < ends[partition]) return planned.earlier_fallbacks[d];
+    }
+    return planned.fallback;
 }
 
 // A DEFAULT stands for what is absent. What cannot be read is null, which a NOT NULL column has no room for.
@@ -713,7 +729,7 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
             continue;
         }
         if (is_tombstone && planned_column.source == ColumnSource::value) {
-            put_absent(batch, c, row, planned_column, false);
+            put_absent(batch, c, row, planned_column, planned_column.fallback, false);
             continue;
         }
         if (!put_shared(batch, c, planned_column, row)) {
@@ -736,7 +752,7 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
                 call.out->rejected.back().fitting_type = detail::fitting_type(schema.columns[c], token(c));
                 return false;
             }
-            put_absent(batch, c, row, planned_column, takes_default(schema.columns[c], read));
+            put_absent(batch, c, row, planned_column, planned_column.fallback, takes_default(schema.columns[c], read));
         }
         if (schema.columns[c].not_null && batch.columns[c].present[row] == 0) {
             reject(begin, end, index, Reject::not_null, static_cast<std::int32_t>(c),
@@ -917,7 +933,8 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
         if (read == Read::value)
             put_value(column, sliced, row, cell);
         else
-            put_absent(out, c, row, planned_column, takes_default(schema.columns[c], read) || is_first);
+            put_absent(out, c, row, planned_column, default_of_event(schema.columns[c], planned_column, event),
+                       takes_default(schema.columns[c], read) || is_first);
     }
 }
 

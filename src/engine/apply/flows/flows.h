@@ -5,6 +5,7 @@
 // then ends the entry: it writes what it has derived, applies that to its table, and checks its limits.
 //
 //   links.cc        creating, replacing and dropping flows, and what they depend on
+//   alter.cc        another definition of what flows read
 //   step.cc         the step, and the turns of builds
 //   readers.cc      flows that follow the rows of tables and views
 //   erase.cc        what DELETE takes out of them
@@ -19,6 +20,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -57,13 +59,20 @@ class Applier::Flows {
     static bool has_events_to_read(const View& view);
     Result<View*> add(std::unique_ptr<View> view, bool is_built);
     void add_stream_rows(View& view);
-    // Before the stream's definition changes: its own flow takes the new SELECT, and those that read it must still fit.
-    Status alter(Stream& stream, const record::StreamPtr& def, const sql::CreateStream& create);
     void remove(View& view);
     Status recover(ObjectId id, const ViewRecord& record);
     static ViewRecord record_of(const View& view);
     // A flow that is being built reads on from where it is, so these events must stay.
     static const View* build_that_needs(const Stream& stream);
+
+    // ---- alter.cc. Errors are answers to the statement, except io and disk_full.
+
+    // Before the stream's definition changes: its own flow takes the new SELECT or the new columns, and those that read
+    // it must still fit, some of them as `restated`.
+    Status alter(Stream& stream, const record::StreamPtr& def, const sql::CreateStream& create,
+                 const std::vector<log::Restated>& restated);
+    // After that, and once the stream has its definition.
+    Status restate(const std::vector<log::Restated>& readers, std::int64_t append_ms);
 
     // ---- step.cc. Errors end the process.
 
@@ -90,6 +99,13 @@ class Applier::Flows {
     Status forget_events(const log::Remove& removed);
 
   private:
+    struct Alteration;
+    Result<std::string> obstacle_in(const View& reader, const Alteration& change) const;
+    Status check_readers(const Alteration& change) const;
+    Status check_restated(const Alteration& change) const;
+    Result<std::optional<FlowPlan>> plan_other_select(const Alteration& change, const sql::CreateStream& create) const;
+    Status rewrite_rows(View& table, const record::StreamPtr& def);
+
     Status list_keys(View& view);
     Status erase_rows(View& view, const stream::IsErased& is_erased);
     Status erase_late_rows(View& view, const stream::IsErased& is_erased);

@@ -152,7 +152,7 @@ Status Joins::look_up(Stage& stage) {
                                                                   planned.is_strict, stage.overlay)
                                         : stage.table->find(key_, false, stage.overlay));
         }
-        TRY(stage.table->append_cells(cells, batch_, planned.source.first, plan_.used));
+        TRY(stage.table->append_cells(cells, planned.source.stream->schema, batch_, planned.source.first, plan_.used));
         partner.present.push_back(cells.empty() ? 0 : 1);
         partner.number.push_back(1);
         TRY(check_size(batch_.rows));

@@ -2,13 +2,10 @@
 #include "apply/flows/flows.h"
 #include "apply/tables.h"
 #include "base/limits.h"
-#include "sql/alter_columns.h"
-#include "sql/reads.h"
 #include "sql/statement.h"
 
 #include <algorithm>
 #include <utility>
-#include <variant>
 
 namespace weir::apply {
 namespace {
@@ -17,31 +14,6 @@ constexpr std::size_t chain_flows_max = 8;
 // In the state store, behind the prefix of their flow. Operators use other letters.
 constexpr const char* table_letter = "T";
 constexpr const char* overlay_letter = "O";
-
-// Errors: conflict.
-Status check_unchanged(const std::string& flow, const std::string& statement, const std::string& source,
-                       const std::vector<std::string>& changed, const sql::FindStream& find) {
-    const sql::Statement parsed = TRY(sql::parse(statement));
-    const auto* derived = std::get_if<sql::CreateStream>(&parsed);
-    const std::vector<sql::ColumnRead> reads =
-        TRY(derived != nullptr ? sql::flow_reads(derived->query.value_or(sql::FlowQuery()), find)
-                               : sql::flow_reads(TRY(sql::stored_view(statement)), find));
-    for (const sql::ColumnRead& read : reads)
-        if (read.table == source && std::ranges::count(changed, read.column) > 0)
-            return make_error(Errc::conflict, flow, " reads the column ", read.column, ": drop ", flow,
-                              " first, and create it again afterwards");
-    return {};
-}
-
-// The columns that a flow still reads may get a newer table of time zones, and the stream more versions of its subject.
-record::Schema kept_current(record::Schema planned, const record::Schema& now) {
-    planned.registered = now.registered;
-    const std::vector<std::string> changed = sql::changed_columns(planned, now);
-    for (record::Column& column : planned.columns)
-        if (std::ranges::count(changed, column.name) == 0)
-            column = now.columns[static_cast<std::size_t>(now.column(column.name))];
-    return planned;
-}
 
 }  // namespace
 
@@ -252,61 +224,6 @@ void Applier::Flows::add_stream_rows(View& view) {
     for (const int column : view.output->def->primary_key)
         key.push_back(static_cast<std::size_t>(column));
     self_.exec_later(rows_table_ddl(view.id, view.plan.columns, key));
-}
-
-Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const sql::CreateStream& create) {
-    View* const own = stream.flow;
-    if (own != nullptr && own->build)
-        return make_error(Errc::building, def->name, " is being built: send the statement again when it is live");
-    if (own != nullptr && def->schema.partitions != stream.def->schema.partitions)
-        return Error{Errc::conflict, "the partitions of a derived stream or a table cannot be changed"};
-    const sql::FindStream find = [&](std::string_view name) { return name == def->name ? def : find_by_name()(name); };
-    const record::Schema& old = stream.def->schema;
-    const bool is_revised = def->schema.revision != old.revision;
-    for (const View* reader : stream.views) {
-        if (is_revised)
-            TRY(check_unchanged(reader->name, reader->statement, def->name, sql::changed_columns(old, def->schema),
-                                find_by_name()));
-        else if (reader->is_plain_view() || def->schema.columns.size() == old.columns.size())
-            continue;
-        const Result<FlowPlan> plan =
-            reader->output != nullptr
-                ? plan_flow(TRY(stored_stream(reader->name, reader->output->def->statement)), find)
-                : plan_flow(*def, TRY(sql::stored_view(reader->statement)), find);
-        if (!plan) return make_error(Errc::conflict, reader->name, " would no longer work: ", plan.error().detail);
-    }
-    for (View* reader : stream.views) {
-        if (is_revised) reader->planned_columns.try_emplace(def->id, old);
-        if (const auto planned = reader->planned_columns.find(def->id); planned != reader->planned_columns.end())
-            planned->second = kept_current(planned->second, def->schema);
-    }
-    for (const View* reader : stream.views)
-        for (std::size_t input = 0; reader->deriver && input < reader->inputs.size(); input++)
-            if (reader->inputs[input] == &stream) reader->deriver->set_schemas(input, def->schema);
-    if (own == nullptr) return {};
-    const sql::CreateStream before = TRY(stored_stream(stream.def->name, stream.def->statement));
-    if (create.query && before.query && sql::query_text(*create.query) != sql::query_text(*before.query)) {
-        FlowPlan plan = TRY(plan_flow(create, find));
-        if (own->waiting || plan.events_wait() || own->inputs.size() > 1 || plan.inputs.size() > 1) {
-            return make_error(
-                Errc::conflict,
-                "a join of two streams, a UNION ALL or OVER cannot be replaced, or replace another SELECT: drop ",
-                def->name, " and create it again");
-        }
-        if (!own->followed.empty() || !plan.followed.empty()) {
-            return make_error(Errc::conflict, "a join with a view cannot be replaced, or replace another SELECT: drop ",
-                              def->name, " and create it again");
-        }
-        TRY(check_inputs(*own, plan));
-        TRY(open(*own, std::move(plan)));
-        TRY(link(*own));
-        own->history.was_replaced = true;
-        self_.exec_later(own->dependencies_sql());
-    }
-    own->statement = def->statement;
-    own->changed = own->touched = true;
-    self_.tell_view(*own);
-    return {};
 }
 
 void Applier::Flows::remove(View& view) {

@@ -193,9 +193,10 @@ Status RowFlow::add_events(ObjectId source, const stream::PartitionRows& events)
                  {time_ms, std::int64_t{events.partition}, events.base_offset + static_cast<std::int64_t>(i)})
                 stream::append_key_value(event.key, Value::of(part));
             for (std::size_t c = 0; c < step.plan.used.size(); ++c) {
-                const record::Column& column = step.plan.source->schema.columns[c];
-                append_row_value(event.after,
-                                 step.plan.used[c] ? cell_value(column, batch, c, events.rows[i], text) : Value());
+                const auto own = static_cast<std::size_t>(step.plan.columns[c]);
+                append_row_value(event.after, step.plan.used[c] ? cell_value(step.plan.source->schema.columns[own],
+                                                                             batch, own, events.rows[i], text)
+                                                                : Value());
             }
             if (window.kind == sql::WindowKind::none) {
                 TRY(emit(step, std::move(event)));
@@ -226,11 +227,23 @@ Status RowFlow::put(ObjectId source, std::string_view key, const std::vector<Val
                 stream::append_key_value(
                     own_key, table.view ? values_[part] : row->at(static_cast<std::size_t>(table.primary_key[part])));
             for (std::size_t c = 0; c < step.plan.used.size(); ++c)
-                append_row_value(used, step.plan.used[c] ? row->at(c) : Value());
+                append_row_value(used,
+                                 step.plan.used[c] ? row->at(static_cast<std::size_t>(step.plan.columns[c])) : Value());
         }
         TRY(change_source(step, key, std::move(own_key), std::move(used)));
     }
     return {};
+}
+
+void RowFlow::follow_columns(const record::StreamPtr& table) {
+    for (Step& step : steps_) {
+        if (step.plan.source == nullptr || step.plan.source->id != table->id) continue;
+        for (int& column : step.plan.columns)
+            if (column >= 0)
+                column =
+                    table->schema.numbered(step.plan.source->schema.columns[static_cast<std::size_t>(column)].number);
+        step.plan.source = table;
+    }
 }
 
 Status RowFlow::change_source(Step& step, std::string_view stored_key, std::string key, std::string row) {

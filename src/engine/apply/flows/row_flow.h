@@ -56,6 +56,8 @@ class RowFlow final : public Follower {
     Status put(ObjectId source, std::string_view key, const std::vector<store::Value>* row) override;
     Status remove_before(ObjectId source, std::string_view key) override;
     Status drain() override;
+    // From now on put() gets the rows of this table with these columns. All that the view reads are among them.
+    void follow_columns(const record::StreamPtr& table);
 
     // Until release(), rows stay in the state. A build may pass other rows after a restart than it did before, and
     // nothing would delete the earlier ones from view.db.

@@ -5,6 +5,7 @@
 #include "apply/table_key.h"
 #include "base/limits.h"
 #include "base/wire.h"
+#include "record/json.h"
 
 #include <algorithm>
 #include <bit>
@@ -27,6 +28,7 @@ constexpr std::size_t item_head_bytes = 29;
 constexpr std::string_view deletions_queue = "q";  // the other keys of that Timeline begin with deleted_item
 constexpr std::uint64_t ordered_rows_bytes = 32 * limits::mib;  // of rows whose keys order_keys() sorts at once
 constexpr std::size_t prefetched_keys = 32, unsorted_keys_max = 16'384;
+constexpr std::size_t rewritten_row_bytes = 512, rewritten_bytes_max = limits::mib;  // of memory: a row, and one step
 constexpr std::uint64_t key_sign_bit = std::uint64_t{1} << 63;
 
 struct ChangePlace {
@@ -122,6 +124,96 @@ bool read_table_key(const record::Stream& table, const record::ColumnBatch& batc
     }
     return true;
 }
+
+struct TableCell {
+    bool is_present = false;
+    std::int64_t number = 0;
+    std::string_view text = {};
+};
+
+TableCell read_table_cell(WireReader& in, const record::Column& column) {
+    if (in.u8() == 0) return {};
+    return record::is_sliced(column.type) ? TableCell{true, 0, in.bytes()} : TableCell{true, in.i64()};
+}
+
+void write_table_cell(WireWriter& out, const record::Column& column, const TableCell& cell) {
+    out.u8(cell.is_present ? 1 : 0);
+    if (cell.is_present && record::is_sliced(column.type)) out.bytes(cell.text);
+    if (cell.is_present && !record::is_sliced(column.type)) out.i64(cell.number);
+}
+
+// Makes the cells of a row for another definition. A new column, and one of another type, is read from the old row as
+// from an event, so it gets what a sender of that row would get.
+class RowConverter {
+  public:
+    // Both outlive it.
+    RowConverter(const record::Schema& from, const record::Schema& to) : from_(from), to_(to) {
+        for (std::size_t c = 0; c + 1 < to.columns.size(); ++c) {
+            record::Column column = to.columns[c];
+            const int old = from.numbered(column.number);
+            const bool stays =
+                old >= 0 && from.columns[static_cast<std::size_t>(old)].stored_type() == column.stored_type();
+            origins_.push_back({old, stays});
+            if (stays) continue;
+            column.source = record::ColumnSource::value;
+            column.path = {{concat('c', c)}};
+            if (old >= 0) column.default_sql.clear();
+            column.earlier_defaults.clear();
+            read_.columns.push_back(std::move(column));
+        }
+    }
+
+    // Appends the new cells to `item`. False: the old ones are malformed.
+    bool convert(std::string_view cells, std::string& item) {
+        WireReader in(cells);
+        cells_.clear();
+        for (std::size_t c = 0; c + 1 < from_.columns.size(); ++c)
+            cells_.push_back(read_table_cell(in, from_.columns[c]));
+        if (!read_.columns.empty()) decode_others();
+        WireWriter out(item);
+        std::size_t next = 0;  // of read_
+        for (std::size_t c = 0; c < origins_.size(); ++c)
+            write_table_cell(
+                out, to_.columns[c],
+                origins_[c].stays ? cells_[static_cast<std::size_t>(origins_[c].column)] : decoded(next++));
+        return in.ok();
+    }
+
+  private:
+    struct Origin {
+        int column = -1;
+        bool stays = false;  // it has the same type
+    };
+
+    void decode_others() {
+        event_ = "{\"\":0";
+        for (std::size_t c = 0; c < origins_.size(); ++c) {
+            const auto old = static_cast<std::size_t>(origins_[c].column);
+            if (origins_[c].stays || origins_[c].column < 0 || !cells_[old].is_present) continue;
+            append_all(event_, ",\"c", c, "\":");
+            append_json_value(event_, from_.columns[old],
+                              cell_value(from_.columns[old], cells_[old].number, cells_[old].text, scratch_));
+        }
+        event_ += '}';
+        event_.reserve(event_.size() + record::JsonDecoder::padding_bytes);
+        values_.reset(read_);
+        decoder_.decode_stored(read_, {event_}, values_);
+    }
+
+    TableCell decoded(std::size_t c) const {
+        if (values_.columns[c].present[0] == 0) return {};
+        return record::is_sliced(read_.columns[c].type) ? TableCell{true, 0, values_.text(c, 0)}
+                                                        : TableCell{true, values_.columns[c].number[0]};
+    }
+
+    const record::Schema &from_, &to_;
+    std::vector<Origin> origins_;  // by new column
+    record::Schema read_;          // the new columns that do not stay
+    record::JsonDecoder decoder_;
+    record::ColumnBatch values_;
+    std::vector<TableCell> cells_;
+    std::string event_, scratch_;
+};
 
 }  // namespace
 
@@ -413,26 +505,58 @@ Result<std::string_view> Table::find_in_overlay(const TableKey& key, bool is_aso
     }
 }
 
-Status Table::append_cells(std::string_view cells, record::ColumnBatch& batch, std::size_t first,
-                           const std::vector<bool>& used) const {
+Status Table::append_cells(std::string_view cells, const record::Schema& planned, record::ColumnBatch& batch,
+                           std::size_t first, const std::vector<bool>& used) const {
     WireReader in(cells);
-    for (std::size_t c = 0; c < width(); ++c) {
-        const bool is_present = !cells.empty() && in.u8() != 0;
-        const bool is_sliced = record::is_sliced(changes_->schema.columns[c].type);
-        const std::string_view text = is_present && is_sliced ? in.bytes() : std::string_view();
-        const std::int64_t number = is_present && !is_sliced ? in.i64() : 0;
+    const std::vector<record::Column>& now = changes_->schema.columns;
+    // Numbers rise with the position, and new columns come last, so a planned column is the next one or was dropped.
+    for (std::size_t c = 0, next = 0; c + 1 < planned.columns.size(); ++c) {
+        const bool is_there = !cells.empty() && now[next].number == planned.columns[c].number;
+        const TableCell cell = is_there ? read_table_cell(in, now[next++]) : TableCell();
         if (!used[first + c]) continue;
         record::ColumnData& column = batch.columns[first + c];
-        column.present.push_back(is_present ? 1 : 0);
-        if (!is_sliced) {
-            column.number.push_back(number);
+        column.present.push_back(cell.is_present ? 1 : 0);
+        if (!record::is_sliced(planned.columns[c].type)) {
+            column.number.push_back(cell.number);
             continue;
         }
         column.slice.push_back(
-            {static_cast<std::uint32_t>(batch.bytes.size()), static_cast<std::uint32_t>(text.size())});
-        batch.bytes += text;
+            {static_cast<std::uint32_t>(batch.bytes.size()), static_cast<std::uint32_t>(cell.text.size())});
+        batch.bytes += cell.text;
     }
     return in.ok() ? Status() : malformed_row();
+}
+
+Status Table::check_room_for(const record::Schema& next) const {
+    constexpr std::uint64_t cell_bytes = 9;
+    std::uint64_t more = 0;
+    for (const record::Column& column : next.columns)
+        if (changes_->schema.numbered(column.number) < 0) more += cell_bytes + column.default_sql.size();
+    if (more == 0 || rows_->bytes() + more * rows_->items() <= limits::view_state_bytes_max) return {};
+    return make_error(Errc::too_large, "with the new columns, the rows of ", changes_->name,
+                      " would have more than 4 GiB: use a shorter DEFAULT, or drop a column first");
+}
+
+Status Table::rewrite_rows(record::StreamPtr changes, const std::function<Status(std::size_t bytes)>& on_some) {
+    const record::StreamPtr old = std::exchange(changes_, std::move(changes));
+    RowConverter converter(old->schema, changes_->schema);
+    std::size_t bytes = 0;
+    TRY(rows_->walk_keys("", [&](const std::string& key) -> Status {
+        // Ends: each turn goes on to a later time.
+        for (stream::Moment from = stream::first_moment;;) {
+            const std::optional<Timeline::Item> row = TRY(rows_->at_or_after(key, from));
+            if (!row) return {};
+            const stream::Moment moment = row->moment;
+            item_ = row->value.substr(0, item_head_bytes);
+            if (!converter.convert(cells_of(row), item_)) return malformed_row();
+            TRY(rows_->put(key, moment, item_));
+            make_dirty(whole_key({key, moment}));
+            bytes += rewritten_row_bytes + item_.size();
+            if (bytes >= rewritten_bytes_max) TRY(on_some(std::exchange(bytes, 0)));
+            from = {moment.time_ms, moment.tie + 1};
+        }
+    }));
+    return on_some(bytes);
 }
 
 void Table::make_dirty(std::string_view row_key) {

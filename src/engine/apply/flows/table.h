@@ -20,6 +20,7 @@
 #include "stream/timeline.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -65,9 +66,16 @@ class Table {
     Result<std::string_view> find_up_to(TableKey& key, store::Value bound, bool is_strict, stream::Timeline* overlay);
     // From now on. Cost of the first call: all rows. `drafts`: what it was opened with.
     Status order_keys(stream::StateDrafts& drafts);
-    // Appends what find() gave, or NULLs, to those of the batch's columns from `first` on that are `used`.
-    Status append_cells(std::string_view cells, record::ColumnBatch& batch, std::size_t first,
-                        const std::vector<bool>& used) const;
+    // Appends what find() gave, or NULLs, to those of the batch's columns from `first` on that are `used`. They are the
+    // columns that the table had as `planned`.
+    Status append_cells(std::string_view cells, const record::Schema& planned, record::ColumnBatch& batch,
+                        std::size_t first, const std::vector<bool>& used) const;
+
+    // For ALTER. With rename_columns(), the rows fit the new definition as they are.
+    void rename_columns(record::StreamPtr changes) { changes_ = std::move(changes); }
+    Status check_room_for(const record::Schema& next) const;  // Errors: too_large
+    // Gives each row the new columns, and makes it dirty. Calls `on_some` with their bytes after each few of them.
+    Status rewrite_rows(record::StreamPtr changes, const std::function<Status(std::size_t bytes)>& on_some);
 
     // As those of stream::Operator.
     bool has_dirty_rows() const { return !dirty_.empty(); }

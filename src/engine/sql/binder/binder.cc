@@ -203,13 +203,22 @@ class Binder {
         if (reads_) reads_->columns.push_back({source.table, source.qualifier, column.name, by, text_span(span)});
     }
 
-    void note_name(const Node& node, const Expr& written, const Resolved& found) {
+    // Whether a table whose columns are not known could have the name, in a SELECT within that of `source`.
+    static bool may_be_hidden(const Scope& inner, const Source& source) {
+        const auto is_it = [&source](const Source& one) { return &one == &source; };
+        for (const Scope* scope = &inner; std::ranges::none_of(scope->sources, is_it); scope = scope->parent)
+            if (!std::ranges::all_of(scope->sources, &Source::is_known)) return true;
+        return false;
+    }
+
+    void note_name(const Node& node, const Expr& written, const Resolved& found, const Scope& scope) {
         if (!reads_ || found.column == nullptr || result_names_.contains(&written)) return;
         const std::size_t token = written.span.last - 1 - 2 * (written.path.size() - 1 - found.part);
         note_read(*found.source, *found.column, found.names_column ? ColumnRead::By::name : ColumnRead::By::member,
                   {token, found.names_column ? token + 1 : written.span.last});
         reads_->columns.back().member = found.member ? found.member->name : "";
         reads_->columns.back().value = text_span(written.span);
+        reads_->columns.back().is_sure = found.part > 0 || !may_be_hidden(scope, *found.source);
         read_of_[&node] = reads_->columns.size() - 1;
     }
 
@@ -324,7 +333,7 @@ class Binder {
         if (node.kind != Kind::column) return;
         const Resolved found = resolve(typed_, scope, node, reads_members_);
         const std::optional<Member>& member = found.member;
-        note_name(node, written, found);
+        note_name(node, written, found, scope);
         if (node.type.has(held_types) && typed_.semantics() < 5)
             typed_.fail_near(node, concat("a ", held_name(node.type), " column needs SEMANTICS 5"));
         if (member) member_names_.push_back(member->name.substr(0, member->name.find('.')));
@@ -755,6 +764,8 @@ class Binder {
                     continue;
                 outputs.add({column.name, column.type, false, false, column.stream}, nullptr);
                 note_read(source, column, ColumnRead::By::star, one.span);
+                if (reads_ && qualifier.empty())
+                    reads_->columns.back().is_sure = std::ranges::all_of(scope.sources, &Source::is_known);
             }
         }
         outputs.is_whole = outputs.is_whole && is_found;
@@ -924,6 +935,7 @@ class Binder {
                     "ORDER BY after UNION sorts text from JSON as text, so '10' is before '9'; write CAST(x AS REAL)");
             return;
         }
+        if (column && reads_) return;  // it reads the result
         Node* value = column && *column < first.values.size() ? first.values[*column] : nullptr;
         if (value == nullptr) return convert_sort_key(typed_, expression(term, scope, owner));
         if (!value->type.is_json()) return;

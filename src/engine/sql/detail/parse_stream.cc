@@ -154,6 +154,8 @@ class StreamParser {
                 if (!made.default_places.empty())
                     return cursor_.error(at, "column " + column.name + " has a second DEFAULT");
                 made.default_places = TRY(default_of(column));
+            } else if (cursor_.sees_any({"NUMBER", "WAS"})) {
+                TRY(parse_column_history(cursor_, column));
             } else if (stream_.is_table && TRY(cursor_.accept_once({"PRIMARY", "KEY"}))) {
                 primary_key_.push_back({column.name, where.position});
             } else if (stream_.is_table && cursor_.sees({"UNIQUE"})) {
@@ -197,6 +199,10 @@ class StreamParser {
         AlterStream::NewColumn made = TRY(column());
         if (schema().columns.size() == limits::columns_max)
             return cursor_.error(where, concat("a stream has at most ", limits::columns_max, " columns"));
+        if (made.column.number == 0) made.column.number = schema().last_number + 1;
+        if (made.column.number <= schema().last_number)
+            return cursor_.error(where, "the numbers of columns must rise; the server writes NUMBER, so leave it out");
+        schema().last_number = made.column.number;
         schema().columns.push_back(std::move(made.column));
         stream_.check_places.push_back(std::move(made.check_places));
         stream_.default_places.push_back(std::move(made.default_places));
@@ -358,6 +364,9 @@ class StreamParser {
             schema().masks = TRY(parse_masks(cursor_));
         } else if (cursor_.accept({"REVISION"})) {
             schema().revision = static_cast<std::uint32_t>(TRY(cursor_.integer("REVISION", 1, UINT32_MAX)));
+        } else if (cursor_.accept({"LAST", "NUMBER"})) {
+            schema().last_number =
+                static_cast<std::uint32_t>(TRY(cursor_.integer("LAST NUMBER", schema().last_number, INT32_MAX)));
         } else if (cursor_.accept({"LENIENT"})) {
             schema().lenient = true;
         } else {

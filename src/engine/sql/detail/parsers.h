@@ -37,7 +37,12 @@ std::vector<record::PathStep> default_path(std::string_view column);
 // alter.cc. The cursor stands behind ALTER STREAM.
 Result<AlterStream> parse_alter_stream(Cursor& cursor);
 // alter_columns.cc. The cursor stands at ALTER, RENAME or DROP.
+// Reads one NUMBER or WAS of a stored column, and writes all that it has.
+Status parse_column_history(Cursor& cursor, record::Column& column);
+std::string column_history_text(const record::Schema& schema, std::size_t column);
 Result<AlterStream::ColumnChange> parse_column_change(Cursor& cursor);
+// Checks what only ALTER TABLE asks of a statement, and gives it what that implies.
+Result<AlterStream> table_alteration(const CreateStream& table, AlterStream statement);
 Status change_column(CreateStream& stream, const AlterStream::ColumnChange& change);
 bool reads_alike(const record::Column& a, const record::Column& b);  // whatever their names and CHECKs are
 // masks.cc. ('$.path' AS HASH, ...)

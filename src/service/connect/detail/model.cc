@@ -20,7 +20,7 @@ void members_of_definition(auto& d, const auto& visit) {
     visit("overwrites", d.said.overwrites), visit("stops_on_error", d.said.stops_on_error);
     visit("checks_target", d.checks_target), visit("skip_revision", d.skip_revision);
     visit("resend_until", d.resend_until), visit("discard_until", d.discard_until);
-    visit("created_in", d.created_in), visit("slot", d.slot);
+    visit("created_in", d.created_in), visit("slot", d.slot), visit("numbers", d.numbers);
     visit("key", d.said.key), visit("max_length", d.said.max_length), visit("ttl_ms", d.said.ttl_ms);
 }
 
@@ -31,6 +31,7 @@ void members_of_progress(auto& p, const auto& visit) {
     visit("warning", p.warning), visit("refused_in_a_row", p.refused_in_a_row), visit("skip_revision", p.skip_revision);
     visit("has_begun", p.has_begun), visit("types", p.types), visit("types_revision", p.types_revision);
     visit("retries", p.retries), visit("added_columns", p.added_columns);
+    visit("column_names", p.column_names), visit("named_in", p.named_in);
 }
 
 void members_of_slot(auto& s, const auto& visit) {

@@ -42,10 +42,11 @@ struct Definition {
     std::string id;
     std::int64_t revision = 0;
     bool is_paused = false;
-    bool is_keyed = false;             // it reads a view or table
-    std::vector<std::string> columns;  // of the relation, at CREATE
-    Format created_in = Format::v3;    // the data format that was in force then
-    std::string slot;                  // of a PostgreSQL source: the name of its replication slot and publication
+    bool is_keyed = false;               // it reads a view or table
+    std::vector<std::string> columns;    // of the relation, at CREATE
+    std::vector<std::uint32_t> numbers;  // of those, from format 5 on; 0: the sink now reads another relation
+    Format created_in = Format::v3;      // the data format that was in force then
+    std::string slot;                    // of a PostgreSQL source: the name of its replication slot and publication
     // As of the last FROM. It begins an epoch, in which earlier positions do not count.
     std::string epoch;
     std::uint64_t relation_id = 0;  // packed
@@ -110,6 +111,10 @@ struct Progress {
     // The types of a stream's columns, by name, as the sink has written them since the definition's `types_revision`.
     std::map<std::string, std::string> types;
     std::int64_t types_revision = 0;
+    // The names that the sink has for a stream's or table's columns, by their numbers (worker/sink_columns.h), and the
+    // format that was in force when it noted them.
+    std::map<std::uint32_t, std::string> column_names;
+    Format named_in = Format::v2;
     bool operator==(const Progress&) const = default;
 };
 std::string encode_progress(const Progress& progress);

@@ -208,7 +208,13 @@ Error Runner::serve(News& news) {
     }
     const os::Child child = TRY(start_worker());
     const Format format = parts_.catalog.snapshot()->format;
+    const auto table_revision = [this] {
+        const record::StreamPtr table = parts_.catalog.snapshot()->stream(definition_.said.relation);
+        return table != nullptr && table->is_table() ? table->schema.revision : 0;
+    };
+    const std::uint32_t revision = table_revision();
     const Channel channel(child.socket(), [&] {
+        if (table_revision() != revision) return true;  // the next run has its new columns
         if (const LogIndex last = last_removal().first; std::exchange(removal.first, last) != last && may_hold_rows())
             return true;
         if (definition_.said.format == "iceberg" && parts_.catalog.snapshot()->format != format) return true;

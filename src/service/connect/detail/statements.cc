@@ -153,6 +153,8 @@ Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Defi
     definition.log = current_log(home.logs());
     definition.epoch = catalog::random_id();
     std::vector<std::string> columns;
+    std::vector<std::uint32_t> numbers;
+    const std::uint64_t relation_before = definition.relation_id;
     const auto present = parts.catalog.snapshot();
     if (const auto* stream = present->streams.find(said.relation)) {
         said.relation = stream->name;
@@ -161,8 +163,10 @@ Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Defi
         if (said.is_source && stream->value->is_derived) return apply::takes_no_events(*stream->value);
         if (definition.is_keyed && has_files(kind))
             return invalid_connector("rows in files cannot change, so the table " + stream->name + " cannot go there");
-        for (const record::Column& column : stream->value->schema.columns)
+        for (const record::Column& column : stream->value->schema.columns) {
             columns.push_back(column.name);
+            if (present->format >= Format::v5) numbers.push_back(column.number);
+        }
     } else if (const auto* view = present->views.find(said.relation); view != nullptr && !said.is_source) {
         const sql::CreateView create = TRY(sql::stored_view(view->value->statement));
         if (has_files(kind)) TRY(check_final(create));
@@ -174,8 +178,14 @@ Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Defi
     } else {
         return catalog::no_stream(*present, said.relation);
     }
-    TRY(bind_sink_clauses(kind, columns, definition));
-    if (definition.columns.empty()) definition.columns = std::move(columns);
+    // The KEY of a sink that goes on with its stream has the names that the columns had at first.
+    if (definition.relation_id != relation_before) TRY(bind_sink_clauses(kind, columns, definition));
+    if (definition.columns.empty()) {
+        definition.columns = std::move(columns);
+        definition.numbers = std::move(numbers);
+    } else if (definition.relation_id != relation_before) {
+        definition.numbers.assign(definition.columns.size(), 0);
+    }
     return {};
 }
 

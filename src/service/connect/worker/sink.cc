@@ -10,6 +10,7 @@
 #include "record/exact_number.h"
 #include "record/subtypes.h"
 #include "sql/tokens.h"
+#include "target/column_names.h"
 
 #include <algorithm>
 #include <array>
@@ -133,8 +134,20 @@ class SinkRun {
         return job_.pause_request(retry);
     }
 
+    // Targets that get whole events have no names of columns.
+    std::string warning_of_names() const {
+        const bool has_names = job_.definition.is_keyed || (traits_.collects_files && traits_.reads_columns);
+        if (!has_names || target_->follows_names()) return {};
+        std::vector<std::string> names;
+        names.reserve(sink_.relation.columns.size());
+        for (const target::Column& column : sink_.relation.columns)
+            names.push_back(column.name);
+        return target::old_names_warning(target::name_choices(sink_.relation), names);
+    }
+
     void show_warning() {
-        progress_.warning = job_.shown(target_->warning());
+        const std::string own = target_->warning(), of_names = warning_of_names();
+        progress_.warning = job_.shown(concat(own, own.empty() || of_names.empty() ? "" : "; ", of_names));
         if (!may_lack_tombstones_) return;
         progress_.warning.insert(0, concat(tombstones_warning, progress_.warning.empty() ? "" : "; "));
     }
@@ -293,7 +306,7 @@ class SinkRun {
     std::uint64_t shape() const {
         std::string text = target_->identity();
         for (const target::Column& column : sink_.relation.columns) {
-            text += concat('\n', static_cast<int>(column.type), column.name);
+            text += concat('\n', static_cast<int>(column.type), column.name, ' ', column.number);
             if (column.subtype != record::Subtype::none)
                 text +=
                     concat('\n', static_cast<int>(column.subtype), ',', int{column.precision}, ',', int{column.scale});

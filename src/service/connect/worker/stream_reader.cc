@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "connect/worker/readers.h"
+#include "connect/worker/sink_columns.h"
 #include "log/partition.h"
 #include "query/events.h"
 #include "query/log_snapshot.h"
@@ -120,14 +121,15 @@ class StreamReader final : public RowReader {
             }
             if (column.source == record::ColumnSource::value) added.path = column.path;
         }
+        use_sink_names(job_, *stream_, relation_.columns);
         for (const std::string& name : job_.definition.said.key) {
-            const auto column = std::ranges::find(schema.columns, name, &record::Column::name);
-            if (column == schema.columns.end())
+            const auto column = std::ranges::find(relation_.columns, name, &target::Column::name);
+            if (column == relation_.columns.end())
                 return make_error(Errc::unsupported, "the stream no longer has the column ", name,
                                   " of the sink's KEY");
-            relation_.key.push_back(static_cast<std::size_t>(column - schema.columns.begin()));
+            relation_.key.push_back(static_cast<std::size_t>(column - relation_.columns.begin()));
         }
-        if (reads_columns_) TRY(check_types());
+        if (reads_columns_) TRY(check_column_types(job_, *stream_, relation_.columns));
         exact_.emplace(schema);
         if (schema.event_time >= 0) relation_.time_column = static_cast<std::size_t>(schema.event_time);
         next_.shard_dir = job_.shard_dir;
@@ -206,23 +208,6 @@ class StreamReader final : public RowReader {
     std::string cursor_after(std::size_t row) const override { return cursors_.at(row).text(); }
 
   private:
-    // A target's column may round the values of another type, so somebody has to look. RESUME raises the revision.
-    Status check_types() {
-        Progress& progress = job_.progress;
-        const bool is_resumed = progress.types_revision != job_.definition.revision;
-        std::map<std::string, std::string> types = is_resumed ? decltype(types)() : progress.types;
-        for (const record::Column& column : stream_->schema.columns) {
-            const std::string& written = types.try_emplace(column.name, column.declared_type()).first->second;
-            if (written != column.declared_type())
-                return make_error(Errc::unsupported, "column ", column.name, " has changed from ", written, " to ",
-                                  column.declared_type(), ". Change the target to match, then use RESUME SINK ",
-                                  job_.definition.said.name);
-        }
-        progress.types = std::move(types);
-        progress.types_revision = job_.definition.revision;
-        return {};  // the sink saves its progress; a verification, which also reads, must not
-    }
-
     Result<query::LogSnapshot> snapshot() {
         return job_.in_snapshot([this]() -> Result<query::LogSnapshot> {
             if (TRY(job_.stream())->version != stream_->version)

@@ -5,6 +5,7 @@
 #include "base/encodings.h"
 #include "connect/detail/statements.h"
 #include "connect/worker/readers.h"
+#include "connect/worker/sink_columns.h"
 #include "query/events.h"
 #include "query/view_rows.h"
 #include "record/exact_number.h"
@@ -38,7 +39,8 @@ std::string key_before(std::int64_t start_ms) {
 
 class ShardViewReader final : public ViewReader {
   public:
-    ShardViewReader(Job& job, const target::Traits& traits) : job_(job), is_keyed_(!traits.collects_files) {}
+    ShardViewReader(Job& job, const target::Traits& traits)
+        : job_(job), is_keyed_(!traits.collects_files), reads_columns_(traits.reads_columns) {}
 
     Status open() {
         rows_ = TRY(query::ViewRows::open(*job_.disk, job_.shard_dir));
@@ -169,6 +171,9 @@ class ShardViewReader final : public ViewReader {
     Status find_key() {
         table_ = TRY(job_.in_snapshot([this] { return job_.find_stream(); }));
         if (table_ && table_->id == shape_.id) {
+            if (table_->version != shape_.version) return Error{Errc::recovering, "the table was altered"};
+            use_sink_names(job_, *table_, relation_.columns);
+            if (reads_columns_) TRY(check_column_types(job_, *table_, relation_.columns));
             relation_.key.assign(table_->primary_key.begin(), table_->primary_key.end());
             return is_keyed_ ? Status() : Error{Errc::unsupported, "a table cannot be written to files"};
         }
@@ -297,7 +302,7 @@ class ShardViewReader final : public ViewReader {
     }
 
     Job& job_;
-    const bool is_keyed_;
+    const bool is_keyed_, reads_columns_;
     std::unique_ptr<query::ViewRows> rows_;
     query::ViewShape shape_;
     record::StreamPtr table_;  // null: it is a view

@@ -6,6 +6,7 @@
 #include "sql/rewrite.h"
 #include "sql/settle_stream.h"
 #include "sql/tokens.h"
+#include "statement/detail/column_changes.h"
 #include "statement/detail/column_warnings.h"
 #include "statement/detail/plain_views.h"
 #include "statement/detail/replacing.h"
@@ -335,21 +336,26 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
 // ALTER and DROP run on a full disk, because they are how space is freed.
 Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     sql::AlterStream alter = as_written;
-    if (auto absent = check_visible(run, "stream", alter.name, alter.if_exists)) return std::move(*absent);
+    if (auto absent = check_visible(run, alter.is_table ? "table" : "stream", alter.name, alter.if_exists))
+        return std::move(*absent);
     TRY(sql::settle_stream(alter, run.context.catalog.snapshot()->format));
     TRY(check_subject(run, alter.subject.value_or("")));
     if (const record::StreamPtr stream = run.context.catalog.snapshot()->stream(alter.name);
         stream != nullptr && (alter.masks || alter.subject) && !alter.masks.value_or(stream->schema.masks).empty())
         TRY(check_maskable(run, alter.name, alter.subject.value_or(stream->schema.subject)));
     if (auto refused = alter.new_name.empty() ? std::nullopt : check_rename(run, alter)) return std::move(*refused);
-    if (auto refused =
-            alter.changes.empty() ? std::nullopt : check_dependents(run, alter.name, "changing the columns of "))
+    if (auto refused = alter.changes.empty() && (!alter.is_table || alter.columns.empty())
+                           ? std::nullopt
+                           : check_dependents(run, alter.name, "changing the columns of "))
         return std::move(*refused);
-    std::vector<std::string> warnings;
+    Result<std::vector<std::string>> checked = check_column_changes(run, alter);
+    if (!checked) return {checked.error(), checked.error().code == Errc::forbidden ? Cause::access : Cause::statement};
+    std::vector<std::string> warnings = std::move(checked).value();
     if (!alter.new_name.empty()) warnings = rename_warnings(run, alter);
     Outcome outcome = changed(run, run.context.catalog.alter(alter));
-    if (outcome.has_changed && !alter.changes.empty())
-        warnings = warnings_of_unread_values(run, alter, outcome.summary.value().applied_index);
+    if (outcome.has_changed && !alter.changes.empty() && !alter.is_table)
+        for (std::string& warning : warnings_of_unread_values(run, alter, outcome.summary.value().applied_index))
+            warnings.push_back(std::move(warning));
     if (outcome.summary) outcome.summary.value().warnings = std::move(warnings);
     warn_of_stored_members(run, alter, outcome);
     return outcome;

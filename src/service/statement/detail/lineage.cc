@@ -106,8 +106,8 @@ OriginList step_origins(const sql::RowStep& step, const std::vector<OriginList>&
     in.resize(step.schema.columns.size());
     if (step.kind == Kind::source) {
         const ColumnOrigins origins = origins_in(known, step.source);
-        for (std::size_t c = 0; c < step.used.size(); ++c)
-            out.push_back(origins.of(step.source->schema.columns[c].name));
+        for (const int c : step.columns)
+            out.push_back(c < 0 ? "" : origins.of(step.source->schema.columns[static_cast<std::size_t>(c)].name));
     } else if (step.kind == Kind::map) {
         for (const sql::RowTerm& term : step.terms)
             out.push_back(term_origin(step, term, in));

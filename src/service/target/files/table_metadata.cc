@@ -122,12 +122,34 @@ Result<bool> TableMetadata::match_schema(std::vector<parquet::Field>& fields, st
     if (spec == nullptr || spec->at("fields") != Json::array({day}))
         return make_error(Errc::unsupported, "is not partitioned by the day of ", time.name);
     if (columns.size() == known) return false;
+    add_schema(std::move(next));
+    return true;
+}
+
+std::vector<std::string> TableMetadata::column_names() const {
+    std::vector<std::string> names;
+    for (const Json& column : schema().at("fields"))
+        names.push_back(column.at("name").get<std::string>());
+    return names;
+}
+
+void TableMetadata::rename_columns(const std::vector<std::pair<std::string, std::string>>& renames) {
+    if (renames.empty()) return;
+    Json next = schema();
+    for (Json& column : next.at("fields")) {
+        const auto renamed = std::ranges::find(renames, column.at("name").get<std::string>(),
+                                               &std::pair<std::string, std::string>::first);
+        if (renamed != renames.end()) column["name"] = renamed->second;
+    }
+    add_schema(std::move(next));
+}
+
+void TableMetadata::add_schema(nlohmann::json next) {
     int id = 0;
     for (const Json& one : json_.at("schemas"))
         id = std::max(id, one.at("schema-id").get<int>() + 1);
     json_["current-schema-id"] = next["schema-id"] = id;
     json_["schemas"].push_back(std::move(next));
-    return true;
 }
 
 std::int64_t TableMetadata::mixed_spec() {

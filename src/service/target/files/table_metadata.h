@@ -14,6 +14,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::target {
@@ -32,6 +33,9 @@ class TableMetadata {
     void set_property(const std::string& name, const std::string& value) { json_["properties"][name] = value; }
 
     bool has_column(const std::string& name) const;
+    std::vector<std::string> column_names() const;
+    // Gives these columns their second names, all at once. They keep their ids.
+    void rename_columns(const std::vector<std::pair<std::string, std::string>>& renames);
     // Gives the fields their ids, by name, and adds those that are missing. True: there were such.
     // Errors: as check().
     Result<bool> match_schema(std::vector<parquet::Field>& fields, std::size_t time_field);
@@ -54,6 +58,7 @@ class TableMetadata {
   private:
     const nlohmann::json* find(const char* list, const char* id_member, const nlohmann::json& id) const;
     const nlohmann::json& schema() const;
+    void add_schema(nlohmann::json next);
     std::set<std::int64_t> retained_snapshots(std::int64_t now_ms) const;
 
     nlohmann::json json_;

@@ -22,6 +22,7 @@
 #include "os/clock.h"
 #include "record/inflate.h"
 #include "record/time.h"
+#include "target/column_names.h"
 #include "target/file_store.h"
 #include "target/files/data_file.h"
 #include "target/files/manifests.h"
@@ -181,8 +182,9 @@ class IcebergTarget final : public Target {
         return is_void_ ? merged : Status();
     }
 
+    bool follows_names() const override { return true; }
     std::string warning() const override {
-        std::vector<std::string> all{store_warning_, snapshots_warning_, merge_warning_};
+        std::vector<std::string> all{store_warning_, snapshots_warning_, merge_warning_, names_warning_};
         std::erase(all, "");
         return join_with(all, "; ");
     }
@@ -262,18 +264,39 @@ class IcebergTarget final : public Target {
         return {};
     }
 
+    // Makes fields_, and renames the table's columns that the relation has renamed. True: the metadata has changed.
+    bool follow_renames() {
+        const auto is_in_table = [this](const std::string& name) { return table_.has_column(name); };
+        fields_ = fields_of(sink_, is_in_table);
+        Sink renamed = sink_;
+        std::vector<NameChoice> choices = name_choices(sink_.relation);
+        for (std::size_t c = 0; c < choices.size(); c++)
+            renamed.relation.columns[c].name = choices[c].wanted;
+        const std::vector<parquet::Field> wanted = fields_of(renamed, is_in_table);
+        for (std::size_t c = 0; c < choices.size(); c++)
+            choices[c] = {fields_[c].name, wanted[c].name};
+        const std::string property = "weir.columns." + sink_.id, note = table_.property(property);
+        const FollowedNames followed = follow_names(sink_, choices, table_.column_names(), note, true);
+        for (std::size_t c = 0; c < choices.size(); c++)
+            fields_[c].name = followed.names[c];
+        names_warning_ = old_names_warning(choices, followed.names);
+        table_.rename_columns(followed.renames);
+        if (followed.note != note) table_.set_property(property, followed.note);
+        return followed.note != note;
+    }
+
     Status open_table() {
         for (int attempt = 0; attempt < commit_attempts_max; attempt++) {
             TRY(read_newest_version());
             if (leading_number<std::uint64_t>(table_.property(run_property())) > sink_.run) return superseded();
             position_ = table_.property(position_property());
-            fields_ = fields_of(sink_, [this](const std::string& name) { return table_.has_column(name); });
+            const bool has_renamed = follow_renames();
             const Result<bool> is_changed = table_.match_schema(fields_, time_field_of(sink_, fields_));
             if (!is_changed) return unusable(is_changed.error().detail);
             // Hadoop keeps a checksum beside each local file that it writes, and would refuse our next hint.
             if (sink_.connection.kind == connection::Kind::folder)
                 TRY(store_->remove(folder_ + ".version-hint.text.crc"));
-            if (!is_changed.value()) return write_hint();
+            if (!is_changed.value() && !has_renamed) return write_hint();
             if (TRY(publish())) return {};
         }
         return table_is_busy();
@@ -624,7 +647,7 @@ class IcebergTarget final : public Target {
     std::int64_t round_sequence_ = 0;                  // the first of this round of merges; 0: there is none
     std::int64_t round_ms_ = 0;                        // when the last one ended
     std::pair<std::int64_t, std::int32_t> merged_at_;  // a version and a day with nothing to merge
-    std::string store_warning_, snapshots_warning_, merge_warning_;
+    std::string store_warning_, snapshots_warning_, merge_warning_, names_warning_;
 };
 
 }  // namespace

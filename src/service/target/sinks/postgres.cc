@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "base/text.h"
+#include "target/column_names.h"
 #include "target/detail/postgres_client.h"
 #include "target/files/descriptor.h"
 #include "target/postgres_values.h"
@@ -165,6 +166,7 @@ class PostgresTarget final : public Target {
                           ", while the sink deleted rows that the view or table does not have");
     }
 
+    bool follows_names() const override { return true; }
     std::string identity() const override { return identity_; }
 
     // A key that its column cannot hold is not in the table, and would fail the sweep. Such keys are found by halving.
@@ -215,9 +217,10 @@ class PostgresTarget final : public Target {
     }
 
     std::string warning() const override {
-        if (left_out_.empty()) return {};
+        if (left_out_.empty()) return names_warning_;
         return concat(
-            "the table ", table_, " has no column for ", join_with(left_out_, ", "),
+            names_warning_, names_warning_.empty() ? "" : "; ", "the table ", table_, " has no column for ",
+            join_with(left_out_, ", "),
             ", so these values are left out. Add the columns and use RESUME SINK, or rename them in a derived stream");
     }
 
@@ -376,9 +379,43 @@ class PostgresTarget final : public Target {
         return at == fields.end() ? nullptr : &*at;
     }
 
+    // Gives columns_ their names in the table, after renaming them there if the table is the sink's own. A row of
+    // weir_sinks has the oid of the table that the sink has created, and the note of column_names.h.
+    Status follow_renames(bool is_new_table) {
+        const std::string id = "columns " + sink_.id;
+        const std::string oid = TRY(database_.run("SELECT to_regclass($1)::oid", {table_})).at(0);
+        const Texts noted = TRY(database_.run("SELECT epoch, position FROM " + positions_ + " WHERE id = $1", {id}));
+        const bool is_own = is_new_table ? sink_.created_in >= Format::v5 : !noted.empty() && noted[0] == oid;
+        const std::string note = is_new_table || noted.empty() ? "" : noted[1];
+        std::vector<NameChoice> choices = name_choices(sink_.relation);
+        for (NameChoice& choice : choices)
+            if (!check_name_length(choice.wanted)) choice.wanted = choice.first;
+        const Texts present = TRY(database_.run(
+            "SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1) AND NOT attisdropped", {table_}));
+        const FollowedNames followed = follow_names(sink_, choices, present, note, is_own);
+        for (const bool is_second_half : {false, true}) {  // two columns may swap their names
+            for (std::size_t r = 0; r < followed.renames.size(); r++) {
+                const auto& [from, to] = followed.renames[r];
+                const std::string between = sql_name(concat("weir renaming ", r));
+                TRY(database_.run(concat("ALTER TABLE ", table_, " RENAME COLUMN ",
+                                         is_second_half ? between : sql_name(from), " TO ",
+                                         is_second_half ? sql_name(to) : between)));
+            }
+        }
+        for (std::size_t c = 0; c < followed.names.size(); c++)
+            columns_[c].name = followed.names[c];
+        names_warning_ = old_names_warning(name_choices(sink_.relation), followed.names);
+        if (followed.note == note && !(is_new_table && is_own)) return {};
+        return database_.execute(
+            concat("INSERT INTO ", positions_, " (id, epoch, position) VALUES ($1, $2, $3) ON CONFLICT (id) ",
+                   "DO UPDATE SET epoch = $2, position = $3"),
+            {id, is_own ? oid : "", followed.note});
+    }
+
     Status match_columns() {
         Fields present = TRY(fields_in(table_));
-        if (present.empty()) {
+        const bool is_new_table = present.empty();
+        if (is_new_table) {
             Texts definitions;
             for (const Column& column : columns_)
                 definitions.push_back(TRY(definition_of(column)));
@@ -388,8 +425,9 @@ class PostgresTarget final : public Target {
             if (is_upsert()) definitions.push_back("PRIMARY KEY (" + join_with(key, ", ") + ')');
             TRY(database_.run(concat("CREATE TABLE ", table_, " (", join_with(definitions, ", "),
                                      is_keyed_ ? " PRIMARY KEY)" : ")")));
-            present = TRY(fields_in(table_));
         }
+        TRY(follow_renames(is_new_table));
+        present = TRY(fields_in(table_));
         for (std::size_t c = 0; c < columns_.size(); c++) {
             if (columns_[c].is_new && find_field(present, columns_[c]) == nullptr) {
                 TRY(database_.run(concat("ALTER TABLE ", table_, " ADD COLUMN ", TRY(definition_of(columns_[c])))));
@@ -590,6 +628,7 @@ class PostgresTarget final : public Target {
     std::string position_;  // as the database has it
     Fields fields_, key_;   // those that get values
     Texts left_out_;
+    std::string names_warning_;
     bool may_copy_ = false;
     SeenKeys seen_;
     std::string cell_;

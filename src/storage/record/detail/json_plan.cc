@@ -125,7 +125,7 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
     for (std::size_t c = 0; c < schema.columns.size(); ++c) {
         const Column& column = schema.columns[c];
         PlannedColumn& planned = columns_[c];
-        sources_.push_back({column.path, column.default_sql});
+        sources_.push_back({column.path, column.default_sql, column.earlier_defaults});
         planned.type = column.type;
         planned.subtype = column.subtype;
         planned.time_rule = column.time_rule;
@@ -136,6 +136,11 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
         planned.rounds = column.rounds();
         if (!want.empty() && !want[c]) continue;
         if (!column.default_sql.empty()) planned.fallback = literal_default(column);
+        for (const EarlierDefault& earlier : column.earlier_defaults) {
+            Column then = column;
+            then.default_sql = earlier.sql;
+            planned.earlier_fallbacks.push_back(earlier.sql.empty() ? DefaultValue() : literal_default(then));
+        }
         if (column.source != ColumnSource::value) continue;
         planned.node = place(column.path);
         if (column.is_exact()) continue;  // another scale gives another text
@@ -196,7 +201,7 @@ bool Plan::fits(const Schema& schema) const {
             column.time_rule != planned.time_rule || column.number_format != planned.number_format ||
             column.precision != planned.precision || column.scale != planned.scale ||
             column.rounds() != planned.rounds || column.path != sources_[c].path ||
-            column.default_sql != sources_[c].default_sql)
+            column.default_sql != sources_[c].default_sql || column.earlier_defaults != sources_[c].earlier_defaults)
             return false;
     }
     return true;

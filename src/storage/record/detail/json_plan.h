@@ -49,6 +49,7 @@ struct PlannedColumn {
     bool rounds = false;
     std::shared_ptr<const TimeRule> time_rule;
     DefaultValue fallback;
+    std::vector<DefaultValue> earlier_fallbacks;  // of Column::earlier_defaults
 };
 
 class Plan {
@@ -105,6 +106,7 @@ class Plan {
     struct Source {  // what fits() compares beside the planned column
         std::vector<PathStep> path;
         std::string default_sql;
+        std::vector<EarlierDefault> earlier_defaults;
     };
     struct Edge {
         std::uint32_t parent = 0;

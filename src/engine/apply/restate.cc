@@ -1,0 +1,162 @@
+#include "apply/restate.h"
+
+#include "apply/detail/state.h"
+#include "apply/flow_plan.h"
+#include "apply/plain_view.h"
+#include "apply/tables.h"
+#include "base/ascii.h"
+#include "base/text.h"
+#include "sql/alter_columns.h"
+#include "sql/row_plan.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+namespace weir::apply {
+namespace {
+
+using PrintedList = std::vector<sql::Printed>;
+
+PrintedList only_notes(PrintedList printed, bool wants_notes = true) {
+    std::erase_if(printed, [=](const sql::Printed& one) { return sql::is_row_view_note(one) != wants_notes; });
+    return printed;
+}
+
+// Returns what the flow stores of its expressions once they have the new names. Each function plans the flow with a
+// given list. They are bound anew, which is right only if today's binder still makes of the old text what is stored.
+Result<PrintedList> printed_again(const PrintedList& stored, const std::function<Result<FlowPlan>(PrintedList)>& before,
+                                  const std::function<Result<FlowPlan>(PrintedList)>& after) {
+    PrintedList printed = only_notes(stored);
+    const PrintedList running = only_notes(TRY(before(stored)).printed, false);
+    const auto is_same = [](const sql::Printed& a, const sql::Printed& b) {
+        return a.written == b.written && a.type == b.type && a.sql == b.sql;
+    };
+    if (!std::ranges::equal(running, only_notes(TRY(before(printed)).printed, false), is_same))
+        return Error{Errc::conflict, "it keeps the rules of an earlier version, which this one would not write again"};
+    std::ranges::move(only_notes(TRY(after(printed)).printed, false), std::back_inserter(printed));
+    return printed;
+}
+
+class Restater {
+  public:
+    Restater(const Definitions& present, const record::Stream& from, const record::StreamPtr& to)
+        : present_(present),
+          renaming_(renaming_in_queries(from, to->schema)),
+          before_([&present](std::string_view name) { return present.source(name); }),
+          after_([this, to](std::string_view name) { return same_text(name, to->name) ? to : before_(name); }) {}
+
+    Result<std::string> statement_of(const ViewDefinition& flow) const {
+        std::string statement = TRY(flow.kind == FlowKind::view ? of_view(flow) : of_stream(flow));
+        TRY(sql::check_length(statement, "with the new names"));
+        return statement;
+    }
+
+    const sql::Renaming& renaming() const { return renaming_; }
+
+  private:
+    Result<std::string> of_view(const ViewDefinition& flow) const {
+        const sql::CreateView old = TRY(sql::stored_view(flow.statement));
+        sql::CreateView next = TRY(sql::renamed_in_flow(old, before_, renaming_));
+        if (sql::definition(next) == sql::definition(old)) return flow.statement;
+        const record::StreamPtr root = present_.root_stream(old.stream);
+        if (root == nullptr) return Error{Errc::conflict, "what it reads is being dropped"};
+        const auto planner = [&root](const sql::CreateView& view, const sql::FindStream& find) {
+            return [&root, &view, &find](PrintedList printed) {
+                sql::CreateView planned = view;
+                planned.printed = std::move(printed);
+                return plan_flow(*find(root->name), planned, find);
+            };
+        };
+        const PrintedList printed = TRY(printed_again(old.printed, planner(old, before_), planner(next, after_)));
+        if (next.semantics >= 4) next.printed = printed;
+        return sql::definition(std::move(next));
+    }
+
+    Result<std::string> of_stream(const ViewDefinition& flow) const {
+        const sql::CreateStream old = TRY(stored_stream(flow.name, flow.statement));
+        if (!old.query) return flow.statement;
+        sql::CreateStream next = old;
+        next.query = TRY(sql::renamed_in_flow(*old.query, before_, renaming_));
+        if (sql::definition(next) == sql::definition(old)) return flow.statement;
+        const auto planner = [](const sql::CreateStream& stream, const sql::FindStream& find) {
+            return [&stream, &find](PrintedList printed) {
+                sql::CreateStream planned = stream;
+                planned.query->printed = std::move(printed);
+                return plan_flow(planned, find);
+            };
+        };
+        const PrintedList printed =
+            TRY(printed_again(old.query->printed, planner(old, before_), planner(next, after_)));
+        if (next.query->semantics >= 4) next.query->printed = printed;
+        return sql::definition(std::move(next));
+    }
+
+    const Definitions& present_;
+    const sql::Renaming renaming_;
+    const sql::FindStream before_, after_;
+};
+
+// Plain views, system tables and the tables of other shards stay unknown. `shape` holds the last one that was found.
+sql::FindShape query_shapes(const Definitions& present, sql::TableShape& shape) {
+    return [&present, &shape](std::string_view name) -> const sql::TableShape* {
+        if (const record::StreamPtr source = present.source(name)) return &(shape = sql::source_shape(*source));
+        if (!lower_ascii(name).ends_with(changes_suffix)) return nullptr;
+        const record::StreamPtr table = present.source(name.substr(0, name.size() - changes_suffix.size()));
+        if (table == nullptr || table->primary_key.empty() || table->view) return nullptr;
+        return &(shape = sql::stream_shape(concat(table->name, changes_suffix), table->schema));
+    };
+}
+
+}  // namespace
+
+sql::Renaming renaming_in_queries(const record::Stream& from, const record::Schema& to) {
+    sql::Renaming renaming = sql::renaming_of(from, to);
+    if (from.is_table()) renaming.changes_table = concat(from.name, changes_suffix);
+    return renaming;
+}
+
+bool reads_renamed_column(const Definitions& present, const std::string& query, const sql::Renaming& renaming) {
+    sql::TableShape shape;
+    const auto reads = sql::query_reads(query, query_shapes(present, shape));
+    return reads && std::ranges::any_of(reads.value().columns, [&renaming](const sql::ColumnRead& read) {
+               return renaming.new_name(read) != nullptr;
+           });
+}
+
+Result<std::vector<log::Restated>> restated_readers(const Definitions& present, const record::Stream& from,
+                                                    const record::StreamPtr& to) {
+    std::vector<log::Restated> readers;
+    const Restater restater(present, from, to);
+    if (restater.renaming().columns.empty()) return readers;
+    std::vector<std::string> obstacles;
+    const auto add = [&](log::Restated reader, const std::string& before, const Result<std::string>& text) {
+        if (!text) obstacles.push_back(concat(reader.name, " cannot follow: ", text.error().detail));
+        if (!text || text.value() == before) return;
+        reader.text = text.value();
+        readers.push_back(std::move(reader));
+    };
+    for (const auto& named : present.views) {
+        const ViewDefinition& flow = *named.value;
+        if (flow.id == from.id || std::ranges::count(flow.sources, from.id) == 0) continue;
+        const record::StreamPtr own = present.stream(flow.name);
+        add({flow.id, flow.name, own == nullptr ? 0 : own->version, {}}, flow.statement, restater.statement_of(flow));
+    }
+    const CatalogKind& kind = *find_catalog_kind(plain_view_kind_name);
+    for (const auto& named : objects_of(*present.objects, kind)) {
+        std::optional<PlainView> view = find_plain_view(*present.objects, named.first);
+        if (!view) continue;
+        sql::TableShape shape;
+        const std::string before = view->sql;
+        Result<std::string> text = sql::renamed_in_query(before, query_shapes(present, shape), restater.renaming());
+        if (text) view->sql = text.value();
+        if (const Status fits = check_object(kind, view->name, view->body(), present.format); !fits)
+            text = fits.error();
+        add({{}, view->name, view->revision, {}}, before, text);
+    }
+    if (obstacles.empty()) return readers;
+    return make_error(Errc::conflict, join_with(obstacles, "; "),
+                      ". Choose another name, or replace or drop what is in the way");
+}
+
+}  // namespace weir::apply

@@ -1,0 +1,26 @@
+// RENAME COLUMN under flows and plain views: their definitions with the new names. The node that gets the statement
+// makes them, and the entry carries them, so that no node binds them by other rules.
+#pragma once
+
+#include "apply/definitions.h"
+#include "base/result.h"
+#include "log/entry.h"
+#include "record/stream.h"
+#include "sql/reads.h"
+
+#include <string>
+#include <vector>
+
+namespace weir::apply {
+
+// Returns the readers of `from` whose text changes if it gets the definition `to`. Their own columns keep their names.
+// Errors: conflict, which names all that cannot follow.
+Result<std::vector<log::Restated>> restated_readers(const Definitions& present, const record::Stream& from,
+                                                    const record::StreamPtr& to);
+
+// Returns the renaming for queries, which can also read a table's stream of changes.
+sql::Renaming renaming_in_queries(const record::Stream& from, const record::Schema& to);
+// Whether a query names one of the renamed columns, or has a star that stands for one.
+bool reads_renamed_column(const Definitions& present, const std::string& query, const sql::Renaming& renaming);
+
+}  // namespace weir::apply

@@ -1,0 +1,87 @@
+// The columns of a stream or a table, as a sink knows them through every ALTER.
+//
+// A sink keeps the name under which it first had each column, and finds the column by its number. So its KEY, its dead
+// letters and what it has noted of types need to know nothing of RENAME COLUMN. Only a target that renames its own
+// columns looks at target::Column::new_name.
+#pragma once
+
+#include "base/ascii.h"
+#include "connect/worker/job.h"
+#include "record/stream.h"
+#include "target/target.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::connect {
+
+// Returns the sink's names by the numbers of their columns, as far as it has any.
+inline std::map<std::uint32_t, std::string> known_column_names(const Job& job, const record::Stream& stream) {
+    const Progress& progress = job.progress;
+    const Definition& definition = job.definition;
+    if (progress.named_in >= Format::v5) return progress.column_names;
+    std::map<std::uint32_t, std::string> known;
+    for (std::size_t c = 0; c < definition.numbers.size(); c++)
+        known[definition.numbers[c]] = definition.columns.at(c);
+    if (!known.empty() || stream.schema.revision == 0) return known;
+    // Before format 5 a number was only a position, so a name that is still there counts for more.
+    std::map<std::uint32_t, std::string> by_position = progress.column_names;
+    for (std::size_t c = 0; progress.column_names.empty() && c < definition.columns.size(); c++)
+        by_position[static_cast<std::uint32_t>(c + 1)] = definition.columns[c];
+    for (const record::Column& column : stream.schema.columns) {
+        const auto earlier = by_position.find(column.number);
+        const bool is_known =
+            std::ranges::any_of(by_position, [&](const auto& one) { return one.second == column.name; });
+        if (!is_known && earlier != by_position.end() && stream.schema.column(earlier->second) < 0)
+            known.insert(*earlier);
+    }
+    return known;
+}
+
+// Gives the relation's columns, which are the first ones of `stream`, the sink's names.
+inline void use_sink_names(Job& job, const record::Stream& stream, std::span<target::Column> columns) {
+    std::map<std::uint32_t, std::string> known, names;
+    if (job.format >= Format::v5) known = known_column_names(job, stream);
+    for (std::size_t c = 0; c < columns.size(); c++)
+        if (const auto found = known.find(stream.schema.columns[c].number); found != known.end()) names.insert(*found);
+    for (std::size_t c = 0; c < columns.size(); c++) {
+        const record::Column& own = stream.schema.columns[c];
+        std::string name = own.name;
+        const auto has_it = [&name](const auto& other) { return same_text(other.second, name); };
+        while (!names.contains(own.number) && std::ranges::any_of(names, has_it))
+            name += concat('_', own.number);
+        target::Column& column = columns[c];
+        column.name = names.try_emplace(own.number, std::move(name)).first->second;
+        column.number = own.number;
+        column.is_new = std::ranges::count(job.definition.columns, column.name) == 0;
+        if (column.name != own.name) column.new_name = own.name;
+    }
+    job.progress.column_names = std::move(names);
+    job.progress.named_in = job.format;
+}
+
+// A target's column may round the values of another type, so somebody has to look. RESUME raises the revision.
+// Errors: unsupported.
+inline Status check_column_types(Job& job, const record::Stream& stream, std::span<const target::Column> columns) {
+    Progress& progress = job.progress;
+    const bool is_resumed = progress.types_revision != job.definition.revision;
+    std::map<std::string, std::string> types = is_resumed ? decltype(types)() : progress.types;
+    for (std::size_t c = 0; c < columns.size(); c++) {
+        const record::Column& column = stream.schema.columns[c];
+        const std::string& written = types.try_emplace(columns[c].name, column.declared_type()).first->second;
+        if (written != column.declared_type())
+            return make_error(Errc::unsupported, "column ", column.name, " has changed from ", written, " to ",
+                              column.declared_type(), ". Change the target to match, then use RESUME SINK ",
+                              job.definition.said.name);
+    }
+    progress.types = std::move(types);
+    progress.types_revision = job.definition.revision;
+    return {};  // the sink saves its progress; a verification, which also reads, must not
+}
+
+}  // namespace weir::connect

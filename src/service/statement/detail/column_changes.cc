@@ -1,0 +1,191 @@
+// It asks the system tables, which have the objects of all shards, with queries such as
+//
+//   SELECT name, sql FROM sys.plain_views
+#include "statement/detail/column_changes.h"
+
+#include "apply/restate.h"
+#include "base/text.h"
+#include "cluster/shard_calls.h"
+#include "sql/alter_columns.h"
+#include "sql/reads.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <utility>
+#include <variant>
+
+namespace weir::statement {
+namespace {
+
+using ColumnChangeKind = sql::AlterStream::ColumnChange::Kind;
+using NamedTexts = std::map<std::string, std::string>;
+
+class ColumnChangeCheck {
+  public:
+    ColumnChangeCheck(const Run& run, const sql::AlterStream& alter, const catalog::CatalogSnapshot& present,
+                      const record::Stream& stream, const record::Schema& next)
+        : run_(run), alter_(alter), present_(present), stream_(stream), next_(next), unlimited_(run.caller) {
+        unlimited_.streams = {};
+    }
+
+    Result<std::vector<std::string>> run() {
+        warn_of_defaults();
+        if (present_.format < Format::v5) return std::move(warnings_);
+        const auto moves_rows = [](const sql::AlterStream::ColumnChange& change) {
+            return change.kind == ColumnChangeKind::type || change.kind == ColumnChangeKind::drop;
+        };
+        if (stream_.is_table() && (!alter_.columns.empty() || std::ranges::any_of(alter_.changes, moves_rows)))
+            TRY(check_disk_space(run_.context));
+        warn_of_types();
+        renaming_ = apply::renaming_in_queries(stream_, next_);
+        if (renaming_.columns.empty()) return std::move(warnings_);
+        TRY(check_plain_views());
+        TRY(check_sinks_of_views());
+        warn_of_queries();
+        return std::move(warnings_);
+    }
+
+  private:
+    // Returns the first two columns of a query's rows.
+    Result<NamedTexts> ask(const auth::Caller& caller, const std::string& text) const {
+        NamedTexts found;
+        EachRow rows([&found](const auto& row) { found.emplace(row.at(0).text, row.at(1).text); });
+        const Request request{.text = text,
+                              .rows_max = INT32_MAX,
+                              .arrived_us = run_.context.clock.monotonic_us(),
+                              .committed = run_.request.committed};
+        TRY(read_rows({run_.context, caller, request, rows}, run_.context.own_queries, text, rows));
+        return found;
+    }
+    // A warning that cannot be found out does not hold up the statement.
+    NamedTexts ask_for_warning(const std::string& text) const {
+        Result<NamedTexts> found = ask(run_.caller, text);
+        return found ? std::move(found).value() : NamedTexts();
+    }
+
+    static std::string sinks_of(const std::string& relation) {
+        return "SELECT name, connection FROM sys.sinks WHERE relation = " + sql::quote_string(relation);
+    }
+    static std::string names_of(const NamedTexts& objects) {
+        std::string names;
+        for (const auto& object : objects)
+            append_all(names, names.empty() ? "" : ", ", object.first);
+        return names;
+    }
+
+    void warn_of_defaults() {
+        for (const sql::AlterStream::ColumnChange& change : alter_.changes) {
+            if (change.kind != ColumnChangeKind::default_value || change.from_now || stream_.is_table()) continue;
+            if (ask_for_warning("SELECT 'a', 'b' FROM " + sql::quoted_name(stream_.name) + " LIMIT 1").empty()) return;
+            warnings_.push_back(concat("this also changes the stored events that have no value for ", change.name,
+                                       ". With FROM NOW, a DEFAULT applies only to new events"));
+        }
+    }
+
+    void warn_of_types() {
+        for (const record::Column& column : next_.columns) {
+            const int old = stream_.schema.numbered(column.number);
+            if (old < 0 ||
+                stream_.schema.columns[static_cast<std::size_t>(old)].declared_type() == column.declared_type())
+                continue;
+            const std::string sinks = names_of(ask_for_warning(sinks_of(stream_.name)));
+            if (sinks.empty()) return;
+            warnings_.push_back(concat("a sink that writes typed columns stops at the new type of ", column.name,
+                                       ": change its target, then use RESUME SINK. The sinks of ", stream_.name,
+                                       " are ", sinks));
+        }
+    }
+
+    NamedTexts readers_among(NamedTexts queries) const {
+        std::erase_if(queries, [this](const auto& query) {
+            return !apply::reads_renamed_column(present_, query.second, renaming_);
+        });
+        return queries;
+    }
+
+    // Plain views are in shard 0, and one entry cannot change two shards.
+    Status check_plain_views() const {
+        const cluster::Shards* shards = run_.context.shards;
+        const bool is_elsewhere = cluster::is_sharded(shards) && shards->own() != cluster::first_shard;
+        if (!is_elsewhere && !run_.caller.streams.is_limited()) return {};
+        const std::string all = "SELECT name, sql FROM sys.plain_views";
+        const NamedTexts views = TRY(ask(unlimited_, all)), readers = readers_among(views);
+        if (run_.caller.streams.is_limited()) {
+            // Any view of the stream may be in the way, and the refusal would name it.
+            const NamedTexts seen = TRY(ask(run_.caller, all));
+            for (const auto& [name, text] : views) {
+                const auto reads = sql::query_reads(text, [](std::string_view) { return nullptr; });
+                const bool reads_it = reads && (sql::find_named(reads.value().tables, stream_.name) ||
+                                                sql::find_named(reads.value().tables, renaming_.changes_table));
+                if (reads_it && !seen.contains(name))
+                    return run_.context.auth.check_unlimited(
+                        run_.caller, "renaming a column of " + stream_.name + " with views that the key does not see");
+            }
+        }
+        if (!is_elsewhere || readers.empty()) return {};
+        return make_error(Errc::conflict, "the column is read by plain views, which are in another shard than ",
+                          stream_.name, ": ", names_of(readers), ". Drop them first, and create them again afterwards");
+    }
+
+    // A sink calls a term of GROUP BY that its view does not select by that term's text.
+    Status check_sinks_of_views() const {
+        const sql::FindStream find = [this](std::string_view name) { return present_.source(name); };
+        for (const auto& flow : present_.views) {
+            if (flow.value->kind != apply::FlowKind::view || std::ranges::count(flow.value->sources, stream_.id) == 0)
+                continue;
+            const sql::CreateView view = TRY(sql::stored_view(flow.value->statement));
+            const Result<sql::CreateView> renamed = sql::renamed_in_flow(view, find, renaming_);
+            if (!renamed ||
+                std::ranges::equal(view.keys, renamed.value().keys, {}, &sql::ViewKey::name, &sql::ViewKey::name))
+                continue;
+            const NamedTexts sinks = TRY(ask(unlimited_, sinks_of(flow.name)));
+            if (sinks.empty()) continue;
+            return make_error(Errc::conflict, "view ", flow.name,
+                              " groups by the column without selecting it, so its sinks (", names_of(sinks),
+                              ") have its name in their keys. Replace the view with one that selects it");
+        }
+        return {};
+    }
+
+    void warn_of_queries() {
+        NamedTexts alerts = ask_for_warning("SELECT DISTINCT name, statement FROM sys.alerts WHERE statement <> ''");
+        for (auto& [name, text] : alerts) {
+            const Result<sql::Statement> parsed = sql::parse(text);
+            const auto* alert = parsed ? std::get_if<sql::ChangeAlert>(&parsed.value()) : nullptr;
+            text = alert == nullptr ? "" : alert->query;
+        }
+        const auto warn = [this](const char* kind, const NamedTexts& users) {
+            if (users.empty()) return;
+            warnings_.push_back(concat("these ", kind, " read a renamed column, and keep their text: ", names_of(users),
+                                       ". Save them again with the new name"));
+        };
+        warn("alerts", readers_among(std::move(alerts)));
+        warn("saved queries", readers_among(ask_for_warning("SELECT name, sql FROM sys.queries")));
+    }
+
+    const Run& run_;
+    const sql::AlterStream& alter_;
+    const catalog::CatalogSnapshot& present_;
+    const record::Stream& stream_;
+    const record::Schema& next_;
+    auth::Caller unlimited_;
+    sql::Renaming renaming_;
+    std::vector<std::string> warnings_;
+};
+
+}  // namespace
+
+Result<std::vector<std::string>> check_column_changes(const Run& run, const sql::AlterStream& alter) {
+    const auto present = run.context.catalog.snapshot();
+    const record::StreamPtr stream = present->stream(alter.name);
+    if (stream == nullptr || (alter.changes.empty() && !alter.is_table)) return std::vector<std::string>();
+    const sql::Statement stored = TRY(sql::parse(stream->statement));
+    const auto* create = std::get_if<sql::CreateStream>(&stored);
+    const Result<sql::CreateStream> next = create == nullptr ? sql::CreateStream() : sql::altered(*create, alter);
+    if (!next) return std::vector<std::string>();  // the catalog says why
+    return ColumnChangeCheck(run, alter, *present, *stream, next.value().schema).run();
+}
+
+}  // namespace weir::statement

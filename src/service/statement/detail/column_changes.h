@@ -1,0 +1,17 @@
+// What a change of columns means beyond the flows of its shard: for plain views, sinks, alerts and saved queries.
+#pragma once
+
+#include "base/result.h"
+#include "sql/statement.h"
+#include "statement/detail/run.h"
+
+#include <string>
+#include <vector>
+
+namespace weir::statement {
+
+// Returns the warnings for an ALTER that is about to run. Errors: conflict (something could not follow it), forbidden
+// (it would change a plain view that the key does not see), disk_full.
+Result<std::vector<std::string>> check_column_changes(const Run& run, const sql::AlterStream& alter);
+
+}  // namespace weir::statement
