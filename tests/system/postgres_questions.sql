@@ -169,7 +169,10 @@ SELECT a.*, "A".x FROM (SELECT 1 AS x) a, (SELECT 2 AS x) "A";
 
 SELECT t::date, t::timestamp, t::timestamptz, (jsonb_build_object('t', t) ->> 't')::date AS member FROM (VALUES
   ('2026-01-01T08:00:00+09:00'), ('2026-01-01 23:30:00.5-0800'), ('2026-07-01 00:30'), ('2026-07-01'),
-  ('2026-07-01T23:30:00Z'), (NULL)) v(t) ORDER BY t;
+  ('2026-07-01T23:30:00.123456Z'), (NULL)) v(t) ORDER BY v.t;
+
+SELECT t::timestamptz(3), t::timestamp(3), t::timestamptz(2) FROM (VALUES ('2026-01-01 10:00:00.1235'),
+  ('2026-01-01 10:00:00.1234')) v(t) ORDER BY v.t;
 
 SELECT t::time FROM (VALUES ('2026-01-01 08:00:00+09:00'), ('23:30:00.5'), ('23:30+02')) v(t) ORDER BY 1;
 

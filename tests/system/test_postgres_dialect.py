@@ -166,7 +166,7 @@ def test_postgres_dialect_says_which_cast_makes_a_member_a_number() -> None:
             notices.clear()
             session.execute(create.format("cast", advice[0].split("write ")[1]))
             assert not [notice for notice in notices if "get text" in notice]
-            wait_for(lambda: state(session, f"SELECT * FROM cast{number}") is None)
+            wait_for(lambda: state(session, f"SELECT * FROM cast{number}") is None, "the view")
             assert session.execute(f"SELECT hi, s FROM cast{number}").fetchall() == [(21.5, 30.5)]
 
 

@@ -5,6 +5,7 @@
 #include "query/explain.h"
 #include "query/stored_tables.h"
 #include "query/view_db.h"
+#include "sql/exact_types.h"
 #include "sql/tokens.h"
 
 #include <map>
@@ -61,15 +62,14 @@ class PlainShapes {
                                         "\n) SELECT ", names, " FROM \"plain view\"");
         bool knows_all = true;
         ++depth_;
-        const auto bound = sql::rewrite_query(text, [&](std::string_view read) {
+        const auto bound = sql::exact_column_types(text, [&](std::string_view read) {
             const sql::TableShape* found = find(read);
             knows_all = knows_all && found != nullptr;
             return found;
         });
         --depth_;
         for (std::size_t i = 0; bound && knows_all && i < shape.columns.size(); ++i)
-            if (i < bound.value().column_types.size() && !bound.value().column_types[i].empty())
-                shape.columns[i].second = bound.value().column_types[i];
+            if (i < bound.value().size() && !bound.value()[i].empty()) shape.columns[i].second = bound.value()[i];
         return &shape;
     }
 

@@ -22,6 +22,7 @@
 #include "query/view_db.h"
 #include "query/wire.h"
 #include "record/json_syntax.h"
+#include "sql/exact_types.h"
 #include "sql/rewrite.h"
 #include "store/reader.h"
 #include "store/spill.h"
@@ -455,9 +456,11 @@ class QueryWorker {
             const auto columns = compile_query(*reader_, query.sql, parameters);
             if (!columns) return in_text_of(query, columns.error());
             std::vector<QueryColumn> listed = columns_of(columns.value(), query.column_types);
-            for (std::size_t i = 0; i < std::min(listed.size(), query.column_types.size()); ++i)
-                if (request.sql.starts_with(describe_exactly) && !query.column_types[i].empty())
-                    listed[i].type = exact_type(query.column_types[i]);
+            std::vector<std::string> exact;
+            if (request.sql.starts_with(describe_exactly))
+                exact = TRY(sql::exact_column_types(explain->text, [this](auto name) { return catalog_->find(name); }));
+            for (std::size_t i = 0; i < std::min(listed.size(), exact.size()); ++i)
+                if (!exact[i].empty()) listed[i].type = exact_type(exact[i]);
             return answer_columns(listed, query.warnings);
         }
         const std::optional<std::string> by_members = TRY(catalog_->look_up_members(query.sql));

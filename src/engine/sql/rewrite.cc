@@ -2,6 +2,7 @@
 
 #include "sql/binder/binder.h"
 #include "sql/detail/restructure.h"
+#include "sql/exact_types.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
 #include "types/type.h"
@@ -51,11 +52,23 @@ Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& fin
     text = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);  // what is missing is missing behind the last word
     const auto parsed = TRY(read_query(text, syntax::Grammar::weir));
     const std::optional<Placed> plain = TRY(restructure(text, parsed.tree, find));
-    if (!plain) return binder::bind_query(parsed.tree, *parsed.root, find, arguments);
+    if (!plain) {
+        RewrittenQuery bound = TRY(binder::bind_query(parsed.tree, *parsed.root, find, arguments));
+        for (std::string& type : bound.column_types)
+            type = shown_type(type);
+        return bound;
+    }
     // Once: nothing is left to restructure.
     RewrittenQuery query = TRY(with_known_origin(rewrite_query(plain->sql, find, arguments), plain->places));
     query.positions = through(query.positions, plain->places);
     return query;
+}
+
+Result<std::vector<std::string>> exact_column_types(std::string_view text, const FindShape& find) {
+    const auto parsed = TRY(read_query(text, syntax::Grammar::weir));
+    const std::optional<Placed> plain = TRY(restructure(text, parsed.tree, find));
+    if (plain) return exact_column_types(plain->sql, find);
+    return TRY(binder::bind_query(parsed.tree, *parsed.root, find, {})).column_types;
 }
 
 std::size_t RewrittenQuery::user_position(std::size_t rewritten) const {

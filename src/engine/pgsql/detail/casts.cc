@@ -86,10 +86,10 @@ std::optional<std::string> number_literal(std::string_view text, Type type) {
 }
 
 std::optional<std::string> bytes_literal(std::string_view text) {
-    const std::optional<std::string> bytes = text.starts_with("\\x") ? from_hex(text.substr(2))
-                                             : text.find('\\') == std::string_view::npos
-                                                 ? std::optional<std::string>(text)
-                                                 : std::nullopt;
+    const bool is_hex = text.starts_with("\\x");
+    if (!is_hex && text.find('\\') != std::string_view::npos)
+        return "weir_decode(" + syntax::quote_string(text) + ", 'escape')";
+    const std::optional<std::string> bytes = is_hex ? from_hex(text.substr(2)) : std::optional<std::string>(text);
     return bytes ? std::optional("x'" + to_hex(*bytes) + "'") : std::nullopt;
 }
 
@@ -262,6 +262,9 @@ Value Translator::convert(Value value, Type to) {
         out.token = value.token;
         return out;
     }
+    if (value.constant && from == Type::date && target == 'D')
+        return literal(value.sql.substr(value.sql.find('\'') + 1, std::string_view("2026-03-01").size()), to,
+                       value.token);
     if (value.elements && target == 'A') {
         for (Value& element : *value.elements)
             element = convert(element, element_of(to));
@@ -304,7 +307,7 @@ Value Translator::convert(Value value, Type to) {
 // An offset counts only for timestamptz, and without one the session's zone is meant. A number is a time since 1970.
 Value Translator::time_of_text(const std::string& sql, Type to) {
     if (to == Type::timestamptz) {
-        const std::string time = "CAST(" + sql + " AS TIMESTAMPTZ)", in_zone = utc(time);
+        const std::string time = "CAST(" + sql + " AS TIMESTAMPTZ(6))", in_zone = utc(time);
         if (in_zone == time) return made(time, to);
         return made(fill(R"((CASE WHEN $1 ~ '^[^:]+[-/ ][^:]*(:[\d:.]+( ?[AaPp][Mm])?)? *$' THEN $2 ELSE $3 END))",
                          {sql, in_zone, time}),
@@ -312,7 +315,7 @@ Value Translator::time_of_text(const std::string& sql, Type to) {
     }
     const std::string shown = fill(R"(regexp_replace($1, '(:[\d:.]+) *[-+]\d[\d:]* *$', '\1'))", {sql});
     if (to == Type::time) return made(fill("rtrim(rtrim(strftime('%H:%M:%f', $1), '0'), '.')", {shown}), to);
-    return made(concat("CAST(", shown, to == Type::date ? " AS DATE)" : " AS TIMESTAMPTZ)"), to);
+    return made(concat("CAST(", shown, to == Type::date ? " AS DATE)" : " AS TIMESTAMPTZ(6))"), to);
 }
 
 Value Translator::as_text(const Value& value) {

@@ -30,7 +30,7 @@ constexpr std::string_view of_namespaces =
 constexpr std::string_view newest_transaction = "(epoch_ms(now()) / 1000)";
 
 constexpr Filled filled_relations[] = {
-    {"pg_class", "$2 GROUP BY rel",
+    {"pg_class", "$2 GROUP BY rel, oid, is_view",
      "oid=oid;relname=rel;relnamespace=2200;relowner=10;reltuples=-1;relpersistence='p';"
      "relkind=iif(is_view, 'v', 'r');relnatts=count(*);relispopulated=true;relreplident=iif(is_view, 'n', 'd')"},
     {"pg_attribute", "$2 JOIN $1 ON column1 = typ",

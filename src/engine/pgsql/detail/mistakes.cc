@@ -13,7 +13,8 @@ namespace {
 using syntax::Kind;
 using syntax::Op;
 
-// PostgreSQL's syntax that our parser does not know: its tokens, where _ is any one, and its name.
+// PostgreSQL's syntax that our parser does not know: its tokens, and what to call it. _ is any token, and `name` any
+// name.
 constexpr std::pair<std::string_view, std::string_view> missing_forms[] = {
     {"intersect all", "INTERSECT ALL"},
     {"except all", "EXCEPT ALL"},
@@ -27,6 +28,7 @@ constexpr std::pair<std::string_view, std::string_view> missing_forms[] = {
     {"by ( )", "an empty grouping set"},
     {"by distinct", "GROUP BY DISTINCT"},
     {"similar", "SIMILAR"},
+    {"not similar", "SIMILAR"},
     {"placing", "overlay()"},
     {"variadic", "VARIADIC"},
     {"( \"insert\" into", "INSERT within a query"},
@@ -41,10 +43,8 @@ constexpr std::pair<std::string_view, std::string_view> missing_forms[] = {
     {"[ :", "a slice of an array"},
     {"] [ ]", "an array of several dimensions"},
     {") . *", "(x).*"},
-    {"json_to_record", "json_to_record()"},
-    {"jsonb_to_record", "jsonb_to_record()"},
-    {"json_to_recordset", "json_to_recordset()"},
-    {"jsonb_to_recordset", "jsonb_to_recordset()"},
+    {") as _ ( _ name", "an alias with the types of columns"},
+    {") _ ( _ name", "an alias with the types of columns"},
 };
 
 bool gives_number(const Expr& expr) {
@@ -71,7 +71,8 @@ std::optional<Problem> missing_syntax(std::span<const syntax::Token> tokens, std
             bool matches = true;
             for (auto at = first; matches && !rest.empty(); ++at) {
                 const std::string_view word = types::take_word(rest);
-                matches = at->kind != syntax::TokenKind::end && (word == "_" || word == at->text);
+                matches = at->kind != syntax::TokenKind::end &&
+                          (word == "_" || word == at->text || (word == "name" && at->is_name()));
             }
             if (matches)
                 return Problem{"0A000", concat(name, " is not supported"), static_cast<std::int64_t>(first->position)};

@@ -666,7 +666,8 @@ class Binder {
             const bool first_counts =
                 first.is(of::stamp | of::date) || !first.has(of::computed) || (is_named && !top->type.is_null());
             const bool shows_first = first_counts && !first.is_null() && !type.has(held_types);
-            shown_.push_back(shown_type(name_of(shows_first ? first : all.columns[c].type)));
+            const std::string name = name_of(all.columns[c].type);
+            shown_.push_back(shows_first && name_of(first) != name ? shown_type(name_of(first)) : name);
         }
         return all;
     }

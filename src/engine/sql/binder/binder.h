@@ -14,7 +14,7 @@
 
 namespace weir::sql::binder {
 
-// `query` ends the statement. What stands before it is copied.
+// `query` ends the statement. What stands before it is copied. Its column types are those of a TableShape.
 Result<RewrittenQuery> bind_query(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find,
                                   std::span<const Argument> arguments);
 Result<BoundExpression> bind_expression(const syntax::Tree& tree, const syntax::Expr& expr, const TableShape& shape,
