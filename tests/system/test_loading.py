@@ -127,6 +127,7 @@ def test_loading_proposes_a_type_for_each_kind_of_values():
             ("user_id", "INTEGER", "$.user_id"),
         ], nested
         assert "event_time" not in nested
+        assert "event_time" not in proposal(server, "name,until\na,9999-12-31\n")
         assert [c["label"] for c in proposal(server, "10.0.0.1,2020-01-31 10:00,true\n")["columns"]] == [
             "column1",
             "column2",
@@ -145,6 +146,8 @@ def test_loading_proposes_a_type_for_each_kind_of_values():
             ("x7\nb,x8\n", "cut=true", None),
         ]:
             assert proposal(server, "name,Order ID\na," + text, query).get("id") == want, text
+        assert "id" not in proposal(server, "id,rate\n1001,0.1\n1003,0.2\n")
+        assert not proposal(server, "A-1;1,5\nA-2;2,25\nA-3;none\n")["table"]["header"]
         for body in b"", b"\0\0", b"[1]":
             assert server.request("POST", "/v1/streams/s/proposal", body)[0] == 400
         assert server.request("GET", "/v1/streams/orders")[0] == 404
@@ -153,7 +156,7 @@ def test_loading_proposes_a_type_for_each_kind_of_values():
 def test_loading_declares_a_stream_or_says_what_it_needs_to_know():
     table = (
         'Budget\n\nMonth,Units,Rate,Cost,Size\n1/2/2020,"61,946","0,25", $-   ,4.000E+01\n'
-        '1/3/2999,12,"1,5",$(5.00),5.000E+01\n1/4/2020,1,2," $5,29,550.00 ",1.000E+00\n'
+        '1/3/2099,12,"1,5",$(5.00),5.000E+01\n1/4/2020,1,2," $5,29,550.00 ",1.000E+00\n'
     )
     with Server() as server:
         code, said = produce(server, "plan", table, "--format", "csv", "--declare")
@@ -171,7 +174,7 @@ def test_loading_declares_a_stream_or_says_what_it_needs_to_know():
         assert server.sql("SELECT DISTINCT * FROM plan ORDER BY month") == [
             ["2020-02-01T00:00:00.000Z", 61946, 0.25, 0, 40],
             ["2020-04-01T00:00:00.000Z", 1, 2, 529550, 1],
-            ["2999-03-01T00:00:00.000Z", 12, 1.5, -5, 50],
+            ["2099-03-01T00:00:00.000Z", 12, 1.5, -5, 50],
         ]
         server.sql("CREATE STREAM whole (n INTEGER, m INTEGER)")
         assert produce(server, "whole", 'n;m\n61,946;4.000E+01\n', "--format", "csv")[0] == 0

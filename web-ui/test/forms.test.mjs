@@ -106,7 +106,7 @@ test("a Parquet file, an envelope and a budget with future months are loaded", a
   await closed();
 
   await page.goto(`${node.url}/s/`);
-  await upload("budget.csv", "Month,Cost\n2020-01-01,$-\n2999-01-01,$(5.00)\n");
+  await upload("budget.csv", "Month,Cost\n2020-01-01,$-\n2099-01-01,$(5.00)\n");
   await shows("MAX FUTURE");
   await looks(page, "upload-future");
   await choose("Time column", "None: the time of the upload");

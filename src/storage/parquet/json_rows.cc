@@ -131,7 +131,8 @@ struct JsonRows::State {
         const bool wraps = node.children.size() == 1 && first.field->is_repeated && &node != nodes.data();
         if (wraps && node.field->meaning == Footer::Meaning::map && first.children.size() == 2)
             return write_repeated(first, "{}", [&] { return write_entry(first); });
-        if (wraps && node.field->meaning == Footer::Meaning::list) {
+        // A map without values is the list of its keys.
+        if (wraps && (node.field->meaning == Footer::Meaning::list || node.field->meaning == Footer::Meaning::map)) {
             // Older writers have no group between a list and its elements.
             const std::string& name = first.field->name;
             const bool is_element = first.children.size() != 1 || name == "array" || name.ends_with("_tuple");
@@ -171,8 +172,8 @@ Result<std::string> JsonRows::next() {
             continue;
         }
         // The pages of another column may follow, and must not be taken for more values.
-        for (const detail::ColumnValues& column : s.columns)
-            if (column.is_at_end()) return column.damaged();
+        for (detail::ColumnValues& column : s.columns)
+            if (column.is_at_end() || TRY(column.peek()).repetition != 0) return column.damaged();
         s.row_begin = s.out.size();
         TRY(s.write_value(s.nodes[0]));
         s.out += '\n';

@@ -48,10 +48,12 @@ void settle_date_order(const std::vector<TimeFormats>& formats, DateOrder given,
 void choose_event_time(Proposal& proposal) {
     constexpr auto usual =
         std::to_array<std::string_view>({"timestamp", "event_time", "time", "ts", "datetime", "created_at", "date"});
+    constexpr std::int64_t future_days_max = 36'500;  // of MAX FUTURE
     std::tuple<bool, std::ptrdiff_t> best;
     for (std::size_t c = 0; c < proposal.columns.size(); ++c) {
         const ProposedColumn& column = proposal.columns[c];
         if (column.choices[column.chosen].type != "TIMESTAMP" || column.values < proposal.rows) continue;
+        if (column.future_days > future_days_max) continue;
         const std::tuple rank{column.future_days > 0, std::ranges::find(usual, column.name) - usual.begin()};
         if (proposal.event_time && rank >= best) continue;
         best = rank;
@@ -76,13 +78,14 @@ void choose_id(const Sample& sample, const SampledValues& sampled, Proposal& pro
         const auto place = static_cast<std::size_t>(column - proposal.columns.begin());
         const std::string& type = column->choices[column->chosen].type;
         if (type != "TEXT" && type != "INTEGER") continue;
-        if (sample.is_whole && !numbers_rows(sampled.fields[place]))
+        // A bare number may also name something that the next file has again, such as a county.
+        if (sample.is_whole && !numbers_rows(sampled.fields[place]) && (name != "id" || type == "TEXT"))
             proposal.id = place;
         else
-            proposal.notes.push_back(concat(
-                name, " may be an id, but ",
-                sample.is_whole ? "it may also only number the rows of this file" : "only the first rows were checked",
-                ". If no two events ever share it, make it the DEDUP KEY"));
+            proposal.notes.push_back(
+                concat(name, " may be an id, but ",
+                       sample.is_whole ? "the next file may use the same numbers" : "only the first rows were checked",
+                       ". If no two events ever share it, make it the DEDUP KEY"));
         return;
     }
 }

@@ -54,9 +54,9 @@ Result<record::Sample> sample_of(const Call& call, const Parameters& parameters)
     return sample;
 }
 
-// Leaves a year of room for the next file, or a day if the times may only lack their zone.
+// Leaves a year of room for the next file, or a day if the times may only lack their zone. SQL takes 100 years.
 std::string max_future_of(const ProposedColumn& column) {
-    return concat(column.future_days <= 1 ? 1 : (column.future_days / 365 + 2) * 365, "d");
+    return concat(column.future_days <= 1 ? 1 : std::min<std::int64_t>(column.future_days / 365 + 2, 100) * 365, "d");
 }
 
 std::string proposed_statement(const std::string& stream, const Proposal& proposal, std::string_view retain,

@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "record/detail/number_format.h"
 #include "record/json.h"
 #include "record/json_syntax.h"
 #include "record/members.h"
@@ -20,7 +21,7 @@ namespace {
 constexpr std::int64_t rows_shown = 5;
 constexpr std::size_t leading_rows_max = 10, leading_row_bytes_max = 60;
 // An object with more members is probably a map, whose keys are data.
-constexpr std::size_t flattened_members_max = 24, flattened_depth_max = 3;
+constexpr std::size_t flattened_members_max = 40, flattened_depth_max = 3;
 constexpr std::size_t sampled_members_max = 2 * limits::columns_max;
 
 // Notes the lines in which events begin.
@@ -60,6 +61,16 @@ Status find_events(std::string_view text, bool is_whole, const CsvOptions& optio
     return {};
 }
 
+// The reader takes 1,5 for a name if words stand below it. Nobody would give a column that name.
+bool begins_with_fraction(std::string_view text, const std::optional<CsvLayout>& layout) {
+    if (!layout || layout->header_line != 1) return false;
+    CsvSplitter row({layout->separator, layout->has_cr_ends}, 1);
+    const Result<bool> has_row = row.next(text);
+    for (std::size_t i = 0; has_row && has_row.value() && i < row.size(); ++i)
+        if (decimal_mark_of(row.field(i).text) != 0) return true;
+    return false;
+}
+
 void take_header(const CsvSplitter& row, bool has_names, SampledValues& sampled, std::vector<std::size_t>& places) {
     for (std::size_t i = 0; i < row.size(); ++i) {
         const std::string label = has_names ? std::string(row.field(i).text) : concat("column", i + 1);
@@ -78,11 +89,13 @@ std::string leading_row_text(const CsvSplitter& row) {
 
 Result<SampledValues> sample_table(const Sample& sample, std::string_view text, Proposal& proposal) {
     EventRows events;
-    if (const Status read = find_events(text, sample.is_whole, sample.table, events, proposal); !read) {
+    const Status read = find_events(text, sample.is_whole, sample.table, events, proposal);
+    if (!read || (!sample.table.has_header && begins_with_fraction(text, proposal.layout))) {
         CsvOptions headless = sample.table;
         headless.has_header = false;
-        if (sample.table.has_header || !find_events(text, sample.is_whole, headless, events, proposal))
-            return read.error();
+        const Status again =
+            sample.table.has_header ? read : find_events(text, sample.is_whole, headless, events, proposal);
+        if (!again) return read ? again.error() : read.error();
         proposal.notes.emplace_back("the first row looks like data, so the table is read without a header");
     }
     if (events.faults > 0)
@@ -122,8 +135,9 @@ Result<SampledValues> sample_table(const Sample& sample, std::string_view text, 
     for (const std::size_t place : unnamed)
         lost.push_back(std::to_string(place + 1));
     if (!lost.empty())
-        proposal.notes.push_back(concat("these columns have no name or a repeated one, and are not stored: ",
-                                        join_with(lost, ", "), ". To keep them, rename them in the file"));
+        proposal.notes.push_back(
+            concat("these columns have no name or a repeated one, and are not stored: ", join_with(lost, ", "),
+                   ". To keep them, rename them in the file, or choose another header (--title-rows)"));
     return sampled;
 }
 

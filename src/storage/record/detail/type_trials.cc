@@ -107,7 +107,8 @@ struct Shapes {
         has_money = has_money || (is_marked && text.find('%') == text.npos) || text.ends_with(')');
         const bool is_whole = text.find_first_of(".,") == text.npos;
         has_codes = has_codes ||
-                    (!is_token && is_whole && text.find_first_of("eE") != text.npos && !has_signed_exponent(text)) ||
+                    (!is_token && is_whole && text.find_first_of("eE") != text.npos && is_digit(text[0]) &&
+                     !has_signed_exponent(text)) ||
                     (text[0] == '+' && is_whole && text.size() > 8) ||
                     (is_whole && is_plain_number(text) && !number_from<std::int64_t>(text));
         const std::size_t point = text.rfind('.');
