@@ -295,7 +295,7 @@ def test_archive_delete_waits_for_its_upload_and_replays_with_masks_and_alter():
     with Vault(every="30s") as vault:
         with Server(env=vault.env) as server:
             wait_for_state(server, "running")
-            server.sql("CREATE STREAM s (name TEXT, card TEXT, MASK card WITH HASH)")
+            server.sql("CREATE STREAM s (name TEXT, card TEXT) MASK ('$.card' AS HASH)")
             assert server.post("s", '{"name":"ann-2468","card":"card-1357"}\n{"name":"bob","card":"x"}')[0] == 200
             server.sql("ALTER STREAM s ADD COLUMN n INTEGER")
             assert server.post("s", '{"name":"cy","n":3}')[0] == 200
