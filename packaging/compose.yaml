@@ -9,6 +9,12 @@ x-environment: &environment
   WEIR_CLUSTER_SECRET: ${WEIR_CLUSTER_SECRET:?set it to random text that the nodes share}
   WEIR_AUTH_KEYS: ${WEIR_AUTH_KEYS:?set it to a list of NAME:ROLE:SHA256}
   WEIR_API_KEY: ${WEIR_HEALTH_KEY:?set it to a reader's key, for the health check}
+  # The continuous backup is off unless these are set.
+  WEIR_CONNECTIONS: ${WEIR_CONNECTIONS:-}
+  WEIR_ARCHIVE_TO: ${WEIR_ARCHIVE_TO:-}
+  WEIR_ARCHIVE_KEEP: ${WEIR_ARCHIVE_KEEP:-7d}
+  AWS_ACCESS_KEY_ID: ${AWS_ACCESS_KEY_ID:-}
+  AWS_SECRET_ACCESS_KEY: ${AWS_SECRET_ACCESS_KEY:-}
 
 x-node: &node
   image: weir

@@ -23,7 +23,7 @@ from test_logins import KEYS, add_key, bearer, key_command, log_in, rows, status
 from test_main_job import fill, small_disk, turned_away
 from test_mirrors import LogicalPostgres
 from test_postgres_port import PostgresServer, connect, driver
-from three_nodes import FAULTS_SOURCE, PATIENCE, STREAM, VIEW, events
+from three_nodes import FAULTS_SOURCE, PATIENCE, STREAM, VIEW, Cluster, events
 
 COUNT = "SELECT count(*) FROM s"
 DAY = 86_400
@@ -252,7 +252,8 @@ def test_archive_hold_keeps_expired_events_and_runs_nothing():
                 copy.start()
             listed = copy.cli("archive", "resume", "-o", "ndjson")
             starts = [(row["kind"], row["name"]) for row in map(json.loads, listed.stdout.splitlines())]
-            assert listed.returncode == 6 and starts == [("source", "reader"), ("alert", "any"), ("stream", "s")], listed
+            assert listed.returncode == 6, listed
+            assert starts == [("source", "reader"), ("alert", "any"), ("stream", "s")], starts
             assert copy.sql(COUNT + " UNION ALL SELECT count(*) FROM files") == [[9], [0]]
             assert not hook.messages and vault.objects("*") == uploaded
 
@@ -262,6 +263,7 @@ def test_archive_hold_keeps_expired_events_and_runs_nothing():
             becomes(lambda: copy.sql("SELECT state, error LIKE '%RESUME SINK%' FROM sys.sinks"), [["stopped", 1]],
                     "the sink waits")
             wait_for_state(copy, "running")
+            assert copy.sql("SELECT count(*) FROM sys.audit WHERE action = 'resume'") == [[1]]
 
 
 def test_archive_hold_accepts_no_stored_key_and_removed_keys_stay_removed():
@@ -315,6 +317,22 @@ def test_archive_delete_waits_for_its_upload_and_replays_with_masks_and_alter():
             assert files_with(copy, "ann-2468") and not files_with(copy, "card-1357")
 
 
+def test_archive_of_three_nodes_has_no_gap_after_a_delete_and_a_stop_of_all():
+    with Vault(every="30s") as vault, Cluster(env=vault.env) as cluster:
+        cluster.start()
+        _, follower, _ = cluster.roles()
+        wait_for_state(follower, "running")
+        follower.sql(STREAM)
+        send(follower, range(10))
+        follower.sql("DELETE FROM s WHERE n = 7", timeout_ms=60_000)
+        becomes(lambda: follower.sql("SELECT count(*) FROM sys.deletions WHERE done"), [[3]], "the purge")
+        send(follower, range(10, 12))
+        for node in cluster.nodes:
+            node.process.terminate()
+        assert [node.process.wait(PATIENCE) for node in cluster.nodes] == [0, 0, 0]
+        assert [row["kind"] for row in vault.rows("delete", "gap")] == ["delete"] and vault.restored(COUNT) == [[11]]
+
+
 def test_archive_that_is_away_holds_up_a_delete_for_a_minute():
     with Vault() as vault, Server(env=vault.env) as server:
         begin(vault, server)
@@ -336,7 +354,7 @@ def test_archive_with_the_kafka_and_postgresql_ports():
             assert produce(server.kafka, "latest", batch([(b"k", b"1"), (b"k", b"2")]))[0] == 0
             wire.create("gone")
             wire.delete("gone")
-        assert [row["what"] for row in vault.rows("drop")] == ["DROP STREAM gone CASCADE"]
+        assert [row["what"] for row in vault.rows("drop")] == ["DROP STREAM gone"]
         with PostgresServer(data=vault.restore()[0], extra=["--kafka", "127.0.0.1:0"]) as copy:
             with open(copy.log.name) as log:
                 kafka = re.findall(r"Kafka +(\S+)", log.read())[0]
@@ -436,7 +454,7 @@ def test_archive_of_two_shards():
         cluster.wait_until_whole()
         assert other.post("s1", '{"n":3}')[0] == 503
         other.command("archive", "resume", "--yes")
-        assert home.sql("SELECT count(*) FROM s0 UNION ALL SELECT count(*) FROM s1") == [[1], [2]]
+        assert [home.sql(f"SELECT count(*) FROM {name}") for name in ("s0", "s1")] == [[[1]], [[2]]]
 
 
 def test_archive_takes_no_base_of_damaged_files():
@@ -461,7 +479,7 @@ def test_archive_gives_up_its_log_on_a_full_disk():
             filler = fill(point)
             wait_for(lambda: turned_away(server, "gone"), "503 disk_full")
             server.sql("DROP STREAM gone")
-            wait_slowly(lambda: "drop stream" not in server.cli("inspect", "wal", "--data", point + "/d").stdout.decode(),
+            wait_slowly(lambda: b"drop stream" not in server.cli("inspect", "wal", "--data", point + "/d").stdout,
                         "the log is given up")
         becomes(lambda: server.sql("SELECT error LIKE '%disk%' FROM sys.archive"), [[1]], "the base waits for room")
         os.unlink(filler)
@@ -474,18 +492,14 @@ def test_archive_restore_replays_with_another_sqlite():
         with Server(data=vault.folder) as server:
             for statement in STREAM, VIEW.format("v"):
                 server.sql(statement)
-            (version,), = server.sql("SELECT sqlite FROM sys.nodes")
         with Server(data=vault.folder, env=vault.env) as server:
             wait_for_state(server, "running")
             send(server, range(10))
         data = vault.restore()[0]
-        with open(data + "/d/shards/0/state/data.mdb", "r+b") as file:
-            state = file.read()
-            file.seek(0)
-            file.write(state.replace(version.encode(), b"2" + version[1:].encode()))
+        other = {"LD_PRELOAD": harness.preloaded(data, 'const char* sqlite3_libversion(void) { return "3.99.9"; }')}
         marker = data + "/d/shards/0/restored.index"
         os.rename(marker, marker + ".away")
-        assert "would be evaluated again" in refused_start(data)
+        assert "would be evaluated again" in refused_start(data, other)
         os.rename(marker + ".away", marker)
-        with Server(data=data) as copy, open(copy.log.name) as log:
+        with Server(data=data, env=other) as copy, open(copy.log.name) as log:
             assert stored_numbers(copy) == set(range(10)) and "sqlite_version_changed" in log.read()

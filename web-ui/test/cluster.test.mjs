@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
 import test from "node:test";
-import { accessible, assertWalk, everyLook, freePorts, looks, Node, noFaults, proxy, shot, startCluster, tab, until, visit, walk } from "./harness.mjs";
+import { accessible, assertWalk, binary, everyLook, freePorts, looks, Node, noFaults, proxy, shot, startCluster, tab, until, visit, walk } from "./harness.mjs";
 
 const node = await Node.start({ args: ["--node-id", "rack-7"] });
 await node.send("orders", Array.from({ length: 100 }, (_, i) => ({ event_id: String(i) })));
@@ -24,6 +26,26 @@ test("it says whose node, and what the server says of its shard", async () => {
   assert.equal(cells[0], "0");
   assert.equal(cells[1], "rack-7");
   assert.ok(Number(cells[3]) >= 100 / 100 && Number(cells[3]) <= shards[0].committed, cells[3]);
+  noFaults(page);
+  await page.context().close();
+});
+
+test("the archive: off, failing, running, and a restored copy on hold", async () => {
+  const vault = `${node.folder}/vault`;
+  const env = { WEIR_CONNECTIONS: `{ vault = { url = "file://${vault}" } }`, WEIR_ARCHIVE_TO: "vault" };
+  const page = await tab(`${node.url}/cluster`);
+  const panel = page.getByRole("region", { name: "Archive" });
+  await panel.getByText("It is off.").waitFor();
+  await page.goto(`${(await Node.start({ env })).url}/cluster`);
+  await panel.getByRole("row", { name: /retrying.*cannot open the folder/ }).waitFor();
+  fs.mkdirSync(vault);
+  await panel.getByText("running").waitFor();
+  await accessible(page);
+  const folder = `${node.folder}/restored`;
+  execFileSync(binary, ["archive", "restore", "vault", "--data", `${folder}/data`], { env: { ...process.env, ...env }, stdio: "ignore" });
+  await page.goto(`${(await Node.start({ folder })).url}/cluster`);
+  await page.getByText("This copy was restored from the archive, and is on hold.").waitFor();
+  await shot(page, "cluster-held");
   noFaults(page);
   await page.context().close();
 });

@@ -34,6 +34,8 @@ bool changes_nothing(const Call& call, const Parameters& parameters, const Answe
                    (!call.path.starts_with("/registry/subjects/") || !call.path.ends_with("/versions"));
         case RouteId::resend:
             return answer.body.find("\"dry_run\":true") != std::string::npos;
+        case RouteId::resume:
+            return answer.body.starts_with("{\"resumed\":false");
         case RouteId::reset_group:
             return parameter(parameters, "dry_run") == "true";
         case RouteId::backup: {  // one backup is many requests

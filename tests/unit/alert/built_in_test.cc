@@ -62,6 +62,18 @@ TEST_CASE("a disk that other programs fill alerts only shortly before it is full
     CHECK(disk(1000, 1).find("will be full in 12 m") != std::string::npos);
 }
 
+TEST_CASE("the archive alerts when it fails or is a minute behind") {
+    const auto with = [](std::int64_t lag_ms, const char* error) {
+        Health health;
+        health.cluster.archive = {.lag_ms = lag_ms, .error = error};
+        return verdict("sys.archive_failing", health);
+    };
+    CHECK(verdict("sys.archive_failing", Health()) == "ok");
+    CHECK(with(59'999, "") == "ok");
+    CHECK(with(60'000, "").starts_with("The archive is "));
+    CHECK(with(0, "no bucket").starts_with("Uploads to the archive fail: no bucket."));
+}
+
 TEST_CASE("an old transaction alerts with its id") {
     Health health;
     CHECK(verdict("sys.transaction_open", health) == "ok");

@@ -48,6 +48,15 @@ TEST_CASE("report: a history without epochs keeps its other fields") {
     CHECK(weir::test::ok(Report::decode(report.encode())) == report);
 }
 
+TEST_CASE("report: the archive's state arrives, and an older program sends none") {
+    Report report;
+    report.archive = {shard::ArchiveState::Phase::retrying, 7, 8, "e"};
+    const std::string bytes = report.encode();
+    CHECK(weir::test::ok(Report::decode(bytes)) == report);
+    CHECK(to_hex(bytes).ends_with("03070000000000000008000000000000000100000065"));
+    CHECK(weir::test::ok(Report::decode(bytes.substr(0, bytes.size() - 22))) == Report());
+}
+
 TEST_CASE("report: one that is cut, or has an unknown phase, is corrupt") {
     std::string bytes = full_report().encode();
     for (std::size_t size = 0; size < bytes.size(); size++) {

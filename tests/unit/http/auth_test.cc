@@ -166,6 +166,7 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
                                               {RouteId::lead, "a"},
                                               {RouteId::scrub, "a"},
                                               {RouteId::backup, "a"},
+                                              {RouteId::resume, "a"},
                                               {RouteId::add_key, "a"},
                                               {RouteId::remove_key, "a"},
                                               {RouteId::first_key_offer, "r"},

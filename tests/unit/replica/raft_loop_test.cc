@@ -25,8 +25,12 @@ struct RaftBench {
     std::unique_ptr<RaftLoop> loop;
     LogIndex next;
     std::uint64_t leadership_id = 0;
+    RaftLoop::Options options;
 
-    RaftBench() { open(); }
+    explicit RaftBench(std::uint64_t archive_bytes = 0) {
+        options.archive_bytes = archive_bytes;
+        open();
+    }
     void open() {
         loop.reset();
         wal.reset();
@@ -35,7 +39,7 @@ struct RaftBench {
         wal = std::move(opened).value();
         log::RecoveredShard recovered;
         if (auto it = wal->recovered().find(ShardId(0)); it != wal->recovered().end()) recovered = it->second;
-        auto started = RaftLoop::start({}, clock, disk, "wal", recovered,
+        auto started = RaftLoop::start(options, clock, disk, "wal", recovered,
                                        {[this](FlushJob&& j) { jobs.push_back(std::move(j)); },
                                         [this](log::Committed&& c) { committed.push_back(std::move(c)); },
                                         [this](AdmissionMessage&& m) {
@@ -136,6 +140,45 @@ TEST_CASE("raft loop: a waiter on an entry in flight is told with it, one on a c
     CHECK(waited == 1);
     b.loop->on_message(message::WaitOn{index, waiter()});
     CHECK(waited == 2);
+}
+
+TEST_CASE("raft loop: a single node keeps the log that the archive lacks, within its limit and across a restart") {
+    const std::uint64_t entry_bytes = log::encode_entry_head(1, 0).size();
+    RaftBench b(6 * entry_bytes);
+    b.settle();
+    const auto commit = [&b](int count) {
+        int answered = 0;
+        for (int i = 0; i < count; i++)
+            b.loop->on_message(message::Propose{b.proposal(answered)});
+        b.settle();
+        b.loop->on_message(message::Checkpointed{b.committed.back().index, b.committed.back().term});
+        b.settle();
+        return b.loop->committed().value;
+    };
+    const auto listed = [&b](std::uint64_t from, std::uint64_t bytes_max) {
+        std::vector<std::uint64_t> indexes;
+        const auto note = [&indexes](const std::vector<log::RecoveredEntry>& entries) {
+            for (const log::RecoveredEntry& entry : entries)
+                indexes.push_back(entry.index.value);
+        };
+        b.loop->on_message(message::ListCommitted{LogIndex(from), bytes_max, note});
+        return indexes;
+    };
+    using Indexes = std::vector<std::uint64_t>;
+    std::uint64_t last = commit(4);
+    b.loop->on_message(message::Archived{LogIndex(last - 3)});
+    b.loop->on_message(message::DropKept{});
+    b.settle();
+    CHECK(listed(1, 1'000) == Indexes{last - 2, last - 1, last});
+    CHECK(listed(last - 1, 1) == Indexes{last - 1});
+    CHECK(listed(last + 1, 1'000).empty());
+    b.open();
+    b.settle();
+    CHECK(listed(1, 2 * entry_bytes) == Indexes{last - 2, last - 1});
+    last = commit(10);
+    CHECK(listed(1, 1'000).front() == last - 5);
+    b.loop->on_message(message::Archived{LogIndex(last)});
+    CHECK(listed(1, 1'000).empty());
 }
 
 TEST_CASE("raft loop: after a restart everything durable is committed again, above the checkpoint only") {

@@ -19,6 +19,17 @@ interface Details {
   config: Map<string, string>;
 }
 
+// A row of sys.archive. Only an admin gets any.
+interface Archive {
+  shard: number;
+  history: string | null;
+  state: keyof typeof archiveTones;
+  lag_ms: number | null;
+  error: string | null;
+}
+
+const archiveTones = { off: "warn", starting: "warn", running: "ok", retrying: "err", held: "warn" } as const;
+const archiveSql = "SELECT shard, history, state, lag_ms, error FROM sys.archive ORDER BY shard";
 const nodesSql = "SELECT name, address, role, version, started_at FROM sys.nodes ORDER BY name";
 const settings = ["storage.wal_bytes", "limits.memory", "node.data_dir"];
 const configSql = `SELECT key, value FROM sys.config WHERE key IN (${settings.map((s) => `'${s}'`).join(", ")})`;
@@ -39,6 +50,7 @@ export default function ClusterPage() {
   usePresent();
   const data = useResource(look, (d) => ((d?.nodes.length ?? 1) > 1 ? 1_000 : 3_000));
   const details = useResource(loadDetails, 5_000).data.value;
+  const archives = useResource((signal) => rows<Archive>(archiveSql, { signal }), 3_000).data.value ?? [];
   const history = useResource((s) => loadHistory("1h", series, s), 10_000);
   return (
     <>
@@ -55,6 +67,7 @@ export default function ClusterPage() {
             <>
               <Headline d={d} isStale={data.error.value !== undefined} />
               <Changes d={d} />
+              <Holds archives={archives} />
               {sharded && <Shards d={d} />}
               {many && d.shards.map(({ shard }) => (
                 <div class="nodes" key={shard}>
@@ -64,6 +77,7 @@ export default function ClusterPage() {
               {many && <Elections d={d} />}
               {own && <OwnNode n={own} isAlone={!many} details={details} past={history.data.value} />}
               {!sharded && <Shards d={d} />}
+              <Archives archives={archives} />
               <Past history={history} />
               {!many && <Three />}
             </>
@@ -94,6 +108,45 @@ function Changes({ d }: { d: Looked }) {
       {changing.length > 0 && <Says tone="warn" head={`${changing.join(", ")}.`}>The change continues by itself, also after a restart. Keep all machines running until it has finished.</Says>}
       {d.waiting?.map((name) => <Says key={name} tone="ok" head={`${name} is waiting to join.`}>Run <code>weir node add {name}</code> for a replica, with <code>--vote</code> for a voter. Three waiting nodes can also <Link to="/manual/scaling">become a shard</Link>.</Says>)}
     </>
+  );
+}
+
+function Holds({ archives }: { archives: Archive[] }) {
+  return (
+    <>
+      {archives.filter((a) => a.state === "held").map(({ shard }) => (
+        <Says key={shard} tone="warn" head={`${archives.length > 1 ? `Shard ${shard}` : "This copy"} was restored from the archive, and is on hold.`}>
+          It takes no events, and runs no source, sink or alert. Check the data, then run <code>weir archive resume</code>.
+        </Says>
+      ))}
+    </>
+  );
+}
+
+function Archives({ archives }: { archives: Archive[] }) {
+  if (archives.length === 0) return null;
+  return (
+    <section class="panel" aria-label="Archive">
+      <div class="panel-head"><h2>Archive</h2><span class="dim">the continuous backup</span></div>
+      {archives.every((a) => a.state === "off")
+        ? <p class="dim pad">It is off. <Link to="/manual/archive">Switch it on</Link> to be able to undo a DROP, or to survive the loss of all machines.</p>
+        : (
+          <table class="table cards">
+            <thead><tr><th>Shard</th><th>State</th><th>Lag</th><th>History</th><th>Error</th></tr></thead>
+            <tbody>
+              {archives.map((a) => (
+                <tr key={a.shard}>
+                  <td class="num" data-name="shard">{a.shard}</td>
+                  <td><Status tone={archiveTones[a.state]}>{a.state}</Status></td>
+                  <td class="num" data-name="lag">{a.lag_ms === null ? "–" : f.seconds(a.lag_ms / 1000)}</td>
+                  <td data-name="history">{a.history ?? "–"}</td>
+                  <td class="whole">{a.error}</td>
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        )}
+    </section>
   );
 }
 

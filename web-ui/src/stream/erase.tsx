@@ -85,7 +85,7 @@ const Reached = ({ all, heading }: { all: Reach[]; heading: string }) => (
     <tbody>
       {all.map((row, i) => (
         <tr key={i}>
-          <td>{row.relation} {row.kind !== "backup" && <span class="dim">{row.kind}</span>}</td>
+          <td>{row.relation} {row.kind !== "backup" && row.kind !== "archive" && <span class="dim">{row.kind}</span>}</td>
           <td class="right num" data-name={heading.toLowerCase()}>{row.deleted === null ? "–" : f.full(row.deleted)}</td>
           <td class="whole">{/not reached/i.test(row.note ?? "") ? <Status tone="warn">{row.note}</Status> : row.note}</td>
         </tr>

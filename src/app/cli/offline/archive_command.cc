@@ -83,7 +83,8 @@ Status add_history_rows(archive::Reader& reader, const archive::Listing& history
     }
     const std::vector<archive::Mark> marks = TRY(reader.marks(history, {}));
     for (const archive::Mark& mark : marks)
-        add(mark.kind_name(), mark.index, mark.time_ms, mark.what);
+        if (mark.index <= history.end())  // a mark is uploaded before its entries
+            add(mark.kind_name(), mark.index, mark.time_ms, mark.what);
 
     LogIndex last = history.bases.empty() ? history.log.front().first : history.bases.front();
     const archive::LogName* last_name = nullptr;
@@ -273,7 +274,7 @@ void declare_archive(Command& weir) {
     command.help = {
         "ls NAME | verify NAME | restore NAME | resume",
         "  weir archive ls vault --config /etc/weir.toml\n"
-        "  weir archive restore vault --config /etc/weir.toml --data /var/lib/weir --to 2026-03-01T14:30:00Z\n"
+        "  weir archive restore vault --config /etc/weir.toml --data new --to 0:812\n"
         "  weir archive resume --yes\n",
         "NAME is a connection of the settings, as in archive.to. Only resume needs a server. A restored copy is on\n"
         "hold: it answers queries, but takes no events, expires nothing and runs no source, sink or alert.\n"};
