@@ -82,6 +82,8 @@ def test_keys_a_sender_can_only_send():
             assert sender.attempt("SELECT 1")[0] == 403
             assert sender.ask("PUT", "/v1/queries/q", '{"sql":"SELECT 1"}')[0] == 403
         assert Client(server, "analyst").send("shop_orders")[0] == 403
+        assert "stream_id" in shop_till.get("/v1/streams/shop_orders/identity")
+        assert [shop_till.ask("GET", f"/v1/streams/{name}/identity")[0] for name in ("secret_pay", "no")] == [404, 404]
         done = server.cli("produce", "shop_orders", "--api-key", "shop_till", input=b'{"id":"b"}\n')
         assert done.returncode == 0, done.stderr
         done = server.cli("produce", "shop_orders", "--api-key", "shop_till", "--format", "csv", input=b"id,n\nc,1\n")

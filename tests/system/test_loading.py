@@ -87,6 +87,7 @@ def test_loading_proposes_a_type_for_each_kind_of_values():
         (['"0,25"', "3"], "REAL"),
         (["4.000E+01", "1.5E-03"], "REAL"),
         (["1.0", "2.0"], "REAL"),
+        (["4.000E+01"], "REAL"),
         (["0.12345678901234567890123", "1"], "DECIMAL"),
         (["007", "120"], "TEXT"),
         (["5E10", "12"], "TEXT"),
@@ -155,7 +156,7 @@ def test_loading_proposes_a_type_for_each_kind_of_values():
 
 def test_loading_declares_a_stream_or_says_what_it_needs_to_know():
     table = (
-        'Budget\n\nMonth,Units,Rate,Cost,Size\n1/2/2020,"61,946","0,25", $-   ,4.000E+01\n'
+        'Budget\n\nMonth,Units,Rate,Cost,Size\n1/2/2020,"1,061,946","0,25", $-   ,4.000E+01\n'
         '1/3/2099,12,"1,5",$(5.00),5.000E+01\n1/4/2020,1,2," $5,29,550.00 ",1.000E+00\n'
     )
     with Server() as server:
@@ -172,13 +173,14 @@ def test_loading_declares_a_stream_or_says_what_it_needs_to_know():
             code, said = produce(server, "plan", table, *words)
             assert code == 0, said
         assert server.sql("SELECT DISTINCT * FROM plan ORDER BY month") == [
-            ["2020-02-01T00:00:00.000Z", 61946, 0.25, 0, 40],
+            ["2020-02-01T00:00:00.000Z", 1061946, 0.25, 0, 40],
             ["2020-04-01T00:00:00.000Z", 1, 2, 529550, 1],
             ["2099-03-01T00:00:00.000Z", 12, 1.5, -5, 50],
         ]
-        server.sql("CREATE STREAM whole (n INTEGER, m INTEGER)")
+        server.sql("CREATE STREAM whole (n INTEGER, m INTEGER, rate REAL)")
         assert produce(server, "whole", 'n;m\n61,946;4.000E+01\n', "--format", "csv")[0] == 0
-        assert server.sql("SELECT * FROM whole") == [[61946, 40]]
+        assert produce(server, "whole", 'n,m,rate\n"61,946",40,"0,25"\n', "--format", "csv")[0] == 0
+        assert server.sql("SELECT n, m FROM whole") == [[61946, 40]] * 2
         assert produce(server, "bare", "a,1\nb,2\n", "--format", "csv", "--declare", "--name-file")[0] == 0
         assert server.sql("SELECT * FROM bare") == [["a", 1, "stdin"], ["b", 2, "stdin"]]
 

@@ -74,7 +74,8 @@ TEST_CASE("raw lines are messages, and lines of an access log events") {
 
 TEST_CASE("what --format may say") {
     CHECK(parse_event_format("csv").value() == EventFormat::csv);
-    CHECK(parse_event_format("tsv").error().detail == "--format takes ndjson, csv, combined or raw, not \"tsv\"");
+    CHECK(parse_event_format("tsv").error().detail ==
+          "--format takes ndjson, csv, combined, raw, parquet or xlsx, not \"tsv\"");
 }
 
 }  // namespace

@@ -149,6 +149,9 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
                                               {RouteId::metrics, "r"},
                                               {RouteId::tail, "r"},
                                               {RouteId::view_tail, "r"},
+                                              {RouteId::proposal, "w"},
+                                              {RouteId::identity, "r"},
+                                              {RouteId::unpack, "w"},
                                               {RouteId::socket, "r"},
                                               {RouteId::history, "r"},
                                               {RouteId::livez, "all"},
@@ -236,12 +239,13 @@ TEST_CASE("a sender and a limited admin get only the routes that are listed for 
     limited.streams = sql::StreamScope::of({"shop_*"}).value();
     Authenticator auth({key("s", Role::sender, "sender"), limited}, metrics, clock);
     const std::set<RouteId> of_a_stream{RouteId::ingest, RouteId::resend,    RouteId::stream, RouteId::events,
-                                        RouteId::event,  RouteId::histogram, RouteId::tail};
+                                        RouteId::event,  RouteId::histogram, RouteId::tail,   RouteId::proposal};
     const std::set<RouteId> filtered{
         RouteId::sql,     RouteId::streams,     RouteId::views,      RouteId::view_tail,  RouteId::socket,
         RouteId::queries, RouteId::query,       RouteId::cluster,    RouteId::dashboards, RouteId::dashboard,
         RouteId::get_sql, RouteId::otlp,        RouteId::elastic,    RouteId::influx,     RouteId::groups,
-        RouteId::group,   RouteId::reset_group, RouteId::drop_group, RouteId::login,      RouteId::first_key_offer};
+        RouteId::group,   RouteId::reset_group, RouteId::drop_group, RouteId::login,      RouteId::first_key_offer,
+        RouteId::unpack};
     for (const Route& route : routes) {
         if (route.needs == Permission::open || route.needs == Permission::any_key) continue;
         const auto status = [&](const std::string& secret, const char* name) {

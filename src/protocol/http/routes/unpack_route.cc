@@ -1,6 +1,6 @@
 // POST /v1/unpack: the rows of a Parquet file or an Excel workbook as text, for the page.
 //
-// The server never looks into the file. A confined process reads it (cli/produce/unpack_worker.cc):
+// The server looks only at the first bytes of the file. A confined process reads it (cli/produce/unpack_worker.cc):
 //
 //   to the process     the file, and then the end of the input
 //   from the process   u8 1 and the whole response, or u8 0 and why there is none
@@ -74,6 +74,9 @@ class Unpacking {
 Result<Answer> handle_unpack(const RouteContext& context, const Call& call, const Parameters& parameters,
                              Reply& reply) {
     TRY(check_known(parameters, {"sheet"}));
+    if (!call.body.starts_with("PAR1") && !call.body.starts_with("PK"))
+        return bad_input(
+            "this is neither a Parquet file nor an .xlsx workbook without a password. Save an .xls file as .xlsx");
     const std::string_view sheet = parameter(parameters, "sheet").value_or("");
     os::Child child = TRY(os::Child::spawn({.program = "/proc/self/exe",
                                             .arguments = {"weir", "unpack-worker", "--", concat("sheet=", sheet)},

@@ -75,7 +75,9 @@ void CsvValues::choose_mark(std::string_view unclear, std::int64_t line, CsvConv
         is_clear = table.shown_mark == own || (own == '.' && table.separator == ',');
         mark_ = is_clear || own == '.' ? own : '\0';
         // "61,946" has thousands if the column takes only whole numbers, or if commas also separate the fields.
-        if (mark_ == 0 && type_ && (is_integer || table.separator == ',')) mark_ = other;
+        // Decimal commas in other columns outweigh one of these signs, but not both.
+        const int signs = type_ && own == ',' ? (is_integer ? 1 : 0) + (table.separator == ',' ? 1 : 0) : 0;
+        if (signs >= (mark_ == 0 ? 1 : 2)) mark_ = other;
         is_clear = is_clear && !is_integer;  // whole numbers are more often written 15,000 for fifteen thousand
     }
     if (is_clear && !has_both) return;

@@ -105,6 +105,7 @@ struct Shapes {
         const bool is_marked = !digits_of_formatted(text).empty();
         has_percent = has_percent || (is_marked && text.find('%') != text.npos);
         has_money = has_money || (is_marked && text.find('%') == text.npos) || text.ends_with(')');
+        has_fractions = has_fractions || has_signed_exponent(text);
         const bool is_whole = text.find_first_of(".,") == text.npos;
         has_codes = has_codes ||
                     (!is_token && is_whole && text.find_first_of("eE") != text.npos && is_digit(text[0]) &&
