@@ -5,7 +5,7 @@ import random
 
 from harness import Server
 from targets import becomes
-from test_decimals import answer_to, comes_to, refusal, shown, wait_for_column_files
+from test_decimals import answer_to, comes_to, refusal, shown
 
 LOWER = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
 UPPER = LOWER.upper()
@@ -81,8 +81,8 @@ def test_semi_and_anti_joins_filter_in_queries_and_flows():
             (paying, ["1|ann"]),
             ("SELECT name FROM users u LEFT ANTI JOIN paid p ON u.id = p.user_id WHERE id = 1 OR id = 3", ["cy"]),
             ("SELECT count(*) FROM users SEMI JOIN (SELECT user_id AS id FROM paid) USING (id)", ["1"]),
-            ("SELECT u.id, v.name FROM users u ANTI JOIN paid p ON p.user_id = u.id SEMI JOIN users w ON w.id = u.id + 1 "
-             "JOIN users v ON v.id = u.id - 1 ORDER BY 1", ["2|ann"]),
+            ("SELECT u.id, v.name FROM users u ANTI JOIN paid p ON p.user_id = u.id "
+             "SEMI JOIN users w ON w.id = u.id + 1 JOIN users v ON v.id = u.id - 1 ORDER BY 1", ["2|ann"]),
             ("SELECT semi.name FROM users semi JOIN paid ON semi.id = user_id", ["ann", "ann"]),  # it is an alias here
         ])
         assert "ambiguous" in refusal(server, "SELECT 1 FROM users SEMI JOIN paid ON name = 'x'")
@@ -201,16 +201,16 @@ def test_json_is_compared_by_value():
             "CREATE MATERIALIZED VIEW distinct_t AS SELECT DISTINCT v FROM t",
             "CREATE MATERIALIZED VIEW joined AS SELECT t.id, g.n FROM t JOIN groups g ON g.v = t.v",
             f"CREATE STREAM filtered AS SELECT id FROM s WHERE v = {wanted}",
-            "CREATE STREAM numbered AS SELECT id, row_number() OVER (PARTITION BY v ORDER BY ts) AS n FROM s",
+            "CREATE STREAM numbered AS SELECT id, row_number() OVER (PARTITION BY v ORDER BY ts) AS n FROM s LATENESS 0",
             "CREATE STREAM looked_up AS SELECT r.id, g.n FROM r JOIN groups g ON g.v = r.v",
-            "CREATE STREAM pairs AS SELECT s.id FROM s JOIN r ON s.v = r.v AND r.ts BETWEEN s.ts AND s.ts + 1h LATENESS 1h")
+            "CREATE STREAM pairs AS SELECT s.id FROM s JOIN r ON s.v = r.v AND r.ts BETWEEN s.ts AND s.ts + 1h "
+            "LATENESS 1h")
         events = [f'{{"id":{i},"v":{v},"ts":"2026-01-01T00:00:00Z"}}' for i, v in enumerate(SPELLINGS + OTHERS)]
         send(server, "s", *events)
         send(server, "t", *events)
         comes_to(server, "SELECT n FROM groups ORDER BY 1", ["1", "1", "1", "3"])
         send(server, "r", events[1])
         server.sql("FLUSH numbered")
-        wait_for_column_files(server, "SELECT count(*) FROM s WHERE id > 0")
         for source in "s", "s NOT INDEXED", "t":
             for query, count in [
                 (f"SELECT count(*) FROM {source} WHERE v = {wanted}", 3),
@@ -291,19 +291,19 @@ def test_csv_keeps_json_strings_and_the_digits_of_amounts():
         for name in "a", "b":
             server.sql(f"CREATE STREAM {name} (id INTEGER, v JSON, d DECIMAL(12, 2), r REAL)")
         send(server, "a", *(f'{{"id":{i},"v":{v},"d":1e7,"r":1e7}}' for i, v in enumerate(values)))
-        text = server.cli("sql", "SELECT * FROM a ORDER BY id", "-o", "csv").stdout
+        text = server.cli("sql", "SELECT * FROM a ORDER BY id", "-o", "csv").stdout.decode()
         assert text.splitlines()[1] == '0,"""x""",10000000.00,10000000.0', text
         assert server.post("b", text, "text/csv")[0] == 200
         assert server.sql("SELECT v FROM b ORDER BY id") == [[json.loads(v)] for v in values]
-        text = server.cli("sql", "SELECT 0.00001, -1e20, 1e300, 0.0", "-o", "csv").stdout
+        text = server.cli("sql", "SELECT 0.00001, -1e20, 1e300, 0.0", "-o", "csv").stdout.decode()
         assert text.splitlines()[1] == "0.00001,-100000000000000000000.0,1e+300,0.0", text
 
 
 def test_flush_ends_the_wait_of_all_events_in_over():
     query = "SELECT x, lag(x) OVER (ORDER BY ts) AS before FROM s"
     with Server() as server:
-        run(server, "CREATE STREAM s (x INTEGER, ts TIMESTAMP, EVENT TIME ts)", f"CREATE STREAM d AS {query}",
-            f"CREATE STREAM patient AS {query} LATENESS 1h", f"CREATE STREAM old AS {query} SEMANTICS 4",
+        run(server, "CREATE STREAM s (x INTEGER, ts TIMESTAMP, EVENT TIME ts)", f"CREATE STREAM d AS {query} LATENESS 0",
+            f"CREATE STREAM patient AS {query} LATENESS 1h", f"CREATE STREAM old AS {query} LATENESS 0 SEMANTICS 4",
             "INSERT INTO s VALUES (1, '2026-01-01T10:00:00Z'), (2, '2026-01-01T10:00:01Z')",
             "FLUSH d", "FLUSH patient", "FLUSH old")
         server.kill()
@@ -324,7 +324,8 @@ def test_forms_of_other_dialects_are_answered():
             ("SELECT b, u.a FROM (SELECT id, g FROM t) AS u (a, b) WHERE a = 2", ["a|2"]),
             ("SELECT a, h FROM t u(a) WHERE a = 3", ["3|y"]),
             ("SELECT n + m FROM (SELECT * FROM (VALUES (1, 2)) v(x, y)) w(n, m)", ["3"]),
-            ("(SELECT id FROM t ORDER BY id DESC LIMIT 1) UNION ALL (SELECT id FROM t ORDER BY id LIMIT 1)", ["3", "1"]),
+            ("(SELECT id FROM t ORDER BY id DESC LIMIT 1) UNION ALL (SELECT id FROM t ORDER BY id LIMIT 1)",
+             ["3", "1"]),
             ("SELECT 9 UNION (SELECT id FROM t INTERSECT SELECT 2) ORDER BY 1", ["2", "9"]),
             ("SELECT count(*) FROM ((SELECT 1) UNION (SELECT 2)) WHERE 2 IN ((SELECT 1) UNION (SELECT 2))", ["2"]),
             ("SELECT ((SELECT 1) + 2), ((SELECT 4))", ["3|4"]),
@@ -337,8 +338,8 @@ def test_forms_of_other_dialects_are_answered():
             ("SELECT id offset FROM t ORDER BY 1 OFFSET 1 LIMIT 1", ["2"]),
             ("SELECT strptime('05.03.2026 14:30 +0100', '%d.%m.%Y %H:%M %z')", ["2026-03-05T13:30:00.000Z"]),
             ("SELECT to_timestamp('5 Mar 2026 02:30 PM', 'DD Mon YYYY HH12:MI AM')", ["2026-03-05T14:30:00.000Z"]),
-            ("SELECT to_date('03/05/2026', 'MM/DD/YYYY') + 1, to_date(20260305, 'yyyymmdd'), to_date('2026-03', 'YYYY-MM')",
-             ["2026-03-06|2026-03-05|2026-03-01"]),
+            ("SELECT to_date('03/05/2026', 'MM/DD/YYYY') + 1, to_date(20260305, 'yyyymmdd'), "
+             "to_date('2026-03', 'YYYY-MM')", ["2026-03-06|2026-03-05|2026-03-01"]),
         ])
         assert shown(server, "SELECT id FROM t WHERE id > ? OFFSET ? LIMIT ?", "0, 2, 1") == ["3"]
         comes_to(server, "SELECT gs, hs || '' FROM gs", ['a+b|["x","y"]'])
@@ -372,11 +373,20 @@ def test_ignore_nulls_counts_only_the_rows_with_a_value():
     }
     with Server() as server:
         for name, kind in ("whole", "INTEGER"), ("exact", "DECIMAL(9, 0)"):
-            server.sql(f"CREATE STREAM {name} (id INTEGER, x {kind}, ts TIMESTAMP FORMAT '%s' FROM '$.id', EVENT TIME ts)")
+            server.sql(f"CREATE STREAM {name} (id INTEGER, x {kind}, "
+                       "ts TIMESTAMP FORMAT '%s' FROM '$.id', EVENT TIME ts)")
             send(server, name, *(json.dumps({"id": i, "x": x}) for i, x in enumerate(xs)))
         for name, (call, wanted) in itertools.product(["whole", "exact"], cases.items()):
             rows = server.sql(f"SELECT {call} FROM {name} WINDOW w AS (ORDER BY id) ORDER BY id")
             assert rows == [[wanted(i)] for i in range(len(xs))], (name, call, rows)
         assert "belong to lag" in refusal(server, "SELECT sum(x) IGNORE NULLS OVER () FROM whole")
-        assert "only for queries" in refusal(
-            server, "CREATE STREAM d AS SELECT lag(x) IGNORE NULLS OVER (ORDER BY ts) AS x FROM whole")
+        call = "lag(x) IGNORE NULLS OVER (ORDER BY ts)"
+        assert "only for queries" in refusal(server, f"CREATE STREAM d AS SELECT {call} AS x FROM whole LATENESS 0")
+        for statement in [f"CREATE MATERIALIZED VIEW v AS SELECT {call} AS x, count(*) FROM whole",
+                          f"CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM whole WHERE {call} > 0",
+                          f"CREATE STREAM c (x INTEGER CHECK ({call} > 0), ts TIMESTAMP)"]:
+            refusal(server, statement)
+        # A plain view is also read as it was written, to find its columns.
+        run(server, f"CREATE VIEW filled AS SELECT id, {call} AS x FROM whole OFFSET 1",
+            "ALTER STREAM whole ADD COLUMN y TEXT", "ALTER STREAM whole RENAME COLUMN y TO z")
+        assert server.sql("SELECT x FROM filled ORDER BY id") == [[nth(xs[:i], -1)] for i in range(1, len(xs))]

@@ -1031,7 +1031,7 @@ class Parser {
             node.order_by = several(&Parser::sort);
             expect(")");
         }
-        if (sees("FILTER") && sees("(", 1)) {
+        if (node.nulls_token == 0 && sees("FILTER") && sees("(", 1)) {
             at_ += 2;
             expect("WHERE");
             node.filter = expression();

@@ -366,7 +366,7 @@ class Binder {
         const Expr& written = *call.written;
         std::size_t first = written.span.last - 1;
         for (int open = 0; open > 0 || !tree_.tokens[first].is_word(written.filter != nullptr ? "filter" : "over") ||
-                           !tree_.tokens[first - 1].is(")");
+                           !(tree_.tokens[first - 1].is(")") || first == written.nulls_token + 2);
              --first)
             open += tree_.tokens[first].is(")") ? 1 : tree_.tokens[first].is("(") ? -1 : 0;
         call.source = tree_.text({written.span.first, first});

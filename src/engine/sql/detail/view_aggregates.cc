@@ -195,7 +195,8 @@ Status refuse_aggregates(const Cursor& cursor, const syntax::Expr& expr) {
 const Token* find_over(const Cursor& cursor, const syntax::Expr& expr) {
     if (!contains(expr, &syntax::Expr::over)) return nullptr;
     std::size_t at = expr.span.first + 1;
-    while (!cursor.token(at).is_word("OVER") || !cursor.token(at - 1).is(")"))
+    while (!cursor.token(at).is_word("OVER") ||
+           !(cursor.token(at - 1).is(")") || cursor.token(at - 1).is_word("NULLS")))
         ++at;
     return &cursor.token(at);
 }
