@@ -268,6 +268,7 @@ const std::string& Sheet::name() const {
 
 std::vector<std::string> Sheet::all_names() const {
     std::vector<std::string> names;
+    names.reserve(state_->sheets.size());
     for (const ListedSheet& sheet : state_->sheets)
         names.push_back(sheet.name);
     return names;

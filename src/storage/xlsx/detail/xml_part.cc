@@ -112,7 +112,7 @@ Status Archive::begin(const std::string& path, XmlEvents events) {
 
 Result<bool> Archive::read_some() {
     std::array<char, 8 * limits::kib> bytes;
-    const int size = unzReadCurrentFile(zip_, bytes.data(), bytes.size());
+    const int size = unzReadCurrentFile(zip_, bytes.data(), static_cast<unsigned>(bytes.size()));
     if (size < 0 || (size == 0 && unzCloseCurrentFile(zip_) != UNZ_OK)) return broken_workbook(path_ + " is damaged");
     unpacked_bytes_ += static_cast<std::uint64_t>(size);
     bytes_since_tag_ += static_cast<std::uint64_t>(size);
