@@ -1,7 +1,11 @@
 // Logs in the page: search by words, hits, the full width, the lines around a hit, and deleting by such a search.
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
 import test from "node:test";
-import { looks, Node, noFaults, onPhoneAndLaptop, tab, until } from "./harness.mjs";
+import { promisify } from "node:util";
+import { binary, looks, Node, noFaults, onPhoneAndLaptop, tab, until } from "./harness.mjs";
 
 const node = await Node.start();
 const trace = [
@@ -92,6 +96,30 @@ test("words, operators, columns and wildcards find what they say, whatever the t
     noFaults(page);
     await page.context().close();
   }
+});
+
+test("json_regexp_like reads text that is not JSON as one value, and anchors are those of each value", async () => {
+  const cases = [["[INFO] it is up", "info. it", true], ['{"a":["x",{"b":12.5}]}', "^12.5$", true], ['{"a":null,"b" : true}', "null|b", false], ['{"a":"x","b":"y"}', "x.*y", false], ['"cut', "cut", true]];
+  for (const [json, pattern, want] of cases) assert.deepEqual((await node.sql(`SELECT json_regexp_like('${json}', '${pattern}', 'i')`)).rows, [[want]], json);
+  assert.deepEqual((await node.sql("SELECT json_regexp_like(NULL, 'a'), json_regexp_like('[\"A\"]', 'a')")).rows, [[null, false]]);
+});
+
+test("a plain log that weir produce has sent has its stack trace in one event, and the file's lines around it", async () => {
+  const file = path.join(node.folder, "plain.log");
+  const said = ["INFO starting", "INFO pool opened", `ERROR ${trace}`, "WARN retrying"];
+  fs.writeFileSync(file, `${said.join("\n")}\n`);
+  await promisify(execFile)(binary, ["produce", "plain", file, "--format", "raw", "--multiline", "--server", node.url]);
+  const page = await tab(`${node.url}/s/plain`);
+  await page.locator('.tail-row[data-level="warn"]').waitFor();
+  await search(page, "TIMED illegalstate");
+  await listed(page, 1);
+  await page.locator(".tail-row:visible").click();
+  assert.equal(await page.locator(".event .lines").textContent(), said[2]);
+  await page.getByRole("button", { name: "Lines around it" }).click();
+  await page.locator(".around .said").first().waitFor();
+  assert.deepEqual(await page.locator(".around .said").allTextContents(), said);
+  noFaults(page);
+  await page.context().close();
 });
 
 test("deleting by words shows the SQL and some of the events, and removes only those", async () => {

@@ -47,7 +47,7 @@ export function Programs({ path, example }: { path: string; example: (marks: Mar
       <div class="pad stack">
         <p class="dim">
           It sends in batches, retries, and stores nothing twice. It needs no library, and takes an API key from <code>WEIR_API_KEY</code>. Run it with <code>{languages[language.value].run}</code>.{" "}
-          <Link to="/manual/programs">How it works</Link>, and the <a href={`${origin}/openapi.json`}>OpenAPI description</a>.
+          See <Link to="/manual/programs">how it works</Link>, and the <a href={`${origin}/openapi.json`}>OpenAPI description</a>.
         </p>
         <pre tabIndex={0} role="region" aria-label="The program">{program}</pre>
       </div>
