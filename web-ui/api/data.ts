@@ -53,7 +53,11 @@ export const dataPaths: Paths = {
         "application/cloudevents-batch+json": list(anyObject()),
       },
       responses: {
-        200: response("Everything that was not rejected is on disk. Look at rejected.", json(ref("IngestResult")), { "Idempotency-Replayed": "This is the response to an earlier request." }),
+        200: response("Everything that was not rejected is on disk. Look at rejected.", json(ref("IngestResult")), {
+          "Idempotency-Replayed": "This is the response to an earlier request.",
+          "Weir-Created": "The request has created the stream, with this retention: retain=7d.",
+          "Weir-Stream": "With an Idempotency-Key: the ids of the cluster and the stream, with a slash between them.",
+        }),
         400: response("All events were rejected, or the request itself is wrong.", { ...json(ref("IngestResult")), ...problem }),
         409: response("With Retry-After: a request with this Idempotency-Key is still running. Otherwise the name belongs to something that takes no events.", problem),
         422: response("This Idempotency-Key was used for another body.", problem),

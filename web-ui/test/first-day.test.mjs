@@ -22,7 +22,6 @@ test("the Send tab's programs store events that fit the stream", async () => {
     assert.equal(stdout, "3 stored, 0 duplicates, 0 rejected\n", language);
   }
   assert.deepEqual((await node.sql("SELECT count(DISTINCT order_id) FROM orders WHERE paid AND at > ago('1h')")).rows, [[9]]);
-  await page.getByRole("heading", { name: "Send from a program" }).evaluate((heading) => heading.scrollIntoView({ block: "center" }));
   await onPhoneAndLaptop(page, "programs");
   noFaults(page);
   await page.context().close();
@@ -37,7 +36,6 @@ test("a chart of sums has a title in words and totals in its legend; other legen
   await click("Chart sum of sales");
   assert.equal(await page.locator(".chart-title").textContent(), "Sum of sales by country");
   assert.equal(await page.locator(".legend").textContent(), "total:Peru 156 France 144 ");
-  await page.locator(".chart").scrollIntoViewIfNeeded();
   await onPhoneAndLaptop(page, "chart-sum");
   await page.getByLabel("Type").selectOption("line");
   await page.locator(".legend", { hasText: "last value:Peru 24 France 23" }).waitFor();

@@ -140,6 +140,23 @@ test("what is typed into the filter is a condition, or a text to search for", as
   f("http.status >= 500", `payload ->> '$."http.status"' >= 500`);
 });
 
+test("any words become a condition with balanced parentheses and nothing of them outside literals", async () => {
+  const { filterSql, hitsOf } = await load("stream/search.ts");
+  const fields = [{ name: "f", type: "TEXT", sql: "f" }];
+  const pieces = ["(", ")", " ", " ", '"', "'", "\\", "*", "f:", "NOT ", " OR ", " and ", "x", ";", "--", "["];
+  let seed = 1;
+  const piece = () => pieces[(seed = (seed * 48_271) % 2_147_483_647) % pieces.length];
+  for (let i = 0; i < 5000; i++) {
+    const typed = Array.from({ length: 1 + (i % 9) }, piece).join("").trim();
+    const condition = typed && filterSql(typed, fields);
+    if (condition === typed) continue; // it was read as SQL
+    const bare = condition.replace(/'(?:[^']|'')*'/g, "");
+    assert.match(bare, /^(json_regexp_like|regexp_like|_value|coalesce|FALSE|NULL|NOT|AND|OR|IS|[f=(), ])+$/, typed);
+    assert.equal(bare.split("(").length, bare.split(")").length, typed);
+    hitsOf([condition]);
+  }
+});
+
 test("hits are the texts that the filter searches for, and a link cannot make them slow", async () => {
   const { filterSql, hitsOf } = await load("stream/search.ts");
   const hits = (typed, text) => text.split(hitsOf([filterSql(typed, [])]) ?? /(?!)/).filter((_, i) => i % 2 === 1);

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import test from "node:test";
 import { promisify } from "node:util";
-import { binary, looks, Node, noFaults, onPhoneAndLaptop, tab, until } from "./harness.mjs";
+import { accessible, binary, Node, noFaults, onPhoneAndLaptop, tab, until } from "./harness.mjs";
 
 const node = await Node.start();
 const trace = [
@@ -52,13 +52,16 @@ test("a user finds an exception by two words in any case, reads its stack trace 
   const has = (first, last, step) => until(async () => String(await lines()) === String(Array.from({ length: (last - first) / step + 1 }, (_, i) => first + i * step)), `lines ${first} to ${last}`);
   await has(20, 100, 2);
   assert.equal(await page.locator('.around [aria-current="true"] .said').textContent(), `ERROR ${trace}`);
+  assert.ok((await page.getByLabel("Only the same file").boundingBox()).y > 0, "the head stays while the lines scroll");
   await onPhoneAndLaptop(page, "logs-around");
   await page.getByLabel("Only the same file").uncheck();
   await has(40, 80, 1);
   await page.getByRole("button", { name: "Show earlier lines" }).click();
   await has(20, 80, 1);
   assert.equal(await page.locator("main img").count(), 0);
-  await looks(page, "logs-around");
+  await page.emulateMedia({ colorScheme: "dark" });
+  await accessible(page, ["color-contrast"]);
+  noFaults(page);
   await page.context().close();
 });
 
@@ -100,8 +103,8 @@ test("words, operators, columns and wildcards find what they say, whatever the t
 
 test("json_regexp_like reads text that is not JSON as one value, and anchors are those of each value", async () => {
   const cases = [["[INFO] it is up", "info. it", true], ['{"a":["x",{"b":12.5}]}', "^12.5$", true], ['{"a":null,"b" : true}', "null|b", false], ['{"a":"x","b":"y"}', "x.*y", false], ['"cut', "cut", true]];
-  for (const [json, pattern, want] of cases) assert.deepEqual((await node.sql(`SELECT json_regexp_like('${json}', '${pattern}', 'i')`)).rows, [[want]], json);
-  assert.deepEqual((await node.sql("SELECT json_regexp_like(NULL, 'a'), json_regexp_like('[\"A\"]', 'a')")).rows, [[null, false]]);
+  for (const [json, pattern, want] of cases) assert.deepEqual((await node.sql(`SELECT json_regexp_like('${json}', '${pattern}', 'i')`)).rows, [[Number(want)]], json);
+  assert.deepEqual((await node.sql("SELECT json_regexp_like(NULL, 'a'), json_regexp_like('[\"A\"]', 'a')")).rows, [[null, 0]]);
 });
 
 test("a plain log that weir produce has sent has its stack trace in one event, and the file's lines around it", async () => {
