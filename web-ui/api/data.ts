@@ -142,6 +142,7 @@ export const dataPaths: Paths = {
       ],
       body: { ...json({ anyOf: [anyObject(), list(anyObject())] }), "application/x-ndjson": text(), "text/csv": text(), "application/octet-stream": bytes },
       responses: ok(ref("Proposal")),
+      fails: [404],
     }),
   },
   "/v1/streams/{stream}/identity": {
