@@ -78,7 +78,10 @@ Selected Translator::wrapped(Selected inner) {
     const std::string alias = new_alias();
     Selected out{.tail = concat(" FROM (", inner.sql(), ") AS ", alias), .is_empty = inner.is_empty};
     for (const Field& item : inner.items)
-        out.items.push_back({"", item.name, made(concat(alias, ".c", out.items.size()), item.value.type)});
+        out.items.push_back(
+            {"",
+             item.name,
+             {.sql = concat(alias, ".c", out.items.size()), .type = item.value.type, .modifier = item.value.modifier}});
     return out;
 }
 

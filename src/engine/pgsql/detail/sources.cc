@@ -125,7 +125,8 @@ Source Translator::source(const Table& table, Scope& scope) {
             out.fields.push_back({"", item.name,
                                   item.value.is_absent
                                       ? absent(item.value.type)
-                                      : made(concat(alias, ".c", out.fields.size()), item.value.type)});
+                                      : column_value(concat(alias, ".c", out.fields.size()),
+                                                     {"", item.value.type, item.value.shown_modifier()})});
     } else {
         const Values args = expressions(table.args, scope);
         std::optional<Source> rows = function_source(table.name, args, alias, table.span.first);

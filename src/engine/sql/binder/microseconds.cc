@@ -66,6 +66,11 @@ class Microseconds {
             if (is_sum(node)) sum(node);
             if (shifts_time(node)) shift(node);
             if (has_microseconds(&node)) return;
+            if (const Nodes values = branches_of(node); !values.empty()) {
+                for (Node* value : values)
+                    convert(*value);
+                return node.give_type(computed_microseconds);
+            }
         }
         if (node.kind == Kind::string && !tries && !record::parse_time(node.text))
             typed_.fail_near(node, "expected a time, such as '2015-05-18T00:00:00.000001Z' or '2015-05-18'");
@@ -96,11 +101,13 @@ class Microseconds {
         return !given.type.has(of::stamp | of::instant | of::date) || may_be_finer(given);
     }
 
-    // Returns the time in a sum or a shift for which may_be_finer() holds, or null.
+    // Returns the time in a sum, a shift or a choice of times for which may_be_finer() holds, or null.
     // NOLINTNEXTLINE(misc-no-recursion): see convert()
     Node* finer_operand(const Node& node) const {
         if (shifts_time(node)) return may_be_finer(*node.args[0]) ? node.args[0] : nullptr;
         if (!node.type.is_time()) return nullptr;
+        for (Node* value : node.type.is(of::stamp) ? branches_of(node) : Nodes())
+            if (may_be_finer(*value)) return value;
         for (const Term& term : terms_of(node))
             if (!term.is_taken && (spells_time(*term.value) || may_be_finer(*term.value))) return term.value;
         return nullptr;
