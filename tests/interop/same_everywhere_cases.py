@@ -92,7 +92,7 @@ WAYS_IN = {
     "kafka-producer": lambda trial, to, rows: trial.produce(to, rows),
     "http-insert": lambda trial, to, rows: trial.insert(to, rows, "http"),
     "port-insert": lambda trial, to, rows: trial.insert(to, rows, "port"),
-    "port-copy": lambda trial, to, rows: trial.copy(to, rows),
+    "port-copy": lambda trial, to, rows: trial.copy_from(to, rows),
     "mirror": lambda trial, to, rows: trial.mirror(to, rows),
 }
 

@@ -197,7 +197,7 @@ class Trial:
             except Refused as error:
                 self.rejected[i] = str(error)
 
-    def copy(self, to, rows):
+    def copy_from(self, to, rows):
         with psycopg.connect(self.node.postgres, autocommit=True) as port:
             port.execute(f"SET TIME ZONE '{ZONE}'")
             port.add_notice_handler(lambda notice: self.warnings.extend(
