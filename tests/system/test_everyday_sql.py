@@ -94,7 +94,7 @@ REFUSED = [
     ("SELECT id FROM o FETCH FIRST 3 ROWS ONLY", "FETCH", "LIMIT"),
     ("SELECT strftime('%Q', ts) FROM o", "'%Q'", "%Y"),
     ("SELECT date(ts, 'start of week') FROM o", "'start", "date_trunc"),
-    ("SELECT * FROM (VALUES (1, 2)) AS t(a, b)", "(a", "WITH t(a, b)"),
+    ("SELECT * FROM json_each('[1]') AS t(a, b)", "(a", "AS t(a, b)"),
     ("SELECT ts::date FROM o EXCEPT SELECT date_trunc('day', ts) FROM o", "EXCEPT", "epoch_ms(x)"),
     ("SHOW COLUMNS FROM o", "COLUMNS", "DESCRIBE"),
     ("SELECT ts::date, ts + interval '1 day', nope FROM (SELECT ts FROM o)", "nope", "no such column"),

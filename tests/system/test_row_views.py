@@ -27,8 +27,9 @@ VIEWS = {
     "by_kind": "SELECT kind, count(*) AS n, count(qty) AS known, sum(qty) AS qty, sum(price) AS price, "
                "avg(price) AS mean, min(price) AS low, max(qty) AS high, count(DISTINCT owner) AS owners, "
                "median(qty) AS middle, percentile_disc(price, 0.9) AS p90, round(stddev(price), 6) AS spread, "
-               "arg_max(id, price + id / 1e6) AS best, last(qty{ ORDER BY id}) AS latest, "
-               "string_agg(owner, '+' ORDER BY qty DESC{, id}) AS list, array_agg(qty ORDER BY id) AS qtys, "
+               "arg_max(id, price + id / 1e6) AS best, last(qty ORDER BY id) AS latest, "
+               "last(qty) AS newest, "
+               "string_agg(owner, '+' ORDER BY qty DESC{, id}) AS list, array_agg(qty ORDER BY id) || '' AS qtys, "
                "sum(qty) FILTER (WHERE price > 50) AS dear FROM items GROUP BY kind HAVING count(*) > 1",
     "hourly": "SELECT bucket(window_start, '1m') AS minute, sum(qty) AS qty, max(n) AS n FROM sold GROUP BY 1",
     "lengths": "SELECT n, count(*) AS sessions FROM visits GROUP BY n",
