@@ -146,6 +146,10 @@ def test_a_view_without_keys_counts_zero_before_its_first_event():
             for view in "empty", "built", "recent", "held":
                 comes_to(server, f"SELECT * FROM {view}", ["0|0||"])
             check(server, [("SELECT * FROM some", []), ("SELECT * FROM old", []), ("SELECT * FROM reader", ["1"])])
+        server.stop()
+        checked = server.cli("doctor", "--data", server.data + "/d")
+        assert checked.returncode == 0, checked.stdout
+        server.start()
         server.sql("INSERT INTO s VALUES (6), (6)")
         for view in "empty", "built", "recent", "held", "some", "old":
             comes_to(server, f"SELECT * FROM {view}", ["2|1|12|6"])

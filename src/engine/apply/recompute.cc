@@ -102,6 +102,7 @@ class Recompute {
             TRY(view_db_.prepare("SELECT event_time, raw FROM " + store::quote_name(late_table(input_.view_id)) +
                                  " WHERE partition = ?1 AND \"offset\" = ?2 AND window_start = ?3"));
         TRY(rows_->begin());
+        if (plan_.aggregation.always_has_row) op_->release_rows();  // as when the view went live
         TRY(feed_all());
         if (!found_.why_not.empty()) return std::move(found_);
         TRY(take_rows("due"));
