@@ -179,7 +179,7 @@ SELECT t::time FROM (VALUES ('2026-01-01 08:00:00+09:00'), ('23:30:00.5'), ('23:
 SELECT at::timestamp(0), at::timestamptz(1), CAST(at AS timestamp(2) with time zone), '2026-01-01 10:00:00.5'::timestamp(0),
   '10:00:00.67'::time(0), '1.5 seconds'::interval(0), name::char, name::varchar(2) FROM kinds WHERE id <> 2 ORDER BY id;
 
-SELECT at::timestamptz(0) FROM kinds ORDER BY id;
+SELECT at::timestamptz(0), at::timestamptz(3), at::timestamp(3) FROM kinds ORDER BY id;
 
 SELECT paid, id % 2, name, count(*) FROM kinds GROUP BY ROLLUP ((paid, id % 2), name);
 

@@ -143,7 +143,7 @@ Value Translator::time_arithmetic(const Expr& expr, Value left, Value right) {
 
 Value Translator::with_places(Value value, std::size_t places) {
     if (places == 3 && (value.type == Type::timestamp || value.type == Type::timestamptz))
-        return made("bucket(CAST(" + value.sql + " AS TIMESTAMPTZ(6)) + INTERVAL '1 ms' / 2.0, '1ms')", value.type);
+        return made("bucket(CAST(" + value.sql + " AS TIMESTAMPTZ(6)) + 0.5, '1ms')", value.type);
     if (places >= 3 || value.type == Type::date || value.type == Type::span || has_months(value)) return value;
     const std::int64_t step_ms = places == 0 ? 1000 : places == 1 ? 100 : 10;
     if (value.type == Type::interval)
