@@ -47,7 +47,7 @@ def measure(send: Callable[[PostgresServer, int], None], bodies: int) -> tuple[f
         began = time.monotonic()
         send(server, bodies)
         seconds = time.monotonic() - began
-        harness.wait_for(lambda: server.sql("SELECT stored FROM sys.streams") == [[bodies * ROWS]], "all rows", 600)
+        harness.wait_for(lambda: harness.counters(server, "hits")["stored"] == bodies * ROWS, "all rows", 600)
         return bodies * ROWS / seconds, harness.peak_memory(server.pid())
 
 

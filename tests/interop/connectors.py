@@ -73,6 +73,7 @@ class S3(Program):
     refuses = has_views = False
     clauses = " EVERY 100ms"
     key, secret = "weir", "a-secret-for-this-test"
+    reader_key, reader_secret = "reads", "a-secret-that-only-reads"
 
     def __init__(self):
         self.path, boto3 = program("weed", "none; conda-forge has seaweedfs"), module("boto3")
@@ -80,8 +81,11 @@ class S3(Program):
         self.endpoint = f"http://127.0.0.1:{self.port}"
         self.url = (f"s3://{self.key}@lake/weir?endpoint={self.endpoint}", self.secret)
         with open(self.folder + "/s3.json", "w") as file:
-            json.dump({"identities": [{"name": "weir", "actions": ["Admin", "Read", "Write", "List"],
-                                       "credentials": [{"accessKey": self.key, "secretKey": self.secret}]}]}, file)
+            json.dump({"identities": [
+                {"name": key, "actions": ["Read", "List", *more],
+                 "credentials": [{"accessKey": key, "secretKey": secret}]}
+                for key, secret, more in ((self.key, self.secret, ["Admin", "Write"]),
+                                          (self.reader_key, self.reader_secret, []))]}, file)
         names = [f"{part}.port{grpc}" for part in ("master", "volume", "filer") for grpc in ("", ".grpc")]
         self.ports = [f"-{name}={port}" for name, port in zip([*names, "s3.port.grpc"], free_ports(7))]
         self.start()

@@ -191,11 +191,11 @@ def test_clickhouse_reads_the_kafka_port():
 
 def test_clickhouse_reads_the_iceberg_catalog():
     ask = clickhouse()
-    with S3() as s3, tempfile.NamedTemporaryFile("w") as secret:
-        secret.write(s3.secret)
-        secret.flush()
-        lake = (f'{{ lake = {{ url = "{s3.url[0]}", secret_file = "{secret.name}", reader_key_id = "{s3.key}", '
-                f'reader_secret_file = "{secret.name}" }} }}')
+    with S3() as s3, tempfile.NamedTemporaryFile("w") as secret, tempfile.NamedTemporaryFile("w") as reader:
+        print(s3.secret, file=secret, flush=True)
+        print(s3.reader_secret, file=reader, flush=True)
+        lake = (f'{{ lake = {{ url = "{s3.url[0]}", secret_file = "{secret.name}", reader_key_id = "{s3.reader_key}", '
+                f'reader_secret_file = "{reader.name}" }} }}')
         with orders(1, env={"WEIR_CONNECTIONS": lake}) as (server, _):
             server.sql("CREATE SINK history FROM orders INTO lake('history') FORMAT ICEBERG EVERY 100ms")
             becomes(lambda: server.sql("SELECT written FROM sys.sinks"), [[1]], "the sink")

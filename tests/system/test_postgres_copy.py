@@ -1,4 +1,5 @@
 """COPY FROM STDIN and RETURNING on the PostgreSQL port, and what a ROLLBACK cannot undo."""
+import concurrent.futures
 import datetime
 import decimal
 import hashlib
@@ -111,6 +112,25 @@ def test_postgres_copy_that_fails_says_what_stays() -> None:
         wire.close()
         wait_for(lambda: not server.sql(running), "the end of a COPY whose client has left")
         assert len(numbers(server, "wide")) == len(stored) + 300
+
+
+def test_postgres_copy_waits_for_its_rate_limit() -> None:
+    keys = ",".join(f"{name}:{role}:{hashlib.sha256(name.upper().encode()).hexdigest()}{limit}"
+                    for name, role, limit in (("ops", "admin", ""), ("brisk", "writer", ":events_per_second=100"),
+                                              ("slow", "writer", ":events_per_second=1")))
+    with PostgresServer(env={"WEIR_AUTH_KEYS": keys}) as server, connect(server.postgres, "ops") as ops, \
+            connect(server.postgres, "brisk") as brisk, connect(server.postgres, "slow") as slow, \
+            concurrent.futures.ThreadPoolExecutor() as threads:
+        ops.execute(WIDE)
+        assert copy(brisk, "COPY wide FROM STDIN", WIDE_ROWS) == 300
+        ended = threads.submit(copy, slow, "COPY wide FROM STDIN", WIDE_ROWS)
+        waiting = "SELECT rows FROM sys.query_log WHERE key = 'slow' AND state = 'running' AND rows > 0"
+        wait_for(lambda: ops.execute(waiting).fetchall(), "the first batch", PATIENCE)
+        stored = ops.execute(waiting).fetchone()[0]
+        ops.execute("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE usename = 'slow'")
+        said = str(ended.result(PATIENCE))
+        assert said.startswith("57014") and f"COPY has stored {stored} rows" in said, said
+        assert ops.execute("SELECT count(*) FROM wide").fetchall() == [(300 + stored,)]
 
 
 def test_postgres_copy_and_delete_are_not_rolled_back_in_silence() -> None:

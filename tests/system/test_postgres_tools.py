@@ -6,6 +6,7 @@ import hashlib
 from typing import Any
 
 from harness import wait_for
+from test_decimals import wait_for_column_files
 from test_postgres_port import ENDLESS, PATIENCE, PostgresServer, connect, refusal, state
 
 IS_NEW = "age({}.xmin) <= coalesce(nullif(greatest(age('1'::varchar::xid), -1), -1), 2147483647)"
@@ -131,19 +132,20 @@ def test_postgres_tools_see_the_members_of_an_undeclared_stream() -> None:
         found = session.execute("SELECT * FROM flat ORDER BY event_id")
         first = dict(zip((one.name for one in found.description), found.fetchone()))
         assert first == {"event_id": "a", "event_type": None, "event_time": None, "key": None, "total": 12,
-                         "paid": True, "mixed": "true", "Total_2": "t", "tags": [1], "user_a.b": "x",
+                         "paid": True, "mixed": "true", "Total_2": "t", "tags": "[1]", "user_a.b": "x",
                          "user_id": 9007199254740993, "user_id_2": "u", 'it\'s "q"': 1}, first
         assert rows(session, "SELECT sum(total) FROM flat WHERE paid IS NOT false") == [(12.5,)]
         assert rows(session, "SELECT data_type FROM information_schema.columns WHERE table_name = 'flat' "
-                             "AND column_name IN ('paid', 'total') ORDER BY 1") == [("boolean",), ("numeric",)]
+                             "AND column_name IN ('paid', 'total', 'user_id') ORDER BY column_name") == [
+            ("boolean",), ("double precision",), ("numeric",)]
         server.post("carts", '{"event_id": "c", "coupon": "A"}')
         wait_for(lambda: server.sql("SELECT 1 FROM sys.fields WHERE field = '$.coupon'"), "the new member")
         server.sql("CREATE OR REPLACE VIEW flat AS FIELDS OF carts")
         assert rows(session, "SELECT max(coupon) FROM flat") == [("A",)]
         server.post("carts", "\n".join(f'{{"total": {n}.5, "paid": true, "coupon": "B"}}' for n in range(12_000)))
-        question = "SELECT coupon, paid, sum(total) FROM flat WHERE total > 1 GROUP BY 1, 2"
-        wait_for(lambda: rows(session, question) and "column file" in str(rows(session, "EXPLAIN " + question)),
-                 "column files", PATIENCE)
+        question = "SELECT coupon, paid, sum(total) FROM flat WHERE total > 1 GROUP BY 1, 2 ORDER BY 1"
+        assert rows(session, question)[0] == ("B", True, 71_999_999.5)
+        wait_for_column_files(server, question)
         session.execute("CREATE STREAM typed (n INTEGER); CREATE STREAM empty (payload JSON FROM '$')")
         for stream, want in ("nothing", "42P01"), ("typed", "42P01"), ("empty", "55000"):
             assert state(session, f"CREATE VIEW v AS FIELDS OF {stream}") == want

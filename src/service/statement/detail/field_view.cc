@@ -18,6 +18,9 @@ constexpr std::size_t field_view_bytes_max = limits::sql_bytes_max / 4;  // it c
 struct SampledField {
     std::string path;             // $.user."first name"
     std::set<std::string> types;  // of JSON, apart from null
+    bool fits_real = false;       // its numbers were seen to be so small that a double keeps whole ones
+
+    bool is_only(const char* type) const { return types.size() == 1 && types.contains(type); }
 };
 
 // Returns the names of a path's steps with _ between them.
@@ -37,16 +40,19 @@ std::string column_name_of(std::string_view path) {
     return name.empty() ? "_" : name;
 }
 
-// The sample does not tell whole numbers from others, and a DECIMAL keeps both ids and fractions.
-std::string expression_of(const SampledField& field) {
+std::string quoted_path(const SampledField& field) {
     std::string steps = field.path;
     for (std::size_t at = steps.find('\\'); at != std::string::npos; at = steps.find('\\', at + 2))
         if (steps[at + 1] == '"') steps.replace(at + 1, 1, "u0022");  // a quote would end the step
-    const std::string path = sql::quote_string(steps), value = "payload->>" + path;
-    const auto is_only = [&field](const char* type) { return field.types.size() == 1 && field.types.contains(type); };
-    if (is_only("number")) return "CAST(" + value + " AS DECIMAL)";
-    if (is_only("boolean")) return "CAST(" + value + " AS BOOLEAN)";
-    if (is_only("array") || is_only("object")) return "json(payload->" + path + ")";
+    return sql::quote_string(steps);
+}
+
+// No number is an INTEGER, which would cut a later fraction. A DECIMAL keeps large ids, but is slower than a REAL.
+std::string expression_of(const SampledField& field) {
+    const std::string path = quoted_path(field), value = "payload->>" + path;
+    if (field.is_only("number")) return concat("CAST(", value, field.fits_real ? " AS REAL)" : " AS DECIMAL)");
+    if (field.is_only("boolean")) return "CAST(" + value + " AS BOOLEAN)";
+    if (field.is_only("array") || field.is_only("object")) return "payload->" + path;
     if (!field.types.contains("boolean")) return "CAST(" + value + " AS TEXT)";
     return concat("CASE json_type(payload, ", path, ") WHEN 'true' THEN 'true' WHEN 'false' THEN 'false' ELSE CAST(",
                   value, " AS TEXT) END");
@@ -71,10 +77,28 @@ Result<std::vector<SampledField>> sampled_fields(const Run& run, const std::stri
                   }));
     std::erase_if(fields, [&paths](const SampledField& field) {
         const auto member = paths.lower_bound(field.path + '.');
-        return field.types == std::set<std::string>{"object"} && member != paths.end() &&
-               member->starts_with(field.path + '.');
+        return field.is_only("object") && member != paths.end() && member->starts_with(field.path + '.');
     });
     return fields;
+}
+
+// The sample has no values, so this looks at the stream's first events.
+Status find_small_numbers(const Run& run, const std::string& stream, std::vector<SampledField>& fields) {
+    std::vector<SampledField*> numbers;
+    std::string tests;
+    for (SampledField& field : fields) {
+        if (!field.is_only("number") || numbers.size() == limits::columns_max) continue;
+        numbers.push_back(&field);
+        append_all(tests, tests.empty() ? "" : ", ", "max(abs(CAST(payload->>", quoted_path(field),
+                   " AS REAL))) < 1e15");
+    }
+    if (numbers.empty()) return {};
+    return read_each(run,
+                     concat("SELECT ", tests, " FROM (SELECT payload FROM ", sql::quoted_name(stream), " LIMIT 1000)"),
+                     [&numbers](const auto& row) {
+                         for (std::size_t i = 0; i < numbers.size(); ++i)
+                             numbers[i]->fits_real = row[i].integer == 1;
+                     });
 }
 
 }  // namespace
@@ -91,7 +115,11 @@ Outcome create_field_view(const Run& run, sql::CreatePlainView create) {
                           stream = row[0].text;
                           return;
                       }
-                      append_all(list, sql::quoted_name(row[1].text), ", ");
+                      // A view that shows a DEDUP KEY as it is would read its members from the log, to allow look-ups.
+                      const std::string name = sql::quoted_name(row[1].text);
+                      const bool may_be_key = row[2].text == "TEXT" || row[2].text == "INTEGER";
+                      append_all(list, may_be_key ? concat("CAST(", name, " AS ", row[2].text, ") AS ") : "", name,
+                                 ", ");
                       columns.insert(concat("$.", row[1].text));
                       taken.insert(lower_ascii(row[1].text));
                   }));
@@ -102,7 +130,8 @@ Outcome create_field_view(const Run& run, sql::CreatePlainView create) {
         return make_error(Errc::not_found, "there is no stream named ", said,
                           " that has its whole events in a column payload, as an undeclared stream does; to add one, "
                           "use ADD COLUMN payload JSON FROM '$'");
-    const std::vector<SampledField> fields = TRY(sampled_fields(run, stream));
+    std::vector<SampledField> fields = TRY(sampled_fields(run, stream));
+    TRY(find_small_numbers(run, stream, fields));
     if (fields.empty())
         return make_error(Errc::conflict, "sys.fields knows no member of ", stream, " yet; send some events first");
     // The column event_time, for example, may read another member than the one of its name.
