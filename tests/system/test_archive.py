@@ -23,7 +23,7 @@ from test_logins import KEYS, add_key, bearer, key_command, log_in, rows, status
 from test_main_job import fill, small_disk, turned_away
 from test_mirrors import LogicalPostgres
 from test_postgres_port import PostgresServer, connect, driver
-from three_nodes import FAULTS_SOURCE, PATIENCE, STREAM, VIEW, Cluster, events
+from three_nodes import FAULTS_SOURCE, PATIENCE, STREAM, VIEW, Cluster, events, reserve_port
 
 COUNT = "SELECT count(*) FROM s"
 DAY = 86_400
@@ -107,6 +107,8 @@ def test_archive_never_restores_a_flipped_bit_or_a_missing_object():
             assert name + " is damaged" in vault.run("verify", code=1)
             data, said = vault.restore(*before_drop, "--history", name.split("/")[0], code=1)
             assert name + " is damaged" in said, said
+            if path == base:
+                assert "DROP MATERIALIZED VIEW v" in vault.run("ls", code=1)
             if path == needed:
                 assert "was interrupted" in refused_start(data)
                 interrupted = data
@@ -149,7 +151,7 @@ def test_archive_that_is_away_gets_the_kept_log_or_a_gap_and_a_new_base():
 
 
 def test_archive_whose_bucket_never_answers_stops_nothing():
-    with socket.create_server(("127.0.0.1", 0)) as silent:
+    with reserve_port() as held, socket.create_server(held.getsockname()) as silent:
         url = f"s3://key@lake/weir?endpoint=http://127.0.0.1:{silent.getsockname()[1]}"
         with Vault((url, "secret")) as vault, Server(env=vault.env) as server:
             server.sql(STREAM)

@@ -739,7 +739,7 @@ curl -d '[{"id":"o1","total":20},{"id":"o2","total":12.5}]' $WEIR_SERVER/v1/stre
 weir sql "DROP STREAM orders"`],["h2",{id:"1-restore-the-moment-before-the-drop"},"1. Restore the moment before the DROP"],["p",{},["code",{},"weir archive ls"]," lists each DROP within a second, with the index of the moment before it. Restore that index to a spare folder:"],["block",{how:"sh"},`until weir archive ls vault --config weir.toml | grep 'DROP STREAM orders'; do sleep 1; done
 index=$(weir archive ls vault --config weir.toml -o csv | grep 'DROP STREAM orders' | cut -d, -f4)
 weir archive restore vault --config weir.toml --data spare --to "$index"`],["p",{},"Serve it on another port. The copy is ",["link",{to:"/manual/archive#the-hold"},"on hold"],", so it expires nothing and does not write to other systems. If it has stored keys, give it an admin key with ",["code",{},"WEIR_AUTH_KEYS"],"."],["block",{how:"sh keeps running"},"weir serve --data spare --http 127.0.0.1:8082"],["h2",{id:"2-copy-the-stream-back"},"2. Copy the stream back"],["p",{},"The copy has the definitions of the stream and of its flows. Create the stream again, and send it the events:"],["block",{how:"sh"},`curl --retry 30 --retry-delay 1 --retry-all-errors http://127.0.0.1:8082/readyz
-weir sql --server http://127.0.0.1:8082 "SHOW CREATE STREAM orders"
+weir stream info orders --server http://127.0.0.1:8082
 export WEIR_SERVER=http://127.0.0.1:8081
 weir sql "CREATE STREAM orders (id TEXT, total REAL, DEDUP KEY (id) WITHIN 1d)"
 weir tail orders --server http://127.0.0.1:8082 --from beginning | weir produce orders

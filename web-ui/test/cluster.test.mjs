@@ -33,21 +33,26 @@ test("it says whose node, and what the server says of its shard", async () => {
 test("the archive: off, failing, running, and a restored copy on hold", async () => {
   const vault = `${node.folder}/vault`;
   const env = { WEIR_CONNECTIONS: `{ vault = { url = "file://${vault}" } }`, WEIR_ARCHIVE_TO: "vault" };
-  const page = await tab(`${node.url}/cluster`);
-  const panel = page.getByRole("region", { name: "Archive" });
-  await panel.getByText("It is off.").waitFor();
-  await page.goto(`${(await Node.start({ env })).url}/cluster`);
-  await panel.getByRole("row", { name: /retrying.*cannot open the folder/ }).waitFor();
-  fs.mkdirSync(vault);
-  await panel.getByText("running").waitFor();
-  await accessible(page);
+  const look = async (at, check) => {
+    const page = await tab(`${at.url}/cluster`);
+    await check(page.getByRole("region", { name: "Archive" }), page);
+    await accessible(page);
+    noFaults(page);
+    await page.context().close();
+  };
+  await look(node, (panel) => panel.getByText("It is off.").waitFor());
+  await look(await Node.start({ env }), async (panel) => {
+    await panel.getByRole("row", { name: /retrying.*cannot open the folder/ }).waitFor();
+    fs.mkdirSync(vault);
+    await panel.getByText("running").waitFor();
+  });
   const folder = `${node.folder}/restored`;
   execFileSync(binary, ["archive", "restore", "vault", "--data", `${folder}/data`], { env: { ...process.env, ...env }, stdio: "ignore" });
-  await page.goto(`${(await Node.start({ folder })).url}/cluster`);
-  await page.getByText("This copy was restored from the archive, and is on hold.").waitFor();
-  await shot(page, "cluster-held");
-  noFaults(page);
-  await page.context().close();
+  await look(await Node.start({ folder }), async (panel, page) => {
+    await page.getByText("This copy was restored from the archive, and is on hold.").waitFor();
+    await panel.getByText("held").waitFor();
+    await shot(page, "cluster-held");
+  });
 });
 
 test("three nodes; then the leader is killed; then another one", async () => {

@@ -27,7 +27,8 @@ Result<std::string> Reader::Objects::get(std::size_t number) {
     if (number < first_ || number - first_ >= fetched_.size() || !fetched_[number - first_]) {
         first_ = number;
         fetched_.assign(std::min(downloads_max, paths_.size() - number), std::nullopt);
-        std::vector<std::jthread> downloads;
+        std::vector<std::jthread> downloads;  // they are joined at the end of this block
+        downloads.reserve(fetched_.size());
         for (std::size_t i = 0; i < fetched_.size(); i++) {
             downloads.push_back(os::start_thread(
                 "weir-download", [this, i] { fetched_[i] = read_object(*reader_.stores_[i], paths_[first_ + i]); }));

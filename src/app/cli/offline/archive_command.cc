@@ -61,7 +61,7 @@ Result<std::vector<archive::Listing>> find_histories(archive::Reader& reader, co
 
 // ---- ls
 
-// Adds the rows of one history, in the order of their indexes.
+// Adds the rows of one history, in the order of their indexes. After damage it still adds those that it can.
 Status add_history_rows(archive::Reader& reader, const archive::Listing& history, RowSet& rows) {
     if (history.end().value == 0) return {};  // its first base is on its way
     const ShardId shard = TRY(reader.shard_of(history));
@@ -73,42 +73,49 @@ Status add_history_rows(archive::Reader& reader, const archive::Listing& history
                                        text_cell(shard_index_text(shard, index)),
                                        known_text(time_ms ? record::format_rfc3339(*time_ms) : ""), known_text(what)});
     };
-    std::int64_t end_ms = 0;
+    Status whole;  // the first object that could not be read
+    const auto can_read = [&whole](const auto& read) {
+        if (!read && whole) whole = read.error();
+        return read.has_value();
+    };
+    std::optional<std::int64_t> base_ms;
     for (const LogIndex index : history.bases) {
-        const archive::Base base = TRY(archive::read_base(reader.store(), history.id, index));
-        end_ms = base.head.time_ms;
-        add("base", index, end_ms,
-            concat(people_count_of(std::ssize(base.manifest.files), "file"), ", ",
-                   people_bytes(static_cast<double>(base.head.bytes))));
+        const Result<archive::Base> base = archive::read_base(reader.store(), history.id, index);
+        base_ms = can_read(base) ? std::optional(base.value().head.time_ms) : std::nullopt;
+        add("base", index, base_ms,
+            base ? concat(people_count_of(std::ssize(base.value().manifest.files), "file"), ", ",
+                          people_bytes(static_cast<double>(base.value().head.bytes)))
+                 : base.error().detail);
     }
-    const std::vector<archive::Mark> marks = TRY(reader.marks(history, {}));
-    for (const archive::Mark& mark : marks)
-        if (mark.index <= history.end())  // a mark is uploaded before its entries
-            add(mark.kind_name(), mark.index, mark.time_ms, mark.what);
+    const LogIndex end = history.end();
+    if (const auto marks = reader.marks(history, {}); can_read(marks)) {
+        for (const archive::Mark& mark : marks.value())  // a mark is uploaded before its entries
+            if (mark.index <= end) add(mark.kind_name(), mark.index, mark.time_ms, mark.what);
+    }
 
     LogIndex last = history.bases.empty() ? history.log.front().first : history.bases.front();
     const archive::LogName* last_name = nullptr;
-    const auto last_ms = [&]() -> Result<std::optional<std::int64_t>> {
-        if (last_name == nullptr) return std::optional<std::int64_t>();
-        return std::optional(TRY(reader.log_head(*last_name)).time_ms);
+    const auto last_ms = [&]() -> std::optional<std::int64_t> {
+        if (last_name == nullptr) return std::nullopt;
+        const Result<archive::LogHead> head = reader.log_head(*last_name);
+        return can_read(head) ? std::optional(head.value().time_ms) : std::nullopt;
     };
-    const auto add_gap = [&](std::uint64_t until) -> Status {
+    const auto add_gap = [&](std::uint64_t until) {
         if (until > last.value)
-            add("gap", last, TRY(last_ms()), concat("the log lacks the entries ", last.value + 1, " to ", until));
-        return {};
+            add("gap", last, last_ms(), concat("the log lacks the entries ", last.value + 1, " to ", until));
     };
     for (const archive::LogName& name : history.log) {
-        TRY(add_gap(name.first.value - 1));
+        add_gap(name.first.value - 1);
         if (name.last < last) continue;
         last = name.last;
         last_name = &name;
     }
-    TRY(add_gap(history.end().value));
-    add("end", history.end(), last == history.end() ? TRY(last_ms()).value_or(end_ms) : end_ms, "");
+    add_gap(end.value);
+    add("end", end, last == end && last_name != nullptr ? last_ms() : base_ms, "");
     std::ranges::stable_sort(found, {}, [](const auto& row) { return row.first; });
     for (auto& row : found)
         rows.rows.push_back(std::move(row.second));
-    return {};
+    return whole;
 }
 
 Exit run_archive_list(const Console& console, archive::Reader& reader, const ArchiveOptions& options,
@@ -120,9 +127,10 @@ Exit run_archive_list(const Console& console, archive::Reader& reader, const Arc
     for (const archive::Listing& history : histories.value()) {
         const Status added = add_history_rows(reader, history, rows);
         if (added) continue;
-        exit = console.fail(Exit::failed,
-                            printable(concat("history ", history.id, " cannot be listed: ", added.error().detail)),
-                            "weir archive verify " + options.connection);
+        exit =
+            console.fail(Exit::failed,
+                         printable(concat("history ", history.id, " cannot be listed in full: ", added.error().detail)),
+                         "weir archive verify " + options.connection);
     }
     print_rows(console, rows, format);
     return exit;
@@ -201,8 +209,7 @@ Status restore_history(const Console& console, archive::Reader& reader, const ar
     const std::vector<archive::Mark> later = TRY(reader.marks(history, reached.index));
     const std::string checkpoint = std::to_string(base.head.index.value);
     TRY(os::replace_file(*disk, concat(files, '/', apply::restored_file), checkpoint));
-    if (std::ranges::count(copy.files, apply::restored_file, &shard::CopyManifest::File::path) == 0)
-        copy.files.push_back({apply::restored_file, checkpoint.size(), shard::add_to_checksum(0, checkpoint)});
+    copy.files.push_back({apply::restored_file, checkpoint.size(), shard::add_to_checksum(0, checkpoint)});
 
     BackupAccess access = TRY(restore.read_access(copy));
     std::vector<std::string> sections{log::encode_section(apply::hold_section(history.id))}, removed;
