@@ -136,6 +136,8 @@ CHANGES = {
     "kill-9": lambda batch: batch.node.crash(),
     "rename-column": lambda batch: batch.each(lambda trial: trial.alter("RENAME COLUMN v TO w", "w")),
     "add-column": lambda batch: batch.each(lambda trial: trial.alter("ADD COLUMN extra TEXT", "v")),
+    "drop-column": lambda batch: batch.each(lambda trial: (trial.alter("ADD COLUMN extra TEXT DEFAULT 'x'", "v"),
+                                                           trial.alter("DROP COLUMN extra", "v"))),
     "delete": lambda batch: batch.each(lambda trial: trial.delete()),
     "copy-events": lambda batch: batch.each(lambda trial: trial.copy("SELECT *")),
     "copy-columns": lambda batch: batch.each(lambda trial: trial.copy("(id, sec, v) SELECT id, sec, v")),

@@ -1,10 +1,13 @@
 // ALTER STREAM: its text, the definition that it makes, and which definition may follow which.
+#include "sql/alter_columns.h"
+#include "sql/settle_stream.h"
 #include "sql/statement.h"
 
 #include <catch2/catch_test_macros.hpp>
 
 #include <string>
 #include <variant>
+#include <vector>
 
 namespace weir::sql {
 namespace {
@@ -209,6 +212,43 @@ TEST_CASE("S25: DELAY is the stream's bound of disorder, LATENESS the view's tim
     // Neither is there unless it is said.
     CHECK(stream_of("CREATE STREAM s (ts TIMESTAMP, EVENT TIME ts)").schema.delay_ms == 0);
     CHECK(std::get<CreateView>(parse(view).value()).lateness_ms == std::nullopt);
+}
+
+TEST_CASE("alter: a column's number is stored from format 5 on, and is never used again") {
+    const auto columns_after = [](const std::vector<std::string>& changes, Format in_force) {
+        std::string text = "CREATE STREAM s (a TEXT, b TEXT, c TEXT)", numbers;
+        for (const std::string& change : changes) {
+            auto statement = std::get<AlterStream>(parse("ALTER STREAM s " + change).value());
+            REQUIRE(settle_stream(statement, in_force).has_value());
+            text = definition(altered(stream_of(text), statement).value());
+        }
+        CHECK((in_force >= Format::v5 || text.find("NUMBER") == std::string::npos));
+        for (const record::Column& column : stream_of(text).schema.columns)
+            append_all(numbers, column.name, column.number);
+        return numbers;
+    };
+    CHECK(columns_after({"DROP a", "RENAME c TO a"}, Format::v5) == "b2a3");
+    CHECK(columns_after({"DROP c", "ADD c TEXT"}, Format::v5) == "a1b2c4");
+    CHECK(columns_after({"DROP a, DROP c", "ADD c TEXT"}, Format::v4) == "b1c2");
+    CHECK(!parse("CREATE STREAM s (a TEXT NUMBER 2, b TEXT NUMBER 2)").has_value());
+}
+
+TEST_CASE("alter: an earlier DEFAULT is forgotten when no stored event has it") {
+    CreateStream stream = stream_of(
+        "CREATE STREAM s (n INTEGER DEFAULT 4 WAS (NULL) BEFORE (5, 0) WAS (1) BEFORE (5, 9) WAS (2) BEFORE (5, 9) "
+        "WAS (3) BEFORE NOW) PARTITIONS 2");
+    CHECK(end_earlier_defaults(stream.schema, {5, 0}, {7, 9}).value());
+    CHECK(definition(stream).find("DEFAULT (4) WAS (1) BEFORE (5, 9) WAS (3) BEFORE (7, 9))") != std::string::npos);
+    CHECK(!end_earlier_defaults(stream.schema, {5, 0}, {8, 9}).value());
+}
+
+TEST_CASE("alter: before format 5, a flow reads each column that one of its words spells") {
+    const std::string view = "CREATE MATERIALIZED VIEW v AS SELECT ts::date AS day, count(*) AS n FROM s GROUP BY 1";
+    const auto reads = [&view](const char* column) {
+        return may_read_before_format_5(parse(view).value(), view, column);
+    };
+    CHECK((reads("ts") && reads("DATE")));
+    CHECK((!reads("day") && !reads("count") && !reads("other")));
 }
 
 }  // namespace weir::sql
