@@ -12,6 +12,7 @@ from test_alter import refusal
 from test_connectors import state_of, stops
 from test_decimals import wait_for_column_files
 from test_keys import Client, keys_variable
+from test_live import Tail
 from test_mirrors import Case, LogicalPostgres
 from test_postgres_port import PostgresServer, connect
 from test_released import CLOCK_SOURCE, WITH_DELETIONS, recorded, unpack
@@ -27,6 +28,10 @@ def warnings_of(server, statement):
 def send(server, stream, *events):
     status, answer = server.post(stream, "\n".join(map(json.dumps, events)))
     assert status == 200 and answer["rejected"] == 0, answer
+
+
+def statement_of(server, stream):
+    return json.loads(server.request("GET", "/v1/streams/" + stream)[2])["settings"]["statement"]
 
 
 def columns_of(server, name):
@@ -53,7 +58,7 @@ def test_evolving_a_default_from_now_leaves_stored_events_alone():
             assert warnings_of(server, "ALTER STREAM s ALTER " + change) == ""
             send(server, "s", *({"n": n} for n in range(1000)), {"n": 0, "c": "own", "x": 0})
         server.sql("ALTER STREAM s ALTER c SET DEFAULT 'a' FROM NOW")
-        assert server.sql("SELECT count(*) FROM sys.changes WHERE object = 's'") == [[4]]
+        assert server.sql("SELECT count(*) FROM sys.changes WHERE statement LIKE 'ALTER%'") == [[len(changes)]]
         want = [[None, 1000, 1000], ["a", 4000, 1000], ["b", 1000, 1000], ["own", 3, 0]]
         server.kill()
         server.start()
@@ -71,7 +76,7 @@ def test_evolving_a_default_from_now_leaves_stored_events_alone():
         refusal(server, "ALTER STREAM s ALTER c DROP DEFAULT, ALTER c SET DEFAULT 'z' FROM NOW", 400)
         for flow in "MATERIALIZED VIEW early", "MATERIALIZED VIEW later", "STREAM copy":
             server.sql("DROP " + flow)
-        shown, = server.sql("SELECT statement FROM sys.streams")[0]
+        shown = statement_of(server, "s")
         server.sql(shown.replace("CREATE STREAM", "CREATE OR REPLACE STREAM"))
         assert server.sql(grouped + " ORDER BY 1") == want
         server.sql(shown.replace("STREAM s", "STREAM fresh"))  # its events have no past
@@ -103,6 +108,7 @@ def test_evolving_a_rebuild_after_a_compaction_needs_from_retained():
 
 
 # Each reads `{s}` and the table `{t}`. The pipelines a and b are the same, but only a's columns are renamed.
+PIPELINES = "a_", "b_"
 READERS = [
     "MATERIALIZED VIEW {p}sums AS SELECT g, sum(n) AS n, max(n) - min(n) AS spread, count(*) FILTER (WHERE n > 2) AS "
     "large, count(DISTINCT (g, n)) AS kinds FROM {s} WHERE n > 0 GROUP BY g HAVING n > 1 AND count(g) > 0",
@@ -141,14 +147,14 @@ def create_pipeline(server, p):
 def assert_same_pipelines(server):
     for reader in READERS:
         name = reader.partition("{p}")[2].split()[0]
-        a, b = (json.loads(server.sql_answer(f"SELECT * FROM {p}{name}")[2]) for p in "ab")
+        a, b = (json.loads(server.sql_answer(f"SELECT * FROM {p}{name}")[2]) for p in PIPELINES)
         assert a["rows"] and a["columns"] == b["columns"], (name, a, b)
         assert sorted(a["rows"], key=str) == sorted(b["rows"], key=str), (name, a, b)
 
 
 def test_evolving_readers_follow_a_rename_and_keep_their_columns():
     with Server() as server:
-        for p in "ab":
+        for p in PIPELINES:
             create_pipeline(server, p)
         sent = []
 
@@ -156,23 +162,23 @@ def test_evolving_readers_follow_a_rename_and_keep_their_columns():
             for _ in range(3):
                 n = len(sent) + 1
                 sent.append({"x": "x", "g": "xy"[n % 2], "n": n, "ts": f"2026-01-01T10:{n:02}:00Z", "email": f"{n}@x"})
-            for p in "ab":
+            for p in PIPELINES:
                 send(server, p + "t", {"k": sent[-1]["g"], "label": f"l{len(sent)}"})
                 send(server, p + "s", *sent[-3:])
             assert_same_pipelines(server)
         go_on()
-        server.sql('ALTER STREAM "as" RENAME n TO amount, RENAME g TO "the group", RENAME ts TO at')
+        server.sql('ALTER STREAM a_s RENAME n TO amount, RENAME g TO "the group", RENAME ts TO at')
         go_on()
-        server.sql("ALTER TABLE at RENAME k TO g, RENAME label TO caption")
-        server.sql('ALTER STREAM "as" RENAME payload TO event, RENAME x TO y, RENAME amount TO x, RENAME y TO amount')
+        server.sql("ALTER TABLE a_t RENAME k TO g, RENAME label TO caption")
+        server.sql("ALTER STREAM a_s RENAME payload TO event, RENAME x TO y, RENAME amount TO x, RENAME y TO amount")
         go_on()
         for end in server.kill, server.stop:
             end()
             server.start()
             go_on()
-        assert columns_of(server, '"as"')[:5] == ["amount", "the group", "x", "at", "event"]
-        assert "sum(x) AS n" in server.sql("SELECT statement FROM sys.views WHERE name = 'asums'")[0][0]
-        assert server.post("as", '{"n":0,"ts":0}')[1]["errors"][0]["code"] == "check_failed"
+        assert columns_of(server, "a_s")[:5] == ["amount", "the group", "x", "at", "event"]
+        assert "sum(x)" in str(server.sql("EXPLAIN VIEW a_sums"))
+        assert server.post("a_s", '{"n":0,"ts":"2026-01-01"}')[1]["errors"][0]["code"] == "check_failed"
         doctor(server)
 
 
@@ -182,8 +188,7 @@ def test_evolving_flows_of_version_0_3_go_on_after_all_their_columns_are_renamed
         clock = {"LD_PRELOAD": preloaded(folder, CLOCK_SOURCE), "WEIR_TEST_SECONDS_BACK": str(age)}
         with Server(folder, env=clock) as server:
             wait_for(lambda: server.sql("SELECT format FROM sys.nodes") == [[5]], "format 5", PATIENCE)
-            streams = {name: json.loads(server.request("GET", "/v1/streams/" + name)[2])["settings"]["statement"]
-                       for name, in server.sql("SELECT name FROM sys.streams")}
+            streams = {name: statement_of(server, name) for name, in server.sql("SELECT name FROM sys.streams")}
             declared = {name: "TABLE" if text.startswith("CREATE TABLE") else "STREAM"
                         for name, text in streams.items() if " AS SELECT " not in text}
             columns = {name: [one for one in columns_of(server, f'"{name}"') if one[0] != "_"] for name in declared}
@@ -214,8 +219,8 @@ def test_evolving_a_rename_that_cannot_be_followed_is_refused_whole():
                        "VIEW by_name AS SELECT label FROM s JOIN t USING (g)",
                        "VIEW unsure AS SELECT (SELECT m FROM by_name) AS m FROM s"):
             server.sql("CREATE " + reader)
-        definitions = "SELECT statement FROM sys.views UNION ALL SELECT statement FROM sys.streams"
-        before = server.sql(definitions)
+        definitions = "SELECT statement FROM sys.changes UNION ALL SELECT sql FROM sys.plain_views"
+        before = server.sql(definitions), statement_of(server, "s")
         for change, names in (("n TO total", ["hidden"]), ("n TO email", ["member"]), ("n TO label", ["joined"]),
                               ("g TO k", ["by_name", "USING"]), ("m TO k", ["unsure"]),
                               ("n TO total, RENAME g TO k", ["hidden", "by_name"])):
@@ -223,7 +228,7 @@ def test_evolving_a_rename_that_cannot_be_followed_is_refused_whole():
             assert all(name in said for name in names) and "fine" not in said, said
         said = refusal(server, "ALTER STREAM s DROP COLUMN n")
         assert all(f"{name} reads the column n" in said for name in ("fine", "hidden", "member", "joined")), said
-        assert server.sql(definitions) == before
+        assert (server.sql(definitions), statement_of(server, "s")) == before
         server.sql("CREATE ALERT high AS SELECT g FROM s WHERE n > 9")
         server.sql("CREATE ALERT other AS SELECT g FROM s WHERE m > 9")
         assert server.request("PUT", "/v1/queries/sums", json.dumps({"sql": "SELECT sum(n) FROM s"}))[0] == 200
@@ -270,6 +275,7 @@ def test_evolving_a_table_changes_under_its_readers():
         server.sql("INSERT INTO t (id, caption) VALUES (-1, 'inserted')")
         assert server.sql("SELECT caption, c FROM t WHERE id = -1") == [["inserted", "y"]]
         assert server.post("t", '{"k":1}')[1]["errors"][0]["code"] == "check_failed"
+        assert "its columns were changed" in doctor(server)
         server.sql("DELETE FROM t WHERE id = -1")
         for change, why in (("DROP id", "PRIMARY KEY"), ("ALTER id TYPE TEXT", "PRIMARY KEY"),
                             ("DROP caption", "joined reads the column caption"), ("ADD label TEXT", "FROM"),
@@ -280,9 +286,23 @@ def test_evolving_a_table_changes_under_its_readers():
         assert "ALTER STREAM" in refusal(server, "ALTER TABLE s ADD e TEXT", 404)
         server.sql("ALTER TABLE t ADD label TEXT FROM '$.other'")
         server.sql("CREATE MATERIALIZED VIEW fresh AS SELECT c, count(*) AS n FROM t GROUP BY c")
-        assert "its columns were changed" in doctor(server)
+        doctor(server)
         go_on()
         assert server.sql("SELECT * FROM fresh ORDER BY c") == server.sql("SELECT c, count(*) FROM t GROUP BY c")
+
+
+def test_evolving_a_tail_of_a_table_begins_again_with_its_new_columns():
+    with Server() as server:
+        server.sql("CREATE TABLE t (gone TEXT, k INTEGER PRIMARY KEY, n INTEGER)")
+        send(server, "t", {"gone": "x", "k": 1, "n": 2})
+        with Tail(server, "/v1/views/t/tail") as tail:
+            tail.until_live()
+            for change, row in ("DROP gone", {"k": 1, "n": 2}), ("RENAME n TO m", {"k": 1, "m": 2}):
+                server.sql("ALTER TABLE t " + change)
+                assert tail.next()[0] == "resync"
+                with Tail(server, "/v1/views/t/tail") as later:
+                    assert [data["row"] for _, data in later.until_live()] == [row]
+                assert [data["row"] for _, data in tail.until_live()] == [row]
 
 
 def test_evolving_a_table_as_select_gains_columns_for_later_changes():
@@ -367,7 +387,8 @@ def test_evolving_a_tables_sink_and_a_mirror_follow_alter_table():
         t.here("CREATE SINK out FROM @ INTO pg('out')")
         becomes(lambda: t.there("SELECT id, n FROM out ORDER BY 1"), ["1|5", "2|6"], "the first rows")
         t.here("ALTER TABLE @ DROP gone, RENAME n TO pieces, RENAME id TO part")
-        t.there("ALTER TABLE @ ADD note text DEFAULT 'new'; UPDATE @ SET n = 7 WHERE id = 1; DELETE FROM @ WHERE id = 2")
+        t.there("ALTER TABLE @ ADD note text DEFAULT 'new'")
+        t.there("UPDATE @ SET n = 7 WHERE id = 1; DELETE FROM @ WHERE id = 2")
         t.here("ALTER TABLE @ ADD note TEXT")
         becomes(lambda: t.here("SELECT * FROM @"), [[1, 7, "new"]], "the mirror")
         becomes(lambda: t.there("SELECT part, pieces, note FROM out"), ["1|7|new"], "the sink")
@@ -459,7 +480,8 @@ def test_evolving_three_nodes_stay_equal_while_senders_go_on_and_leaders_die():
         assert cluster.same_rows("SELECT id, n FROM lines ORDER BY 1") == events
         assert cluster.same_rows("SELECT * FROM sums, plain, weights") == [[10 * sum(amounts), sum(amounts), 20]]
         assert cluster.same_rows("SELECT k, weight, c FROM t ORDER BY 1") == [[0, 10, None], [1, 10, None]]
-        becomes(lambda: postgres.rows("SELECT event, amount FROM pay ORDER BY 1"), [f"{e}|{a}" for e, a in events], "pay")
+        lines = [f"{event}|{amount}" for event, amount in events]
+        becomes(lambda: postgres.rows("SELECT event, amount FROM pay ORDER BY 1"), lines, "the sink's table")
         becomes(lambda: cluster.leader().sql("SELECT written FROM sys.sinks"), [[len(events)]] * 2, "the sinks")
         assert iceberg_fields(folder, "pay") == {"event": 1, "g": 2, "amount": 3}
         assert cluster.leader().cli("sink", "verify", "ice").returncode == 0

@@ -38,6 +38,17 @@ def test_full_disk_drop_and_retain_work_while_others_take_every_free_byte() -> N
         assert server.sql("SELECT count(text) FROM kept UNION ALL SELECT count(*) FROM short") == [[128], [0]]
 
 
+def test_full_disk_refuses_to_write_the_rows_of_a_table_again() -> None:
+    with small_disk("320m") as point, Server(data=point) as server:
+        prepare(server, point, "kept")
+        server.sql("CREATE TABLE t (k INTEGER PRIMARY KEY, n INTEGER)")
+        fill(point)
+        wait_for(lambda: turned_away(server, "kept"), "503 disk_full")
+        for change in "ADD m INTEGER", "DROP n", "ALTER n TYPE TEXT":
+            assert b"disk_full" in server.sql_answer("ALTER TABLE t " + change)[2]
+        server.sql("ALTER TABLE t SET RETAIN 1d")
+
+
 def test_full_disk_drop_works_without_inodes() -> None:
     with small_disk("320m") as point, Server(data=point) as server:
         prepare(server, point, "gone", "kept")

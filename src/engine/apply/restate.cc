@@ -5,6 +5,7 @@
 #include "apply/plain_view.h"
 #include "apply/tables.h"
 #include "base/ascii.h"
+#include "base/limits.h"
 #include "base/text.h"
 #include "sql/alter_columns.h"
 #include "sql/row_plan.h"
@@ -154,6 +155,11 @@ Result<std::vector<log::Restated>> restated_readers(const Definitions& present, 
             text = fits.error();
         add({{}, view->name, view->revision, {}}, before, text);
     }
+    std::size_t bytes = 0;
+    for (const log::Restated& reader : readers)
+        bytes += reader.name.size() + reader.text.size();
+    if (bytes > limits::body_bytes_max)
+        return Error{Errc::too_large, "the readers of the column have more than 64 MiB of SQL: drop some first"};
     if (obstacles.empty()) return readers;
     return make_error(Errc::conflict, join_with(obstacles, "; "),
                       ". Choose another name, or replace or drop what is in the way");

@@ -14,7 +14,7 @@
 namespace weir::apply {
 
 // Returns the readers of `from` whose text changes if it gets the definition `to`. Their own columns keep their names.
-// Errors: conflict, which names all that cannot follow.
+// Errors: conflict, which names all that cannot follow; too_large.
 Result<std::vector<log::Restated>> restated_readers(const Definitions& present, const record::Stream& from,
                                                     const record::StreamPtr& to);
 

@@ -176,7 +176,9 @@ std::string column_history_text(const record::Schema& schema, std::size_t column
 
 Result<AlterStream> table_alteration(const CreateStream& table, AlterStream statement) {
     if (table.query || (statement.changes.empty() && statement.columns.empty())) return statement;
-    if (!statement.is_table) return error_at(-1, table.name + " is a table: use ALTER TABLE to change its columns");
+    if (!statement.is_table)
+        return error_at(statement.changes.empty() ? statement.columns[0].position : statement.changes[0].to.position,
+                        table.name + " is a table: use ALTER TABLE to change its columns");
     for (AlterStream::ColumnChange& change : statement.changes)
         change.from_now = change.kind == ChangeKind::default_value;  // its rows keep their values
     return statement;

@@ -612,6 +612,10 @@ Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
     TRY(settle_defaults(next));
     TRY(settle_earlier_defaults(next));
     TRY(check_checks(next));
+    sql::CreateStream unrevised = next;
+    unrevised.schema.revision = stream->schema.revision;
+    if (sql::definition(std::move(unrevised)) == definition_of(stream->statement))
+        return Changed{false, stream->id, shard_->visible()};
     return redefine(*stream, std::move(next), as_written.sent);
 }
 

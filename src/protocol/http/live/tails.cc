@@ -168,6 +168,8 @@ Status Tails::begin_view(Tail& tail, const Subscribe& subscribe) {
         const ObjectId view_id = shape.id;
         found = shard.views.emplace(view_id, FollowedView{ViewFeed(std::move(shape)), {}, 0}).first;
         shard.outdated = true;
+    } else if (found->second.feed.shape().version != shape.version) {
+        found->second.feed.redefine(std::move(shape), port->visible());
     }
     found->second.tails.insert(tail.id);
     return {};
@@ -424,11 +426,17 @@ void Tails::stop() {
         close_socket(clients_.begin()->second, WsClose::going_away, "this node is leaving");
 }
 
-// Streams that are not there any more, or are others of the same name; views that are not there, or were replaced.
+// Streams that are not there any more, or are others of the same name; views that are gone, replaced or altered.
 void Tails::check_catalog() {
     auto now = parts_.catalog.snapshot();
     if (now == seen_catalog_) return;
     seen_catalog_ = std::move(now);
+    const auto is_altered = [this](const Tail& tail) {
+        const record::StreamPtr table = seen_catalog_->stream(tail.name);
+        const auto shard = shards_.find(tail.shard.value);
+        if (table == nullptr || shard == shards_.end() || !shard->second.views.contains(tail.object)) return false;
+        return shard->second.views.at(tail.object).feed.shape().version < table->version;
+    };
     std::vector<TailId> gone, replaced;
     for (const auto& [id, tail] : tails_) {
         if (tail.topic == Topic::stream) {
@@ -438,7 +446,7 @@ void Tails::check_catalog() {
             const auto view = seen_catalog_->view(tail.name);
             if (!view)
                 gone.push_back(id);
-            else if (view->id != tail.object)
+            else if (view->id != tail.object || is_altered(tail))
                 replaced.push_back(id);
         }
     }

@@ -432,8 +432,9 @@ void Tails::serve_view(Tail& tail) {
     const auto failed = [&, id = tail.id](const Error& error) {
         if (error.code == Errc::io || error.code == Errc::corrupt) shard.rows.reset();
         check_catalog();
-        // Of a view that has gone a moment ago the catalog tells whether another took its place.
-        if (error.code == Errc::not_found) return;
+        // Of a view that has gone a moment ago the catalog tells whether another took its place. It also tells
+        // of a table's new columns.
+        if (error.code == Errc::not_found || error.code == Errc::recovering) return;
         if (Tail* still = find(id)) end(*still, error);
     };
     if (!shard.rows) {

@@ -34,6 +34,11 @@ void ViewFeed::lose(LogIndex visible) {
     kept_.reset();
 }
 
+void ViewFeed::redefine(query::ViewShape shape, LogIndex visible) {
+    shape_ = std::move(shape);
+    lose(visible);
+}
+
 void ViewFeed::trim() {
     while (ring_.size() > view_ring_keys_max || ring_bytes_ > view_ring_bytes_max) {
         complete_from_ = std::max(complete_from_, ring_.front().index);

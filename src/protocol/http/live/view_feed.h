@@ -63,6 +63,8 @@ class ViewFeed {
     bool begun() const { return begun_; }
     void add(const log::Changes::Rows& rows, LogIndex visible);
     void lose(LogIndex visible);  // changes up to there went untold
+    // ALTER TABLE has given it another definition, so all its readers begin again.
+    void redefine(query::ViewShape shape, LogIndex visible);
 
     std::size_t ring_bytes() const { return ring_bytes_; }
     std::uint64_t end() const { return first_ + ring_.size(); }
