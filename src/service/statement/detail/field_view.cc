@@ -54,7 +54,7 @@ std::string expression_of(const SampledField& field) {
     if (field.is_only("boolean")) return "CAST(" + value + " AS BOOLEAN)";
     if (field.is_only("array") || field.is_only("object")) return "payload->" + path;
     if (!field.types.contains("boolean")) return "CAST(" + value + " AS TEXT)";
-    return concat("CASE json_type(payload, ", path, ") WHEN 'true' THEN 'true' WHEN 'false' THEN 'false' ELSE CAST(",
+    return concat("CASE json_type(payload->", path, ") WHEN 'true' THEN 'true' WHEN 'false' THEN 'false' ELSE CAST(",
                   value, " AS TEXT) END");
 }
 
