@@ -132,7 +132,7 @@ def test_postgres_tools_see_the_members_of_an_undeclared_stream() -> None:
         found = session.execute("SELECT * FROM flat ORDER BY event_id")
         first = dict(zip((one.name for one in found.description), found.fetchone()))
         assert first == {"event_id": "a", "event_type": None, "event_time": None, "key": None, "total": 12,
-                         "paid": True, "mixed": "true", "Total_2": "t", "tags": "[1]", "user_a.b": "x",
+                         "paid": True, "mixed": "true", "Total_2": "t", "tags": [1], "user_a.b": "x",
                          "user_id": 9007199254740993, "user_id_2": "u", 'it\'s "q"': 1}, first
         assert rows(session, "SELECT sum(total) FROM flat WHERE paid IS NOT false") == [(12.5,)]
         assert rows(session, "SELECT data_type FROM information_schema.columns WHERE table_name = 'flat' "
