@@ -53,6 +53,8 @@ def test_postgres_tools_pgadmin_and_datagrip_list_the_streams() -> None:
                  [("s", 0, False)]),
                 ("SELECT round(extract(epoch FROM pg_postmaster_start_time() AT TIME ZONE 'UTC')) "
                  "BETWEEN 1e9 AND extract(epoch FROM now()) + 1", [(True,)]),
+                ("SELECT datname FROM pg_database WHERE oid > 16383::oid", [("weir",)]),
+                ("SELECT name FROM pg_timezone_names UNION DISTINCT SELECT abbrev FROM pg_timezone_abbrevs", []),
                 ("SELECT (txid_current() % 4294967296)::varchar::bigint > 0", [(True,)]),
                 ("SELECT transactionid::varchar::bigint FROM pg_locks ORDER BY age(transactionid) DESC LIMIT 1", []),
                 ("SELECT nspname FROM pg_namespace n WHERE n.xmin > 0 AND n.oid = 2200", [("public",)]),

@@ -47,11 +47,13 @@ constexpr Filled filled_relations[] = {
     {"pg_proc", "$1 GROUP BY column8",
      "oid=column8 || 'recv';proname=column8 || 'recv';pronamespace=11;proowner=10;prokind='f'"},
     {"pg_stat_activity", "$4",
-     "datid=5;datname=\"database\";pid=pid;leader_pid=NULL;usesysid=10;usename=user_name;application_name=application;"
+     "datid=16384;datname=\"database\";pid=pid;leader_pid=NULL;usesysid=10;usename=user_name;application_name="
+     "application;"
      "client_addr=host;client_port=port;backend_start=started_at;query_start=statement_at;state_change=changed_at;"
      "state=state;backend_xid=NULL;backend_xmin=NULL;query_id=NULL;query=statement;backend_type='client backend'"},
+    // pgAdmin hides a database with a lower oid, as one of the system.
     {"pg_database", "(SELECT 1)",
-     "oid=5;datname=$1;datdba=10;encoding=6;datlocprovider='c';datallowconn=true;datconnlimit=-1;datcollate='C';"
+     "oid=16384;datname=$1;datdba=10;encoding=6;datlocprovider='c';datallowconn=true;datconnlimit=-1;datcollate='C';"
      "datctype='C'"},
     {"pg_roles", "(SELECT 1)", "rolname=$2;rolinherit=true;rolcanlogin=true;rolconnlimit=-1;oid=10"},
     {"pg_user", "(SELECT 1)", "usename=$2;usesysid=10"},

@@ -177,6 +177,9 @@ class Lexer {
                    tokens_[count - 4].is_word("operator")) {
             tokens_[count - 4] = tokens_[count - 2];
             tokens_.resize(count - 3);
+        } else if (count >= 2 && tokens_.back().is_word("distinct") &&
+                   tokens_[count - 2].is_one_of({"union", "except", "intersect"})) {
+            tokens_.pop_back();
         } else if (count >= 5 && tokens_.back().is(")") && tokens_[count - 2].is("*") && tokens_[count - 3].is(".") &&
                    tokens_[count - 5].is("(")) {
             tokens_.erase(tokens_.end() - 3, tokens_.end() - 1);
