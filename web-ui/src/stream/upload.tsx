@@ -106,7 +106,7 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
         {!stream && <label>Stream<input type="text" spellcheck={false} defaultValue={name.value} onChange={(e) => (name.value = e.currentTarget.value.trim() || name.value)} /></label>}
         {sheets.length > 1 && <Select label="Sheet" name="sheet" of={sheets.map((sheet, i) => [i === 0 ? "" : sheet, sheet] as const)} />}
         {headers && <Select label="Header" name="header" of={[["", field("header") ? "Detect it" : `Detected: ${found}`], ...headers, ["-1", "There is none"]]} />}
-        {proposal?.envelope && <Select label="Events" name="each" of={[[proposal.envelope, `Each element of ${proposal.envelope.slice(2)}`], ["", "The whole file is one"]]} />}
+        {proposal?.envelope && <Select label="Events" name="each" value={proposal.envelope} of={[[proposal.envelope, `Each element of ${proposal.envelope.slice(2)}`], ["", "The whole file is one"]]} />}
       </div>
       {proposal && info === "new" && may("admin") && <Check label="Declare the columns of this new stream" name="declare" isOn={Boolean(proposal.table ?? source.data.value?.types)} />}
       {source.data.value?.notes.map((note) => <Status key={note} tone="warn">{sentenceOf(note)}</Status>)}
