@@ -133,6 +133,20 @@ TEST_CASE("INSERT and DELETE are printed as our own statements") {
           std::vector{Type::int8, Type::timestamptz});
 }
 
+TEST_CASE("every beginning of rows, named arguments and EXPLAIN is translated or refused") {
+    const std::string text =
+        "EXPLAIN SELECT row_to_json(o.*), json_agg(ROW(n, at)), make_interval(1, days => 2), age(at) * 2, ROW() IS "
+        "NULL "
+        "FROM weir.public.orders o WHERE (n, at) > (1, now()) OR (n, price) IN ((1, 2)) OR o IS NULL TABLESAMPLE x";
+    for (std::size_t size = 0; size <= text.size(); ++size) {
+        const Translation got = translated(text.substr(0, size));
+        CHECK(got.sql.empty() == got.error.has_value());
+    }
+    for (const std::string call : {"ROW() = ROW()", "row_to_json(ROW())", "make_interval(days =>)", "count(ROW())",
+                                   "make_interval(days => 1, days => 2)", "make_date(1)", "regexp_match('a')"})
+        CHECK(translated("SELECT " + call).error);
+}
+
 TEST_CASE("every beginning of an INSERT or DELETE is translated or refused") {
     for (const std::string text :
          {"INSERT INTO public.orders AS o (n, at) VALUES ($1, now()), (2, 'epoch');",

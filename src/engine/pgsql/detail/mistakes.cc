@@ -114,6 +114,7 @@ std::optional<Problem> mistake_in_deletion(std::string_view text, const Session&
     std::string table;
     for (at += 2; tokens[at].kind != syntax::TokenKind::end && !tokens[at].is_word("where"); ++at)
         if (table.empty() || tokens[at - 1].end() == tokens[at].position) table += syntax::token_value(tokens[at]);
+    if (tokens[at].kind == syntax::TokenKind::end) return std::nullopt;
     syntax::Tree tree(tokens);
     const Result<const Expr*> condition = syntax::parse_expression_at(tree, syntax::Grammar::weir, at + 1);
     return condition ? Translator(tree, session, parameters).mistake_in(table, *condition.value()) : std::nullopt;
