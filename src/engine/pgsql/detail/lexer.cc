@@ -163,7 +163,8 @@ class Lexer {
         return {};
     }
 
-    // pg_catalog.x and information_schema.x() become x, OPERATOR(x) becomes x, and (t.*) becomes (t).
+    // pg_catalog.x and information_schema.x() become x, OPERATOR(x) becomes x, (t.*) becomes (t), and UNION DISTINCT
+    // becomes UNION.
     void shorten() {
         const std::size_t count = tokens_.size();
         if (count >= 3 && tokens_[count - 2].is(".") && tokens_[count - 3].is_name() &&
