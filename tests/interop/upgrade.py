@@ -197,6 +197,8 @@ def test_old_decimals_and_microseconds_keep_their_values_ids_and_flows() -> None
             old.sql("CREATE MATERIALIZED VIEW total AS SELECT sum(amount) AS amount, max(at) AS at FROM s")
             old.sql("CREATE STREAM doubled AS SELECT amount * 2 AS amount, at + INTERVAL '1 day' AS due FROM s")
             old.sql("CREATE TABLE latest (at TIMESTAMP(6), amount DECIMAL(12, 2), PRIMARY KEY (at))")
+            old.sql("CREATE STREAM plain (at TIMESTAMP(6))")
+            old.post("plain", event % ("0", "001001"))
             for name in "s", "latest":
                 lines = event % ("0.1", "001001") + "\n" + event % ("0.205", "002001")
                 assert old.post(name, lines)[1]["accepted"] == 2
@@ -214,6 +216,9 @@ def test_old_decimals_and_microseconds_keep_their_values_ids_and_flows() -> None
             new.sql("INSERT INTO copied SELECT * FROM s")
             assert new.sql("SELECT min(id), max(at) FROM copied") == [
                 [123456789012345678, "2026-03-05T08:15:00.003001Z"]]
+            assert new.sql("SELECT at FROM plain") == [["2026-03-05T08:15:00.001Z"]]
+            new.sql("ALTER STREAM plain ALTER COLUMN at TYPE TIMESTAMP(6)")
+            assert new.sql("SELECT at FROM plain") == [["2026-03-05T08:15:00.001001Z"]]
         ran = subprocess.run([Programs.new, "doctor", "--data", data + "/d"], capture_output=True, text=True)
         notes = [line for line in (ran.stdout + ran.stderr).splitlines() if line.startswith("note: keys of ")]
         assert ran.returncode == 0 and len(notes) == 3, ran  # id and at of the stream, and at of the table

@@ -13,7 +13,7 @@ def test_sinks_write_the_digits_that_an_event_has() -> None:
                          '"day":"2026-03-01","opens":"9:00"}\n{"id":2,"at":1772323200000007}\n'
                          '{"id":3,"at":1772323200,"day":"2026-03-01 10:00"}')
         assert server.sql("SELECT amount * 2, at, day, opens FROM s WHERE id = 2") == \
-            [[1.0, "2026-03-01T00:00:00.000Z", "2026-03-02", None]]
+            [[1.0, "2026-03-01T00:00:00.000007Z", "2026-03-02", None]]
         assert server.sql("SELECT count(*) FROM s_dead_letters") == [[1]]
         server.sql("CREATE SINK rows FROM s INTO pg('s')")
         becomes(lambda: postgres.rows("SELECT amount, extract(epoch FROM at), day + 1, opens FROM s ORDER BY id"),

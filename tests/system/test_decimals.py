@@ -252,8 +252,17 @@ def test_decimal_passes_through_every_function_and_operator_as_a_real_of_its_val
                 in_flows.append(call)
         assert not wrong and compared > 300, (compared, wrong)
 
+        def taken_by_flows(part):
+            """Leaves out the calls that a flow also refuses for a REAL, such as printf() with a computed format."""
+            items = ", ".join(f"{call} AS x{i}" for i, call in enumerate(part)).replace("@", "r")
+            if server.sql_answer(f"CREATE STREAM probe AS SELECT {items} FROM s")[0] == 200:
+                server.sql("DROP STREAM probe")
+                return part
+            half = len(part) // 2
+            return taken_by_flows(part[:half]) + taken_by_flows(part[half:]) if half else []
+
         for first in range(0, len(in_flows), 40):
-            part = in_flows[first:first + 40]
+            part = taken_by_flows(in_flows[first:first + 40])
             items = ", ".join(f"{call} AS x{i}" for i, call in enumerate(part))
             for column in "dr":
                 server.sql(f"CREATE STREAM {column}{first} AS SELECT {items.replace('@', column)} FROM s")
@@ -424,9 +433,12 @@ def test_join_keys_of_two_types_match_in_flows_as_in_a_query():
               "TIMESTAMP": ['"2026-03-05T00:00:00Z"', '"2026-03-06T00:00:01Z"'],
               "INTEGER": ["7", "9007199254740993"], "REAL": ["7", "0.1"],
               "DECIMAL(20, 2)": ["7", "0.1", "9007199254740993"],
-              "DECIMAL": ["7.000", "7.5", "0.10", "9007199254740992"]}
+              "DECIMAL": ["7.000", "7.5", "0.10", "9007199254740992"],
+              "TIMESTAMP(6)": ['"2026-03-05T00:00:00Z"', '"2026-03-05T00:00:00.000001Z"',
+                               '"2026-03-06T00:00:00.999999Z"']}
     groups = [["DATE", "TIMESTAMP"], ["INTEGER", "REAL"], ["INTEGER", "DECIMAL(20, 2)"], ["REAL", "DECIMAL"],
-              ["DECIMAL", "DECIMAL(20, 2)"], ["INTEGER", "DECIMAL"]]
+              ["DECIMAL", "DECIMAL(20, 2)"], ["INTEGER", "DECIMAL"], ["TIMESTAMP(6)", "TIMESTAMP"],
+              ["TIMESTAMP(6)", "DATE"]]
     with Server() as server:
         for n, (kind, sent) in enumerate(values.items()):
             server.sql(f"CREATE TABLE t{n} (id INTEGER, k {kind}, PRIMARY KEY (k))")

@@ -1,11 +1,13 @@
 """A TIMESTAMP(6) keeps its microseconds in every engine and output, and is never taken for milliseconds."""
 import datetime
+import glob
 import json
+import os
 import random
 
 from harness import Server, wait_for
 from sharded import Sharded
-from targets import PostgresTarget, becomes, settings
+from targets import Folder, PostgresTarget, becomes, settings
 from test_decimals import (PATIENCE, answer_to, are_alike, calls_of_all_functions, comes_to, refusal, send, shown,
                            stored_part_of_tail, wait_for_column_files)
 from test_export import Postgres
@@ -213,6 +215,19 @@ def test_microseconds_of_an_event_time_count_as_milliseconds_in_windows():
         server.sql("CREATE STREAM copied (at TIMESTAMP(6), stamped TIMESTAMP(6) FROM TIMESTAMP, EVENT TIME at)")
         server.sql("INSERT INTO copied SELECT * FROM s")
         assert shown(server, "SELECT * FROM copied ORDER BY at LIMIT 1") == [f"{FIRST}|{WHOLE}"]
+
+
+def test_microseconds_of_an_event_time_reach_an_iceberg_table():
+    with Folder() as files, Server(env=settings(None, out=files.url)) as server:
+        server.sql("CREATE STREAM s (at TIMESTAMP(6), amount DECIMAL(12, 2), EVENT TIME at) PARTITIONS 1")
+        server.sql("CREATE SINK lake FROM s INTO out('t') FORMAT ICEBERG EVERY 10ms")
+        send(server, "s", f'{{"at":"{FIRST}","amount":0.5}}', '{"at":"1969-12-31T23:59:59.999999Z"}')
+        comes_to(server, "SELECT state, lag, refused FROM sys.sinks", ["running|0|0"])
+        becomes(lambda: sorted(os.path.basename(day) for day in glob.glob(files.path + "/t/data/*")),
+                ["day=1969-12-31", "day=2026-03-05"], "a folder for each day")
+        [path] = glob.glob(files.path + "/t/data/day=2026-03-05/*")
+        with open(path, "rb") as file:
+            assert (1772698500000001).to_bytes(8, "little") in file.read()
 
 
 def test_microseconds_of_two_shards_are_gathered():

@@ -30,7 +30,7 @@ test("numbers that a double does not hold keep their digits", () => {
   assert.equal(big.ok, 42);
   assert.equal(big.x, 1.5);
   for (const long of ["123456789.123456789", "-0.123456789012345678", "1.000000000000000001"]) assert.equal(String(json.parse(`[${long}]`)[0]), long);
-  assert.deepEqual(json.parse("[0.30000000000000004,25.000000000000000000,1.2345678901234567e-9]"), [0.30000000000000004, 25, 1.2345678901234567e-9]);
+  assert.deepEqual(json.parse("[0.30000000000000004,25.000000000000000000,1.2345678901234566e-9]"), [0.30000000000000004, 25, 1.2345678901234566e-9]);
   assert.equal(String(json.parse("[1.0]", { exact: true })[0]), "1.0");
   assert.equal(String(json.parse("1e400", { exact: true })), "1e400");
 });

@@ -41,5 +41,14 @@ TEST_CASE("a TIMESTAMP(6) has the microseconds of its event") {
     CHECK(microseconds_of("\"1969-12-31T23:59:59.9995Z\"", -1) == -500);
 }
 
+TEST_CASE("microseconds are written with six digits only if they need them") {
+    for (const char* text : {"2026-03-01T00:00:00.123456Z", "2026-03-01T00:00:00.120Z", "1969-12-31T23:59:59.999001Z",
+                             "0000-01-01T00:00:00.000001Z", "9999-12-31T23:59:59.999999Z"})
+        CHECK(format_microseconds(parse_microseconds(text).value_or(0)) == text);
+    CHECK(!parse_microseconds("soon"));
+    CHECK(floor_milliseconds(-1) == -1);
+    CHECK(floor_milliseconds(999) == 0);
+}
+
 }  // namespace
 }  // namespace weir::record
