@@ -592,7 +592,7 @@ TEST_CASE("rewrite: what cannot be bound is refused, or left to SQLite") {
     CHECK(bind_expression("status = ANY ('{1}')", shape, 3).error().detail.ends_with("needs SEMANTICS 4"));
     refuses_query("SELECT 1 = ALL (SELECT 1)", "=", "only = ANY and <> ALL");
     types("SELECT * FROM (SELECT NULL UNION ALL SELECT path::boolean FROM access UNION ALL SELECT false)", {"BOOLEAN"});
-    types("SELECT 9223372036854775807, 9223372036854775808", {"INTEGER", "REAL"});
+    types("SELECT 9223372036854775807, 9223372036854775808", {"INTEGER", "DECIMAL"});
 }
 
 TEST_CASE("rewrite: an expression that was rewritten stays as it is") {
