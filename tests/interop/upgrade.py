@@ -50,7 +50,7 @@ NEW_STATEMENTS = [
     "ALTER STREAM {}typed ALTER COLUMN later SET DEFAULT 'new' FROM NOW",
     "CREATE TABLE {}by_key FROM TOPIC {}typed",
     "CREATE STREAM {}uuids (id UUID EXACT)",
-    "CREATE MATERIALIZED VIEW {}latest AS SELECT last(n ORDER BY price) AS n FROM {}typed",
+    "CREATE MATERIALIZED VIEW {}dearest AS SELECT last(n ORDER BY price) AS n FROM {}typed",
     "CREATE STREAM {}ledger (amount DECIMAL(12, 2) EXACT)",
     "CREATE STREAM {}trades (at TIMESTAMP(6) EXACT)",
     "CREATE MATERIALIZED VIEW {}fifth AS SELECT count(*) AS n FROM {}typed SEMANTICS 5",

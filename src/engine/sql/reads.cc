@@ -65,6 +65,7 @@ std::string with_names(std::string_view text, const std::vector<ColumnRead>& rea
 
 std::vector<NamedShape> with_new_names(std::span<const NamedShape> sources, const Renaming& renaming) {
     std::vector<NamedShape> later;
+    later.reserve(sources.size());
     for (const NamedShape& source : sources)
         later.push_back({source.qualifier, with_new_names(source.shape, renaming)});
     return later;
