@@ -15,11 +15,16 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
 namespace weir::cli {
 namespace {
+
+// So much of the log after a restored moment is compared with the marks. Days of it would hold up the restore.
+constexpr std::size_t later_log_objects_max = 10'000;
+constexpr std::uint64_t later_log_bytes_max = 1ull << 30;
 
 struct ArchiveOptions {
     std::string connection, config, history, to;
@@ -133,6 +138,8 @@ Exit run_archive_list(const Console& console, archive::Reader& reader, const Arc
                          "weir archive verify " + options.connection);
     }
     print_rows(console, rows, format);
+    if (histories.value().empty() && format == OutputFormat::table)
+        console.say("There is no history in ", printable(reader.store().uri("")));
     return exit;
 }
 
@@ -160,14 +167,15 @@ Result<Exit> verify_archive(const Console& console, archive::Reader& reader, con
 // Reads --to. An index also says the shard. Errors: invalid_argument.
 Result<archive::Point> read_restore_point(ArchiveOptions& options) {
     if (options.to.empty()) return archive::Point();
-    if (const auto time_ms = record::parse_rfc3339(options.to)) return archive::Point{.time_ms = time_ms};
+    for (const char* minutes : {"", ":00"})  // PostgreSQL's clients print an offset without them
+        if (const auto time_ms = record::parse_rfc3339(options.to + minutes)) return archive::Point{.time_ms = time_ms};
     const std::size_t colon = options.to.find(':');
     const auto shard = number_from<std::uint16_t>(std::string_view(options.to).substr(0, colon));
     const auto index = number_from<std::uint64_t>(std::string_view(options.to).substr(colon + 1));
     if (colon == std::string::npos || !shard || !index)
-        return Error{
-            Errc::invalid_argument,
-            "--to must be a time such as 2026-03-01T14:30:00Z, or an index of `weir archive ls` such as 0:812"};
+        return Error{Errc::invalid_argument,
+                     "--to must be a time with Z or an offset, such as 2026-03-01T14:30:00Z, or an index of "
+                     "`weir archive ls` such as 0:812"};
     if (options.shard >= 0 && options.shard != *shard)
         return make_error(Errc::invalid_argument, "--to is an index of shard ", *shard, ", but --shard is ",
                           options.shard);
@@ -198,6 +206,58 @@ Result<apply::CopyPoint> fetch_log(os::Disk& disk, const std::string& files, arc
     });
 }
 
+// What was dropped, deleted or removed after a restored moment.
+struct LaterMarks {
+    std::vector<archive::Mark> marks;         // in the order of their indexes
+    std::set<LogIndex> missing = {};          // those that only the log has
+    std::vector<std::string> unchecked = {};  // for each part of the log that was not read, the reason
+};
+
+// Reads the marks after `after`, and the log too, because nothing else tells that a mark is missing. A hole in that
+// log is no error, since the moment before a hole must stay restorable.
+Result<LaterMarks> read_later_marks(archive::Reader& reader, const archive::Listing& history, LogIndex after) {
+    LaterMarks later{TRY(reader.marks(history, after))};
+    std::vector<const archive::LogName*> names;
+    std::vector<std::string> paths;
+    for (const archive::LogName& name : history.log) {
+        if (name.last <= after || names.size() == later_log_objects_max) continue;
+        names.push_back(&name);
+        paths.push_back(name.path);
+    }
+    const auto add_missing = [&](const archive::LogEntry& entry) -> Status {
+        if (!entry.is_command || entry.index <= after) return {};
+        const std::vector<archive::Mark> marks = archive::marks_in(TRY(log::decode_entry(entry.payload)), entry.index);
+        if (!marks.empty() && !std::ranges::binary_search(history.marks, marks.front().index) &&
+            later.missing.insert(marks.front().index).second)
+            later.marks.insert(later.marks.end(), marks.begin(), marks.end());
+        return {};
+    };
+    archive::Reader::Objects objects(reader, std::move(paths));
+    std::uint64_t bytes = 0;
+    const auto check = [&](std::size_t number) -> Status {
+        const archive::LogObject object = TRY(archive::log_object_of(*names[number], TRY(objects.get(number))));
+        bytes += object.entries.size();
+        return object.for_each(add_missing);
+    };
+    LogIndex last = after;
+    const auto skip_to = [&](std::uint64_t until, const char* why) {
+        if (until > last.value) later.unchecked.push_back(concat("the entries ", last.value + 1, " to ", until, why));
+    };
+    constexpr const char* absent = " are not in the archive";
+    for (std::size_t i = 0; i < names.size() && bytes < later_log_bytes_max; i++) {
+        skip_to(names[i]->first.value - 1, absent);
+        const Status checked = check(i);
+        if (!checked && checked.error().code == Errc::io) return checked.error();
+        if (!checked) later.unchecked.push_back(checked.error().detail);
+        last = std::max(last, names[i]->last);
+    }
+    const bool has_more = !history.log.empty() && history.log.back().last > last;
+    skip_to(history.end().value,
+            has_more ? " were too many to read, and only `weir archive verify` does that" : absent);
+    std::ranges::stable_sort(later.marks, {}, &archive::Mark::index);
+    return later;
+}
+
 Status restore_history(const Console& console, archive::Reader& reader, const archive::Listing& history,
                        const archive::Point& point, const std::string& data_dir, bool rejoins) {
     const auto disk = os::make_real_disk();
@@ -206,14 +266,14 @@ Status restore_history(const Console& console, archive::Reader& reader, const ar
     const std::string files = restore.incoming() + "/files";
     shard::CopyManifest copy = TRY(fetch_copy(console, *disk, restore.incoming(), reader.sender_of(history, base)));
     const apply::CopyPoint reached = TRY(fetch_log(*disk, files, reader, history, base, point));
-    const std::vector<archive::Mark> later = TRY(reader.marks(history, reached.index));
+    const LaterMarks later = TRY(read_later_marks(reader, history, reached.index));
     const std::string checkpoint = std::to_string(base.head.index.value);
     TRY(os::replace_file(*disk, concat(files, '/', apply::restored_file), checkpoint));
     copy.files.push_back({apply::restored_file, checkpoint.size(), shard::add_to_checksum(0, checkpoint)});
 
     BackupAccess access = TRY(restore.read_access(copy));
     std::vector<std::string> sections{log::encode_section(apply::hold_section(history.id))}, removed;
-    for (const archive::Mark& mark : later) {
+    for (const archive::Mark& mark : later.marks) {
         if (mark.kind != archive::Mark::Kind::key || access.keys.erase(mark.what) == 0) continue;
         sections.push_back(log::encode_section(log::ObjectDrop{std::string(login::key_kind), mark.what}));
         removed.push_back(mark.what);
@@ -226,7 +286,15 @@ Status restore_history(const Console& console, archive::Reader& reader, const ar
         console.say("warning: that is the end of the history, and it is before the time of --to");
     if (!removed.empty())
         console.say("These keys were removed later, and stay removed: ", printable(join_with(removed, ", ")));
-    for (const archive::Mark& mark : later) {
+    for (const LogIndex index : later.missing)
+        console.say("warning: ", printable(archive::marks_path(history.id, index)),
+                    " is missing, so the restore has read it from the log");
+    for (const std::string& why : later.unchecked)
+        console.say("warning: the restore may have missed a later DELETE, or the removal of a key: ", printable(why));
+    if (!later.unchecked.empty() && !access.keys.empty())
+        console.say("warning: before you resume, remove each stored key that should no longer work. The copy has: ",
+                    printable(join_with(std::vector(access.keys.begin(), access.keys.end()), ", ")));
+    for (const archive::Mark& mark : later.marks) {
         if (mark.kind == archive::Mark::Kind::deletion)
             console.say("warning: the copy still has what was deleted at ", record::format_rfc3339(mark.time_ms),
                         ". If that was an erasure, repeat it: ", printable(mark.what));
