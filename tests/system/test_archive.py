@@ -288,7 +288,8 @@ def test_archive_hold_accepts_no_stored_key_and_removed_keys_stay_removed():
         with Server(data=data, env=KEYS) as copy:
             callers = [login, bearer(goes), bearer(stays), bearer(shop)]
             assert [status_for(copy, one) for one in callers] == [401] * 4
-            assert copy.request("POST", "/v1/keys/new?role=reader", headers=bearer("ops"))[0] == 409
+            status, _, body = copy.request("POST", "/v1/keys/new?role=reader", headers=bearer("ops"))
+            assert status == 409 and b"weir archive resume" in body, body
             assert key_command(copy, "rm", "shop").returncode == 0
             answer = json.loads(copy.request("POST", "/v1/archive/resume?yes=true", headers=bearer("ops"))[2])
             assert answer["resumed"] and [one["name"] for one in answer["starts"]] == ["stays"], answer

@@ -154,6 +154,16 @@ def test_loading_proposes_a_type_for_each_kind_of_values():
         assert server.request("GET", "/v1/streams/orders")[0] == 404
 
 
+def test_loading_a_proposal_survives_the_year_0_and_very_long_names():
+    with Server() as server:
+        early = proposal(server, "d,n\n01/01/0000 00:00:00 +0100,1\n02/01/2026 00:00:00 +0100,2\n", "date_order=dmy")
+        assert early["columns"][0]["first_dates"][1] == "1 Jan 2026", early
+        nested = proposal(server, json.dumps({"n" * 300: {"a": 1, "b": 2}, "user": {"id": 3}}))
+        assert [column["type"] for column in nested["columns"]] == ["JSON", "INTEGER"], nested
+        status, _, body = server.request("POST", "/v1/streams/s/proposal", "n" * 200_000 + ",b\n" + "1,2\n" * 3_000)
+        assert status == 400 and b"shorten the names" in body, body[:300]
+
+
 def test_loading_declares_a_stream_or_says_what_it_needs_to_know():
     table = (
         'Budget\n\nMonth,Units,Rate,Cost,Size\n1/2/2020,"1,061,946","0,25", $-   ,4.000E+01\n'
@@ -305,6 +315,7 @@ def test_loading_reads_a_workbook_and_evaluates_nothing():
             (workbook('<row><c t="str"><v>&e;</v></c></row>', prolog='<!DOCTYPE w [<!ENTITY e "text">]>'), b"entities"),
             (workbook(f"<row>{wide}</row>" * 2, ["<t>" + "x" * 400_000 + "</t>"]), b"MiB"),
             (SALES[:-30], b"cut off"),
+            (workbook("<row><c><v>1</v></c><c><row><v>1</v></row></c></row>"), b"a row inside a cell"),
         ]:
             status, _, body = server.request("POST", "/v1/unpack", content)
             assert status == 400 and why in body, body[:300]

@@ -123,6 +123,14 @@ def test_postgres_tools_statements_without_a_stream_do_not_wait_for_slow_panels(
         assert [one.result(PATIENCE) for one in ended] == ["57014"] * 3
 
 
+def test_postgres_tools_a_view_of_fields_takes_a_name_with_a_zero_byte() -> None:
+    with PostgresServer() as server:
+        server.post("odd", '{"a\\u0000b": 1, "c": 2}')
+        wait_for(lambda: server.sql("SELECT 1 FROM sys.fields WHERE field = '$.c'"), "the sample")
+        server.sql("CREATE VIEW flat AS FIELDS OF odd")
+        assert server.sql("SELECT a_b, c FROM flat") == [[1, 2]]
+
+
 def test_postgres_tools_see_the_members_of_an_undeclared_stream() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         server.post("carts", '{"event_id": "a", "total": 12, "user": {"id": 9007199254740993, "a.b": "x"}, '

@@ -23,6 +23,8 @@ constexpr std::size_t digest_digits = 64;
 constexpr std::size_t logins_of_caller_max = 50;  // so that one caller cannot use up all
 constexpr std::size_t swept_max = 8;              // expired logins that a new one deletes
 constexpr std::size_t ended_at_once_max = 32;     // so that weir-keys soon looks at its wishes again
+constexpr const char* keys_on_hold =
+    "stored keys do not work while shard 0 is on hold after a restore: run `weir archive resume` first";
 
 Format lowest_format(const Parts& parts) {
     Format format = parts.catalog.snapshot()->format;
@@ -231,9 +233,7 @@ Status Keyring::change(Step step, std::string_view kind, const std::string& name
                                                      : done.error();
     }
     if (step == Step::put && kind == key_kind && apply::is_held(*parts_.catalog.snapshot()->objects))
-        return Error{
-            Errc::conflict,
-            "stored keys do not work while shard 0 is on hold after a restore: run `weir archive resume` first"};
+        return Error{Errc::conflict, keys_on_hold};
     if (step == Step::put && parts_.catalog.home().disk_full())
         return Error{Errc::disk_full, "the disk is full; nothing was made: free space, then send it again"};
     TRY(step == Step::put ? parts_.catalog.put_object(its, name, std::move(body))
@@ -290,7 +290,7 @@ Result<std::string> Keyring::store_key(auth::ApiKey& key, std::int64_t expires_a
     key.scram = TRY(auth::make_scram_verifier(secret));
     apply::ObjectBody body = key_body(key, expires_at_ms, made_by, lowest_format(parts_));
     if (const Status put = change(Step::put, key_kind, key.name, std::move(body)); !put)
-        return put.error().code == Errc::conflict ? taken : put.error();
+        return put.error().code == Errc::conflict && !put.error().detail.ends_with(keys_on_hold) ? taken : put.error();
     spread();
     return secret;
 }

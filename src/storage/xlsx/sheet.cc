@@ -194,6 +194,7 @@ struct Sheet::State {
     }
 
     Status end_cell() {
+        if (column == 0) return broken_workbook("it has a row inside a cell");
         if (type == "s" && has_value) {
             const std::size_t index = number_from<std::size_t>(value).value_or(SIZE_MAX);
             if (index >= string_begins.size() - 1) return broken_workbook("the text of cell " + place + " is missing");

@@ -37,6 +37,7 @@ std::string column_name_of(std::string_view path) {
         name += step.starts_with('"') ? JsonCursor(step).text().value_or("") : std::string(step);
         path.remove_prefix(step.size());
     }
+    std::ranges::replace(name, '\0', '_');  // no statement can have a zero byte
     return name.empty() ? "_" : name;
 }
 

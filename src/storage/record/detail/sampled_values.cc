@@ -23,6 +23,8 @@ constexpr std::size_t leading_rows_max = 10, leading_row_bytes_max = 60;
 // An object with more members is probably a map, whose keys are data.
 constexpr std::size_t flattened_members_max = 40, flattened_depth_max = 3;
 constexpr std::size_t sampled_members_max = 2 * limits::columns_max;
+// Each row repeats the names of the header as JSON, so a short table can stand for any amount of work.
+constexpr std::size_t sampled_json_bytes_max = 512 * limits::mib;
 
 // Notes the lines in which events begin.
 class EventRows final : public CsvSink {
@@ -30,8 +32,13 @@ class EventRows final : public CsvSink {
     Status take(const CsvRow& row) override {
         if (!row.fault.empty() && faults++ == 0) first_fault = concat("line ", row.line, ": ", row.fault);
         if (row.fault.empty() && !row.json.empty()) lines.push_back(row.line);
-        return {};
+        json_bytes += row.json.size();
+        if (!is_full()) return {};
+        return Error{Errc::too_large, "these rows are more than 512 MiB as JSON; shorten the names in the header"};
     }
+    bool is_full() const { return json_bytes > sampled_json_bytes_max; }
+
+    std::size_t json_bytes = 0;
     std::vector<std::int64_t> lines;
     std::int64_t faults = 0;
     std::string first_fault;
@@ -90,6 +97,7 @@ std::string leading_row_text(const CsvSplitter& row) {
 Result<SampledValues> sample_table(const Sample& sample, std::string_view text, Proposal& proposal) {
     EventRows events;
     const Status read = find_events(text, sample.is_whole, sample.table, events, proposal);
+    if (!read && events.is_full()) return read.error();
     if (!read || (!sample.table.has_header && begins_with_fraction(text, proposal.layout))) {
         CsvOptions headless = sample.table;
         headless.has_header = false;
@@ -227,7 +235,9 @@ SampledValues sample_json(const Sample& sample, std::string_view text, Proposal&
         const std::string stated =
             member.path.size() == 1 ? stated_type_of(sample.stated_types, member.path[0].name) : "";
         const bool has_objects = std::ranges::all_of(member.rows, [](const auto& row) { return row.second[0] == '{'; });
-        if (has_objects && stated.empty() && member.path.size() < flattened_depth_max) {
+        // Each inner member would get a copy of the name.
+        const bool has_short_name = member.path.back().name.size() <= limits::name_bytes_max;
+        if (has_objects && has_short_name && stated.empty() && member.path.size() < flattened_depth_max) {
             const std::vector<MemberValues> inner = members_within(member, flattened_members_max);
             if (!inner.empty() && inner.size() <= flattened_members_max &&
                 sampled.fields.size() + open.size() + inner.size() <= limits::columns_max / 2) {

@@ -251,7 +251,8 @@ std::size_t suggested_type(const SampledField& field, const Trials& trials, bool
 
 std::string date_in_words(std::int64_t ms) {
     constexpr std::string_view months = "JanFebMarAprMayJunJulAugSepOctNovDec";
-    const std::string day = format_rfc3339(ms);
+    std::string day = format_rfc3339(ms);
+    if (!day.ends_with('Z')) return day;  // an offset has moved it out of the years 0 to 9999
     return concat(leading_number<int>(day.substr(8)), " ",
                   months.substr(3 * (leading_number<std::size_t>(day.substr(5)) - 1), 3), " ", day.substr(0, 4));
 }
