@@ -3,6 +3,7 @@
 import io
 import json
 import os
+import shutil
 import tempfile
 import zipfile
 
@@ -25,7 +26,7 @@ def proposal(server, text, query="", stream="orders"):
     return json.loads(body)
 
 
-def workbook(cells, strings=(), prolog=""):
+def workbook(cells, strings=(), prolog="", calculation="", merges=""):
     """The second sheet has `cells`, and the first is empty. Style 1 is a date."""
 
     def relations(*pairs):
@@ -50,14 +51,14 @@ def workbook(cells, strings=(), prolog=""):
         archive.writestr(
             "xl/workbook.xml",
             '<workbook xmlns:r="r"><sheets><sheet name="Cover" r:id="r0"/>'
-            '<sheet name="Sales" r:id="r1"/></sheets></workbook>',
+            f'<sheet name="Sales" r:id="r1"/></sheets>{calculation}</workbook>',
         )
         archive.writestr(
             "xl/styles.xml", '<styleSheet><cellXfs><xf numFmtId="0"/><xf numFmtId="14"/></cellXfs></styleSheet>'
         )
         archive.writestr("xl/strings.xml", "<sst>" + "".join(f"<si>{text}</si>" for text in strings) + "</sst>")
         archive.writestr("xl/a.xml", "<worksheet><sheetData/></worksheet>")
-        archive.writestr("xl/b.xml", f"{prolog}<worksheet><sheetData>{cells}</sheetData></worksheet>")
+        archive.writestr("xl/b.xml", f"{prolog}<worksheet><sheetData>{cells}</sheetData>{merges}</worksheet>")
     return out.getvalue()
 
 
@@ -319,6 +320,52 @@ def test_loading_reads_a_workbook_and_evaluates_nothing():
         ]:
             status, _, body = server.request("POST", "/v1/unpack", content)
             assert status == 400 and why in body, body[:300]
+
+
+def test_loading_names_values_that_a_file_does_not_hold():
+    head = '<row><c t="str"><v>n</v></c><c t="str"><v>twice</v></c></row>'
+    row = "<row><c><v>{}</v></c><c><f>A:A*2</f><v>{}</v></c></row>".format
+    on_load = '<calcPr fullCalcOnLoad="1"/>'
+    merges = '<mergeCells><mergeCell ref="C1:D1"/><mergeCell ref="C2:C3"/></mergeCells>'
+    with tempfile.TemporaryDirectory() as folder, Server() as server:
+        for name, content, rows, note in [
+            ("never", workbook(head + row(0, 0) + row(4, 0), calculation=on_load), [[0, None], [4, None]], "is B2"),
+            ("given", workbook(head + row(0, 0) + row(4, 8), calculation=on_load), [[0, 0], [4, 8]], None),
+            ("zeros", workbook(head + row(0, 0)), [[0, 0]], None),
+            ("merged", workbook(head + row(1, 2), merges=merges), [[1, 2]], "1 (the first is C2:C3)"),
+        ]:
+            put_file(f"{folder}/{name}.xlsx", content)
+            code, said = produce(server, name, "", f"{folder}/{name}.xlsx", "--declare")
+            assert code == 0 and (note in said if note else "the first is" not in said), said
+            assert server.sql(f"SELECT n, twice FROM {name}") == rows, name
+
+        os.mkdir(folder + "/year=2020")
+        part = shutil.copy(f"{FILES}/deltas.parquet", folder + "/year=2020")
+        assert "such as year=2020, are not stored" in produce(server, "parts", "", part)[1]
+        assert "are not stored" not in produce(server, "parts", "", part, "--name-file")[1]
+
+
+def test_loading_joins_the_stack_traces_of_other_languages():
+    events = [
+        "2020/03/05 08:15:00 http: panic serving [::1]:5062: no cart\ngoroutine 52 [running]:\n"
+        "net/http.(*conn).serve.func1(0xc0)\n\t/go/server.go:17 +0x139\ncreated by net/http.(*Server).Serve",
+        "panic: nil map\n[signal SIGSEGV]\n\ngoroutine 1 [running]:\nmain.main()\n\t/a.go:8 +0x1d\nexit status 2",
+        "listening (port 80)",
+        "#1 [internal] load build definition",
+        "[2020-03-05 08:15:01] local.ERROR: no cart {\n[stacktrace]\n#0 /a.php(12): f()\n#1 {main}\n\"}",
+        "F, [2020-03-05T08:15:02 #1] FATAL -- :\nShop::NoCart (user 7):\n  \napp/a.rb:5:in 'index'",
+        "thread 'main' panicked at src/main.rs:2:5:\nno cart\nstack backtrace:\n   0: main\nnote: details are omitted",
+        "PHP Fatal error:  Uncaught Exception: no cart\nStack trace:\n#0 {main}\n  thrown in /a.php on line 3",
+        "Error: no cart\n    at load (a.js:1:45) {\n  code: 1\n}",
+        "done",
+    ]
+    with tempfile.TemporaryDirectory() as folder, Server() as server:
+        log = folder + "/app.log"
+        append(log, b"")
+        with following(f"http://127.0.0.1:{server.port}", folder, log, "--multiline", "--declare", "--batch", "1"):
+            becomes(lambda: server.request("GET", "/v1/streams/s")[0], 200, "the stream of an empty log")
+            append(log, ("\n".join(events) + "\n").encode())
+            becomes(lambda: [message for message, in server.sql("SELECT message FROM s")], events, "the events")
 
 
 JAVA = (

@@ -64,13 +64,22 @@ std::string path_of_kind(const std::map<std::string, Relation>& relations, std::
     return {};
 }
 
+// Returns whether a range such as A2:A5 has more than one row.
+bool spans_rows(std::string_view range) {
+    const auto row_of = [](std::string_view cell) {
+        return cell.substr(std::min(cell.find_first_of("0123456789"), cell.size()));
+    };
+    const std::size_t colon = range.find(':');
+    return colon != std::string_view::npos && row_of(range.substr(0, colon)) != row_of(range.substr(colon + 1));
+}
+
 }  // namespace
 
 struct Sheet::State {
     detail::Archive archive;
     std::vector<ListedSheet> sheets;
     const ListedSheet* chosen = nullptr;
-    bool counts_from_1904 = false;
+    bool counts_from_1904 = false, asks_for_computing = false;
     std::vector<detail::NumberStyle> styles;
     std::string strings;
     std::vector<std::size_t> string_begins{0};  // and the end of the last one
@@ -78,7 +87,8 @@ struct Sheet::State {
     // What the first reading has found.
     std::size_t width = 0;
     std::int64_t last_row = 0;
-    CellTally errors, uncomputed;
+    CellTally errors, uncomputed, zero_results, merged_down;
+    bool has_other_results = false;
 
     bool is_writing = false, has_ended = false;
     std::string out;
@@ -92,12 +102,16 @@ struct Sheet::State {
 
     State(File file, std::uint64_t part_bytes_max) : archive(std::move(file), part_bytes_max) {}
 
+    // XlsxWriter, which pandas and Polars use, saves 0 for each formula and leaves the computing to the reader.
+    bool zeros_are_placeholders() const { return asks_for_computing && !has_other_results && zero_results.count > 0; }
+
     Status read_workbook() {
         const std::string book = path_of_kind(TRY(relations_of(archive, "")), "officeDocument");
         if (!book.ends_with(".xml")) return broken_workbook("it has no workbook in XML. Save it again as .xlsx");
         const std::map<std::string, Relation> parts = TRY(relations_of(archive, book));
         const auto on_start = [&](std::string_view name, const Attributes& has) -> Status {
             if (name == "workbookPr" && (has["date1904"] == "1" || has["date1904"] == "true")) counts_from_1904 = true;
+            if (name == "calcPr") asks_for_computing = has["fullCalcOnLoad"] == "1" || has["fullCalcOnLoad"] == "true";
             const auto part = name == "sheet" ? parts.find(std::string(has["id"])) : parts.end();
             if (part == parts.end() || part->second.kind != "worksheet") return {};
             if (sheets.size() == parts.size() || has["name"].size() > path_bytes_max)
@@ -157,6 +171,8 @@ struct Sheet::State {
     Status on_sheet_start(std::string_view name, const Attributes& has) {
         if (name == "rPh") is_in_phonetics = true;
         if (name == "f") has_formula = true;
+        if (name == "mergeCell" && !is_writing && spans_rows(has["ref"]))
+            merged_down.add(std::string(has["ref"].substr(0, 24)));
         if (name == "row") {
             const std::int64_t number = number_from<std::int64_t>(has["r"]).value_or(row + 1);
             if (number <= row || number > sheet_rows_max) return broken_workbook("its rows are out of order");
@@ -202,7 +218,13 @@ struct Sheet::State {
         }
         if (!is_writing && type == "e") errors.add(concat(place, ", ", value.substr(0, 20)));
         if (!is_writing && has_formula && !has_value) uncomputed.add(place);
-        if (value.empty() || type == "e") return {};
+        if (!is_writing && has_formula && has_value) {
+            if (value == "0")
+                zero_results.add(place);
+            else
+                has_other_results = true;
+        }
+        if (value.empty() || type == "e" || (is_writing && has_formula && zeros_are_placeholders())) return {};
         if (is_writing) return write_cell();
         width = std::max(width, column);
         last_row = row;
@@ -226,7 +248,8 @@ struct Sheet::State {
         for (const ListedSheet& sheet : sheets) {
             if (name.empty() ? sheet.is_hidden : !same_text(sheet.name, name)) continue;
             chosen = &sheet;
-            errors = uncomputed = {};
+            errors = uncomputed = zero_results = merged_down = {};
+            has_other_results = false;
             TRY(archive.read_all(sheet.path, cell_events()));
             if (width > 0) break;
         }
@@ -283,6 +306,13 @@ std::vector<std::string> Sheet::notes() const {
     if (const CellTally& cells = state_->uncomputed; cells.count > 0)
         notes.push_back(concat("formulas without a saved result are read as empty: ", cells.count, " (the first is ",
                                cells.first, "). Open the file in a spreadsheet program, and save it"));
+    if (const CellTally& cells = state_->zero_results; state_->zeros_are_placeholders())
+        notes.push_back(concat("formulas that were saved with 0 and never computed are read as empty: ", cells.count,
+                               " (the first is ", cells.first, "). Recalculate the file in a spreadsheet program, and ",
+                               "save it"));
+    if (const CellTally& cells = state_->merged_down; cells.count > 0)
+        notes.push_back(concat("cells that are merged over several rows give their value only to the first row: ",
+                               cells.count, " (the first is ", cells.first, "). Unmerge them, and fill the rows"));
     return notes;
 }
 

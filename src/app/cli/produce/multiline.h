@@ -1,8 +1,8 @@
 // Which lines of a log belong to the one before them, for `weir produce --multiline`. Pure; owner: one thread.
 //
-// An event continues with indented and blank lines, and with those that Java, .NET, Node and Python print in a stack
-// trace. If it began with a time of day and has reached an exception, it continues up to the next line with a time,
-// because the exception's message may have several lines.
+// An event continues with indented and blank lines, and with those that Java, .NET, Node, Python, Go, PHP, Ruby and
+// Rust print in a stack trace. If it began with a time of day and has reached an exception, it continues up to the next
+// line with a time, because the exception's message may have several lines.
 #pragma once
 
 #include <cstddef>
@@ -24,6 +24,8 @@ class LineJoiner {
 
     std::size_t bytes_ = 0;  // of the event; 0: there is none yet
     bool began_with_time_ = false, has_exception_ = false;
+    bool is_in_panic_ = false;     // of Go or Rust
+    bool awaits_message_ = false;  // Rust prints it in the line after the panic's place
     // Python prints its exception after the frames, and may announce another traceback that belongs to it.
     enum class Python : std::uint8_t { none, in_frames, ended, chained } python_ = Python::none;
 };

@@ -7,6 +7,7 @@
 #include "sql/statement.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <unistd.h>
 #include <utility>
 
@@ -105,6 +106,17 @@ Result<Exit> do_follow(const Call& call, const ProduceWords& words, const Server
     return exit;
 }
 
+// Spark and pyarrow leave a partition's column out of the files, and put its value into the name of their folder.
+void tell_partition_folder(const Console& console, const std::vector<std::string>& files) {
+    for (const std::string& file : files)
+        for (const std::filesystem::path& folder : std::filesystem::path(file).parent_path()) {
+            if (folder.native().find('=') == std::string::npos) continue;
+            console.say("note: values that are only in the names of folders, such as ", printable(folder.native()),
+                        ", are not stored. --name-file keeps each file's path");
+            return;
+        }
+}
+
 Result<Exit> do_produce(const Call& call, const ProduceWords& words, const ServerChoice& server) {
     if (!words.state_dir.empty()) return Error{Errc::invalid_argument, "--state needs --follow"};
     ProduceOptions options = words.options;
@@ -118,6 +130,7 @@ Result<Exit> do_produce(const Call& call, const ProduceWords& words, const Serve
     if (std::ranges::count(files, "-") > 0 && isatty(STDIN_FILENO) != 0) {
         call.console.say("reading from the terminal; press Ctrl-D to finish");
     }
+    if (reading.format == EventFormat::parquet && !reading.names_file) tell_partition_folder(call.console, files);
     if (words.declare) {
         Client client(server);
         const Declaration wanted{options.stream, words.date_order, files.size() > 1, false, options.dry_run};
