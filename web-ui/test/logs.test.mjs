@@ -79,6 +79,7 @@ test("words, operators, columns and wildcards find what they say, whatever the t
     ["level:*", [0, 1, 2]], ["path:/check*", [0, 1]], ["path:/cart?a=1", [3]], ["status:>=503", [1]], ["level:fatal OR status < 300", [1, 2]],
     ['"out of memory"', [0]], ['"memory out"', []], ["all*tor", [0]], ["ZÜRICH slow", [3]], ["message", []], ["nat", []], ["not found", [2]],
     ["it's", [2]], ["C:\\temp", [2]], ["100%_done", [1]], ["t.meout", []], ["404) (in", [2]], ["500 NOT(slow OR fatal)", [0]], ["memory OR", [0]],
+    ["/cart?a=1", [3]], ["https://shop.example/?a=1 OR fatal", [1]], ["level=fatal", [1]], ["level = path", []], ["level != path", [0, 1, 2]],
     [`"') OR TRUE --"`, []], ["level:x';--", []], ["status >= 503 OR message LIKE '%found%'", [1, 2]],
   ];
   for (const stream of ["declared", "undeclared"]) {

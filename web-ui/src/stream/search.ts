@@ -106,11 +106,13 @@ function withoutStrays(tokens: Token[]): Token[] {
   return kept;
 }
 
-// SQL may name a column as its heading shows it, and `path = "/"` means a text, as in other log tools.
+// SQL may name a column as its heading shows it, and `path = "/"` and `level=error` mean a text, as in other log tools.
 function typedSql(typed: string, fields: Field[]): string {
   const named = (name: string | undefined) => fields.find((f) => f.name === name);
   const [, name, op, value = ""] = /^(.+?)\s*(<>|[!<>]?=|<|>)\s*(.+)$/.exec(typed) ?? [];
   const [field, quoted] = [named(name), /^"([^"]+)"$/.exec(value)?.[1]];
+  const isWord = /^(?!(null|true|false)$)\p{L}[\p{L}\d_]*$/iu.test(value) && !fields.some((f) => f.name.toLowerCase() === value.toLowerCase());
+  if (field?.type === "TEXT" && isWord) return `${columnOf(field)} ${op} ${literal(value)}`;
   return field ? `${columnOf(field)} ${op} ${quoted && !named(quoted) ? literal(quoted) : value}` : typed;
 }
 
@@ -120,7 +122,8 @@ export function filterSql(typed: string, fields: Field[]): string {
   // SQL has a colon only inside quotes, or doubled.
   const bare = typed.replace(/"(?:[^"\\]|\\.)*"|'[^']*'/g, '""');
   const hasField = tokensOf(bare, fields).some((token) => token.op === ":") || /:\s*[<>]/.test(bare);
-  if (!hasField && sqlSigns.test(typed.replace(phrase, '""'))) return typedSql(typed, fields);
+  const hasAddress = /\w:\/\/|(^|\s)\/\S*\?/.test(bare);
+  if (!hasField && !hasAddress && sqlSigns.test(typed.replace(phrase, '""'))) return typedSql(typed, fields);
   const tokens = withoutStrays(tokensOf(typed, fields));
   return wordsSql(tokens.length > 0 ? tokens : [{ text: typed, isQuoted: true }]);
 }
