@@ -4,6 +4,7 @@ import glob
 import json
 import os
 import random
+from decimal import Decimal
 
 from harness import Server, wait_for
 from sharded import Sharded
@@ -199,6 +200,41 @@ def test_microseconds_are_in_every_output():
             session.execute("INSERT INTO copied (at) VALUES (%s), ('2026-03-05 03:15:00.000004')", [second + step])
             assert session.execute("SELECT at FROM copied ORDER BY 1").fetchall() == [
                 (second + n * step,) for n in (-1, 1, 2)]
+
+
+def test_microseconds_are_in_seconds_and_in_formatted_times():
+    items = ("extract(epoch FROM b) AS epoch, extract(second FROM b) AS second, extract(epoch FROM b - a) AS took, "
+             "date_part('second', a - b) AS back, to_char(b, 'SS.US FF4 MS') AS clock, "
+             "CAST(to_timestamp(x) AS TIMESTAMP(6)) AS sent, to_timestamp(x) = b AS same")
+    names = "epoch, second, took, back, clock, sent, same + 0"
+    rows = ["-0.25|59.75|60.000001|-1e-06|59.750000 7500 750|1969-12-31T23:59:59.750Z|1",
+            "1772698501.123456|1.123456|1.123455|-1.123455|01.123456 1234 123|2026-03-05T08:15:01.123456Z|1"]
+    with Server() as server:
+        server.sql("CREATE STREAM s (a TIMESTAMP(6), b TIMESTAMP(6), x REAL)")
+        server.sql(f"CREATE STREAM d AS SELECT {items} FROM s")
+        send(server, "s", f'{{"a":"{FIRST}","b":"2026-03-05T08:15:01.123456Z","x":1772698501.123456}}',
+             '{"a":"1969-12-31T23:58:59.749999Z","b":"1969-12-31T23:59:59.75Z","x":-0.25}')
+        for source in "d", f"(SELECT {items} FROM s)":
+            comes_to(server, f"SELECT {names} FROM {source} ORDER BY 1", rows)
+
+
+def test_microseconds_and_long_decimals_pass_through_values_and_arrays():
+    at, amount = datetime.datetime.fromisoformat(SECOND), Decimal("-12345678901234567890.12")
+    sources = [("(VALUES (%s, %s), (NULL, 1.5)) v (at, amount) WHERE at IS NOT NULL", [at, amount]),
+               ("(SELECT %s AS at, %s AS amount) v", [at, amount]),
+               ("unnest(%s::timestamptz[], %s::numeric[]) v (at, amount)", [[at], [amount]]),
+               ("unnest(%s::timestamptz[]) a (at), unnest(%s::numeric[]) b (amount)", [[at], [amount]])]
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE STREAM s (at TIMESTAMP(6), amount DECIMAL(30, 2))")
+        for source, values in sources:
+            session.execute(f"INSERT INTO s SELECT at, amount FROM {source}", values)
+        assert session.execute("SELECT at, amount, at::time FROM s").fetchall() == [(at, amount, at.time())] * 4
+        for source, values in sources:
+            query = f"SELECT count(*) FROM s JOIN (SELECT at, amount FROM {source}) k USING (at, amount)"
+            assert session.execute(query, values).fetchall() == [(4,)], source
+        many = [amount + n for n in range(2000)]
+        assert session.execute("SELECT count(*) FROM s WHERE amount = ANY(%s)", [many]).fetchall() == [(4,)]
+        assert shown(server, f"SELECT count(*) FROM s WHERE amount IN (VALUES ({amount}), (1))") == ["4"]
 
 
 def test_microseconds_of_an_event_time_count_as_milliseconds_in_windows():

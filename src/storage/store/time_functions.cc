@@ -22,6 +22,8 @@
 //   weir_us_floor(t)             the TIMESTAMP that it is in
 //   weir_us_length(d)            a difference as milliseconds with a fraction
 //   weir_us_restore(ms, t)       a TIMESTAMP with the three digits that weir_us_floor(t) has cut off
+//   weir_us_of_seconds(x)        as to_timestamp(x), with six digits of the second
+//   weir_us_part(field, t)       the 'epoch' or the 'second'. weir_us_duration_part(field, ms) is that of a difference
 //   weir_us_text(t), weir_us_add(a, b), weir_us_subtract(a, b)
 #include "base/utf8.h"
 #include "record/calendar.h"
@@ -235,6 +237,29 @@ void microseconds_of_ms(sqlite3_context* context, int, sqlite3_value** arguments
     if (ms.type == ValueType::real) give_ms(context, rounded_ms(ms.real * 1000));
 }
 
+void microseconds_of_seconds(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const Value seconds = number_argument(context, arguments[0]);
+    if (!seconds.is_number()) return;
+    const double size = seconds.as_double();
+    if (std::abs(size) < epoch_ms_min) return give_ms(context, rounded_ms(size * 1e6));
+    if (size >= epoch_us_min && size < epoch_ns_min) return give_ms(context, rounded_ms(size));
+    if (const std::optional<std::int64_t> ms = time_by_size(seconds)) give_thousandfold(context, *ms);
+}
+
+template <bool is_duration>
+void seconds_with_microseconds(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    constexpr std::int64_t minute_us = 60'000'000;
+    const std::optional<std::int64_t> all = is_duration
+                                                ? rounded_ms(sqlite3_value_double(arguments[1]) * 1000)
+                                                : std::optional<std::int64_t>(sqlite3_value_int64(arguments[1]));
+    if (!all) return;
+    std::int64_t us = *all;
+    if (record::time_field(argument_text(arguments[0])) == record::TimeField::second)
+        us = is_duration ? us % minute_us : (us % minute_us + minute_us) % minute_us;
+    sqlite3_result_double(context, static_cast<double>(us) / 1e6);
+}
+
 template <bool bad_is_null>
 void cast_to_microseconds(sqlite3_context* context, int count, sqlite3_value** arguments) {
     const Value value = value_of(arguments[0]);
@@ -289,9 +314,12 @@ Status register_microsecond_functions(sqlite3* db, Warnings* warnings, bool bad_
     const ScalarFunction functions[] = {
         {"weir_us", 1, bad_time_is_null ? cast_to_microseconds<true> : cast_to_microseconds<false>},
         {"weir_us_add", 2, add_microseconds<false>},
+        {"weir_us_duration_part", 2, seconds_with_microseconds<true>},
         {"weir_us_floor", 1, floor_microseconds},
         {"weir_us_length", 1, length_of_microseconds},
         {"weir_us_of_ms", 1, microseconds_of_ms},
+        {"weir_us_of_seconds", 1, microseconds_of_seconds},
+        {"weir_us_part", 2, seconds_with_microseconds<false>},
         {"weir_us_restore", 2, restore_microseconds},
         {"weir_us_subtract", 2, add_microseconds<true>},
         {"weir_us_text", 1, show_microseconds},

@@ -2,6 +2,7 @@
 // that we do not have is an error, never text.
 #include "base/ascii.h"
 #include "record/exact_number.h"
+#include "record/subtypes.h"
 #include "record/time.h"
 #include "record/time_math.h"
 #include "store/detail/function_table.h"
@@ -72,7 +73,7 @@ struct TimeNumber {
     bool is_fraction = false;  // FM leaves its zeros
 };
 
-std::optional<TimeNumber> time_number(std::string_view pattern, std::int64_t ms) {
+std::optional<TimeNumber> time_number(std::string_view pattern, std::int64_t ms, std::int64_t more_us) {
     const auto field = [ms](TimeField which) { return static_cast<std::int64_t>(record::field_of_time(which, ms)); };
     const auto last_digits = [](std::int64_t value, std::size_t digits) {
         constexpr std::array<std::int64_t, 5> tens = {1, 10, 100, 1'000, 10'000};
@@ -87,7 +88,7 @@ std::optional<TimeNumber> time_number(std::string_view pattern, std::int64_t ms)
     if (pattern.starts_with("SSSS")) return TimeNumber{of_day / 1000};
     if (pattern == "MS" || pattern == "US" || pattern.starts_with("FF")) {
         const int digits = pattern == "MS" ? 3 : pattern == "US" ? 6 : pattern[2] - '0';
-        std::int64_t fraction = of_day % 1000 * 1000;
+        std::int64_t fraction = of_day % 1000 * 1000 + more_us;
         for (int dropped = digits; dropped < 6; ++dropped)
             fraction /= 10;
         return TimeNumber{fraction, static_cast<std::size_t>(digits), true};
@@ -204,8 +205,8 @@ std::string places_of(std::string digits, const NumberLayout& layout) {
     return digits;
 }
 
-// `ms` is a calendar time (record::is_calendar_time).
-Result<std::string> time_to_char(std::int64_t ms, std::string_view format) {
+// `ms` is a calendar time (record::is_calendar_time), and `more_us` are the three digits behind it.
+Result<std::string> time_to_char(std::int64_t ms, std::string_view format, std::int64_t more_us = 0) {
     for (const std::string_view letters : {"%Y", "%y", "%m", "%d", "%H", "%M", "%S", "%F", "%T"})
         if (format.find(letters) != std::string_view::npos)
             return make_error(Errc::invalid_argument, "to_char() takes a format such as 'YYYY-MM-DD'; for ", letters,
@@ -214,7 +215,7 @@ Result<std::string> time_to_char(std::int64_t ms, std::string_view format) {
     bool is_padded = true;
     std::optional<TimeNumber> number;  // of the piece before
     for (const FormatPiece& piece : format_pieces(format, time_patterns)) {
-        const std::optional<TimeNumber> before = std::exchange(number, time_number(piece.pattern, ms));
+        const std::optional<TimeNumber> before = std::exchange(number, time_number(piece.pattern, ms, more_us));
         const bool pads = std::exchange(is_padded, piece.pattern != "FM" && piece.pattern != "TM");
         if (!is_padded || piece.pattern == "FX") continue;
         if (number) {
@@ -299,9 +300,10 @@ Result<std::string> number_to_char(std::string_view number, std::string_view for
     return out;
 }
 
-enum class CharsOf : std::uint8_t { any, interval, decimal };
+enum class CharsOf : std::uint8_t { any, interval, exact };
 
-// A TIMESTAMP comes as its text, and a DECIMAL as its digits. Text that says a number is one.
+// A TIMESTAMP comes as its text, and a DECIMAL as its digits. Text that says a number is one. Only `exact` reads all
+// digits of a DECIMAL or a TIMESTAMP(6).
 template <CharsOf subject>
 void to_char(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(count, arguments)) return;
@@ -313,7 +315,7 @@ void to_char(sqlite3_context* context, int count, sqlite3_value** arguments) {
         is_real ? real_text(sqlite3_value_double(arguments[0])) : std::string(unquoted(argument_text(arguments[0])));
     if (subject == CharsOf::interval)
         return give_made(context, interval_to_char(sqlite3_value_int64(arguments[0]), format));
-    if (is_real || (subject == CharsOf::decimal && record::ExactNumber::parse(text) &&
+    if (is_real || (subject == CharsOf::exact && record::ExactNumber::parse(text) &&
                     text.find_first_of("eE+") == std::string::npos))
         return give_made(context, number_to_char(text, format));
     if (const Value number = said_number(text); number.is_number()) {
@@ -323,14 +325,15 @@ void to_char(sqlite3_context* context, int count, sqlite3_value** arguments) {
     const bool is_time_of_day = text.size() > 2 && text[2] == ':';
     const std::optional<std::int64_t> ms = record::parse_time(is_time_of_day ? "1970-01-01 " + text : text);
     if (!ms || !record::is_calendar_time(*ms)) return warn(context, Warnings::Kind::time, text);
-    give_made(context, time_to_char(*ms, format));
+    const std::int64_t more_us = subject == CharsOf::exact ? record::microseconds_of(text, *ms) - *ms * 1000 : 0;
+    give_made(context, time_to_char(*ms, format, more_us));
 }
 
 }  // namespace
 
 Status register_to_char(sqlite3* db, Warnings* warnings) {
     constexpr ScalarFunction functions[] = {{"to_char", 2, to_char<CharsOf::any>},
-                                            {"weir_exact_to_char", 2, to_char<CharsOf::decimal>},
+                                            {"weir_exact_to_char", 2, to_char<CharsOf::exact>},
                                             {"weir_interval_to_char", 2, to_char<CharsOf::interval>}};
     return register_scalars(db, functions, warnings);
 }

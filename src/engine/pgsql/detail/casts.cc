@@ -154,12 +154,18 @@ Value absent(Type type) {
 
 Value from_json(const std::string& sql, Type type) {
     const std::string_view form = type == Type::date                          ? "CAST($1 AS DATE)"
-                                  : is_moment(type)                           ? "CAST($1 AS TIMESTAMPTZ)"
+                                  : is_moment(type)                           ? "CAST($1 AS TIMESTAMPTZ(6))"
                                   : type == Type::interval                    ? "CAST($1 AS INTERVAL)"
                                   : is_integer(type) || type == Type::boolean ? "CAST($1 AS INTEGER)"
                                   : category_of(type) == 'N'                  ? "CAST($1 AS NUMERIC)"
                                                                               : "CAST($1 AS TEXT)";
     return made(fill(form, {sql}), type);
+}
+
+std::string each_element(const Value& array) {
+    if (element_of(array.type) != Type::numeric) return "json_each(" + array.sql + ")";
+    // json_each() would read a number as a double, but it leaves the digits of a string alone.
+    return fill(R"sql(json_each(regexp_replace($1, '"?(-?\d[-+.\deE]*)"?', '"\1"', 'g')))sql", {array.sql});
 }
 
 Type type_named(std::string_view name) {
@@ -296,7 +302,7 @@ Value Translator::convert(Value value, Type to) {
     if (source == 'D' && (target == 'D' || target == 'C')) {
         if (from == Type::timestamptz) value.sql = local(value.sql);
         if (to == Type::date) return as("CAST($1 AS DATE)");
-        if (to == Type::time) return as("rtrim(rtrim(strftime('%H:%M:%f', $1), '0'), '.')");
+        if (to == Type::time) return as("rtrim(rtrim(to_char($1, 'HH24:MI:SS.US'), '0'), '.')");
         const std::string stamp = from == Type::date ? as("CAST($1 AS TIMESTAMPTZ)").sql : value.sql;
         if (to != Type::timestamptz) return made(stamp, to);
         return made(from == Type::date ? shifted(stamp, {}, false) : utc(stamp), to);

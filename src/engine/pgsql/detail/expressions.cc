@@ -323,8 +323,10 @@ Value Translator::array(Values elements, Type type, std::size_t token) {
 }
 
 Value Translator::element(const Value& array, const std::string& place) {
-    return from_json(fill("json_extract($1, '$[' || (CASE WHEN $2 > 0 THEN $2 - 1 END) || ']')", {array.sql, place}),
-                     element_of(array.type));
+    const Type type = element_of(array.type);
+    const std::string path = fill("('$[' || (CASE WHEN $1 > 0 THEN $1 - 1 END) || ']')", {place});
+    // Only behind ->> does a cast get all digits of a number.
+    return from_json(fill(type == Type::numeric ? "$1 ->> $2" : "json_extract($1, $2)", {array.sql, path}), type);
 }
 
 // IN, ANY and ALL
@@ -370,7 +372,7 @@ Value Translator::among(const Expr& expr, Scope& scope) {
             if (!is_in && list.parameter == 0)
                 return lack(expr.token, "0A000", "of a computed array, only = ANY and <> ALL are supported");
             if (list.sql == "NULL") return made("NULL", Type::boolean);
-            return truth(concat(values[0].sql, in, "SELECT ", values[1].sql, " FROM json_each(", list.sql, "))"));
+            return truth(concat(values[0].sql, in, "SELECT ", values[1].sql, " FROM ", each_element(list), ")"));
         }
         for (const Value& one : *list.elements)
             values.push_back(convert(one, element_of(list.type)));

@@ -18,6 +18,15 @@ void append_to_list(std::string& list, const std::string& entry) {
     list += (list.empty() ? "" : ", ") + entry;
 }
 
+// Makes a TIMESTAMP(6) of a time that is computed from a constant with microseconds. As a column it would lose them.
+void keep_microseconds(Value& value) {
+    if (value.type != Type::timestamp && value.type != Type::timestamptz) return;
+    constexpr std::string_view opening = "TIMESTAMPTZ '", example = "2026-03-01T00:00:00.000001Z";
+    const std::size_t at = value.sql.find(opening);
+    if (at != std::string::npos && value.sql.find('\'', at + opening.size()) == at + opening.size() + example.size())
+        value.sql = "CAST(" + value.sql + " AS TIMESTAMPTZ(6))";
+}
+
 // The name that PostgreSQL gives a result. `is_weak`: a cast around it gives the name of its type instead.
 std::string result_name(const syntax::Tree& tree, const Expr& whole, bool& is_weak) {
     const Expr& expr = whole.bare();
@@ -202,6 +211,7 @@ Selected Translator::rows(const syntax::Select& select, Scope& scope) {
     for (Values& column : columns) {
         const std::string name = concat("column", out.items.size() + 1);
         out.items.push_back({"", name, made(alias + "." + name, unify(column))});
+        std::ranges::for_each(column, keep_microseconds);
         for (std::size_t i = 0; i < lines.size(); ++i)
             append_to_list(lines[i], column[i].sql);
     }
@@ -217,6 +227,7 @@ void Translator::items(const syntax::Select& select, Scope& scope, Selected& out
         if (bool is_weak = false; item.value != nullptr) {
             out.items.push_back({"", item.alias ? *item.alias : result_name(tree_, *item.value, is_weak),
                                  expression(*item.value, scope)});
+            if (select.from.empty()) keep_microseconds(out.items.back().value);
         } else {
             const std::size_t before = out.items.size();
             for (const Field& field :

@@ -244,7 +244,7 @@ Source Translator::series(const Values& args, const std::string& alias, std::siz
 Source Translator::elements_source(const Values& arrays, const std::string& alias) {
     const bool is_empty = std::ranges::all_of(arrays, &Value::is_absent);
     if (arrays.size() == 1)
-        return {"json_each(" + arrays[0].sql + ")",
+        return {each_element(arrays[0]),
                 {{"", "", from_json(alias + ".value", element_of(arrays[0].type))}},
                 is_empty,
                 "(CAST(" + alias + ".key AS INTEGER) + 1)"};

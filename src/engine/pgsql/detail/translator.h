@@ -120,6 +120,8 @@ std::vector<Field> fields_of_table(const Scope& scope, const std::string& table)
 bool is_written_row(const Expr& expr);  // (a, b) or ROW(a, b)
 // The value of type `type` that json_each() or ->> gave.
 Value from_json(const std::string& sql, Type type);
+// Returns the table that has each element of the array as its `value`, for from_json().
+std::string each_element(const Value& array);
 // By a name of pg_type, or one of SQL's. Unknown: we do not have it.
 Type type_named(std::string_view name);
 Type written_type(const syntax::Tree& tree, const syntax::TypeName& name);

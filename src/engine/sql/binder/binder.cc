@@ -431,7 +431,7 @@ class Binder {
                 branches[first].token = one->span.first - 1;
             for (std::size_t b = first; b < branches.size(); ++b) {
                 branches[b].select = one;
-                if (&whole == outermost_) branches[b].keep_all_digits(typed_);
+                if (&whole == outermost_ || one->from.empty()) branches[b].keep_all_digits(typed_);
             }
             if (common != nullptr && first == 0) define(*common, branches[0], true);
         }

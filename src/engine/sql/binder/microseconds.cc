@@ -3,6 +3,7 @@
 #include "record/json_look_up.h"
 #include "record/subtypes.h"
 #include "record/time.h"
+#include "record/time_math.h"
 #include "sql/binder/decimals.h"
 #include "sql/binder/inference.h"
 #include "sql/binder/steps.h"
@@ -27,6 +28,17 @@ bool shifts_time(const Node& node) {
 
 bool casts_to_timestamp(const Node& node) {
     return node.calls({"weir_timestamp", "weir_try_timestamp"}) && node.args.size() == 1;
+}
+
+// Says whether it asks for the epoch or the second, which are the fields that have a fraction.
+bool extracts_seconds(const Node& node) {
+    if (!node.calls({"date_part", "weir_duration_part"}) || node.args.size() != 2) return false;
+    const std::optional<record::TimeField> field = record::time_field(literal_of(*node.args[0]).value_or(""));
+    return field == record::TimeField::epoch || field == record::TimeField::second;
+}
+
+bool reads_epoch_seconds(const Node& node) {
+    return node.calls({"to_timestamp"}) && node.args.size() == 1 && !node.args[0]->type.is(of::integer);
 }
 
 class Microseconds {
@@ -56,6 +68,7 @@ class Microseconds {
     // NOLINTNEXTLINE(misc-no-recursion): as deep as the expression, which the parser limits
     void convert(Node& node, bool tries = false) {
         if (has_microseconds(&node) || node.kind == Kind::null) return;
+        if (reads_epoch_seconds(node)) return become(node, *typed_.call("weir_us_of_seconds", node, node.args));
         if (casts_to_timestamp(node) && may_be_finer(node)) {
             Node& inner = *typed_.detach(*node.args[0]);
             convert(inner, node.text == "weir_try_timestamp");
@@ -95,7 +108,7 @@ class Microseconds {
     // Returns whether it is a TIMESTAMP made from something that may have more digits.
     // NOLINTNEXTLINE(misc-no-recursion): see convert()
     bool may_be_finer(const Node& node) const {
-        if (!casts_to_timestamp(node)) return finer_operand(node) != nullptr;
+        if (!casts_to_timestamp(node)) return reads_epoch_seconds(node) || finer_operand(node) != nullptr;
         const Node& given = *node.args[0];
         if (given.kind == Kind::string) return record::parse_microseconds(given.text).value_or(0) % 1000 != 0;
         return !given.type.has(of::stamp | of::instant | of::date) || may_be_finer(given);
@@ -211,10 +224,22 @@ class Microseconds {
             ++node.parentheses;
             return;
         }
+        if (extracts_seconds(node)) {
+            const TypeSet type = node.args[1]->type;
+            const bool has_fraction = type.is(of::interval | of::real) && type.has(of::interval) && type.has(of::real);
+            const std::string_view function = has_fraction ? "weir_us_duration_part" : "weir_us_part";
+            if (has_fraction || type.has(of::microseconds))
+                return become(node, *typed_.call(function, node, node.args), of::real | of::computed);
+        }
         if (node.text.starts_with("weir_us_") || std::ranges::none_of(node.args, has_microseconds)) return;
         if (shifts_time(node) && has_microseconds(node.args[0])) return shift(node);
         if (node.text == "rfc3339" && node.args.size() == 1)
             return become(node, *typed_.call("weir_us_text", node, node.args), of::text | of::computed);
+        if (node.text == "to_char" && node.args.size() == 2 && !has_microseconds(node.args[1])) {
+            microseconds_to_text(typed_, *node.args[0]);
+            decimal_to_any(typed_, *node.args[1]);
+            return become(node, *typed_.call("weir_exact_to_char", node, node.args), of::text | of::computed);
+        }
         const types::Function* function = types::find_function(node.text, node.args.size());
         const bool is_known = function != nullptr && function->parameters.accepts(node.args.size());
         if (is_known && function->kind != types::Kind::table) {
