@@ -324,15 +324,15 @@ def test_loading_reads_a_workbook_and_evaluates_nothing():
 
 def test_loading_names_values_that_a_file_does_not_hold():
     head = '<row><c t="str"><v>n</v></c><c t="str"><v>twice</v></c></row>'
-    row = "<row><c><v>{}</v></c><c><f>A:A*2</f><v>{}</v></c></row>".format
+    row = '<row><c><v>{1}</v></c><c r="B{0}"><f>A{0}*2</f><v>{2}</v></c></row>'.format
     on_load = '<calcPr fullCalcOnLoad="1"/>'
     merges = '<mergeCells><mergeCell ref="C1:D1"/><mergeCell ref="C2:C3"/></mergeCells>'
     with tempfile.TemporaryDirectory() as folder, Server() as server:
         for name, content, rows, note in [
-            ("never", workbook(head + row(0, 0) + row(4, 0), calculation=on_load), [[0, None], [4, None]], "is B2"),
-            ("given", workbook(head + row(0, 0) + row(4, 8), calculation=on_load), [[0, 0], [4, 8]], None),
-            ("zeros", workbook(head + row(0, 0)), [[0, 0]], None),
-            ("merged", workbook(head + row(1, 2), merges=merges), [[1, 2]], "1 (the first is C2:C3)"),
+            ("never", workbook(head + row(2, 0, 0) + row(3, 4, 0), calculation=on_load), [[0, None], [4, None]], "B2)"),
+            ("given", workbook(head + row(2, 0, 0) + row(3, 4, 8), calculation=on_load), [[0, 0], [4, 8]], None),
+            ("zeros", workbook(head + row(2, 0, 0)), [[0, 0]], None),
+            ("merged", workbook(head + row(2, 1, 2), merges=merges), [[1, 2]], "1 (the first is C2:C3)"),
         ]:
             put_file(f"{folder}/{name}.xlsx", content)
             code, said = produce(server, name, "", f"{folder}/{name}.xlsx", "--declare")
