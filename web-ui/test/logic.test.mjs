@@ -128,6 +128,7 @@ test("what is typed into the filter is a condition, or a text to search for", as
   const fields = [["status", "INTEGER"], ["path", "TEXT"], ["error", "TEXT"], ["ok", "BOOLEAN"], ["http.status", "INTEGER", `payload ->> '$."http.status"'`]].map(([name, type, sql]) => ({ name, type, sql: sql ?? name }));
   const f = (typed, want = typed) => assert.equal(filterSql(typed, fields), want);
   for (const sql of ["status >= 500", "status >= 500 AND path = '/a:b'", "NOT ok", "path LIKE '/a%'", "path is not null", "status IN (1, 2)", "status BETWEEN 1 AND 2", "length(path)", 'path = "error"']) f(sql);
+  f("ok:true status:>=(500 OR 7)", "ok = true AND (status >= 500 OR status >= 7)");
   const word = (text) => `json_regexp_like(_value, '${text.replace("'", "''")}', 'i')`;
   for (const text of ["not found", "it's", "user is not allowed", "error: no route", "12:30"]) f(text, text.split(" ").map(word).join(" AND "));
   f("timed out (30 s)", `${word("timed")} AND ${word("out")} AND (${word("30")} AND ${word("s")})`);
@@ -166,6 +167,6 @@ test("hits are the texts that the filter searches for, and a link cannot make th
 });
 
 test("a file proposes its stream's name", async () => {
-  const { streamNameOf } = await load("stream/file.ts");
+  const { streamNameOf } = await load("stream/columns.ts");
   assert.deepEqual(["Sales (1).csv", "Umsätze.csv", "2026 Q1.csv", "Продажи.csv"].map(streamNameOf), ["sales_1", "umsatze", "upload_2026_q1", "upload"]);
 });

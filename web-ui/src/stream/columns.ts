@@ -37,3 +37,9 @@ export const types = [
   ["TEXT", "Text"], ["INTEGER", "Whole number"], ["REAL", "Number"], ["REAL FORMAT 'money'", "Money"], ["REAL FORMAT 'percent'", "Percentage"],
   ["TIMESTAMP", "Date or time"], ["TIMESTAMP FORMAT 'excel'", "Date as a serial number"], ["BOOLEAN", "True or false"], ["JSON", "JSON"],
 ] as const;
+
+// The name of a stream is in ASCII.
+export function streamNameOf(file: string): string {
+  const plain = file.replace(/\.\w+$/, "").normalize("NFD").replace(/\p{M}/gu, "").toLowerCase();
+  return plain.replace(/\W+/g, "_").replace(/^_+|_+$/g, "").replace(/^(?=\d)/, "upload_") || "upload";
+}

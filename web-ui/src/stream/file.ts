@@ -47,9 +47,3 @@ export async function proposalFor(stream: string, source: Source, { header = "",
 }
 
 export const sentenceOf = (said: string | Problem) => `${(typeof said === "string" ? said : said.detail).replace(/^./, (c) => c.toUpperCase()).replace(/\.$/, "")}.`;
-
-// The name of a stream is in ASCII.
-export function streamNameOf(file: string): string {
-  const plain = file.replace(/\.\w+$/, "").normalize("NFD").replace(/\p{M}/gu, "").toLowerCase();
-  return plain.replace(/\W+/g, "_").replace(/^_+|_+$/g, "").replace(/^(?=\d)/, "upload_") || "upload";
-}

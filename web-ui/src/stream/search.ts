@@ -71,23 +71,25 @@ function wordsSql(tokens: Token[]): string {
   let at = 0;
   const isOver = (i = at) => i >= tokens.length || isSign(tokens[i], ")");
   const takes = (operator: string) => isSign(tokens[at], operator) && !tokens[at]!.field && !isOver(at + 1) && ++at > 0;
-  const one = (field: Field | undefined): string => {
+  // `outer` is the parenthesis whose column and comparison apply inside it, as in `status:>=(500)`.
+  const one = (outer: Token | undefined): string => {
     // An event without the column must count as not matching, so that NOT keeps it.
-    if (takes("NOT")) return `NOT coalesce(${one(field)}, FALSE)`;
+    if (takes("NOT")) return `NOT coalesce(${one(outer)}, FALSE)`;
     const token = tokens[at++]!;
-    if (!isSign(token, "(") || isOver()) return termSql(token, token.field ?? field, token.op ?? ":");
-    const group = any(token.field ?? field);
+    const named = token.field ? token : outer;
+    if (!isSign(token, "(") || isOver()) return termSql(token, named?.field, named?.op ?? ":");
+    const group = any(named);
     at++;
     return `(${group})`;
   };
-  const all = (field: Field | undefined) => {
-    const parts = [one(field)];
-    while (takes("AND") || !(isOver() || (isSign(tokens[at], "OR") && !isOver(at + 1)))) parts.push(one(field));
+  const all = (outer: Token | undefined) => {
+    const parts = [one(outer)];
+    while (takes("AND") || !(isOver() || (isSign(tokens[at], "OR") && !isOver(at + 1)))) parts.push(one(outer));
     return parts.join(" AND ");
   };
-  const any = (field: Field | undefined): string => {
-    const parts = [all(field)];
-    while (takes("OR")) parts.push(all(field));
+  const any = (outer: Token | undefined): string => {
+    const parts = [all(outer)];
+    while (takes("OR")) parts.push(all(outer));
     return parts.join(" OR ");
   };
   return any(undefined);

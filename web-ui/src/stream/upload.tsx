@@ -11,8 +11,8 @@ import { Status, Wide } from "../ui/values.tsx";
 import type { StreamInfo } from "./about.tsx";
 import { retentions } from "./alter.tsx";
 import { ColumnFields, columnsSql, nameNow, typeNow } from "./columns-form.tsx";
-import type { Candidate, Proposal } from "./columns.ts";
-import { mediaType, proposalFor, sentenceOf, sourceOf, streamNameOf } from "./file.ts";
+import { type Candidate, type Proposal, streamNameOf } from "./columns.ts";
+import { mediaType, proposalFor, sentenceOf, sourceOf } from "./file.ts";
 
 interface Outcome {
   accepted: number;
