@@ -80,7 +80,8 @@ def test_an_entry_of_60_mib_that_does_not_compress_well():
         with Server(env=vault.env) as server:
             server.sql("CREATE STREAM s (text TEXT)")
             vault.wait_for(server)
-            assert server.post("s", "".join(f'{{"text":"{os.urandom(250_000).hex()}"}}\n' for _ in range(120)))[0] == 200
+            events = "".join(f'{{"text":"{os.urandom(250_000).hex()}"}}\n' for _ in range(120))
+            assert server.post("s", events)[0] == 200
             vault.wait_for(server)
         assert vault.restored("SELECT sum(length(text)) FROM s") == [[60_000_000]]
 

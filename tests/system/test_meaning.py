@@ -205,7 +205,8 @@ def test_json_is_compared_by_value():
             "CREATE MATERIALIZED VIEW distinct_t AS SELECT DISTINCT v FROM t",
             "CREATE MATERIALIZED VIEW joined AS SELECT t.id, g.n FROM t JOIN groups g ON g.v = t.v",
             f"CREATE STREAM filtered AS SELECT id FROM s WHERE v = {wanted}",
-            "CREATE STREAM numbered AS SELECT id, row_number() OVER (PARTITION BY v ORDER BY ts) AS n FROM s LATENESS 0",
+            "CREATE STREAM numbered AS SELECT id, row_number() OVER (PARTITION BY v ORDER BY ts) AS n FROM s "
+            "LATENESS 0",
             "CREATE STREAM looked_up AS SELECT r.id, g.n FROM r JOIN groups g ON g.v = r.v",
             "CREATE STREAM pairs AS SELECT s.id FROM s JOIN r ON s.v = r.v AND r.ts BETWEEN s.ts AND s.ts + 1h "
             "LATENESS 1h")
@@ -306,7 +307,8 @@ def test_csv_keeps_json_strings_and_the_digits_of_amounts():
 def test_flush_ends_the_wait_of_all_events_in_over():
     query = "SELECT x, lag(x) OVER (ORDER BY ts) AS before FROM s"
     with Server() as server:
-        run(server, "CREATE STREAM s (x INTEGER, ts TIMESTAMP, EVENT TIME ts)", f"CREATE STREAM d AS {query} LATENESS 0",
+        run(server, "CREATE STREAM s (x INTEGER, ts TIMESTAMP, EVENT TIME ts)",
+            f"CREATE STREAM d AS {query} LATENESS 0",
             f"CREATE STREAM patient AS {query} LATENESS 1h", f"CREATE STREAM old AS {query} LATENESS 0 SEMANTICS 4",
             "INSERT INTO s VALUES (1, '2026-01-01T10:00:00Z'), (2, '2026-01-01T10:00:01Z')",
             "FLUSH d", "FLUSH patient", "FLUSH old")
@@ -323,7 +325,8 @@ def test_forms_of_other_dialects_are_answered():
         run(server, "CREATE TABLE t (id INTEGER, g TEXT, h TEXT, PRIMARY KEY (id))",
             "INSERT INTO t VALUES (1, 'b', 'x'), (2, 'a', 'x'), (3, 'b', 'y')",
             "CREATE VIEW both_ends AS (SELECT id FROM t ORDER BY id LIMIT 1) UNION (SELECT max(id) FROM t)",
-            "CREATE MATERIALIZED VIEW gs AS SELECT string_agg(DISTINCT g, '+') AS gs, array_agg(DISTINCT h) AS hs FROM t")
+            "CREATE MATERIALIZED VIEW gs AS SELECT string_agg(DISTINCT g, '+') AS gs, "
+            "array_agg(DISTINCT h) AS hs FROM t")
         check(server, [
             ("SELECT b, u.a FROM (SELECT id, g FROM t) AS u (a, b) WHERE a = 2", ["a|2"]),
             ("SELECT a, h FROM t u(a) WHERE a = 3", ["3|y"]),

@@ -906,8 +906,8 @@ class Binder {
         group_by_value(typed_, key);
         if (term.kind != Kind::column || term.path.size() != 1) return;
         const std::string& name = term.path[0].text;
-        const auto is_other = [&name](const syntax::Item& item) {
-            return item.alias && same_word(*item.alias, name) && item.value->bare().kind != Kind::column;
+        const auto is_other = [&name](const syntax::Item& other) {
+            return other.alias && same_word(*other.alias, name) && other.value->bare().kind != Kind::column;
         };
         const auto has_it = [&name](const Source& source) { return source.find(name) != nullptr; };
         if (std::ranges::any_of(one.items, is_other) && std::ranges::any_of(scope.sources, has_it))
