@@ -199,6 +199,54 @@ def test_postgres_changes_held_rows_have_a_limit() -> None:
         assert numbers(server) == [1] * 21
 
 
+def test_postgres_changes_a_long_insert_is_stored_as_a_whole() -> None:
+    """pandas and ORMs send a thousand rows in one statement."""
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE STREAM s (n INTEGER, t TEXT) ON ERROR REJECT")
+        text = "), (" + "x" * 1000
+        insert = "INSERT INTO s (n, t) VALUES " + ", ".join(f"({n}, '{text}')" for n in range(250))
+        for last, want in ("('bad', '')", "22P02"), ("(1, 2 3)", "42601"), (f"(1, '{text * 100}')", "54000"):
+            assert state(session, f"{insert}, {last}") == want
+        session.execute(f"BEGIN; {insert}; ROLLBACK")
+        assert numbers(server) == []
+        assert session.execute(insert + " RETURNING n").fetchall() == [(n,) for n in range(250)]
+        marks = "INSERT INTO s VALUES " + ", ".join(["(%s, %s)"] * 250)
+        with session.transaction():
+            assert session.execute(marks, [one for n in range(250, 500) for one in (n, text)]).rowcount == 250
+        assert numbers(server) == list(range(500)) and server.sql("SELECT DISTINCT t FROM s") == [[text]]
+        rows = ", ".join(f"(${n}, '{text}')" for n in range(1, 151))
+        session.pgconn.prepare(b"", f"INSERT INTO s VALUES {rows}".encode())
+        described = session.pgconn.describe_prepared(b"")
+        assert [described.param_type(i) for i in range(150)] == [20] * 150
+
+
+def test_postgres_changes_insert_stores_what_postgresql_would() -> None:
+    with PostgresServer() as server, connect(server.postgres, options="-c TimeZone=Europe/Berlin") as session:
+        session.execute("CREATE STREAM s (n INTEGER, at TIMESTAMP(6), t TEXT)")
+        session.execute("INSERT INTO s VALUES (1, '2024-10-27 02:30', %s)", [True])
+        assert session.execute("SELECT t FROM s WHERE at = '2024-10-27 02:30'").fetchall() == [("true",)]
+        exact = datetime.datetime(2024, 7, 1, 3, 0, 0, 123456, datetime.timezone.utc)
+        session.execute("INSERT INTO s (n, at) SELECT * FROM unnest(%s::bigint[], %s::timestamptz[])", [[2], [exact]])
+        assert session.execute("SELECT at FROM s WHERE n = 2").fetchall() == [(exact,)]
+        assert session.execute("SELECT (DATE '2024-02-01' + INTERVAL '1 month - 1 day')::date").fetchall() == [
+            (datetime.date(2024, 2, 29),)]
+
+
+def test_postgres_changes_a_view_may_read_from_the_schema_public() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        for n, name in enumerate(("t", "u", '"public.u"'), 1):
+            server.sql(f"CREATE STREAM {name} (n INTEGER)")
+            server.sql(f"INSERT INTO {name} VALUES ({n})")
+        session.execute("CREATE VIEW y AS SELECT * FROM public.t")
+        session.execute("CREATE MATERIALIZED VIEW m AS SELECT count(*) AS c FROM public.t")
+        assert session.execute("TABLE y").fetchall() == [(1,)]
+        session.execute("""DROP VIEW y; CREATE VIEW y AS SELECT public.t.n, 'FROM public.t' AS said, x.n AS other
+                           FROM public.u x, "public"."t" WHERE t.n IN (SELECT n FROM public.t)""")
+        assert session.execute("TABLE y").fetchall() == [(1, "FROM public.t", 3)]
+        for query in "SELECT * FROM public.absent", "WITH t AS (SELECT 5) SELECT * FROM public.t":
+            assert "public." in failure(session, "CREATE VIEW z AS " + query)
+
+
 def test_postgres_changes_a_script_is_checked_before_it_drops() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         for name in "orders", "s":

@@ -143,10 +143,10 @@ def test_postgres_tools_see_the_members_of_an_undeclared_stream() -> None:
         first = dict(zip((one.name for one in found.description), found.fetchone()))
         assert first == {"event_id": "a", "event_type": None, "event_time": None, "key": None, "total": 12,
                          "paid": True, "mixed": "true", "Total_2": "t", "tags": [1], "user_a.b": "x",
-                         "user_id": 9007199254740993, "user_id_2": "u", 'it\'s "q"': 1}, first
+                         "user_id_2": 9007199254740993, "user_id": "u", 'it\'s "q"': 1}, first
         assert rows(session, "SELECT sum(total) FROM flat WHERE paid IS NOT false") == [(12.5,)]
         assert rows(session, "SELECT data_type FROM information_schema.columns WHERE table_name = 'flat' "
-                             "AND column_name IN ('paid', 'total', 'user_id') ORDER BY column_name") == [
+                             "AND column_name IN ('paid', 'total', 'user_id_2') ORDER BY column_name") == [
             ("boolean",), ("double precision",), ("numeric",)]
         server.post("carts", '{"event_id": "c", "coupon": "A"}')
         wait_for(lambda: server.sql("SELECT 1 FROM sys.fields WHERE field = '$.coupon'"), "the new member")

@@ -72,8 +72,13 @@ std::string interval_in_words(std::string_view text) {
     constexpr std::string_view letters = "ymwdhms";
     constexpr std::string_view units[] = {"year", "month", "week", "day", "hour", "minute", "second"};
     constexpr std::size_t first_of_time = 4;
-    if (text.empty() || lower_letter(text[0]) != 'p') return std::string(text);
     std::string words;
+    if (text.empty() || lower_letter(text[0]) != 'p') {
+        // A sign may stand apart from its number, as in '1 month - 1 day'.
+        for (const char c : text)
+            if (c != ' ' || !(words.ends_with('-') || words.ends_with('+'))) words += c;
+        return words;
+    }
     std::size_t next = 0;  // the units come in their order
     for (const char c : lower_ascii(text.substr(1))) {
         const std::size_t unit = letters.find(c, next);

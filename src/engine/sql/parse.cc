@@ -174,9 +174,10 @@ Result<Insert> parse_insert(Cursor& cursor) {
         depth += token.is("(") ? 1 : token.is(")") ? -1 : 0;
         if (depth < 0) return cursor.error(token, "')' without '('");
         if (depth > 0) continue;
-        if (cursor.sees({"ON", "CONFLICT"}) || token.is_word("RETURNING"))
+        if (token.is_word("RETURNING")) return cursor.unsupported("INSERT has RETURNING only on the PostgreSQL port");
+        if (cursor.sees({"ON", "CONFLICT"}))
             return cursor.unsupported(
-                "INSERT has no ON CONFLICT and no RETURNING: it replaces a table's row of the same key, and a stream's "
+                "INSERT has no ON CONFLICT: it replaces a table's row of the same key, and a stream's "
                 "DEDUP KEY drops repeats");
         is_copy = is_copy && !token.is_one_of(clauses);
     }

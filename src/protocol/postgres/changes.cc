@@ -7,6 +7,7 @@
 #include "statement/packed_values.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace weir::postgres {
@@ -32,6 +33,30 @@ std::string listed_changes(const std::vector<std::pair<std::string, std::int64_t
     for (const auto& [what, rows] : changes)
         append_all(list, list.empty() ? "" : ", ", what, rows > 0 ? " (" + people_count_of(rows, "row") + ")" : "");
     return list;
+}
+
+Problem too_many_values() {
+    return {"54000", concat("the rows of this INSERT have more than ", people_bytes(HeldRows::bytes_max),
+                            "; send fewer at once")};
+}
+
+// Runs the further parts of a long INSERT, and adds their results to those of the first.
+Checked<> run_parts(Engine& engine, const Job& job, const Command& command, OwnStatement own,
+                    const std::vector<std::string>& parts, Answer& answer) {
+    HeldRows& all = *own.held;
+    for (const std::string& part : parts) {
+        HeldRows rows;
+        own.text = part;
+        own.held = &rows;
+        Answer more = TRY(engine.run_own(job, command, own));
+        answer.changed += more.changed;
+        std::ranges::move(more.warnings, std::back_inserter(answer.warnings));
+        all.lines += rows.lines;
+        all.returned += rows.returned;
+        all.count += rows.count;
+        if (std::max(all.lines.size(), all.returned.size()) > HeldRows::bytes_max) return too_many_values();
+    }
+    return {};
 }
 
 }  // namespace
@@ -63,21 +88,62 @@ Checked<std::vector<pgsql::Column>> Session::columns_of_items(const Command& com
 
 // If the translation keeps its error, the statement is as the client wrote it, and runs with our meaning.
 Checked<pgsql::Translation> Session::translate_change(const Prepared& prepared,
-                                                      std::span<const pgsql::Parameter> parameters) {
+                                                      std::span<const pgsql::Parameter> parameters,
+                                                      std::vector<std::string>& further) {
     const Command& command = prepared.command;
     pgsql::Translation translation;
-    if (command.is_translated) {
+    std::string text = command.text;
+    if (command.tag.starts_with("CREATE")) {
+        const Job job = TRY(begin_job());
+        text = engine_->own_text(job, command);
+    } else if (command.is_translated) {
         const Job job = TRY(begin_job());
         translation = TRY(engine_->translate(job, command, dialect_session(), parameters));
         if (!translation.error) return translation;
+        if (translation.error->state == "54000" && command.has_only_values())
+            if (auto first = TRY(translate_in_parts(command, parameters, further))) return std::move(*first);
         TRY(located(check_ours_instead(command.text, *translation.error), command.text, prepared.text_character));
         translation.notices.push_back(
             concat("this statement has Weirhouse's meaning, in which LIKE ignores case and a condition's times are in "
                    "UTC, because it has none in PostgreSQL: ",
                    translation.error->message));
     }
-    translation.sql = TRY(with_literals(command.text, parameters));
+    translation.sql = TRY(with_literals(text, parameters));
     return translation;
+}
+
+Checked<std::optional<pgsql::Translation>> Session::translate_in_parts(Command command,
+                                                                       std::span<const pgsql::Parameter> parameters,
+                                                                       std::vector<std::string>& further) {
+    std::optional<pgsql::Translation> first;
+    std::vector<std::string> waiting;  // the last one is next
+    std::size_t bytes = 0;
+    const auto divide = [&] {
+        std::vector<std::string> halves = halves_of_insert(command.text);
+        std::move(halves.rbegin(), halves.rend(), std::back_inserter(waiting));
+        return !halves.empty();
+    };
+    for (divide(); !waiting.empty();) {
+        command.text = std::move(waiting.back());
+        waiting.pop_back();
+        const Job job = TRY(begin_job());
+        pgsql::Translation part = TRY(engine_->translate(job, command, dialect_session(), parameters));
+        if (part.error && part.error->state == "54000" && divide()) continue;
+        if (part.error) return Problem{part.error->state, part.error->message};
+        bytes += part.sql.size();
+        if (bytes > HeldRows::bytes_max) return too_many_values();
+        if (!first) {
+            first = std::move(part);
+            continue;
+        }
+        // A parameter is text in the parts that do not use it.
+        std::vector<pgsql::Type>& types = first->parameters;
+        types.resize(std::max(types.size(), part.parameters.size()), pgsql::Type::text);
+        for (std::size_t i = 0; i < part.parameters.size(); ++i)
+            if (types[i] == pgsql::Type::text) types[i] = part.parameters[i];
+        further.push_back(std::move(part.sql));
+    }
+    return first;
 }
 
 Checked<> Session::describe_parameters(Prepared& prepared) {
@@ -90,8 +156,9 @@ Checked<> Session::describe_parameters(Prepared& prepared) {
         parameters.push_back({type});
     }
     std::vector<pgsql::Type> learned;
+    std::vector<std::string> further;
     if (std::ranges::count(prepared.is_open, true) > 0 && variables_.value("weir.text_parameters") == "off")
-        learned = TRY(translate_change(prepared, parameters)).parameters;
+        learned = TRY(translate_change(prepared, parameters, further)).parameters;
     for (std::size_t i = 0; i < types.size(); ++i)
         if (prepared.is_open[i]) types[i] = i < learned.size() ? learned[i] : pgsql::Type::text;
     return {};
@@ -114,7 +181,7 @@ Checked<> Session::check_may_change(const Command& command) const {
 Checked<> Session::run_own(Portal& portal, std::string& tag) {
     const Command& command = portal.prepared->command;
     TRY(check_may_change(command));
-    const bool is_quick = tag == "SHOW" || tag == "CANCEL" || (command.has_values && !command.has_subquery);
+    const bool is_quick = tag == "SHOW" || tag == "CANCEL" || command.has_only_values();
     const Job job = TRY(begin_job(!is_quick));
     Engine& engine = *std::exchange(engine_, nullptr);
     for (const std::string& notice : portal.translation.notices)
@@ -127,8 +194,10 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
                            .time_zone = zone == "UTC" ? "" : zone,
                            .held = command.has_values ? &rows : nullptr,
                            .returning = portal.returning,
-                           .must_hold = command.is_returning() || (command.has_values && !savepoints_.empty())};
+                           .must_hold = command.is_returning() || (command.has_values && !savepoints_.empty()) ||
+                                        !portal.further_parts.empty()};
     Answer answer = TRY(located(engine.run_own(job, command, own), own.text, portal.prepared->text_character));
+    if (!portal.further_parts.empty()) TRY(run_parts(engine, job, command, own, portal.further_parts, answer));
     began_us_.reset();
     const bool has_changed =
         command.kind == Command::Kind::own_change && tag != "CANCEL" && tag != "EXPLAIN" && rows.count == 0;

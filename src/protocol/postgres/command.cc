@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <set>
 
 namespace weir::postgres {
 namespace {
@@ -556,6 +557,64 @@ bool is_blank(std::string_view script) {
 
 Checked<Command> parse_command(std::string_view statement) {
     return CommandParser(statement).parse();
+}
+
+std::vector<std::string> halves_of_insert(std::string_view statement) {
+    Words in(statement);
+    const auto skip_group = [&in] {  // or one token, if it is no parenthesis
+        int depth = 0;
+        do {
+            depth += in.is("(") ? 1 : in.is(")") ? -1 : 0;
+            in.next();
+        } while (depth > 0 && !in.at_end());
+    };
+    while (!in.at_end() && !in.take("values"))
+        skip_group();
+    std::vector<std::size_t> begins, ends;
+    do {
+        if (!in.is("(")) return {};
+        begins.push_back(in.position());
+        skip_group();
+        ends.push_back(in.position());
+    } while (in.take(","));
+    if (!in.at_end() || begins.size() < 2) return {};
+    const std::size_t middle = begins.size() / 2;
+    return {std::string(statement.substr(0, ends[middle - 1])),
+            concat(statement.substr(0, begins[0]), statement.substr(begins[middle]))};
+}
+
+std::string without_public(std::string statement, const std::function<bool(const std::string&)>& is_ours) {
+    const Result<std::vector<sql::Token>> read = sql::tokenize(statement);
+    if (!read) return statement;
+    const std::vector<sql::Token>& tokens = read.value();
+    std::vector<std::size_t> schemas;        // the tokens `public` before a dot and a name
+    std::set<std::string> tables, shadowed;  // in lower case. The latter may be names of a WITH
+    std::vector<bool> is_in_from = {false};  // for each open parenthesis
+    for (std::size_t at = 1; at + 2 < tokens.size(); ++at) {
+        const sql::Token &before = tokens[at - 1], &token = tokens[at], &after = tokens[at + 1];
+        if (token.is("(")) is_in_from.push_back(false);
+        if (token.is(")") && is_in_from.size() > 1) is_in_from.pop_back();
+        if (token.is_word("FROM") && !before.is_word("DISTINCT")) is_in_from.back() = true;
+        if (token.is_one_of({"SELECT", "WHERE", "GROUP", "WINDOW", "ORDER"})) is_in_from.back() = false;
+        if (!token.is_name()) continue;
+        const std::string name = lower_ascii(sql::token_value(token));
+        if ((before.is_one_of({"WITH", "RECURSIVE"}) || before.is(",")) &&
+            (after.is("(") || (after.is_word("AS") && !tokens[at + 2].is_name()) ||
+             tokens[at + 2].is_one_of({"NOT", "MATERIALIZED"})))
+            shadowed.insert(name);
+        if (name != "public" || before.is(".") || !after.is(".") || !tokens[at + 2].is_name()) continue;
+        schemas.push_back(at);
+        if (before.is_word("OF") || (is_in_from.back() && (before.is_one_of({"FROM", "JOIN"}) || before.is(","))))
+            tables.insert(lower_ascii(sql::token_value(tokens[at + 2])));
+    }
+    std::erase_if(tables, [&](const std::string& table) { return shadowed.contains(table) || !is_ours(table); });
+    std::string blanked = statement;
+    for (const std::size_t at : schemas) {
+        const std::size_t size = tokens[at + 1].end() - tokens[at].position;
+        if (tables.contains(lower_ascii(sql::token_value(tokens[at + 2]))))
+            blanked.replace(tokens[at].position, size, size, ' ');
+    }
+    return blanked;
 }
 
 std::size_t count_parameters(std::string_view statement) {

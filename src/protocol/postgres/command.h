@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -76,6 +77,7 @@ struct Command {
 
     bool is_insert() const { return tag.starts_with("INSERT"); }
     bool is_returning() const { return is_insert() && !items.empty(); }
+    bool has_only_values() const { return has_values && !has_subquery; }
     bool has_query() const { return kind == Kind::query || kind == Kind::copy || kind == Kind::declare; }
 };
 
@@ -83,6 +85,11 @@ struct Command {
 std::size_t statement_size(std::string_view script);
 bool is_blank(std::string_view script);  // it has only white space, comments and semicolons
 Checked<Command> parse_command(std::string_view statement);
+// Returns two INSERTs that have the rows of this INSERT ... VALUES between them. None: it has only one row, or a clause
+// after its rows.
+std::vector<std::string> halves_of_insert(std::string_view statement);
+// Puts blanks in the place of `public.` before each table of a query with our meaning for which `is_ours` says true.
+std::string without_public(std::string statement, const std::function<bool(const std::string&)>& is_ours);
 
 // A statement that is not translated takes $1, $2 ... as literals, so that it can pass to other nodes as text.
 std::size_t count_parameters(std::string_view statement);

@@ -270,6 +270,14 @@ Checked<pgsql::Relation> Engine::relation(const Job& job, std::string_view name)
     return described;
 }
 
+std::string Engine::own_text(const Job& job, const Command& command) {
+    const bool defines_query = command.tag == "CREATE VIEW" || (command.tag.starts_with("CREATE") &&
+                                                                command.tag != "CREATE SOURCE" && command.has_subquery);
+    if (!defines_query) return command.text;
+    return without_public(
+        command.text, [&](const std::string& name) { return relation(job, name) && !relation(job, "public." + name); });
+}
+
 Checked<std::int64_t> Engine::count_rows(const Job& job, std::string query) {
     JobSink sink(job, [](const JobSink::Row&) { return Checked<>(); });
     TRY(look_up(context_, job, std::move(query), sink));

@@ -67,6 +67,9 @@ class Engine {
     Checked<pgsql::Translation> translate(const Job& job, const Command& command, pgsql::Session session,
                                           std::span<const pgsql::Parameter> parameters,
                                           const std::function<bool(std::string_view)>& is_hidden = {});
+    // Returns the text of one of our own statements. In the query of a CREATE, public.t becomes t, unless a relation
+    // has the former name.
+    std::string own_text(const Job& job, const Command& command);
     // A quick engine gives up after a second, with an empty problem.
     Checked<Answer> run_query(const Job& job, const std::string& text, const pgsql::Translation& translation);
     Checked<Answer> run_own(const Job& job, const Command& command, const OwnStatement& own);

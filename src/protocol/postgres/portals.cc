@@ -80,13 +80,13 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
     show_activity(&command);
     pgsql::Translation translation;
     std::optional<Columns> columns = prepared->columns;
-    std::vector<std::string> returning;
+    std::vector<std::string> returning, further_parts;
     if (command.has_query()) {
         translation = TRY(translate(*prepared, parameters));
         if (columns && !have_same_types(*columns, translation.columns)) return changed_columns();
         if (command.kind == Verb::query) columns = translation.columns;
     } else if (command.kind == Verb::own_change) {
-        translation = TRY(translate_change(*prepared, parameters));
+        translation = TRY(translate_change(*prepared, parameters, further_parts));
         if (command.is_returning()) {
             Columns now = TRY(columns_of_items(command, returning));
             if (columns && !have_same_types(*columns, now)) return changed_columns();
@@ -97,10 +97,14 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
     }
     if (translation.parameters.size() > parameters.size())
         return Problem{"42P02", concat("there is no parameter $", translation.parameters.size())};
-    Share share = TRY(reserve(sizeof(Portal) + translation.sql.size() + (columns ? columns->size() * 160 : 0)));
+    std::size_t sql_bytes = translation.sql.size();
+    for (const std::string& part : further_parts)
+        sql_bytes += part.size();
+    Share share = TRY(reserve(sizeof(Portal) + sql_bytes + (columns ? columns->size() * 160 : 0)));
     return std::make_shared<Portal>(Portal{.prepared = prepared,
                                            .share = std::move(share),
                                            .translation = std::move(translation),
+                                           .further_parts = std::move(further_parts),
                                            .columns = std::move(columns),
                                            .returning = std::move(returning),
                                            .number = ++last_number_});
@@ -126,7 +130,7 @@ Checked<> Session::execute(const std::shared_ptr<Portal>& portal, std::int64_t r
         return {};
     }
     if (!portal->has_run) {
-        const bool keeps_held = (command.has_values && !command.has_subquery) || command.kind == Verb::rollback;
+        const bool keeps_held = command.has_only_values() || command.kind == Verb::rollback;
         if (savepoints_.empty() && !keeps_held) TRY(store_held());
         TRY(run(*portal, tag));
         portal->has_run = true;

@@ -1,6 +1,7 @@
 #include "postgres/script.h"
 
 #include "base/ascii.h"
+#include "base/limits.h"
 #include "sql/rewrite.h"
 #include "sql/script.h"
 #include "sql/tokens.h"
@@ -28,6 +29,13 @@ Checked<> in_script(Checked<> checked, const Command& command, const ScriptCurso
 }
 
 Checked<> check_command(const Command& command) {
+    if (command.has_only_values() && command.text.size() > limits::sql_bytes_max) {
+        const std::vector<std::string> halves = halves_of_insert(command.text);
+        for (const std::string& half : halves)
+            if (Checked<> checked = check_command(TRY(parse_command(half))); !checked)
+                return Problem{checked.error().state, checked.error().message};
+        if (!halves.empty()) return {};
+    }
     const std::optional<Problem> problem = command.has_query() || command.is_translated
                                                ? pgsql::syntax_error(command.text, command.is_translated)
                                                : std::nullopt;
@@ -53,7 +61,7 @@ class NameCheck {
 
     Checked<> check(const Command& command) {
         if (command.kind == Command::Kind::copy_in) return only_of_names(require(command.table));
-        std::string text = command.text;
+        std::string text = engine_.own_text(job_, command);
         if (command.has_query() || command.is_translated) {
             bool reads_changed = false;
             auto translated = engine_.translate(job_, command, session_, {}, [&](std::string_view name) {

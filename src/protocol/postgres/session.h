@@ -88,6 +88,7 @@ class Session {
         std::shared_ptr<const Prepared> prepared;
         Share share;
         pgsql::Translation translation = {};
+        std::vector<std::string> further_parts = {};  // of a long INSERT, after the one in `translation`
         std::optional<std::vector<pgsql::Column>> columns = std::nullopt;
         std::vector<std::string> returning = {};  // the stream's names of those columns
         std::vector<bool> binary = {};
@@ -164,8 +165,13 @@ class Session {
     void end_transaction();
 
     // changes.cc
-    Checked<pgsql::Translation> translate_change(const Prepared& prepared,
-                                                 std::span<const pgsql::Parameter> parameters);
+    // An INSERT ... VALUES that is too long for one statement becomes several, and all but the first go to `further`.
+    Checked<pgsql::Translation> translate_change(const Prepared& prepared, std::span<const pgsql::Parameter> parameters,
+                                                 std::vector<std::string>& further);
+    // Nothing: the INSERT cannot be divided.
+    Checked<std::optional<pgsql::Translation>> translate_in_parts(Command command,
+                                                                  std::span<const pgsql::Parameter> parameters,
+                                                                  std::vector<std::string>& further);
     Checked<> describe_parameters(Prepared& prepared);
     Checked<> check_may_change(const Command& command) const;
     Checked<> run_own(Portal& portal, std::string& tag);

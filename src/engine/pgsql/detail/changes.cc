@@ -183,6 +183,7 @@ std::string Translator::insertion(const Change& change) {
 }
 
 std::string Translator::assigned(const Value& value, Type to) {
+    if (value.type == Type::boolean && category_of(to) == 'S') return as_text(value).sql;
     if (value.constant) return assigned_constant(value, to);
     if (value.type == Type::unknown) return convert(value, to).sql;  // a parameter learns its type
     if (value.type == Type::span) return convert(value, to == Type::interval ? to : Type::text).sql;

@@ -23,10 +23,15 @@ struct SampledField {
     bool is_only(const char* type) const { return types.size() == 1 && types.contains(type); }
 };
 
-// Returns the names of a path's steps with _ between them.
-std::string column_name_of(std::string_view path) {
+struct ColumnName {
+    std::string text;  // the names of a path's steps with _ between them
+    bool is_nested = false;
+};
+
+ColumnName column_name_of(std::string_view path) {
     std::string name;
-    for (path.remove_prefix(1); !path.empty();) {
+    int steps = 0;
+    for (path.remove_prefix(1); !path.empty(); ++steps) {
         path.remove_prefix(1);
         std::size_t size = std::min(path.find('.'), path.size());
         if (path.starts_with('"'))
@@ -38,7 +43,7 @@ std::string column_name_of(std::string_view path) {
         path.remove_prefix(step.size());
     }
     std::ranges::replace(name, '\0', '_');  // no statement can have a zero byte
-    return name.empty() ? "_" : name;
+    return {name.empty() ? "_" : name, steps > 1};
 }
 
 std::string quoted_path(const SampledField& field) {
@@ -141,6 +146,9 @@ Outcome create_field_view(const Run& run, sql::CreatePlainView create) {
         return columns.contains(field.path) &&
                (same < 0 || here->schema.columns[static_cast<std::size_t>(same)].path_text == field.path);
     };
+    std::set<std::string> outermost;  // $.user.id must not take the name of the member user_id
+    for (const SampledField& field : fields)
+        if (const ColumnName own = column_name_of(field.path); !own.is_nested) outermost.insert(lower_ascii(own.text));
     std::size_t left_out = 0;
     for (const SampledField& field : fields) {
         if (has_column(field)) continue;
@@ -148,10 +156,13 @@ Outcome create_field_view(const Run& run, sql::CreatePlainView create) {
             ++left_out;
             continue;
         }
-        const std::string plain = column_name_of(field.path);
-        std::string name = plain;
-        for (int number = 2; !taken.insert(lower_ascii(name)).second; ++number)
-            name = concat(plain, '_', number);
+        const ColumnName plain = column_name_of(field.path);
+        std::string name = plain.text;
+        const auto is_of_another = [&] {
+            return (plain.is_nested || name != plain.text) && outermost.contains(lower_ascii(name));
+        };
+        for (int number = 2; is_of_another() || !taken.insert(lower_ascii(name)).second; ++number)
+            name = concat(plain.text, '_', number);
         append_all(list, expression_of(field), " AS ", sql::quoted_name(name), ", ");
     }
     create.query = concat("SELECT ", list.substr(0, list.size() - 2), " FROM ", sql::quoted_name(stream));

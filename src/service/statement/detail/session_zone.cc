@@ -1,5 +1,6 @@
 #include "statement/detail/session_zone.h"
 
+#include "record/calendar_interval.h"
 #include "record/time.h"
 
 namespace weir::statement {
@@ -17,7 +18,9 @@ Result<SessionZone> SessionZone::of(const std::string& name) {
 std::optional<std::string> SessionZone::with_offset(std::string_view text) const {
     const std::optional<std::int64_t> wall_ms = record::parse_time(text);
     if (!wall_ms || never_utc_->read(text) == wall_ms) return std::nullopt;
-    std::string written = record::format_rfc3339(clock_ ? clock_->to_utc(*wall_ms) : *wall_ms - offset_ms_);
+    // Of an hour that the clock shows twice, PostgreSQL means the second.
+    std::string written =
+        record::format_rfc3339(clock_ ? record::last_time_showing(*clock_, *wall_ms) : *wall_ms - offset_ms_);
     // A TIMESTAMP(6) reads the microseconds too.
     const std::size_t point = text.find('.', text.rfind(':'));
     const std::string_view rest = point == std::string_view::npos ? std::string_view() : text.substr(point + 1);
