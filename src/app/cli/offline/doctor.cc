@@ -52,7 +52,7 @@ std::vector<std::string> inexact_keys(const std::string& statement) {
 
 constexpr std::uint64_t pages_at_once = 256;
 
-constexpr const char* restore = apply::lost_part_advice;
+constexpr const char* restore_advice = apply::lost_part_advice;
 // Starts the detail of a not_found error which means that a check has nothing to look at.
 constexpr std::string_view skip_mark = "nothing: ";
 
@@ -444,10 +444,10 @@ std::vector<DoctorCheck> Doctor::examine() {
     const Result<bool> has_copy = disk_.exists(data_dir_ + "/wal/identity");
     const char* const from_copy =
         "restore it by starting the server, which takes it from wal/identity if that is intact";
-    note("identity", has_copy && has_copy.value() ? from_copy : restore, check_identity());
+    note("identity", has_copy && has_copy.value() ? from_copy : restore_advice, check_identity());
     shard_ = server::shard_of_directory(disk_, data_dir_);
     parts_.dir = shard_dir_ = data_dir_ + '/' + shard_folder();
-    note("write-ahead log", restore, check_wal());
+    note("write-ahead log", restore_advice, check_wal());
     // No fault for sure: a first start that ended early leaves the same.
     if (const Result<bool> is_bare = server::has_only_identity(disk_, data_dir_); is_bare && is_bare.value()) {
         checks_.back().advice =
@@ -480,13 +480,13 @@ std::vector<DoctorCheck> Doctor::examine() {
                            path + ": both copies of its header are damaged, but the file is no longer needed",
                            "nothing is lost: the next start removes the file"});
     }
-    note("checkpoint", restore, in_file(shard_dir_ + "/state/data.mdb", check_checkpoint()));
+    note("checkpoint", restore_advice, in_file(shard_dir_ + "/state/data.mdb", check_checkpoint()));
     for (const auto& [id, stream] : records_.streams) {
         const std::string name = printable(stream.name);
-        note("segments of " + name, restore, check_segments(id, stream));
+        note("segments of " + name, restore_advice, check_segments(id, stream));
         note("indexes of " + name, "remove that file before the next start: reads work without it, but are slower",
              check_indexes(id, stream));
-        note("journal of " + name, restore, check_journal(id, stream));
+        note("journal of " + name, restore_advice, check_journal(id, stream));
         // Whether the server can rebuild ids also depends on WITHIN and on when it starts (apply/repair.cc).
         const bool cut_by_max = stream.cut_by_max_ms != INT64_MIN;
         note("dedup runs of " + name,
@@ -506,8 +506,8 @@ std::vector<DoctorCheck> Doctor::examine() {
                  "create a new stream or table with the same columns, which are exact there, and copy the rows "
                  "with INSERT; a stream can then take the old name with SWAP"});
     }
-    note("database", restore, check_database());
-    note("parts", restore, check_parts());
+    note("database", restore_advice, check_database());
+    note("parts", restore_advice, check_parts());
     note("SQLite", apply::other_engine_advice, check_engine());
     note("tables",
          "if a view is affected, DROP and CREATE it to rebuild it from the log; for a stream, restore the data "

@@ -34,8 +34,8 @@ Result<std::string> ask_own_shard(const ArchiveParts& parts, const ArchiveProces
 
 Status upload_copy(const ArchiveParts& parts, archive::BaseHead head, ArchiveProcess& process,
                    const std::string& name) {
-    using Kind = shard::CopyRequest::Kind;
-    const std::string opened = TRY(ask_own_shard(parts, process, {Kind::open, name, parts.shard.committed()}));
+    using Step = shard::CopyRequest::Kind;
+    const std::string opened = TRY(ask_own_shard(parts, process, {Step::open, name, parts.shard.committed()}));
     archive::Base base{std::move(head), TRY(shard::CopyManifest::decode(opened))};
     base.manifest.shard = parts.shard.id();
     base.manifest.home_id = parts.home_id();
@@ -46,7 +46,7 @@ Status upload_copy(const ArchiveParts& parts, archive::BaseHead head, ArchivePro
     const std::vector<std::uint32_t> needed = TRY(process.begin_base(base));
     for (const std::uint32_t file : needed) {
         for (std::uint64_t at = 0; at < base.manifest.files.at(file).bytes; at += shard::copy_piece_bytes)
-            TRY(process.put_piece(file, TRY(ask_own_shard(parts, process, {Kind::read, name, {}, file, at}))));
+            TRY(process.put_piece(file, TRY(ask_own_shard(parts, process, {Step::read, name, {}, file, at}))));
     }
     TRY(process.end_base());
     obs::log(obs::Level::info, "archive_base_uploaded",
