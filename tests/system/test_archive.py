@@ -182,7 +182,8 @@ def test_archive_begins_a_new_history_when_an_old_disk_is_put_back():
         vault.wait_for(server)
         (second,), = server.sql("SELECT history FROM sys.archive")
         assert second != first["history"] and first in vault.rows("end")
-        assert "several histories" in vault.restore(code=2)[1]
+        said = vault.restore(code=2)[1]
+        assert "several histories" in said and "--shard" not in said, said
         assert [vault.restored(COUNT, "--history", one) for one in (first["history"], second)] == [[[15]], [[20]]]
         vault.run("verify")
 

@@ -7,7 +7,7 @@ import shutil
 import tempfile
 import zipfile
 
-from harness import Server
+from harness import Server, children_of
 from targets import Folder, becomes, settings
 from test_connectors import put_file
 from test_follow import append, following
@@ -451,3 +451,24 @@ def test_loading_a_followed_position_belongs_to_one_stream_of_one_cluster():
                 )
             )
         follow(first, 5)
+
+
+def test_loading_keeps_versions_and_short_birthdays_as_text():
+    table = "app,version,price,birthday,due\n1.10,2.1,1.10,1/15/65,1/15/68\n1.1,2.2,1.1,2/20/80,2/20/24\n"
+    with Server() as server:
+        code, said = produce(server, "s", table, "--format", "csv", "--declare")
+        assert code == 0 and "birthday is TEXT" in said and "due has years of two digits" in said, said
+        assert server.sql("SELECT * FROM s ORDER BY version")[0] == [
+            "1.10", "2.1", 1.1, "1/15/65", "2068-01-15T00:00:00.000Z"
+        ]
+
+
+def test_loading_workers_get_no_secrets_from_the_environment():
+    with Server(env={"SHOP_PASSWORD": "a secret", "TZ": "UTC"}) as server:
+        server.sql("CREATE STREAM s (n INTEGER)")
+        server.sql("SELECT count(*) FROM s")
+        environments = []
+        for pid in children_of(server.pid()):
+            with open(f"/proc/{pid}/environ", "rb") as file:
+                environments.append(file.read())
+        assert environments and all(b"TZ=UTC" in one and b"a secret" not in one for one in environments)

@@ -276,3 +276,32 @@ def test_microseconds_of_two_shards_are_gathered():
             send(node, f"s{shard}", f'{{"at":"{at}"}}')
         comes_to(node, "SELECT max(at), max(at) - min(at) FROM (SELECT * FROM v0 UNION ALL SELECT * FROM v1)",
                  [f"{SECOND}|0.001"])
+
+
+def test_microseconds_survive_insert_and_percentile_disc_and_rounding_warns():
+    at = "2023-11-14T22:13:20.000251Z"
+    with PostgresServer() as server, connect(server.postgres) as session:
+        def warnings(statement, params=""):
+            return str(answer_to(server, statement, params).get("warnings"))
+
+        server.sql("CREATE STREAM s (n INTEGER, at TIMESTAMP(6), long DECIMAL(30, 2), short DECIMAL(12, 2))")
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT percentile_disc(at, 0.5) AS p FROM s")
+        server.sql(f"INSERT INTO s (n, at) VALUES (1, to_timestamp(1700000000.000251)), (2, '{at}'), (3, NULL)")
+        server.sql("INSERT INTO s (at, n) SELECT to_timestamp(1699999999.000251) + INTERVAL '1 second', 4")
+        session.execute("INSERT INTO s (n, at) VALUES (5, to_timestamp(1700000000.000251)), (6, to_timestamp(%s))",
+                        [1700000000.000251])
+        assert shown(server, "SELECT at, count(*) FROM s WHERE n <> 3 GROUP BY 1") == [f"{at}|5"]
+        assert shown(server, "SELECT percentile_disc(0.5) WITHIN GROUP (ORDER BY at) FROM s") == [at]
+        comes_to(server, "SELECT p FROM v", [at])
+        assert "15 digits" in warnings("SELECT percentile_disc(long, 0.5) FROM s")
+        assert "15 digits" not in warnings("SELECT percentile_disc(short, 0.5) FROM s")
+        assert "rounded" in warnings("SELECT at + INTERVAL '0.000251 seconds' FROM s")
+        assert "rounded" in warnings("SELECT at + CAST(? AS INTERVAL) FROM s", '"1.5 ms"')
+        assert "rounded" not in warnings("SELECT at + INTERVAL '400 days 0.251 seconds' FROM s")
+        notices = []
+        session.add_notice_handler(lambda notice: notices.append(notice.message_primary))
+        for us in 2000, 2251:
+            span = datetime.timedelta(days=1, microseconds=us)
+            moved = session.execute("SELECT at, at + %b FROM s WHERE n = 1", [span]).fetchone()
+            assert moved[1] - moved[0] == datetime.timedelta(days=1, milliseconds=2)
+            assert ("rounded" in str(notices)) == (us == 2251), notices

@@ -190,3 +190,16 @@ def test_postgres_copy_and_returning_work_on_a_follower_and_in_another_shard() -
                 assert session.execute(f"INSERT INTO {name} (n) VALUES ('2') RETURNING *").fetchall() == [(2, None)]
                 assert follower.sql(f"SELECT * FROM {name} ORDER BY n") == [[1, "2026-01-01T00:00:00.000Z"], [2, None]]
             assert session.execute("SELECT count(*) FROM pg_stat_activity, there").fetchall() == [(2,)]
+
+
+def test_postgres_copy_and_parameters_take_sql_numbers_and_drop_takes_public() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        session.execute("CREATE STREAM t (n INTEGER, r REAL, d DECIMAL(12, 2), said TEXT)")
+        assert copy(session, "COPY t FROM STDIN", "+1\t-.5\t.5\t+1\n") == 1
+        session.execute("INSERT INTO t VALUES (%s, %s, %s, %s)", ["+1", "-.5", ".5", "+1"])
+        assert session.execute("TABLE t").fetchall() == [(1, -0.5, decimal.Decimal("0.5"), "+1")] * 2
+        assert session.execute("DESCRIBE public.t").fetchall() == session.execute("DESCRIBE t").fetchall()
+        for drop in "DROP VIEW public.x", 'DROP VIEW IF EXISTS "public"."x"':
+            session.execute("CREATE VIEW x AS SELECT n FROM t")
+            session.execute(drop)
+            assert server.sql("SELECT name FROM sys.views") == []

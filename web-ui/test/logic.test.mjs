@@ -135,6 +135,11 @@ test("what is typed into the filter is a condition, or a text to search for", as
   f('"a = b"', word("a\\s+=\\s+b"));
   f(`status = 1 OR path = 'a status:1'`);
   f("status::text = '1'");
+  const not = (sql) => `NOT coalesce(${sql}, FALSE)`;
+  f("fatal -debug -status:500", `${word("fatal")} AND ${not(word("debug"))} AND ${not("status = 500")}`);
+  for (const text of ["-1", "--force", "a-b", "a - b"]) f(text, text.split(" ").map(word).join(" AND "));
+  f("“a = b” -„c d“", `${word("a\\s+=\\s+b")} AND ${not(word("c\\s+d"))}`);
+  f("path = '“a”'");
   f("status:500", "status = 500");
   f("path:500", "path = '500'");
   f('path = "it\'s"', "path = 'it''s'");

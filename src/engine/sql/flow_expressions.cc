@@ -87,7 +87,7 @@ namespace {
 
 // Says whether the aggregate computes with its values, and so gets the milliseconds of a TIMESTAMP(6).
 bool cuts_microseconds(AggregateKind kind, std::string_view argument) {
-    return argument == record::microseconds_type &&
+    return argument == record::microseconds_type && kind != AggregateKind::percentile_disc &&
            (kind == AggregateKind::sum || kind == AggregateKind::avg || kind >= AggregateKind::approx_quantile);
 }
 
@@ -108,7 +108,8 @@ std::string aggregate_type(AggregateKind kind, const std::string& given, int sem
                             (kind >= AggregateKind::approx_quantile && kind != AggregateKind::percentile_disc);
     if (is_duration && keeps_duration(kind)) return std::string(gives_real ? real_duration : argument);
     if (gives_real) return semantics >= 4 && is_mean(kind) && argument == "TIMESTAMP" ? argument : "REAL";
-    if (kind == AggregateKind::percentile_disc && argument == "TIMESTAMP") return argument;
+    if (kind == AggregateKind::percentile_disc && (argument == "TIMESTAMP" || argument == record::microseconds_type))
+        return argument;
     if (kind != AggregateKind::sum && kind != AggregateKind::percentile_disc) return argument;
     if (semantics >= 4 && (argument == "BOOLEAN" || argument == some_condition)) return "INTEGER";
     return is_number ? argument : std::string(some_number);
@@ -123,6 +124,7 @@ AggregateArguments aggregate_arguments(AggregateKind kind, std::string_view valu
     const bool sums = kind == sum || kind == avg;
     if (!sums && kind < approx_quantile) return {};
     if (cuts_microseconds(kind, value_type)) return {.convert = "weir_us_floor"};
+    if (value_type == record::microseconds_type) return {};
     if (is_decimal_type(value_type)) return {.convert = sums ? "" : "weir_exact_real", .is_exact = sums};
     if (sums && old_decimal_named(value_type)) return {.convert = "weir_exact", .is_exact = true};
     return {.may_be_text = value_type != "INTEGER" && value_type != "REAL"};

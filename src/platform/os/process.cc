@@ -9,6 +9,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
+#include <string_view>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -24,6 +25,23 @@ namespace {
 Error process_error(const std::string& act, int err) {
     Errc code = err == ENOENT || err == ENOTDIR ? Errc::not_found : Errc::io;
     return Error{code, act + ": " + std::generic_category().message(err), err};
+}
+
+// Returns the child's environment, with a null at its end. The workers for queries and for uploaded files handle what
+// users send, and need no secrets. They get only what the loader, the C library, SQLite and the tests read.
+std::vector<char*> environment_of_child(const SpawnOptions& options) {
+    constexpr std::string_view harmless[] = {
+        "LD_",           "MALLOC_",       "GLIBC_TUNABLES=", "TZ=",       "TMPDIR=", "SQLITE_TMPDIR=", "QEMU_",
+        "ASAN_OPTIONS=", "TSAN_OPTIONS=", "UBSAN_OPTIONS=",  "WEIR_TEST_"};
+    const std::string_view command = options.arguments.size() > 1 ? options.arguments[1] : std::string_view();
+    const bool gets_all = command != "sql-worker" && command != "unpack-worker";
+    std::vector<char*> kept;
+    for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
+        const auto begins_it = [entry](std::string_view name) { return std::string_view(*entry).starts_with(name); };
+        if (gets_all || std::ranges::any_of(harmless, begins_it)) kept.push_back(*entry);
+    }
+    kept.push_back(nullptr);
+    return kept;
 }
 
 // 0 or an errno. `socket` and `file` (-1: none) are the parent's descriptors for the child.
@@ -54,7 +72,9 @@ int start_child(const SpawnOptions& options, int socket, int file, pid_t& pid) {
     for (const auto& argument : options.arguments)
         argv.push_back(const_cast<char*>(argument.c_str()));
     argv.push_back(nullptr);
-    if (error == 0) error = ::posix_spawn(&pid, options.program.c_str(), &actions, &attributes, argv.data(), environ);
+    const std::vector<char*> environment = environment_of_child(options);
+    if (error == 0)
+        error = ::posix_spawn(&pid, options.program.c_str(), &actions, &attributes, argv.data(), environment.data());
     ::posix_spawn_file_actions_destroy(&actions);
     ::posix_spawnattr_destroy(&attributes);
     return error;

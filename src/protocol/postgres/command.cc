@@ -195,11 +195,12 @@ class CommandParser {
             in_ = Words({});
             return {};
         }
-        if (verb == "create" || verb == "alter" || verb == "drop") TRY(check_no_schema());
+        command_.text = text_;
+        const bool had_schema = (verb == "drop" || verb == "describe") && blank_out_schema();
+        if (verb == "create" || verb == "alter" || (verb == "drop" && !had_schema)) TRY(check_no_schema());
         const bool is_read =
             verb == "show" || (verb == "explain" && !in_.is("delete")) || verb == "describe" || verb == "desc";
         command_.kind = is_read ? Kind::own_read : Kind::own_change;
-        command_.text = text_;
         command_.is_destructive = verb == "drop" || verb == "alter" || verb == "insert" || verb == "delete";
         if (in_.take("or")) command_.is_destructive = in_.take("replace");
         if (verb == "create" || verb == "drop" || verb == "alter") command_.tag += ' ' + upper_ascii(in_.next());
@@ -217,6 +218,19 @@ class CommandParser {
         }
         command_.has_values = verb == "insert" && has_values && !has_query;
         return in_.at_end() ? Checked<>() : returning();
+    }
+
+    // Puts spaces in the place of `public.` before the statement's name. Returns whether it was there.
+    bool blank_out_schema() {
+        Words words = in_;
+        while (words.take_any({"materialized", "view", "table", "stream", "if", "exists"})) {
+        }
+        const std::size_t begin = words.position();
+        Checked<std::string> schema = words.name();
+        if (!schema || schema.value() != "public" || !words.take(".")) return false;
+        const std::size_t size = words.position() - begin;
+        command_.text.replace(begin, size, size, ' ');
+        return true;
     }
 
     // Our own statements would take the schema for a part of the name.

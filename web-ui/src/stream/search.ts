@@ -2,6 +2,7 @@
 //
 //   fatal allocator          both, in any case and order     level:error   path:/cart*   user:*   status:>=500
 //   "out of memory"          a phrase                        AND, OR, NOT and parentheses combine them
+//   -debug                   NOT debug
 //
 // SQL passes as it is. Of words, only escaped literals reach the SQL.
 import { ident } from "../sql/ident.ts";
@@ -34,6 +35,11 @@ function fieldAt(rest: string, fields: Field[]) {
 function tokensOf(typed: string, fields: Field[]): Token[] {
   const tokens: Token[] = [];
   for (let rest = typed.trim(); rest !== ""; ) {
+    // In -1 and --force, the dash belongs to the word.
+    if (/^-[\p{L}_"(]/u.test(rest) && !fieldAt(rest, fields)) {
+      tokens.push({ text: "NOT" });
+      rest = rest.slice(1);
+    }
     const named = fieldAt(rest, fields);
     rest = rest.slice(named?.length ?? 0);
     const [all, double, single] = (named ? /^(?:"((?:[^"\\]|\\.)*)"|'((?:[^']|'')*)'|[()]|[^\s()]+)/ : /^(?:"((?:[^"\\]|\\.)+)"|[()]|[^\s()]+)/).exec(rest)!;
@@ -118,7 +124,12 @@ function typedSql(typed: string, fields: Field[]): string {
   return field ? `${columnOf(field)} ${op} ${quoted && !named(quoted) ? literal(quoted) : value}` : typed;
 }
 
-export function filterSql(typed: string, fields: Field[]): string {
+// Phones and word processors make quotes curly. Inside straight quotes, curly ones are text.
+const withStraightQuotes = (typed: string) =>
+  typed.replace(/"(?:[^"\\]|\\.)*"|(?<!\w)'[^']*'|[“”„]([^“”„"]+)[“”]/g, (all, inner?: string) => (inner === undefined ? all : `"${inner}"`));
+
+export function filterSql(written: string, fields: Field[]): string {
+  const typed = withStraightQuotes(written);
   const words = typed.split(/[\s()]+/).filter((word) => !/^(|NOT|AND|OR)$/i.test(word));
   if (words.length > 0 && words.every((word) => fields.some((f) => f.type === "BOOLEAN" && f.sql === word))) return typed;
   // SQL has a colon only inside quotes, or doubled.

@@ -310,11 +310,14 @@ Result<Exit> run_archive_restore(const Call& call, ArchiveOptions options) {
     if (!histories) return report_archive_error(call.console, histories.error());
     if (histories.value().size() > 1) {
         std::vector<std::string> ids;
-        for (const archive::Listing& history : histories.value())
+        std::set<ShardId> shards;
+        for (const archive::Listing& history : histories.value()) {
             ids.push_back(printable(history.id));
+            if (const Result<ShardId> shard = reader.shard_of(history)) shards.insert(shard.value());
+        }
         return make_error(Errc::invalid_argument, "the archive has several histories (", join_with(ids, ", "),
                           "): look at `weir archive ls`, and choose one with --history",
-                          options.shard < 0 ? " or --shard" : "");
+                          shards.size() > 1 ? " or --shard" : "");
     }
     const Status restored =
         restore_history(call.console, reader, histories.value().front(), point, call.data_dir(), options.rejoins);

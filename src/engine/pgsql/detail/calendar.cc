@@ -96,8 +96,14 @@ Value Translator::moved(const Value& time, Op op, const Value& interval) {
     } else if (known && counts_days(interval)) {
         const std::int64_t days = named_days(interval.constant.value_or(""));
         calendar = concat(mark, "INTERVAL '", known->months, " months ", days, " days'");
-        if (const std::int64_t ms = known->ms - days * calendar_day_ms; ms != 0)
+        const std::string words = interval_in_words(lower_ascii(trimmed(interval.constant.value_or(""))));
+        if (words.find('.') != std::string::npos && record::parse_interval(words)) {
+            // The fraction stays as it is written, so that the engine warns if it has to round it.
+            const std::int64_t back = words.ends_with(" ago") ? 1 : -1;
+            clock = concat(mark, "INTERVAL '", back * known->months, " months ", back * days, " days ", words, "'");
+        } else if (const std::int64_t ms = known->ms - days * calendar_day_ms; ms != 0) {
             clock = concat(mark, "INTERVAL '", ms, " ms'");
+        }
     }
     if (time.type == Type::timestamp || !counts_days(interval))
         return made(concat("(", time.sql, calendar, clock, ")"), time.type);

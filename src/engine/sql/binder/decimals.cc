@@ -276,6 +276,10 @@ class Decimals {
         using enum types::Takes;
         const bool passes_it_on =
             index == 0 && function.gives.rule == types::Rule::first && !function.name.starts_with("weir_");
+        constexpr int real_digits = 15;
+        if (function.name == "percentile_disc" && index == 0 &&
+            (given.type.precision == 0 || given.type.precision > real_digits))
+            typed_.warn("percentile_disc() gives a DECIMAL as a REAL, so a value of more than 15 digits is rounded");
         switch (function.parameters.at(index)) {
             case common:
             case ordered:

@@ -261,6 +261,7 @@ class Microseconds {
         using enum types::Takes;
         const types::Takes takes = function.parameters.at(index);
         if (takes == common || takes == ordered || takes == key || takes == formatted) return;
+        if (function.name == "percentile_disc" && index == 0) return;  // it picks one of its values
         const bool reads_number = function.name.starts_with("weir_") || function.name == "epoch_ms";
         const bool passes_it_on = index == 0 && function.gives.rule == types::Rule::first;
         if (takes == value && !reads_number && (passes_it_on || function.name == "count")) return;

@@ -253,7 +253,16 @@ class PlainForms {
         return {is_months ? Counts::months : Counts::ms, length};
     }
 
+    // A length has whole milliseconds if it stays the same when nearly half of one is added or taken away.
+    void warn_if_rounded(const std::string& interval) {
+        const auto longer = record::parse_interval("0.4995 ms " + interval);
+        const auto shorter = record::parse_interval("-0.4995 ms " + interval);
+        if (longer && shorter && longer->ms != shorter->ms)
+            typed_.warn("an INTERVAL has whole milliseconds, so a fraction of one is rounded here");
+    }
+
     Plain interval_of(Node& node, const std::string& text, const Node& cause) {
+        warn_if_rounded(text);
         if (const auto length = record::parse_interval(text)) return constant_interval(node, *length, cause);
         typed_.fail_near(cause, "expected an interval, such as '15 minutes', '1 day' or '3 months'");
         return {};
@@ -427,6 +436,8 @@ class PlainForms {
         const std::optional<types::Type> type = types::type_named(name.word);
         if (type == types::Type::interval && value.kind == Kind::string && value.parentheses == 0)
             return interval_of(node, value.text, value);
+        if (const Argument* given = type == types::Type::interval ? typed_.argument_of(value) : nullptr)
+            warn_if_rounded(given->is_text ? given->text : given->text + " ms");
         finish(value);
         if (name.word == "weir_numeric") return {};
         if (!type) {

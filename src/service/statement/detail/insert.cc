@@ -4,6 +4,7 @@
 // SELECT * of a stream is a copy instead. It reads the stored records, a range of offsets at a time, so that no single
 // query has to last long, and so that it also fits through a call to another shard.
 #include "auth/meter.h"
+#include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/json_cursor.h"
 #include "base/text.h"
@@ -17,6 +18,7 @@
 #include "statement/detail/row_events.h"
 #include "statement/detail/run.h"
 #include "statement/other_shards.h"
+#include "syntax/parser.h"
 
 #include <algorithm>
 #include <deque>
@@ -88,6 +90,42 @@ std::vector<record::Header> headers_in(std::string_view json, std::deque<std::st
         header.value = value;
     }
     return headers;
+}
+
+constexpr std::string_view microseconds_cast = "::TIMESTAMP(6)";
+
+// Returns the positions, in ascending order, behind each to_timestamp(seconds) whose time goes into a TIMESTAMP(6)
+// column. Without a cast there, it would give only milliseconds.
+std::vector<std::size_t> microseconds_cast_places(std::string_view query,
+                                                  std::span<const record::Column* const> columns) {
+    std::vector<std::size_t> places;
+    if (lower_ascii(query).find("to_timestamp") == std::string::npos) return places;
+    const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
+    if (!parsed) return places;
+    std::vector<const syntax::Expr*> waiting;
+    const auto add = [&](std::size_t c, const syntax::Expr* value) {
+        if (c < columns.size() && columns[c]->has_microseconds()) waiting.push_back(value);
+    };
+    for (const syntax::Select* select : parsed.value().root->selects) {
+        for (const std::vector<const syntax::Expr*>& row : select->rows)
+            for (std::size_t c = 0; c < row.size(); ++c)
+                add(c, row[c]);
+        // A cast would change the groups.
+        if (!select->group_by.empty() || select->groups_by_all || select->is_distinct) continue;
+        for (std::size_t c = 0; c < select->items.size() && select->items[c].value != nullptr; ++c)
+            add(c, select->items[c].value);
+    }
+    while (!waiting.empty()) {
+        const syntax::Expr& value = waiting.back()->bare();
+        waiting.pop_back();
+        if (value.is_call("to_timestamp") && value.args.size() == 1)
+            places.push_back(parsed.value().tokens[value.span.last - 1].end());
+        if (value.is(syntax::Op::add) || value.is(syntax::Op::subtract) || value.is_call("coalesce") ||
+            value.is_call("rfc3339"))
+            waiting.insert(waiting.end(), value.args.begin(), value.args.end());
+    }
+    std::ranges::sort(places);
+    return places;
 }
 
 class Inserter {
@@ -201,6 +239,23 @@ class Inserter {
         return error;
     }
 
+    Status read_own_query(const RowEvents& events, RowTaker& rows) {
+        const std::vector<std::size_t> places = microseconds_cast_places(insert_.query, events.columns());
+        std::string query;
+        std::size_t copied = 0;
+        for (const std::size_t place : places) {
+            query.append(insert_.query, copied, place - copied).append(microseconds_cast);
+            copied = place;
+        }
+        const Status status = read(query.append(insert_.query, copied), rows, Purpose::own_query);
+        if (status) return {};
+        Error error = status.error();
+        for (const std::size_t place : places)
+            if (error.position >= insert_.query_position + static_cast<std::int64_t>(place + microseconds_cast.size()))
+                error.position -= std::ssize(microseconds_cast);
+        return error;
+    }
+
     Status add_rows() {
         const RowEvents events = TRY(RowEvents::make(*stream_, insert_.columns, run_.request.time_zone));
         const std::size_t count = events.columns().size();
@@ -220,7 +275,7 @@ class Inserter {
             if (holds || (waiting % insert_batch_rows != 0 && lines.size() < insert_batch_bytes)) return {};
             return store(std::exchange(lines, {}));
         });
-        TRY(read(insert_.query, rows, Purpose::own_query));
+        TRY(read_own_query(events, rows));
         warn_of_positions(rows.described);
         if (lines.empty()) return {};
         return holds ? hold(std::move(lines)) : store(std::move(lines));

@@ -2,6 +2,7 @@
 
 #include "base/encodings.h"
 #include "base/json_text.h"
+#include "record/exact_number.h"
 #include "record/json_look_up.h"
 #include "record/json_syntax.h"
 #include "record/subtypes.h"
@@ -35,6 +36,12 @@ Status add_member(EventMember& event, const record::Column& column, std::size_t 
     return {};
 }
 
+// Reads the spellings of a number that SQL has and JSON lacks: +1, .5 and 5.
+std::optional<record::ExactNumber> number_only_in_sql(std::string_view text) {
+    const bool is_one = text.starts_with('+') || text.starts_with('.') || text.starts_with("-.") || text.ends_with('.');
+    return is_one ? record::ExactNumber::parse(text) : std::nullopt;
+}
+
 // `type`: of the query's column.
 void append_inserted(std::string& out, const record::Column& column, const std::string& type, const Value& value,
                      const std::optional<SessionZone>& zone) {
@@ -60,6 +67,8 @@ void append_inserted(std::string& out, const record::Column& column, const std::
             if (sql::is_decimal_type(type)) return append_all(out, value.text);
             if (const auto ms = type == record::microseconds_type ? record::parse_time(value.text) : std::nullopt)
                 return is_number ? append_all(out, *ms) : append_json_string(out, value.text);
+            if (is_number && column.number_format == record::NumberFormat::plain)
+                if (const auto number = number_only_in_sql(value.text)) return append_all(out, number->digits());
             if (zone && written == record::ColumnType::timestamp && column.time_rule == nullptr)
                 if (const auto time = zone->with_offset(value.text)) return append_json_string(out, *time);
             if (!is_json || !record::is_json(value.text)) return append_json_string(out, value.text, JsonStyle::stored);

@@ -249,6 +249,39 @@ std::size_t suggested_type(const SampledField& field, const Trials& trials, bool
     return shapes.has_percent && fits(as_percent) ? as_percent : as_text;
 }
 
+// Says whether numbers such as 1.10 are versions. The column's name may say so. Unless it speaks of an amount, it is
+// also enough that all are short, and that 1.10 occurs beside 1.1.
+bool are_versions(const SampledField& field) {
+    if (has_name_word(field.label, {"price", "amount", "cost", "total", "fee", "tax", "rate", "value"})) return false;
+    bool has_point = false, has_twins = false;
+    for (const SampledField::Value& value : field.values) {
+        const std::string& text = value.text;
+        const std::size_t point = text.find('.');
+        if (point == text.npos) continue;
+        if (point > 2 || text.size() > point + 3 || !is_digit(text[0])) return false;
+        has_point = true;
+        has_twins = has_twins || (text.ends_with('0') && text[point + 1] != '0' &&
+                                  field.places.contains(text.substr(0, text.size() - 1)));
+    }
+    return has_twins || (has_point && has_name_word(field.label, {"version", "ver", "release", "firmware"}));
+}
+
+// Keeps a column as text if its type would change what the values mean, and tells of years that may be misread.
+void check_meaning(const SampledField& field, bool is_table, bool has_doubtful_century, ProposedColumn& column,
+                   std::vector<std::string>& notes) {
+    if (column.chosen == as_real && is_table && are_versions(field)) {
+        column.chosen = as_text;
+        notes.push_back(concat("column ", column.name,
+                               " is TEXT, because its values look like versions, and as a REAL 1.10 would be 1.1"));
+    }
+    if (column.chosen != as_time || !has_doubtful_century) return;
+    const bool is_past = has_name_word(field.label, {"birth", "birthday", "birthdate", "born", "dob"});
+    if (is_past) column.chosen = as_text;
+    notes.push_back(concat("column ", column.name, is_past ? " is TEXT, because it" : "",
+                           " has years of two digits, and a TIMESTAMP reads 00 to 68 as 2000 to 2068, which puts some "
+                           "in the future. If they are in the past, write the years with four digits"));
+}
+
 std::string date_in_words(std::int64_t ms) {
     constexpr std::string_view months = "JanFebMarAprMayJunJulAugSepOctNovDec";
     std::string day = format_rfc3339(ms);
@@ -334,6 +367,8 @@ void try_types(const SampledField& field, const SampledValues& sampled, const Ti
                                " would reject ", people_count(trials.choices[nearly].rejected), " of its ",
                                people_count(trials.rows), " values, such as \"", trials.choices[nearly].first_rejected,
                                "\""));
+    const bool has_doubtful_century = format.find("%y") != format.npos && trials.latest_ms > now_ms + whole_day_ms;
+    if (!is_stated) check_meaning(field, is_table, has_doubtful_century, column, notes);
     if (trials.shapes.has_microseconds) trials.choices[as_time].sql += "(6)";
     if (!format.empty()) trials.choices[as_time].sql += " FORMAT '" + format + "'";
     column.choices = std::move(trials.choices);
