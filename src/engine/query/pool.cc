@@ -225,6 +225,7 @@ class WorkerPool final : public Pool {
         options.arguments = {"weir",  "sql-worker",      "--fd", std::to_string(options.socket_number),
                              "--dir", options_.shard_dir};
         options.nice = worker_nice;
+        options.sees_secrets = false;
         std::unique_ptr<SpillGrant> spill;
         // On a full disk there may be no file, and queries that fit into memory must still run.
         if (auto file =

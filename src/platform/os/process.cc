@@ -27,18 +27,16 @@ Error process_error(const std::string& act, int err) {
     return Error{code, act + ": " + std::generic_category().message(err), err};
 }
 
-// Returns the child's environment, with a null at its end. The workers for queries and for uploaded files handle what
-// users send, and need no secrets. They get only what the loader, the C library, SQLite and the tests read.
+// Returns the child's environment, with a null at its end. A child that must not see secrets gets only what the loader,
+// the C library, SQLite and the tests read.
 std::vector<char*> environment_of_child(const SpawnOptions& options) {
     constexpr std::string_view harmless[] = {
         "LD_",           "MALLOC_",       "GLIBC_TUNABLES=", "TZ=",       "TMPDIR=", "SQLITE_TMPDIR=", "QEMU_",
         "ASAN_OPTIONS=", "TSAN_OPTIONS=", "UBSAN_OPTIONS=",  "WEIR_TEST_"};
-    const std::string_view command = options.arguments.size() > 1 ? options.arguments[1] : std::string_view();
-    const bool gets_all = command != "sql-worker" && command != "unpack-worker";
     std::vector<char*> kept;
     for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
         const auto begins_it = [entry](std::string_view name) { return std::string_view(*entry).starts_with(name); };
-        if (gets_all || std::ranges::any_of(harmless, begins_it)) kept.push_back(*entry);
+        if (options.sees_secrets || std::ranges::any_of(harmless, begins_it)) kept.push_back(*entry);
     }
     kept.push_back(nullptr);
     return kept;

@@ -22,6 +22,7 @@ struct SpawnOptions {
     int socket_number = 3;               // of the child's end: 3 or more; or 1, and its errors go to /dev/null
     int nice = 0;                        // added to the parent's by the kernel's rules; 0 leaves it
     int file = -1;                       // the child gets it as socket_number + 1, which must be above 3; -1: none
+    bool sees_secrets = true;            // false: it gets only the harmless variables of the environment
 };
 
 struct ExitStatus {

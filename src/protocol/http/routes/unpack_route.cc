@@ -80,7 +80,8 @@ Result<Answer> handle_unpack(const RouteContext& context, const Call& call, cons
     const std::string_view sheet = parameter(parameters, "sheet").value_or("");
     os::Child child = TRY(os::Child::spawn({.program = "/proc/self/exe",
                                             .arguments = {"weir", "unpack-worker", "--", concat("sheet=", sheet)},
-                                            .nice = unpack_nice}));
+                                            .nice = unpack_nice,
+                                            .sees_secrets = false}));
     const Unpacking process(context, call, reply, child);
     TRY(process.send(call.body));
     Result<std::string> piece = TRY(process.receive());
