@@ -4,7 +4,7 @@ import os
 import subprocess
 
 from harness import Server, wait_for
-from test_main_job import fill, is_allocated, small_disk, turned_away
+from test_main_job import fill, is_allocated, small_disk, turned_away, wait_until_full
 
 MIB = 1 << 20
 EVENTS = "\n".join([json.dumps({"text": "x" * 65_000})] * 64)  # 4 MiB
@@ -43,7 +43,7 @@ def test_full_disk_refuses_to_write_the_rows_of_a_table_again() -> None:
         prepare(server, point, "kept")
         server.sql("CREATE TABLE t (k INTEGER PRIMARY KEY, n INTEGER)")
         fill(point)
-        wait_for(lambda: turned_away(server, "kept"), "503 disk_full")
+        wait_until_full(server, "kept")
         for change in "ADD m INTEGER", "DROP n", "ALTER n TYPE TEXT":
             assert b"disk_full" in server.sql_answer("ALTER TABLE t " + change)[2]
         server.sql("ALTER TABLE t SET RETAIN 1d")

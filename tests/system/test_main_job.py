@@ -448,9 +448,9 @@ def turned_away(server, stream):
     return status == 503 and answer["code"] == "disk_full"
 
 
-def wait_until_full(server):
+def wait_until_full(server, stream="t"):
     """A request that does not fit is refused at once; the node as a whole is full at its next look at the disk."""
-    wait_for(lambda: turned_away(server, "t") and server.request("GET", "/readyz")[0] == 503, "503 disk_full", 10)
+    wait_for(lambda: turned_away(server, stream) and server.request("GET", "/readyz")[0] == 503, "503 disk_full", 10)
 
 
 def test_a_full_disk_is_503_and_heals():

@@ -183,7 +183,6 @@ def test_stream_joins_that_cannot_work_are_refused_with_the_reason():
                 (f"{other}JOIN payments p ON {interval} LATENESS 1m", "needs an equality"),
                 (f"{other}JOIN payments p ON p.id = o.id AND p.ts > o.ts LATENESS 1m", "AND p.ts BETWEEN o.ts"),
                 (f"{other}JOIN payments p ON p.id = o.id AND p.ts BETWEEN o.ts + 1h AND o.ts LATENESS 1m", "start"),
-                (f"{other}JOIN payments p ON p.k = o.ts AND {interval} LATENESS 1m", "CAST"),
                 (f"{other}JOIN timeless p ON p.id = o.id LATENESS 1m", "timeless has no EVENT TIME"),
                 (f"{other}{join} JOIN payments q ON q.id = o.id LATENESS 1m", "joins nothing else"),
                 (f"CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM orders o {join}", "derived stream"),

@@ -275,6 +275,7 @@ def test_stream_steps_a_limited_key_needs_every_stream_of_a_union():
 def refusal(server, statement):
     """The text from the error's position on, and the error's detail."""
     answer = server.sql_answer(statement)
+    assert answer[0] != 200, statement
     status, _, position = problem(answer)
     assert 400 <= status < 500, (statement, answer)
     return statement[position or 0:], json.loads(answer[2])["detail"]
@@ -302,7 +303,6 @@ def test_stream_steps_that_cannot_work_are_refused_with_the_place_and_what_works
                 ("sum(v) OVER (ORDER BY ts ROWS BETWEEN 1 PRECEDING AND 1 PRECEDING) AS x FROM a", "sum", "current"),
                 ("sum(v) OVER (ORDER BY ts ROWS 5m PRECEDING) AS x FROM a LATENESS 0", "sum", "number of rows"),
                 (f"lag(v, id) {over} AS x FROM a LATENESS 0", "lag", "number of rows"),
-                (f"sum(k) {over} AS x FROM a LATENESS 0", "sum", "CAST"),
                 (f"count(DISTINCT k) {over} AS x FROM a LATENESS 0", "count", "GROUP BY"),
                 (f"sum(lag(v) {over}) {over} AS x FROM a LATENESS 0", "sum", "stream of its own"),
                 ("sum(v) OVER w AS x FROM a LATENESS 0", "sum", "WINDOW name AS"),

@@ -242,7 +242,10 @@ def test_view_expressions_give_what_the_same_query_gives():
                            "CASE WHEN p->>'$.when' <> 'now' THEN datetime(p->>'$.when') END", "json_array(p->>'$.price', printf('%05d', p->>'$.price'))"):
             server.sql(f"CREATE MATERIALIZED VIEW v AS SELECT window_start, {expression} AS x, count(*) AS n FROM TUMBLE(s, 1d) GROUP BY window_start, {expression}")
             wanted = server.sql(f"SELECT {expression} AS x, count(*) FROM s GROUP BY 1 ORDER BY 1")
-            wait_for(lambda: server.sql("SELECT x, n FROM v ORDER BY 1") == wanted, f"{expression} as in a query: {wanted}")
+            if expression.startswith("json_"):  # computed JSON is text in a query's result, and JSON in a view
+                wanted = sorted(([json.loads(x), n] for x, n in wanted), key=lambda row: (row[0][1], -row[1]))
+            order = "x->>1, n DESC" if expression.startswith("json_") else "1"
+            wait_for(lambda: server.sql(f"SELECT x, n FROM v ORDER BY {order}") == wanted, f"{expression} as in a query: {wanted}")
             server.sql("DROP MATERIALIZED VIEW v")
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, date(p->>'$.when') AS x, count(*) AS n FROM TUMBLE(s, 1d) GROUP BY window_start, date(p->>'$.when')")
         wait_for(lambda: server.sql("SELECT x, n FROM v ORDER BY 1") == [[None, 4], ["2000-01-01", 1], ["2024-02-03", 1]], "'now' in an event is no time")

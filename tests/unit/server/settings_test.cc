@@ -183,12 +183,12 @@ TEST_CASE("an unknown key is an error with its line, and what was perhaps meant"
     says("[mqtt]\nlisten = \"127.0.0.1:1883\"",
          "w.toml:2: unknown key mqtt.listen; this version has the sections node, http, tls, tcp, kafka, postgres, "
          "cluster, auth, auth.oidc, "
-         "alerts, limits, "
+         "alerts, archive, limits, "
          "storage, "
          "streams, log, audit, traces, ui");
     says("[mqtt]\n",
          "w.toml:1: unknown section [mqtt]; there are node, http, tls, tcp, kafka, postgres, cluster, auth, "
-         "auth.oidc, alerts, limits, "
+         "auth.oidc, alerts, archive, limits, "
          "storage, "
          "streams, log, audit, traces, ui");
     says("[nodes]\n", "w.toml:1: unknown section [nodes]; did you mean [node]?");
@@ -196,7 +196,7 @@ TEST_CASE("an unknown key is an error with its line, and what was perhaps meant"
     says("[\"a\\u001b\"]\nb = 1",
          "w.toml:2: unknown key a\\x1b.b; this version has the sections node, http, tls, tcp, kafka, postgres, "
          "cluster, auth, auth.oidc, "
-         "alerts, limits, "
+         "alerts, archive, limits, "
          "storage, "
          "streams, log, audit, traces, ui");
     says("[http]\nlisten.port = 1",
