@@ -110,7 +110,7 @@ test("tiles get the time range and the variables as parameters, and move by drag
   await page.getByLabel("Query of variable 1").fill("SELECT DISTINCT shop FROM visits");
   await looks(page, "dashboard-settings");
   await click("Save");
-  await click("Edit visits");
+  await click("Edit Visits");
   const statement = page.getByRole("dialog").getByLabel("SQL");
   await statement.fill(`${await statement.inputValue()} AND (:shop IS NULL OR shop = :shop)`);
   await click("Save");
@@ -124,13 +124,13 @@ test("tiles get the time range and the variables as parameters, and move by drag
   await looks(page, "dashboard-range");
 
   const stored = (titles) => until(async () => JSON.parse((await node.ask("/v1/dashboards/shops")).text).tiles.map((t) => t.title).join() === titles, titles);
-  await page.getByRole("button", { name: "Move visits" }).dragTo(page.getByRole("region", { name: "One", exact: true }));
-  await stored("visits,One,Two");
-  await page.getByRole("button", { name: "Move visits" }).focus();
+  await page.getByRole("button", { name: "Move Visits" }).dragTo(page.getByRole("region", { name: "One", exact: true }));
+  await stored("Visits,One,Two");
+  await page.getByRole("button", { name: "Move Visits" }).focus();
   for (const key of ["ArrowRight", "ArrowDown"]) await page.keyboard.press(key);
-  await stored("One,Two,visits");
+  await stored("One,Two,Visits");
   await page.keyboard.press("ArrowLeft");
-  await stored("One,visits,Two");
+  await stored("One,Visits,Two");
   await page.getByRole("link", { name: "Wall mode" }).click();
   await page.locator(".wall").getByText("shop: a").waitFor();
   noFaults(page);
