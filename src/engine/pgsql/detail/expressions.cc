@@ -452,7 +452,7 @@ Type Translator::make_comparable(Values& values) {
 
 Value Translator::regex(const Value& pattern, const Value& flags) {
     // To PostgreSQL the dot matches a line break, unless a flag says otherwise.
-    const Value text = coerce(pattern, Type::text);
+    Value text = coerce(pattern, Type::text);
     if (flags.constant.value_or("").find_first_of("mn") != std::string::npos) return text;
     if (!text.constant) return made("('(?s)' || " + text.sql + ")", Type::text);
     return text.constant->find('.') == std::string::npos ? text : text_value("(?s)" + *text.constant);
