@@ -91,6 +91,7 @@ export interface Operation {
 }
 
 // Returns a function that makes the operations of one tag. `errors` are for APIs with an error format of their own.
+// A malformed address is refused before any API sees it, so a 400 can always be a problem.
 export const operationsOf = (tag: string, errors?: Bodies) => (said: Operation): Part => ({
   operationId: said.id,
   tags: [tag],
@@ -103,7 +104,7 @@ export const operationsOf = (tag: string, errors?: Bodies) => (said: Operation):
     ...Object.fromEntries(
       [...everywhere, ...(said.fails ?? [])]
         .filter((status) => status !== 401 || said.role !== "none")
-        .map((status) => [status, failure(status, errors ? tag.split(" ")[0]! : "", errors ?? problem)]),
+        .map((status) => [status, failure(status, errors ? tag.split(" ")[0]! : "", status === 400 ? { ...errors, ...problem } : (errors ?? problem))]),
     ),
     ...said.responses,
   },
