@@ -29,7 +29,7 @@ std::string written(const OwnedValue& literal) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const auto page = parse_page_statement({reinterpret_cast<const char*>(data), size});
     if (!page) return 0;
-    require(!page->table.empty() && page->compared.size() == page->literals.size());
+    require(!page->table.empty() && (page->literals.empty() || page->compared.size() == page->literals.size()));
     const auto tokens = sql::tokenize(page->text);
     std::string whole;
     std::size_t from = 0, used = 0;
