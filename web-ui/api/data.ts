@@ -152,7 +152,7 @@ export const dataPaths: Paths = {
       about: "A sender that keeps a position compares them with the header Weir-Stream of its last response.",
       role: "any",
       parameters: [stream],
-      responses: ok(object({ cluster_id: text(), "stream_id?": text("Absent if there is no such stream."), "renamed?": flag("It got its name by SWAP or RENAME TO.") })),
+      responses: ok(object({ cluster_id: text(), "stream_id?": text("Absent if there is no such stream."), "renamed?": flag("True if the stream was swapped or renamed, and so had another name before.") })),
       fails: [404],
     }),
   },

@@ -46,7 +46,8 @@ struct ArchiveFailure {
     }
 };
 
-// A DELETE's purge waits for the upload of its last entry, and somebody who has dropped a stream looks for its mark.
+// Returns whether an entry is uploaded at once. A DELETE cannot erase the log until its last entry is uploaded, and a
+// mistaken DROP can be undone only when its mark is in the archive.
 bool is_urgent_entry(const log::Entry& entry, LogIndex index) {
     return !archive::marks_in(entry, index).empty() || std::ranges::any_of(entry.sections, [](const auto& section) {
         const auto* put = std::get_if<log::ObjectPut>(&section);

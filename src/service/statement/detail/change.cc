@@ -71,7 +71,7 @@ void warn_of_members(const Run& run, const sql::CreateView& view, Outcome& outco
 
 using Snapshot = std::shared_ptr<const catalog::CatalogSnapshot>;
 
-// Plans the flow that was just created once more, for what its author should know about the keys of its joins.
+// Adds the planner's warnings about the join keys of a new flow. It plans the flow again to get them.
 void warn_of_join_keys(const Run& run, const std::string& name, Outcome& outcome) {
     if (!outcome.summary) return;
     const Snapshot present = run.context.catalog.snapshot();
