@@ -185,7 +185,7 @@ def test_connectors_files_get_final_windows_and_a_sink_notices_what_it_missed():
         becomes(lambda: len(glob.glob(files.path + "/lake/data/day=*")), 4, "a folder for each day")
 
         server.sql("PAUSE SINK lake")
-        wait_for(lambda: len(workers_of(server.pid())) == 1, "the sink pauses")
+        assert len(workers_of(server.pid())) == 1, "PAUSE answers when the sink's process has ended"
         server.post("s", events(range(300, 307)))
         server.sql("ALTER STREAM s SET RETAIN 1s")
         becomes(lambda: (server.sql("ALTER STREAM s SET RETAIN 2s"), server.sql("ALTER STREAM s SET RETAIN 1s"),
@@ -210,7 +210,7 @@ def test_connectors_a_file_sink_notices_what_keep_took_and_keeps_its_types() -> 
 
         def pause() -> None:
             server.sql("PAUSE SINK out")
-            wait_for(lambda: not workers_of(server.pid()), "the sink pauses", PATIENCE)
+            assert not workers_of(server.pid())
 
         def keep_leaves(day: int) -> None:
             older = f"SELECT count(*) FROM v WHERE window_start < '2020-01-{day:02}'"

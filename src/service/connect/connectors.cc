@@ -20,6 +20,8 @@ namespace {
 
 constexpr std::chrono::milliseconds supervise_every{200};
 constexpr std::int64_t test_us_max = 45'000'000;
+constexpr std::chrono::milliseconds look_at_runners{5};
+constexpr std::int64_t runners_end_us_max = 10'000'000;
 
 }  // namespace
 
@@ -44,6 +46,17 @@ class Connectors::Supervisor {
         return channel.receive();
     }
 
+    // Waits, for ten seconds at most, until the runners of all definitions that have changed by now have ended.
+    void await_outdated_runners() {
+        const std::uint64_t round = rounds_;
+        const std::int64_t until_us = parts.clock.monotonic_us() + runners_end_us_max;
+        os::Bell nobody;
+        while (up_to_date_round_ <= round && !is_closing && parts.clock.monotonic_us() < until_us) {
+            bell.ring();
+            nobody.wait_for(look_at_runners);
+        }
+    }
+
     const Parts parts;
     RecentTables recent_tables;
     std::atomic<bool> is_closing{false};
@@ -52,12 +65,15 @@ class Connectors::Supervisor {
   private:
     void run() {
         for (; !is_closing; bell.wait_for(supervise_every)) {
+            const std::uint64_t round = ++rounds_;
             // ready() comes first, so that the snapshot has everything.
             const bool leads = shard_.ready() && !apply::is_held(*parts.catalog.snapshot()->objects);
             const auto objects = leads ? parts.catalog.snapshot()->objects : nullptr;
             if (objects != objects_) definitions_ = leads ? definitions_in(*objects) : std::vector<Definition>();
             objects_ = objects;
             reconcile();
+            if (std::ranges::none_of(runners_, [](const auto& item) { return item.second->is_stopping(); }))
+                up_to_date_round_ = round;
             if (leads && *drops_pending_ == 0) drop_orphans();
         }
         for (const auto& [id, runner] : runners_)
@@ -109,6 +125,8 @@ class Connectors::Supervisor {
     }
 
     shard::Handle& shard_;
+    // How often the thread has begun to look at the definitions, and the last time that it found no outdated runner.
+    std::atomic<std::uint64_t> rounds_{0}, up_to_date_round_{0};
     // Owner: the thread weir-connectors.
     std::shared_ptr<const apply::ObjectMap> objects_;  // null: this node does not lead
     std::vector<Definition> definitions_;
@@ -140,6 +158,9 @@ Result<catalog::Changed> Connectors::change(const sql::ChangeConnector& statemen
     };
     Result<catalog::Changed> changed = change_connector(parts, ask, statement);
     supervisor_->bell.ring();
+    // Whoever has paused a sink may change its target next, or send events that it must not write yet.
+    using enum sql::ChangeConnector::Verb;
+    if (changed && (statement.verb == pause || statement.verb == drop)) supervisor_->await_outdated_runners();
     return changed;
 }
 

@@ -44,6 +44,7 @@ class Runner {
     void notice_request(std::int64_t number) {  // of the last VERIFY. An idle run would look only every few seconds
         if (std::exchange(noticed_request_, number) != number) bell_->ring();
     }
+    bool is_stopping() const { return is_stopping_; }
     bool has_ended() const { return has_ended_; }
     const Definition& definition() const { return definition_; }
     const std::optional<connection::Connection>& connection() const { return connection_; }
