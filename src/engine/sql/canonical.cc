@@ -2,6 +2,7 @@
 #include "record/time_rule.h"
 #include "sql/detail/parsers.h"
 #include "sql/detail/view_aggregates.h"
+#include "sql/row_plan.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
 
@@ -169,7 +170,7 @@ std::string canonical(const CreateView& statement) {
         return concat(
             out, quoted_if_needed(statement.name), " AS (", statement.query.sql, ")",
             statement.from_retained ? " FROM RETAINED" : "",
-            semantics_text(statement.semantics == 0 ? view_semantics : statement.semantics, statement.printed));
+            semantics_text(statement.semantics == 0 ? row_view_semantics : statement.semantics, statement.printed));
     }
     out += quoted_if_needed(statement.name) + " AS SELECT ";
     for (const ViewItem& item : statement.items) {

@@ -10,6 +10,7 @@
 #include "sql/rewrite.h"
 #include "sql/statement.h"
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -20,6 +21,9 @@
 
 namespace weir::sql {
 
+// Only row views have SEMANTICS 6. Its expressions are those of 5 (view_semantics), and it also needs format 5. Its
+// planner orders the joins, applies conditions early, and takes any join and subqueries in expressions.
+constexpr int row_view_semantics = 6;
 constexpr std::size_t row_steps_max = 100;
 constexpr std::int64_t top_rows_max = 10'000;
 
@@ -48,13 +52,26 @@ struct RowAggregate {
     bool is_exact = false;     // a sum or an average of DECIMALs
 };
 
+struct RowJoin {
+    enum class Kind : std::uint8_t {
+        look_up,  // each left row with its first partner, or with NULLs. It keeps its key
+        exists,   // each left row, with NULLs for the right one. It keeps its key
+        pairs,    // each pair, with both keys. If a row can be alone, a last part of the key says which sides are there
+    };
+    Kind kind = Kind::look_up;
+    // Of pairs, for the left and the right side: whether a row without a partner appears, and the parts of its key.
+    std::array<bool, 2> can_be_alone = {};
+    std::array<std::size_t, 2> key_parts = {};
+    std::string name = {};  // for messages: "the join with orders"
+};
+
 struct RowStep {
     enum class Kind : std::uint8_t {
         source,  // the used columns of a table, a view or a stream; with a window, then its start and end
         map,     // `terms` of the rows for which `where_sql` holds
         group,   // `keys`, then `aggregates`
         top,     // the first `count` rows for each value of `keys`; if `is_ranked`, then the rank
-        join,    // the left row, the right one, then 1 if there is a right one
+        join,    // the left row, the right one, then 1 if there is a right one. Partners also pass `where_sql`
     };
     Kind kind = Kind::map;
     std::vector<std::size_t> inputs = {};  // earlier steps
@@ -78,6 +95,7 @@ struct RowStep {
 
     std::vector<std::size_t> right_keys = {};
     record::Schema right_schema = {};
+    RowJoin join = {};
 };
 
 struct RowPlan {
@@ -96,7 +114,7 @@ Result<RowPlan> plan_rows(const CreateView& view, const FindStream& find, const 
 // number of the column that shows it, or empty.
 constexpr std::string_view printed_column = "(column) ", printed_key = "(key) ";
 
-// Whether it is one of those or a list of a source's columns, and no expression.
+// Whether it is one of those, a list of a source's columns or a join order, and no expression.
 bool is_row_view_note(const Printed& printed);
 
 // Returns the numbers of the columns that this source had when the view was created. A later column must not change

@@ -14,6 +14,7 @@
 #include "record/exact_number.h"
 #include "record/json.h"
 #include "record/subtypes.h"
+#include "sql/row_plan.h"
 #include "sql/settle_stream.h"
 #include "sql/tokens.h"
 #include "store/expression.h"
@@ -625,9 +626,10 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
     TRY(sql::check_new_name(as_written.name, snapshot()->format));
     sql::CreateView statement = as_written;
     const Format format = snapshot()->format;
-    sql::settle(statement, sql::newest_semantics(format));
+    sql::settle(statement, statement.is_row_view && format >= Format::v5 ? sql::row_view_semantics
+                                                                         : sql::newest_semantics(format));
     if (statement.semantics >= (statement.is_row_view ? 5 : 4))
-        TRY(require_format(format, static_cast<Format>(statement.semantics),
+        TRY(require_format(format, static_cast<Format>(std::min(statement.semantics, sql::view_semantics)),
                            concat("SEMANTICS ", statement.semantics)));
     if (statement.from_retained) TRY(require_format(format, Format::v3, "FROM RETAINED"));
     if (statement.semantics >= 3 && !statement.is_row_view) {

@@ -44,8 +44,8 @@ Status Applier::Flows::open_follower(View& view, FlowPlan& plan) {
         const auto output = [this, &view](std::string_view key, const std::vector<store::Value>* row) {
             return self_.write_row(view, key, row);
         };
-        view.rows =
-            TRY(RowFlow::open(std::move(*plan.rows), timeline_options(view, row_flow_letter), self_.drafts_, output));
+        view.rows = TRY(RowFlow::open(std::move(*plan.rows), timeline_options(view, row_flow_letter), self_.drafts_,
+                                      items_a_key * self_.options_.groups_max, output));
         view.timelines.push_back(&view.rows->state());
     } else if (!plan.followed.empty()) {
         const auto waits_at = [this, &view] {
@@ -65,7 +65,9 @@ Status Applier::Flows::open_follower(View& view, FlowPlan& plan) {
 Status Applier::Flows::after_telling(View& reader, Status told) {
     reader.changed = reader.touched = true;
     if (told || told.error().code != Errc::too_large) return told;
-    self_.stop_view(reader, told.error().detail + "; DROP it, and CREATE it with smaller rows");
+    const std::string& why = told.error().detail;
+    const bool has_advice = why.find("DROP it") != std::string::npos;
+    self_.stop_view(reader, has_advice ? why : why + "; DROP it, and CREATE it with smaller rows");
     return {};
 }
 
@@ -179,9 +181,10 @@ Status Applier::Flows::step_rows(View& view, Entry& entry) {
     if (!view.stopped()) TRY(after_telling(view, view.rows->drain()));
     const stream::Timeline& state = view.rows->state();
     const std::uint64_t items_max = items_a_key * self_.options_.groups_max;
-    if (!view.stopped() && (state.items() > items_max || state.bytes() > limits::view_state_bytes_max)) {
+    const std::uint64_t items = TRY(view.rows->items());
+    if (!view.stopped() && (items > items_max || state.bytes() > limits::view_state_bytes_max)) {
         self_.stop_view(view, "it keeps more than " +
-                                  (state.items() > items_max ? concat(items_max, " rows and values") : "4 GiB") +
+                                  (items > items_max ? concat(items_max, " rows and values") : "4 GiB") +
                                   ": DROP it, and CREATE it with WHERE, or over a view with KEEP");
     }
     return count_fed(4096);

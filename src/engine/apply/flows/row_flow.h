@@ -10,19 +10,21 @@
 //   source   `_k` of the source                       the row's key and the row. With windows `_k` is the name
 //   group    see row_groups.cc
 //   top      the partition         order | row's key  the row's key and the row
-//   join     'l' or 'r' | ON's key the row's key      the row
+//   join     see row_join.h
 //
 // and under the empty key, by their keys, the view's rows while it is built.
 #pragma once
 
 #include "apply/flows/follower.h"
 #include "apply/flows/row_values.h"
+#include "base/limits.h"
 #include "sql/row_plan.h"
 #include "store/expression.h"
 #include "stream/operator.h"
 #include "stream/timeline.h"
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <span>
@@ -42,14 +44,19 @@ Status change_groups(const sql::RowStep& step, const std::string& prefix, stream
 Status erase_group(const sql::RowStep& step, const std::string& prefix, const std::string& key,
                    stream::Timeline& state);
 
+constexpr std::size_t top_bytes_max = 16 * limits::mib;  // of the first rows of one partition
+// Returns the key of a row that the step `top` passes on (row_top.cc).
+std::string top_key(const sql::RowStep& step, std::string_view partition, std::string_view own_key, std::size_t place);
+
 class RowFlow final : public Follower {
   public:
     // The view is to have this row under this `_k`, or none.
     using Output = std::function<Status(std::string_view key, const std::vector<store::Value>* row)>;
 
-    // `drafts` outlives it. Errors: as store::Expression::compile(); corrupt, io.
+    // `drafts` outlives it. A join fails before it takes items() beyond `items_max`.
+    // Errors: as store::Expression::compile(); corrupt, io.
     static Result<std::unique_ptr<RowFlow>> open(sql::RowPlan plan, stream::Timeline::Options options,
-                                                 stream::StateDrafts& drafts, Output output);
+                                                 stream::StateDrafts& drafts, std::uint64_t items_max, Output output);
 
     Status start();  // once, when the view is created
     Status add_events(ObjectId source, const stream::PartitionRows& events);
@@ -72,6 +79,7 @@ class RowFlow final : public Follower {
     bool shows_events() const;  // each row is an event, and has its key
 
     stream::Timeline& state() { return *state_; }
+    Result<std::uint64_t> items();  // those of the state, and the pairs of its joins
 
   private:
     struct Step {
@@ -82,15 +90,12 @@ class RowFlow final : public Follower {
         std::vector<RowChange> waiting = {};  // for the reader
         std::size_t waiting_bytes = 0;
     };
-    using Items = std::vector<std::pair<std::string, std::string>>;  // names and values
 
-    RowFlow(stream::StateDrafts& drafts, Output output) : drafts_(drafts), output_(std::move(output)) {}
+    RowFlow(stream::StateDrafts& drafts, std::uint64_t items_max, Output output)
+        : drafts_(drafts), items_max_(items_max), output_(std::move(output)) {}
     Status emit(Step& step, RowChange&& change);
     Status pass_on(Step& step);
     Status show(std::string_view key, std::string_view row);
-    Result<Items> read_items(const std::string& key, std::string_view from, std::size_t count_max,
-                             std::size_t bytes_max);
-    Status for_each_item(const std::string& key, const std::function<Result<bool>(Items::value_type&)>& on_item);
 
     // `item` has the row as `before`, and its key in the step.
     using OnKept = std::function<Status(Step& step, const std::string& view_key, RowChange&& item)>;
@@ -102,13 +107,10 @@ class RowFlow final : public Follower {
     Status map(Step& step, std::span<RowChange> changes);
     Result<std::vector<std::string>> mapped(Step& step, std::span<const RowChange> changes);
     Status top(Step& step, std::span<const RowChange> changes);
-    Status pass_top(Step& step, const std::string& partition, const Items& before, const Items& after);
-    Result<std::string> join_key(const Step& step, std::string_view row, bool is_left);
-    Result<std::string> partner(const Step& step, const std::string& key);
-    Status join_left(Step& step, RowChange& change);
-    Status join_right(Step& step, const RowChange& change);
+    Status pass_top(Step& step, const std::string& partition, const StateItems& before, const StateItems& after);
 
     stream::StateDrafts& drafts_;
+    std::uint64_t items_max_;
     Output output_;
     std::unique_ptr<stream::Timeline> state_;
     std::vector<Step> steps_;

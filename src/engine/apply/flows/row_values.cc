@@ -1,9 +1,11 @@
 #include "apply/flows/row_values.h"
 
+#include "apply/flows/follower.h"
 #include "base/wire.h"
 #include "stream/operator.h"
 #include "stream/row_key.h"
 
+#include <algorithm>
 #include <bit>
 #include <cmath>
 #include <cstdint>
@@ -30,6 +32,43 @@ Status read_row(std::string_view row, std::vector<store::Value>& values) {
         if (value.type >= store::ValueType::text) value.text = in.bytes();
     }
     return in.ok() ? Status() : Error{Errc::corrupt, "a row in the state of a view is malformed"};
+}
+
+std::string with_key(std::string_view key, std::string_view row) {
+    std::string both;
+    WireWriter(both).bytes(key);
+    return both.append(row);
+}
+
+std::pair<std::string_view, std::string_view> key_and_row(std::string_view both) {
+    WireReader in(both);
+    const std::string_view key = in.bytes();
+    return {key, in.take(in.left())};
+}
+
+Result<StateItems> read_items(stream::Timeline& state, const std::string& key, std::string_view from,
+                              std::size_t count_max, std::size_t bytes_max) {
+    StateItems items;
+    std::size_t bytes = 0;
+    TRY(state.for_each_name(key, from, [&](const stream::Timeline::Item& item) -> Result<bool> {
+        items.emplace_back(item.name, item.value);
+        bytes += item.name.size() + item.value.size();
+        return items.size() < count_max && bytes < bytes_max;
+    }));
+    return items;
+}
+
+Status for_each_item(stream::Timeline& state, stream::StateDrafts& drafts, const std::string& key,
+                     const std::function<Result<bool>(StateItems::value_type&)>& on_item) {
+    std::string from;
+    for (std::size_t count = 2;; count = std::min(4 * count, slice_rows_max)) {
+        StateItems items = TRY(read_items(state, key, from, count, slice_bytes_max));
+        if (items.empty()) return {};
+        from = items.back().first + '\0';
+        for (StateItems::value_type& item : items)
+            if (!TRY(on_item(item))) return {};
+        TRY(spill_if_large(state, drafts));
+    }
 }
 
 store::Value whole_if_possible(const store::Value& value) {

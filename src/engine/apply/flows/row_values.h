@@ -4,15 +4,19 @@
 //   key   the values as stream/row_key.h writes them, which sort as SQL does
 #pragma once
 
+#include "base/limits.h"
 #include "base/result.h"
 #include "record/schema.h"
 #include "sql/row_plan.h"
 #include "store/value.h"
+#include "stream/timeline.h"
 
 #include <cstddef>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::apply {
@@ -27,6 +31,21 @@ struct RowChange {
 void append_row_value(std::string& row, const store::Value& value);
 // Appends the row's values, whose texts point into it. Errors: corrupt.
 Status read_row(std::string_view row, std::vector<store::Value>& values);
+
+// A row and its key as one value of the state.
+std::string with_key(std::string_view key, std::string_view row);
+std::pair<std::string_view, std::string_view> key_and_row(std::string_view both);
+
+// Steps pass on changes, and read their state, in slices of at most this size.
+constexpr std::size_t slice_rows_max = 2048;
+constexpr std::size_t slice_bytes_max = limits::mib;
+
+using StateItems = std::vector<std::pair<std::string, std::string>>;  // names and values
+Result<StateItems> read_items(stream::Timeline& state, const std::string& key, std::string_view from,
+                              std::size_t count_max, std::size_t bytes_max);
+// Reads the items of the key in slices, so on_item may use the state. It answers whether to go on.
+Status for_each_item(stream::Timeline& state, stream::StateDrafts& drafts, const std::string& key,
+                     const std::function<Result<bool>(StateItems::value_type&)>& on_item);
 
 // 2.0 as 2, so that numbers which are equal in SQL have equal keys.
 store::Value whole_if_possible(const store::Value& value);

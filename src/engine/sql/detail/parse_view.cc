@@ -122,7 +122,7 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
     cursor.accept({"EMIT", "CHANGES"});
     named.from_retained = cursor.accept({"FROM", "RETAINED"});
     if (cursor.accept({"SEMANTICS"})) {
-        const Result<std::int64_t> said = cursor.integer("SEMANTICS", 4, view_semantics);
+        const Result<std::int64_t> said = cursor.integer("SEMANTICS", 4, row_view_semantics);
         if (!said) return grouping;
         named.semantics = static_cast<int>(said.value());
         named.printed = TRY(parse_printed(cursor));

@@ -1,0 +1,46 @@
+// The step `join` of a row view (sql::RowJoin). Private to the room. Owner: the apply thread.
+//
+// It stores both sides by join key, which is what the equalities of ON give. A row whose join key has a NULL is not
+// stored. Behind the step's prefix:
+//
+//   key                    name           value
+//   'l' or 'r' | join key  the row's key  the row. If it matters whether it has partners, their number (u64) is first
+//   'n' | join key                        the numbers of left and right rows (u64 each)
+//
+// A look-up has neither of those numbers. The pairs of all joins of the view are counted under the key ff ff.
+#pragma once
+
+#include "apply/flows/row_values.h"
+#include "base/result.h"
+#include "sql/row_plan.h"
+#include "store/expression.h"
+#include "stream/timeline.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <string>
+
+namespace weir::apply {
+
+constexpr std::uint64_t key_pairs_max = 1'000'000;  // of one join key with several rows on each side
+
+struct JoinStep {
+    const sql::RowStep& plan;
+    const std::string& prefix;
+    store::Expression* condition;  // the rest of ON, over the left and the right row; null: there is none
+    stream::Timeline& state;
+    stream::StateDrafts& drafts;
+    std::uint64_t items_max;                       // of the state's items and the view's pairs together
+    std::function<Status(RowChange&&)> on_change;  // may use `state`
+};
+
+// Takes changes of the left side (0) or the right one (1), and may move from them.
+// Errors: too_large, which names the join; corrupt, io, and those of on_change.
+Status change_join(const JoinStep& step, std::size_t side, std::span<RowChange> changes);
+
+// Returns how many pairs of rows with equal join keys the `pairs` joins of a view have. Errors: corrupt, io.
+Result<std::uint64_t> count_pairs(stream::Timeline& state);
+
+}  // namespace weir::apply

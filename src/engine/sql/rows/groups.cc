@@ -1,0 +1,135 @@
+// GROUP BY and the aggregates of a row view.
+#include "sql/detail/view_aggregates.h"
+#include "sql/rows/planner.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::sql {
+
+bool RowViewPlanner::joins_values(const Expr& call) {
+    return call.is_call("string_agg") || call.is_call("group_concat") || call.is_call("array_agg") ||
+           call.is_call("json_group_array");
+}
+
+Status RowViewPlanner::find_aggregates(const Expr& expr, Exprs& found) const {
+    if (expr.over == nullptr && (joins_values(expr) || TRY(aggregate_of(cursor_, expr)))) {
+        found.push_back(&expr);
+        return {};
+    }
+    for (const Expr* part : parts_of(expr))
+        TRY(find_aggregates(*part, found));
+    return {};
+}
+
+Result<RowViewPlanner::AggregateInputs> RowViewPlanner::plan_joined_values(RowScope& scope, const Expr& call,
+                                                                           Mapping& map, RowAggregate& made) {
+    made.is_array = call.text.find("array") != std::string::npos;
+    made.is_distinct = call.is_distinct;
+    if (call.is_distinct) TRY(require_fifth(call.token, "DISTINCT in " + call.text + "()"));
+    if (call.args.empty() || call.args.size() > (made.is_array ? 1u : 2u) ||
+        (call.args.size() == 2 && call.args[1]->kind != syntax::Kind::string))
+        return refuse(call.token,
+                      "a view has string_agg(x, 'text') and array_agg(x), perhaps with DISTINCT and ORDER BY");
+    made.separator = call.args.size() == 2 ? call.args[1]->text : ",";
+    made.order = TRY(sorts_of(scope, call.order_by, map));
+    const Placed argument = TRY(scope.write(*call.args[0]));
+    const TypedTerm value = TRY(bind(scope.rows, argument));  // its errors have the right places
+    if (call.is_distinct && made.order.empty()) made.order = {{place(map, in_order(value))}};
+    const TypedTerm text = TRY(
+        bind(scope.rows, {made.is_array ? "json_quote(" + argument.sql + ")" : "CAST(" + argument.sql + " AS TEXT)"}));
+    return AggregateInputs{text, text, std::string(made.is_array ? some_document : some_text)};
+}
+
+Result<std::vector<RowSort>> RowViewPlanner::order_of_rows(RowScope& scope, const Expr& call, Mapping& map) {
+    std::vector<RowSort> order;
+    if (!call.order_by.empty()) {
+        TRY(require_fifth(call.token, "ORDER BY in " + call.text + "()"));
+        order.push_back({place(map, in_order(TRY(exact_term(scope, *call.order_by[0].value))))});
+    }
+    if (expressions_.semantics() < 5 || scope.rows.is_events) return order;
+    const std::vector<RowColumn>& columns = scope.rows.columns;
+    const auto time = std::ranges::find_if(columns, [&columns](const RowColumn& column) {
+        return column.table == columns[0].table && !column.name.empty() &&
+               column_of_type({}, column.type).written_type() == record::ColumnType::timestamp;
+    });
+    if (time == columns.end()) return order;
+    scope.use(*time);
+    order.push_back({place(map, {{static_cast<int>(time - columns.begin())}, time->type})});
+    return order;
+}
+
+Result<RowViewPlanner::AggregateInputs> RowViewPlanner::plan_aggregate(RowScope& scope, const Expr& call, Mapping& map,
+                                                                       RowAggregate& made) {
+    using enum AggregateKind;
+    const std::optional<AggregateCall> known = joins_values(call) ? std::nullopt : TRY(aggregate_of(cursor_, call));
+    if (!known) return plan_joined_values(scope, call, map, made);
+    const AggregateKind kind = made.kind = known->kind;
+    made.quantile = known->quantile;
+    if (kind == count_star) return AggregateInputs();
+    const Expr& argument = call.is_within_group ? *call.order_by[0].value : *call.args[0];
+    TypedTerm value = TRY(term_of(scope, argument, kind == count_distinct ? Role::distinct : Role::value));
+    if (kind == count_distinct) value = by_value(value);
+    if (kind == count || kind == count_distinct) return AggregateInputs{value, value};
+    if (kind == first || kind == last) made.order = TRY(order_of_rows(scope, call, map));
+    const std::string type = aggregate_type(kind, value.type, view_semantics);
+    const bool has_by = kind == arg_max || kind == arg_min;
+    const TypedTerm second = has_by ? TRY(exact_term(scope, *call.args[1])) : TypedTerm();
+    const AggregateArguments taken = aggregate_arguments(kind, value.type, second.type, expressions_.semantics());
+    made.is_exact = taken.is_exact;
+    value = called(taken.may_be_text ? "weir_number" : taken.convert, value);
+    const TypedTerm by = has_by ? called(taken.order, second) : value;
+    if (has_by || kind == min || kind == max)
+        made.order = {{place(map, has_by ? by : called(taken.order, value)), kind == max || kind == arg_max}};
+    return AggregateInputs{value, by, type == "TEXT" ? std::string(some_text) : type};
+}
+
+Status RowViewPlanner::plan_groups(RowScope& scope, const syntax::Select& select, const Exprs& calls,
+                                   const std::string& where) {
+    Mapping map;
+    RowStep group{.kind = RowStep::Kind::group};
+    RowRelation grouped;
+    std::vector<std::pair<std::string, std::string>> computed;
+    const auto add_column = [&](const Expr& expr, const std::string& type) {
+        grouped.columns.push_back(new_column({}, type));
+        computed.emplace_back(scope.key_of(expr), grouped.columns.back().id);
+    };
+    const auto is_new = [&](const Expr& expr) {
+        return std::ranges::count(computed, scope.key_of(expr), &std::pair<std::string, std::string>::first) == 0;
+    };
+    for (const Expr* written : select.group_by) {
+        const Expr& key = *TRY(scope.item_or(*written, true));
+        if (!is_new(key)) continue;
+        const TypedTerm term = by_value(TRY(exact_term(scope, key)));
+        group.keys.push_back(place(map, term));
+        add_column(key, term.type);
+        grouped.columns.back().part = static_cast<int>(grouped.key.size());
+        grouped.key.push_back(key.path.empty() ? cursor_.text(key.span) : key.path.back().text);
+    }
+    std::vector<std::size_t> mean_times;
+    for (const Expr* call : calls) {
+        if (!is_new(*call)) continue;
+        RowAggregate made;
+        AggregateInputs inputs = TRY(plan_aggregate(scope, *call, map, made));
+        if (const std::string filter = TRY(condition_of(scope, {call->filter})); !filter.empty())
+            inputs.needed = raw_term(concat("CASE WHEN ", filter, " THEN ", inputs.needed.sql, " END"));
+        made.value = place(map, inputs.value);
+        made.needed = place(map, inputs.needed);
+        if (inputs.type == "TIMESTAMP" && is_mean(made.kind)) mean_times.push_back(grouped.columns.size());
+        add_column(*call, inputs.type);
+        group.aggregates.push_back(std::move(made));
+    }
+    scope.ungrouped = scope.rows;
+    scope.computed = std::move(computed);
+    add_map(scope.rows, where, std::move(map));
+    add_step(std::move(group), scope.rows);
+    grouped.step = scope.rows.step;
+    scope.rows = std::move(grouped);
+    Mapping rounded = all_of(scope.rows);
+    for (const std::size_t c : mean_times)
+        rounded.terms[c] = {-1, "bucket(" + quoted_name(rounded.columns[c].id) + ", '1ms')"};
+    add_map(scope.rows, {}, std::move(rounded));
+    return {};
+}
+
+}  // namespace weir::sql

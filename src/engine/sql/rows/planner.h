@@ -1,0 +1,152 @@
+// Makes the plan of a row view (sql/row_plan.h) from its syntax tree. Private to sql/.
+//
+// A view is planned again at each start, and its state is stored by step number. So a rule that changes the steps of a
+// statement which was accepted before needs a new SEMANTICS.
+#pragma once
+
+#include "base/result.h"
+#include "sql/detail/cursor.h"
+#include "sql/detail/row_scope.h"
+#include "sql/flow_expressions.h"
+#include "sql/row_plan.h"
+#include "syntax/tree.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::sql {
+
+using Exprs = std::vector<const syntax::Expr*>;
+
+// What stands before a source's name in a definition: its columns are those from 1 to n, or those that are listed.
+constexpr std::string_view printed_width = "(width) ", printed_numbers = "(columns) ";
+// What stands before the number of a FROM clause whose tables are not joined in the written order.
+constexpr std::string_view printed_order = "(order) ";
+
+struct TypedTerm {
+    RowTerm term;
+    std::string type = {};
+    std::string sql = {};  // also of a column
+};
+
+// The names of WITH that a query sees, the innermost last.
+using WithNames = std::vector<const syntax::CommonTable*>;
+
+// What the query around a subquery asks of its rows. It may bound a row_number().
+struct OuterConditions {
+    std::string alias = {};
+    Exprs conditions = {};
+};
+
+class RowViewPlanner {
+  public:
+    // All but the tokens outlive it.
+    RowViewPlanner(const CreateView& view, std::vector<Token> tokens, const FindStream& find,
+                   const CheckExpression& check);
+    Result<RowPlan> plan();
+
+  private:
+    using Expr = syntax::Expr;
+
+    // ---- planner.cc
+
+    void note(const std::string& what, const std::string& value);
+    Error refuse(std::size_t token, const std::string& why) const;
+    RowColumn new_column(const std::string& name, std::string type);
+    // `rows` is its first input, and then what it gives; the caller sets the columns and the key.
+    void add_step(RowStep step, RowRelation& rows);
+    Result<TypedTerm> bind(const RowRelation& rows, const Placed& text, Role role = Role::value);
+    Result<TypedTerm> term_of(RowScope& scope, const Expr& expr, Role role = Role::value);
+    // Keys and orders are compared as bytes.
+    Result<TypedTerm> exact_term(RowScope& scope, const Expr& expr);
+    TypedTerm in_order(const TypedTerm& term) const;
+    TypedTerm by_value(const TypedTerm& term) const;
+    // Nodes of format 4 could not read the definition.
+    Status require_fifth(std::size_t token, std::string_view what) const;
+    Result<std::string> condition_of(RowScope& scope, const Exprs& conditions);
+    static TypedTerm raw_term(const std::string& sql);
+    static TypedTerm called(std::string_view function, const TypedTerm& term);
+    // A step `map` that is being put together.
+    struct Mapping {
+        std::vector<RowTerm> terms;
+        std::vector<RowColumn> columns;
+    };
+    static Mapping all_of(const RowRelation& rows);
+    // The column that has the term, which is added if there is none.
+    std::size_t place(Mapping& map, const TypedTerm& term);
+    void add_map(RowRelation& rows, const std::string& where, Mapping map);
+    Result<std::vector<RowSort>> sorts_of(RowScope& scope, const std::vector<syntax::Sort>& sorts, Mapping& map);
+    Status require_sixth(std::size_t token, std::string_view what) const;
+
+    // ---- query.cc
+
+    Status check_clauses(const syntax::Query& query) const;
+    Result<RowRelation> plan_query(const syntax::Query& query, WithNames with, const OuterConditions& outer);
+
+    // ---- select.cc
+
+    // Plans the first SELECT of the query, with the query's ORDER BY and LIMIT.
+    Result<RowRelation> plan_select(const syntax::Query& query, const WithNames& with, const OuterConditions& outer);
+    // Takes conditions of WHERE that the scope has all columns of. Returns what the next `map` step must test.
+    Result<std::string> plan_where(RowScope& scope, const Exprs& conditions);
+    Result<Mapping> plan_items(RowScope& scope, const syntax::Select& select);
+    // The columns, DISTINCT, ORDER BY and LIMIT.
+    Status plan_result(RowScope& scope, const syntax::Query& query, const std::string& where);
+
+    // ---- sources.cc
+
+    // Also moves `name` to the stream in TUMBLE(stream, size).
+    Result<ViewWindow> window_of(const syntax::Table& table, std::string& name);
+    std::vector<std::uint32_t> numbers_of(const record::Stream& source);
+    Result<RowRelation> plan_source(const syntax::Table& table, std::string& name);
+    Result<RowRelation> plan_table(const syntax::Table& table, const WithNames& with, Exprs conditions);
+
+    // ---- from.cc
+
+    // Gives the scope the rows of FROM. Returns the conditions of WHERE that are not applied yet.
+    Result<Exprs> plan_from(RowScope& scope, const syntax::Select& select, const WithNames& with);
+
+    // ---- key_joins.cc
+
+    // Takes `right.column = value` out of the conditions, for one part of the right side's key, or without a part for
+    // any column. It moves to `checked` if the key alone does not decide it.
+    Status take_key(RowScope& left, RowScope& right, std::optional<int> part, Exprs& conditions, Exprs& checked,
+                    Mapping& probes, RowStep& join);
+    Status plan_join(RowScope& scope, const syntax::Select& select, const syntax::Table& table, const WithNames& with);
+
+    // ---- groups.cc
+
+    static bool joins_values(const Expr& call);
+    Status find_aggregates(const Expr& expr, Exprs& found) const;
+    // What an aggregate reads, before FILTER.
+    struct AggregateInputs {
+        TypedTerm value = raw_term("1"), needed = raw_term("1");
+        std::string type = "INTEGER";  // of its result
+    };
+    Result<AggregateInputs> plan_joined_values(RowScope& scope, const Expr& call, Mapping& map, RowAggregate& made);
+    // As in a query, first() and last() go by their ORDER BY, and then by the first TIMESTAMP of the first table.
+    // Events have their time in their key, which decides last.
+    Result<std::vector<RowSort>> order_of_rows(RowScope& scope, const Expr& call, Mapping& map);
+    Result<AggregateInputs> plan_aggregate(RowScope& scope, const Expr& call, Mapping& map, RowAggregate& made);
+    Status plan_groups(RowScope& scope, const syntax::Select& select, const Exprs& calls, const std::string& where);
+
+    // ---- ranks.cc
+
+    Status add_top(RowStep top, std::int64_t count, std::size_t token, RowRelation& rows);
+    Status plan_rank(RowScope& scope, const syntax::Select& select, const Expr& call, const OuterConditions& outer,
+                     const std::string& where);
+
+    const CreateView& view_;
+    Cursor cursor_;
+    const FindStream& find_;
+    const CheckExpression& check_;
+    FlowExpressions expressions_;
+    RowPlan plan_;
+    std::size_t columns_made_ = 0, queries_ = 0;
+};
+
+}  // namespace weir::sql

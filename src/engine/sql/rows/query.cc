@@ -1,0 +1,42 @@
+// A query or subquery of a row view: its WITH, and the clauses that a view cannot have.
+#include "sql/rows/planner.h"
+
+namespace weir::sql {
+
+Status RowViewPlanner::check_clauses(const syntax::Query& query) const {
+    const syntax::Select& select = *query.selects[0];
+    const std::size_t at = select.span.first;
+    if (plan_.steps.size() > row_steps_max) return refuse(at, "a view has at most 100 steps: split it into several");
+    if (query.selects.size() > 1) {
+        return refuse(query.selects[1]->span.first - 1,
+                      "a view cannot have UNION, INTERSECT or EXCEPT: CREATE STREAM ... AS SELECT takes UNION ALL of "
+                      "streams, and a view can read that");
+    }
+    if (!select.items.empty() && select.items[0].span.empty())
+        return refuse(at, "write this SELECT of a view without its parentheses");
+    if (query.is_recursive) return refuse(query.span.first, "a view cannot be RECURSIVE: use that when you query");
+    if (select.from.empty()) return refuse(at, "each SELECT of a view needs FROM");
+    if (select.from.size() > joins_max + 1) return refuse(at, "a statement has at most 8 joins");
+    if (!select.distinct_on.empty())
+        return refuse(at, "for DISTINCT ON (k), write QUALIFY row_number() OVER (PARTITION BY k ORDER BY x) = 1");
+    if (select.groups_by_all || select.has_rollup)
+        return refuse(select.groups_by_all ? select.where_end + 2 : select.group_end - 1,
+                      "GROUP BY ALL and ROLLUP are only for queries: in a materialized view, list "
+                      "the terms or their numbers");
+    if (query.offset != nullptr) return refuse(query.offset->token, "use OFFSET when you query the view");
+    if (query.limit == nullptr && !query.order_by.empty())
+        return refuse(query.order_by[0].value->span.first - 2,
+                      "the rows of a view have no order: add LIMIT to keep the first ones, or sort when you query it");
+    return {};
+}
+
+Result<RowRelation> RowViewPlanner::plan_query(const syntax::Query& query, WithNames with,
+                                               const OuterConditions& outer) {
+    TRY(check_clauses(query));
+    if (++queries_ > row_steps_max) return refuse(query.span.first, "a view has at most 100 subqueries");
+    for (const syntax::CommonTable& named : query.with)
+        with.push_back(&named);
+    return plan_select(query, with, outer);
+}
+
+}  // namespace weir::sql

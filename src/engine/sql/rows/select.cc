@@ -1,0 +1,122 @@
+// One SELECT of a row view: the order of its clauses, and its columns.
+#include "base/limits.h"
+#include "base/number_text.h"
+#include "sql/rows/planner.h"
+
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+namespace weir::sql {
+namespace {
+
+bool is_row_number(const syntax::Expr& expr) {
+    return expr.is_call("row_number") && expr.over != nullptr;
+}
+
+}  // namespace
+
+Result<RowViewPlanner::Mapping> RowViewPlanner::plan_items(RowScope& scope, const syntax::Select& select) {
+    Mapping items;
+    const auto add = [&](const std::string& name, const TypedTerm& written) {
+        const TypedTerm term = select.is_distinct ? by_value(written) : written;
+        items.terms.push_back(term.term);
+        items.columns.push_back(new_column(name, term.type));
+        if (term.term.column >= 0)
+            items.columns.back().part = scope.rows.columns[static_cast<std::size_t>(term.term.column)].part;
+    };
+    for (const syntax::Item& item : select.items) {
+        if (item.value != nullptr) {
+            const std::string name = item.value->path.empty() ? cursor_.text(item.span) : item.value->path.back().text;
+            add(item.alias.value_or(name), TRY(bind(scope.rows, TRY(scope.write(*item.value, false)))));
+            continue;
+        }
+        const std::size_t before = items.terms.size();
+        for (std::size_t c = 0; c < scope.rows.columns.size(); ++c) {
+            const RowColumn& column = scope.rows.columns[c];
+            if (column.name.empty() || (!item.table.empty() && !same_word(item.table.back().text, column.table)))
+                continue;
+            scope.use(column);
+            add(column.name, {{static_cast<int>(c)}, column.type, quoted_name(column.id)});
+        }
+        if (items.terms.size() > before && items.terms.size() <= limits::columns_max) continue;
+        return cursor_.error(item.span.first, scope.ungrouped
+                                                  ? "SELECT * in a view: name the GROUP BY terms and aggregates"
+                                                  : "this star must stand for 1 to 200 columns");
+    }
+    return items;
+}
+
+Status RowViewPlanner::plan_result(RowScope& scope, const syntax::Query& query, const std::string& where) {
+    const syntax::Select& select = *query.selects[0];
+    RowRelation& rows = scope.rows;
+    Mapping map = TRY(plan_items(scope, select));
+    const std::size_t width = map.terms.size();
+    std::vector<syntax::Sort> sorts = query.order_by;
+    for (syntax::Sort& sort : sorts)
+        sort.value = TRY(scope.item_or(*sort.value, false));
+    RowStep top{.order = TRY(sorts_of(scope, sorts, map))};
+    add_map(rows, where, std::move(map));
+    if (select.is_distinct) {
+        if (rows.columns.size() > width)
+            return refuse(sorts[0].value->token, "with DISTINCT, sort by columns of the SELECT that have a type");
+        RowStep group{.kind = RowStep::Kind::group, .keys = std::vector<std::size_t>(width)};
+        std::iota(group.keys.begin(), group.keys.end(), 0);
+        add_step(std::move(group), rows);
+        rows.key.clear();
+        for (RowColumn& column : rows.columns) {
+            column.part = static_cast<int>(rows.key.size());
+            rows.key.push_back(column.name);
+        }
+    }
+    if (query.limit == nullptr) return {};
+    const bool is_number = query.limit->kind == syntax::Kind::number;
+    TRY(add_top(std::move(top), is_number ? number_from<std::int64_t>(query.limit->text).value_or(0) : 0,
+                query.limit->token, rows));
+    Mapping shown = all_of(rows);
+    shown.terms.resize(width);
+    shown.columns.resize(width);
+    add_map(rows, {}, std::move(shown));
+    return {};
+}
+
+Result<std::string> RowViewPlanner::plan_where(RowScope& scope, const Exprs& conditions) {
+    return condition_of(scope, conditions);
+}
+
+Result<RowRelation> RowViewPlanner::plan_select(const syntax::Query& query, const WithNames& with,
+                                                const OuterConditions& outer) {
+    const syntax::Select& select = *query.selects[0];
+    RowScope scope(cursor_, view_.query.sql, select, plan_.steps);
+    const Exprs conditions = TRY(plan_from(scope, select, with));
+
+    Exprs results{select.having, select.qualify}, calls;
+    for (const syntax::Item& item : select.items)
+        results.push_back(item.value);
+    for (const syntax::Sort& sort : query.order_by)
+        results.push_back(sort.value);
+    std::erase(results, nullptr);
+    const Expr* rank = nullptr;
+    for (const Expr* result : results) {
+        TRY(find_aggregates(*result, calls));
+        walk(*result, [&rank](const Expr& part) { return (rank = is_row_number(part) ? &part : rank) != &part; });
+    }
+    std::string where = TRY(plan_where(scope, conditions));
+    if (!calls.empty() || !select.group_by.empty()) {
+        TRY(plan_groups(scope, select, calls, where));
+        where = TRY(condition_of(scope, {select.having}));
+    } else if (select.having != nullptr) {
+        return refuse(select.having->span.first - 1, "HAVING needs GROUP BY or an aggregate: use WHERE");
+    }
+    if (rank != nullptr) {
+        // The outer bound applies after DISTINCT and LIMIT, so those need all rows.
+        const bool is_last = !select.is_distinct && query.limit == nullptr;
+        TRY(plan_rank(scope, select, *rank, is_last ? outer : OuterConditions(), std::exchange(where, {})));
+    }
+    if (const std::string qualify = TRY(condition_of(scope, {select.qualify})); !qualify.empty())
+        where += (where.empty() ? "" : " AND ") + qualify;
+    TRY(plan_result(scope, query, where));
+    return std::move(scope.rows);
+}
+
+}  // namespace weir::sql

@@ -1,0 +1,112 @@
+// One entry of FROM in a row view: a table, a view, a stream, a window or a subquery.
+#include "sql/detail/parsers.h"
+#include "sql/rows/planner.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::sql {
+
+Result<ViewWindow> RowViewPlanner::window_of(const syntax::Table& table, std::string& name) {
+    CreateView windowed;
+    if (table.form == syntax::Table::Form::name) return windowed.window;
+    if (!same_word(name, "tumble") && !same_word(name, "hop")) {
+        return refuse(table.span.first,
+                      concat(name, "() cannot stand in such a view: use it in a ",
+                             same_word(name, "session") ? "view" : "derived stream", " of its own, and read that"));
+    }
+    Cursor cursor(TRY(tokenize(std::string_view(view_.query.sql).substr(0, cursor_.token(table.span.last - 1).end()))));
+    cursor.back_to(table.span.first);
+    TRY(parse_source(cursor, windowed));
+    if (windowed.window.in_months || !windowed.window.time_column.empty())
+        return refuse(table.span.first,
+                      "here a window is TUMBLE(stream, size) or HOP(stream, size, slide), without "
+                      "months: create a view for others, and read that");
+    settle(windowed, view_semantics);
+    name = windowed.stream;
+    return windowed.window;
+}
+
+std::vector<std::uint32_t> RowViewPlanner::numbers_of(const record::Stream& source) {
+    std::vector<std::uint32_t> numbers = planned_numbers(view_, source);
+    const bool are_first = numbers.empty() || numbers.back() == numbers.size();
+    const std::string what = concat(are_first ? printed_width : printed_numbers, source.name);
+    std::string list;
+    for (const std::uint32_t number : numbers)
+        append_all(list, list.empty() ? "" : " ", number);
+    if (std::ranges::count(plan_.printed, what, &Printed::written) == 0)
+        note(what, are_first ? std::to_string(numbers.size()) : list);
+    return numbers;
+}
+
+Result<RowRelation> RowViewPlanner::plan_source(const syntax::Table& table, std::string& name) {
+    RowStep step{.kind = RowStep::Kind::source, .window = TRY(window_of(table, name))};
+    // A key's scope was checked for these names.
+    if (same_word(view_.stream, name) || find_named(view_.joins, name, &Join::name)) step.source = find_(name);
+    if (step.source == nullptr)
+        return error_at(cursor_.token(table.span.first).position, "there is no stream, table or view named " + name,
+                        Errc::not_found);
+    const record::Stream& source = *step.source;
+    const bool has_window = step.window.kind != WindowKind::none;
+    if (has_window && source.is_table()) {
+        return refuse(table.span.first,
+                      concat("the rows of ", name, " can change, and windows need a stream: read FROM ", name,
+                             ", and GROUP BY bucket(its time, '1h')"));
+    }
+    RowRelation rows{.step = plan_.steps.size(), .is_events = !source.is_table()};
+    const TableShape shape = stream_shape(name, source.schema);
+    for (const std::uint32_t number : numbers_of(source))
+        step.columns.push_back(source.schema.numbered(number));
+    step.used.resize(step.columns.size());
+    for (const int index : step.columns) {
+        const auto c = static_cast<std::size_t>(index);
+        if (index < 0) {
+            rows.columns.push_back(new_column({}, {}));
+            continue;
+        }
+        RowColumn& column = rows.columns.emplace_back(
+            new_column(shape.columns[c].first, source.view ? source.view->types[c] : shape.columns[c].second));
+        if (expressions_.semantics() < 5 && old_decimal_named(column.type)) column.type = "REAL";
+        column.source = static_cast<int>(rows.step);
+        column.source_column = rows.columns.size() - 1;
+    }
+    if (rows.is_events) rows.key = {"_event_time", "_partition", "_offset"};
+    if (source.view) rows.key = source.view->key_names;
+    for (std::size_t part = 0; part < source.primary_key.size(); ++part) {
+        if (source.primary_key[part] < 0) continue;
+        const auto key = std::ranges::find(step.columns, source.primary_key[part]);
+        RowColumn& column = rows.columns.at(static_cast<std::size_t>(key - step.columns.begin()));
+        column.part = static_cast<int>(part);
+        if (!source.view) rows.key.push_back(column.name);
+    }
+    if (has_window) {
+        rows.key.insert(rows.key.begin(), "window_start");
+        rows.columns.emplace_back(new_column("window_start", "TIMESTAMP")).part = 0;
+        rows.columns.push_back(new_column("window_end", "TIMESTAMP"));
+    }
+    plan_.steps.push_back(std::move(step));
+    return rows;
+}
+
+Result<RowRelation> RowViewPlanner::plan_table(const syntax::Table& table, const WithNames& with, Exprs conditions) {
+    using Form = syntax::Table::Form;
+    if (table.form == Form::group) return refuse(table.span.first, "write the joins of a view without parentheses");
+    const auto named = std::find_if(with.rbegin(), with.rend(), [&table](const syntax::CommonTable* one) {
+        return table.form == Form::name && same_word(one->name, table.name);
+    });
+    std::string name = table.name;
+    const OuterConditions outer{table.alias.value_or(name), std::move(conditions)};
+    const std::vector<std::string>& names =
+        table.columns.empty() && named != with.rend() ? (*named)->columns : table.columns;
+    const OuterConditions& seen = names.empty() ? outer : OuterConditions();
+    RowRelation rows = TRY(table.form == Form::query ? plan_query(*table.query, with, seen)
+                           : named != with.rend() ? plan_query(*(*named)->query, {with.begin(), named.base() - 1}, seen)
+                                                  : plan_source(table, name));
+    for (std::size_t c = 0; c < rows.columns.size(); ++c) {
+        rows.columns[c].table = table.alias.value_or(name);
+        if (c < names.size()) rows.columns[c].name = names[c];
+    }
+    return rows;
+}
+
+}  // namespace weir::sql
