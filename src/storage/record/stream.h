@@ -20,6 +20,8 @@ struct ViewColumns {
     std::vector<std::string> key_names;
     bool groups_by_value = false;  // JSON in its key is as json_canonical() gives it
     bool has_windows = false;      // the first part of the key is a window's start
+    bool has_sessions = false;
+    std::int64_t keep_ms = -1;  // KEEP; -1: rows stay
 };
 
 struct Stream {
