@@ -250,7 +250,7 @@ struct DeleteRows {
     bool is_explained = false;  // EXPLAIN DELETE only counts
 };
 
-// CREATE, DROP, PAUSE or RESUME of a sink or a source; ALTER SINK, for its dead letters or to verify it.
+// CREATE, DROP, PAUSE or RESUME of a sink or a source; ALTER, to verify it or for a sink's dead letters.
 struct ChangeConnector {
     enum class Verb : std::uint8_t { create, drop, pause, resume, resend, discard, verify } verb = Verb::create;
     bool is_source = false;
@@ -267,6 +267,13 @@ struct ChangeConnector {
     bool overwrites = false, stops_on_error = false, skips = false;  // OVERWRITE, ON ERROR STOP, SKIP
     std::vector<std::string> key;                                    // KEY: an event replaces the row of these columns
     std::int64_t max_length = 0, ttl_ms = 0;                         // MAXLEN and TTL; 0: not said
+    // A PostgreSQL source without INTO has these in the place of `target` and `relation`: names, or "schema.*".
+    std::vector<std::string> tables, excepted;
+    std::string prefix;
+    std::int32_t shard = -1;  // as in CreateStream
+    std::string shard_of;
+    std::string publication;          // empty: the source has its own
+    bool continues_on_error = false;  // ON ERROR CONTINUE
 };
 
 // CREATE, DROP or SILENCE of an alert, or TEST of a connection for alerts.

@@ -30,14 +30,26 @@ constexpr const char* held_detail =
 // as the checkpoint waits for (apply), so that one can be written while the next collects.
 constexpr std::size_t table_bytes_an_id = 128;
 
+// Returns the sum of `amount` over a request and those that a source has sent with it.
+template <class Amount>
+std::size_t sum_of_requests(const IngestRequest& request, const Amount& amount) {
+    std::size_t sum = amount(request);
+    if (request.source)
+        for (const IngestRequest& other : request.source->others)
+            sum += amount(other);
+    return sum;
+}
+
 // Ids that a request may bring; which of them are new is not known yet.
 std::size_t ids_of(const IngestRequest& request) {
-    const bool has_ids = !request.stream->schema.dedup_key.empty() && request.events != nullptr;
-    return (has_ids ? request.events->raw.size() : 0) + (request.key ? 1 : 0);
+    return sum_of_requests(request, [](const IngestRequest& one) {
+        const bool has_ids = !one.stream->schema.dedup_key.empty() && one.events != nullptr;
+        return (has_ids ? one.events->raw.size() : 0) + (one.key ? 1 : 0);
+    });
 }
 
 // What a request adds to an entry, at most. Keys are text of the events once more.
-std::size_t entry_bytes_of(const IngestRequest& request) {
+std::size_t own_entry_bytes_of(const IngestRequest& request) {
     if (request.events == nullptr) return 0;
     const auto& events = *request.events;
     if (request.batch) {
@@ -53,6 +65,10 @@ std::size_t entry_bytes_of(const IngestRequest& request) {
     for (std::size_t row = 0; row < events.raw.size(); row++)
         bytes += std::size_t{events.raw[row].size} + events.key[row].size;
     return bytes;
+}
+
+std::size_t entry_bytes_of(const IngestRequest& request) {
+    return sum_of_requests(request, own_entry_bytes_of);
 }
 
 // What it will take on the disk: the write-ahead log, its stream and each derived stream get a copy. A view's rows go
@@ -329,9 +345,7 @@ std::int64_t Admission::step() {
                  (pending_->closed || pending_->bytes >= limits::entry_bytes_target ||
                   pending_->bytes_max + entry_bytes_of(requests_.front()) > limits::request_entry_bytes_max))) {
             const IngestRequest& next = requests_.front();
-            const StreamState* const state = find(next.stream->id);
-            if (state != nullptr && state->touched && next.events && next.events->reader != state->reader) break;
-            if (waits_for_disk(next, now_us)) break;
+            if (needs_new_entry(next) || waits_for_disk(next, now_us)) break;
             auto request = std::move(requests_.front());
             requests_.pop_front();
             admit(std::move(request));
@@ -409,8 +423,56 @@ std::size_t Admission::ids_max() const {
     return options_.dedup_memory / table_bytes_an_id;
 }
 
-Readers Admission::readers_of(const IngestRequest& request) const {
-    return options_.readers_of ? options_.readers_of(request.stream->id) : Readers();
+std::uint64_t Admission::writes_for(const IngestRequest& request, bool counts_views) const {
+    return sum_of_requests(request, [&](const IngestRequest& one) {
+        const Readers readers = options_.readers_of ? options_.readers_of(one.stream->id) : Readers();
+        return writes_of(one, {readers.streams, counts_views ? readers.views : 0});
+    });
+}
+
+// The events of a stream in one entry have one reader version.
+bool Admission::needs_new_entry(const IngestRequest& request) {
+    const auto has_other_reader = [this](const IngestRequest& one) {
+        const StreamState* const state = find(one.stream->id);
+        return state != nullptr && state->touched && one.events && one.events->reader != state->reader;
+    };
+    return has_other_reader(request) ||
+           (request.source && std::ranges::any_of(request.source->others, has_other_reader));
+}
+
+Status Admission::check_streams(const IngestRequest& request) {
+    const auto check = [this](const IngestRequest& one) -> Status {
+        const StreamState* const state = find(one.stream->id);
+        if (state == nullptr)
+            return make_error(Errc::not_found, "stream ", one.stream->name, " was dropped; nothing was stored");
+        if (state->stream->is_derived)  // apply gives its offsets
+            return Error{Errc::conflict, "events cannot be sent to a derived stream"};
+        return {};
+    };
+    if (request.source)
+        for (const IngestRequest& other : request.source->others)
+            TRY(check(other));
+    return check(request);
+}
+
+void Admission::note_counts(const StreamState& state) {
+    if ((state.duplicate > 0 || state.refused > 0 || state.bad_times > 0) && counts_since_us_ < 0)
+        counts_since_us_ = raw_clock_.monotonic_us();
+}
+
+void Admission::admit_rest_of_source(SourcePosition& source, IngestOutcome& outcome, LogIndex& wait_on) {
+    for (IngestRequest& other : source.others) {
+        StreamState& state = *find(other.stream->id);
+        IngestOutcome own;
+        admit_events(state, other, own, wait_on);
+        note_counts(state);
+        outcome.status = own.status;
+        if (!outcome.status) return;
+    }
+    for (std::string& section : source.sections)
+        add_control({std::move(section), [](LogIndex, const Status&) {}});
+    open_pending();
+    wait_on = next_index_;
 }
 
 // Apply must have room for every entry, because the DROP that would make room comes after them. The estimate is high,
@@ -421,19 +483,15 @@ bool Admission::waits_for_disk(const IngestRequest& request, std::int64_t now_us
         disk_room_ = options_.disk_room();
     }
     const std::uint64_t before = unwritten_.sum() + pending_writes_;
-    return before > 0 && before + writes_of(request, readers_of(request)) > disk_room_;
+    return before > 0 && before + writes_for(request, true) > disk_room_;
 }
 
 void Admission::admit(IngestRequest&& request) {
     // Another leader may have moved a source's position since.
     if (is_of_another_term(request.relay) || (request.source && request.source->run < first_index_))
         return refuse(std::move(request), {Errc::not_leader, another_term});
+    if (const Status known = check_streams(request); !known) return refuse(std::move(request), known.error());
     auto* state = find(request.stream->id);
-    if (state == nullptr)
-        return refuse(std::move(request),
-                      make_error(Errc::not_found, "stream ", request.stream->name, " was dropped; nothing was stored"));
-    if (state->stream->is_derived)  // apply gives its offsets
-        return refuse(std::move(request), {Errc::conflict, "events cannot be sent to a derived stream"});
     if (const std::size_t ids = ids_of(request); ids > request_ids_max())
         return refuse(
             std::move(request),
@@ -453,15 +511,14 @@ void Admission::admit(IngestRequest&& request) {
     if (request.dry_run) return try_out(*state, std::move(request));
     if (board_->is_held) return refuse(std::move(request), {Errc::recovering, held_detail});
     if (request.key && was_answered(request)) return;
-    const Readers readers = readers_of(request);
     // Views mostly write far less than they might.
-    if (const std::uint64_t copies = writes_of(request, {.streams = readers.streams}); copies > disk_room_)
+    if (const std::uint64_t copies = writes_for(request, false); copies > disk_room_)
         return refuse(
             std::move(request),
             make_error(
                 Errc::disk_full, "the disk is nearly full, and these events may take ", copies / limits::mib + 1,
                 " MiB in the log and in derived streams; nothing was stored: free space, or send fewer at once"));
-    const std::uint64_t writes = writes_of(request, readers);
+    const std::uint64_t writes = writes_for(request, true);
     Waiter waiter{nullptr, outcome_of(options_.shard), leadership_id_};
     LogIndex wait_on;  // 0: nothing to wait for
     if (request.batch) {
@@ -470,10 +527,7 @@ void Admission::admit(IngestRequest&& request) {
         admit_events(*state, request, waiter.outcome, wait_on);
     }
     waiter.done = std::move(request.done);
-    if (request.source && waiter.outcome.status) {
-        add_control({std::move(request.source->section), [](LogIndex, const Status&) {}});
-        wait_on = next_index_;
-    }
+    if (request.source && waiter.outcome.status) admit_rest_of_source(*request.source, waiter.outcome, wait_on);
     if (request.key && waiter.outcome.status) {
         // Its own record makes the entry that it waits for, whatever became of its events.
         open_pending();
@@ -489,8 +543,7 @@ void Admission::admit(IngestRequest&& request) {
     const bool has_dead_letters =
         waiter.outcome.rejected > 0 && waiter.outcome.fault == BatchFault::none && !refuses_bad_events(request);
     const bool stored = waiter.outcome.accepted > 0 || has_dead_letters;
-    if ((state->duplicate > 0 || state->refused > 0 || state->bad_times > 0) && counts_since_us_ < 0)
-        counts_since_us_ = raw_clock_.monotonic_us();
+    note_counts(*state);
     if (stored || (pending_ && wait_on == next_index_)) {
         waiter.outcome.applied_index = next_index_;
         if (request.relay)

@@ -234,7 +234,11 @@ class Admission {
     };
 
     bool waits_for_disk(const IngestRequest& request, std::int64_t now_us);
+    bool needs_new_entry(const IngestRequest& request);
+    Status check_streams(const IngestRequest& request);
     void admit(IngestRequest&& request);
+    void admit_rest_of_source(SourcePosition& source, IngestOutcome& outcome, LogIndex& wait_on);
+    void note_counts(const StreamState& state);
     void try_out(StreamState& state, IngestRequest&& request);
     struct Room {
         std::size_t records = 0, bytes = 0;
@@ -271,7 +275,7 @@ class Admission {
     void tick();
     void refuse(IngestRequest&& request, Error error);
     Error without_ids(StreamState& state, const Error& why, bool was_begun);
-    Readers readers_of(const IngestRequest& request) const;
+    std::uint64_t writes_for(const IngestRequest& request, bool counts_views) const;
     std::size_t ids_max() const;  // in tables, whatever the streams: what dedup_memory has room for
     // Above: too_large. A checkpoint begins when half of ids_max() are there, so whoever waits for room gets it.
     std::size_t request_ids_max() const { return ids_max() / 2; }

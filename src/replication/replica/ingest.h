@@ -152,11 +152,16 @@ struct DryRun {
     std::vector<std::uint32_t> first_row;
 };
 
-// How far a source has read (connect/). It goes into the same entry as the events, so that each is stored once. Such a
+struct IngestRequest;
+
+// How far sources have read (connect/). It goes into the same entry as the events, so that each is stored once. Such a
 // request is given only to this node's own shard, and is never relayed.
 struct SourcePosition {
-    LogIndex run;         // the entry with which the source began. Under a later leadership the request is refused
-    std::string section;  // encoded
+    LogIndex run;  // the entry with which the source began. Under a later leadership the request is refused
+    std::vector<std::string> sections;  // encoded
+    // Events for other streams, which go into that entry too, or are refused with the request. They have no `done`.
+    // Damaged ids can end a request halfway, so streams with a DEDUP KEY must come first.
+    std::vector<IngestRequest> others;
 };
 
 // Columns of a request that travel on to apply. It reads larger ones again, in parts: an entry of 500,000 events would

@@ -130,8 +130,11 @@ class Shard final : public LocalShard {
 
     ShardId id() const override { return options_.shard; }
     bool take(replica::IngestRequest&& request) override {
-        const std::size_t bytes = request.body.capacity() + request.events->memory_bytes() +
-                                  (request.batch ? request.batch->memory_bytes() : 0) + 1;
+        std::size_t bytes = request.body.capacity() + request.events->memory_bytes() +
+                            (request.batch ? request.batch->memory_bytes() : 0) + 1;
+        if (request.source)
+            for (const replica::IngestRequest& other : request.source->others)
+                bytes += other.body.capacity() + other.events->memory_bytes();
         if (request_inbox_.post(std::move(request), bytes)) return true;
         turned_away_.fetch_add(1, std::memory_order_relaxed);
         return false;

@@ -31,6 +31,7 @@ struct Changed {
     bool did = false;  // false: IF [NOT] EXISTS made it a no-op
     ObjectId id;
     LogIndex index;  // applied at
+    std::vector<std::string> warnings = {};
 };
 
 // What a stream that nobody declared is made for: where its first event has its id.

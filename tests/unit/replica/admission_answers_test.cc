@@ -81,7 +81,8 @@ TEST_CASE("a source's position is in the entry of its events, if its run began u
     const auto send = [&b](std::uint64_t run) {
         IngestRequest request = b.request(R"({"id":"a"})");
         const log::ObjectPut position{"connector_state", "c.progress", {std::to_string(b.outcomes.size())}};
-        request.source = std::make_unique<SourcePosition>(SourcePosition{LogIndex(run), log::encode_section(position)});
+        request.source =
+            std::make_unique<SourcePosition>(SourcePosition{LogIndex(run), {log::encode_section(position)}, {}});
         b.admission.on_message(std::move(request));
         b.step_and_commit();
     };

@@ -52,6 +52,10 @@ TEST_CASE("mistakes in statements about sinks and sources") {
     refuses("CREATE SINK h FROM orders INTO pg('a') FROM 'soon'", "NOW, BEGINNING or a time");
     refuses("CREATE SINK h FROM orders INTO pg('a') EVERY 0", "longer than 0");
     refuses("CREATE SOURCE d FROM lake('a') INTO orders EVERY 1m", "end of the statement");
+    refuses("CREATE SOURCE d FROM db('a', 'b') INTO orders", "with INTO, a source reads one target");
+    refuses("CREATE SOURCE d FROM db('a') PREFIX p INTO orders", "with INTO, a source reads one target");
+    refuses("CREATE SOURCE d FROM db('a.*') ON ERROR SKIP", "CONTINUE");
+    refuses("ALTER SOURCE d RESEND DEAD LETTERS", "VERIFY");
     refuses("CREATE OR REPLACE SINK h FROM orders INTO pg('a')", "drop it first");
 }
 

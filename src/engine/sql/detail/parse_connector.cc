@@ -1,4 +1,4 @@
-// CREATE, DROP, PAUSE and RESUME of sinks and sources, and ALTER SINK.
+// CREATE, DROP, PAUSE, RESUME and ALTER of sinks and sources.
 #include "base/ascii.h"
 #include "record/time.h"
 #include "sql/detail/parsers.h"
@@ -6,16 +6,78 @@
 namespace weir::sql {
 namespace {
 
-constexpr std::size_t target_bytes_max = 512;
+constexpr std::size_t target_bytes_max = 512, targets_max = 1000;
+
+Result<std::string> parse_target(Cursor& cursor) {
+    std::string target = TRY(cursor.string("a table, key, path or topic in single quotes"));
+    if (target.size() > target_bytes_max) return cursor.error(cursor.previous(), "a target has at most 512 bytes");
+    return target;
+}
+
+// Behind the opening parenthesis.
+Result<std::vector<std::string>> parse_targets(Cursor& cursor) {
+    std::vector<std::string> targets;
+    do {
+        if (targets.size() == targets_max) return cursor.error("a source names at most 1,000 tables; use 'schema.*'");
+        targets.push_back(TRY(parse_target(cursor)));
+    } while (cursor.accept_op(","));
+    TRY(cursor.expect_op(")", "the target"));
+    return targets;
+}
 
 // connection('target'); a webhook needs no target.
 Status parse_endpoint(Cursor& cursor, ChangeConnector& change) {
     change.connection = TRY(cursor.name("the name of a connection"));
     if (!cursor.accept_op("(") || cursor.accept_op(")")) return {};
-    change.target = TRY(cursor.string("a table, key, path or topic in single quotes"));
-    if (change.target.size() > target_bytes_max)
-        return cursor.error(cursor.previous(), "a target has at most 512 bytes");
+    if (change.is_source) {
+        change.tables = TRY(parse_targets(cursor));
+        return {};
+    }
+    change.target = TRY(parse_target(cursor));
     return cursor.expect_op(")", "the target");
+}
+
+// Behind a source's ON.
+Status parse_on_error(Cursor& cursor, ChangeConnector& change) {
+    TRY(cursor.expect({"ERROR"}));
+    change.stops_on_error = cursor.accept({"STOP"});
+    change.continues_on_error = !change.stops_on_error && cursor.accept({"CONTINUE"});
+    return change.stops_on_error || change.continues_on_error ? Status() : cursor.unexpected({"STOP", "CONTINUE"});
+}
+
+// Returns false if the cursor is at no clause that only a source has.
+Result<bool> parse_source_clause(Cursor& cursor, ChangeConnector& change) {
+    if (TRY(cursor.accept_once({"INTO"}))) {
+        change.relation = TRY(cursor.name("a stream after INTO"));
+    } else if (TRY(cursor.accept_once({"EXCEPT"}))) {
+        TRY(cursor.expect_op("(", "EXCEPT"));
+        change.excepted = TRY(parse_targets(cursor));
+    } else if (TRY(cursor.accept_once({"PREFIX"}))) {
+        change.prefix = TRY(cursor.name("the beginning of a name after PREFIX"));
+    } else if (TRY(cursor.accept_once({"SHARD"}))) {
+        if (cursor.accept({"OF"}))
+            change.shard_of = TRY(cursor.name("a stream after SHARD OF"));
+        else
+            change.shard = static_cast<std::int32_t>(TRY(cursor.integer("SHARD", 0, UINT16_MAX)));
+    } else if (TRY(cursor.accept_once({"PUBLICATION"}))) {
+        change.publication = TRY(cursor.filled_string("the name of a publication in single quotes"));
+    } else if (TRY(cursor.accept_once({"ON"}))) {
+        TRY(parse_on_error(cursor, change));
+    } else {
+        return false;
+    }
+    return true;
+}
+
+// With INTO, a source has one target.
+Status settle_source_targets(const Cursor& cursor, ChangeConnector& change) {
+    if (!cursor.has_had("INTO")) return change.tables.empty() ? cursor.unexpected({"INTO"}) : Status();
+    if (change.tables.size() > 1 || change.overwrites || cursor.has_had("EXCEPT") || cursor.has_had("PREFIX") ||
+        cursor.has_had("SHARD"))
+        return cursor.error("with INTO, a source reads one target, and has no EXCEPT, PREFIX, SHARD or OVERWRITE");
+    if (!change.tables.empty()) change.target = change.tables[0];
+    change.tables.clear();
+    return {};
 }
 
 // Behind FROM.
@@ -40,8 +102,6 @@ Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
     TRY(cursor.expect({"FROM"}));
     if (change.is_source) {
         TRY(parse_endpoint(cursor, change));
-        TRY(cursor.expect({"INTO"}));
-        change.relation = TRY(cursor.name("a stream after INTO"));
     } else {
         change.relation = TRY(cursor.name("a stream, view or table after FROM"));
         TRY(cursor.expect({"INTO"}));
@@ -49,6 +109,7 @@ Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
     }
     while (true) {
         const Token& clause = cursor.peek();
+        if (change.is_source && TRY(parse_source_clause(cursor, change))) continue;
         if (change.format.empty() && cursor.accept({"FORMAT"})) {
             change.format = lower_ascii(TRY(cursor.name("a format after FORMAT")));
         } else if (!change.is_source && change.every_ms == 0 && cursor.accept({"EVERY"})) {
@@ -58,7 +119,7 @@ Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
             change.follows = true;
         } else if (change.from == ChangeConnector::From::unsaid && cursor.accept({"FROM"})) {
             TRY(parse_start(cursor, change));
-        } else if (!change.is_source && !change.overwrites && cursor.accept({"OVERWRITE"})) {
+        } else if (!change.overwrites && cursor.accept({"OVERWRITE"})) {
             change.overwrites = true;
         } else if (!change.is_source && !change.stops_on_error && cursor.accept({"ON"})) {
             TRY(cursor.expect({"ERROR", "STOP"}));
@@ -72,7 +133,7 @@ Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
             change.ttl_ms = TRY(cursor.duration("TTL"));
             if (change.ttl_ms == 0) return cursor.error(clause, "TTL must be longer than 0");
         } else {
-            return {};
+            return change.is_source ? settle_source_targets(cursor, change) : Status();
         }
     }
 }
@@ -85,17 +146,21 @@ Status parse_resume_clauses(Cursor& cursor, ChangeConnector& change) {
             change.skips = true;
         else if (!change.is_source && !change.overwrites && cursor.accept({"OVERWRITE"}))
             change.overwrites = true;
+        else if (change.is_source && TRY(cursor.accept_once({"ON"})))
+            TRY(parse_on_error(cursor, change));
         else
             return {};
     }
 }
 
-// Behind ALTER SINK.
-Result<ChangeConnector> parse_alter_sink(Cursor& cursor) {
+// Behind ALTER.
+Result<ChangeConnector> parse_alter_connector(Cursor& cursor) {
     ChangeConnector change;
+    change.is_source = cursor.next().is_word("SOURCE");
     change.name = TRY(cursor.name("a name"));
     change.verb = ChangeConnector::Verb::verify;
     if (cursor.accept({"VERIFY"})) return change;
+    if (change.is_source) return cursor.unexpected({"VERIFY"});
     const bool resends = cursor.accept({"RESEND"});
     if (!resends && !cursor.accept({"DISCARD"})) return cursor.unexpected({"RESEND", "DISCARD", "VERIFY"});
     change.verb = resends ? ChangeConnector::Verb::resend : ChangeConnector::Verb::discard;
@@ -106,13 +171,13 @@ Result<ChangeConnector> parse_alter_sink(Cursor& cursor) {
 }  // namespace
 
 bool begins_connector(const Cursor& cursor) {
-    if (cursor.sees_any({"PAUSE", "RESUME"}) || cursor.sees({"ALTER", "SINK"})) return true;
-    return cursor.sees_any({"CREATE", "DROP"}) && (cursor.peek(1).is_word("SINK") || cursor.peek(1).is_word("SOURCE"));
+    if (cursor.sees_any({"PAUSE", "RESUME"})) return true;
+    return cursor.sees_any({"CREATE", "DROP", "ALTER"}) && cursor.peek(1).is_one_of({"SINK", "SOURCE"});
 }
 
 Result<ChangeConnector> parse_connector(Cursor& cursor) {
     using Verb = ChangeConnector::Verb;
-    if (cursor.accept({"ALTER", "SINK"})) return parse_alter_sink(cursor);
+    if (cursor.accept({"ALTER"})) return parse_alter_connector(cursor);
     ChangeConnector change;
     change.verb = cursor.sees({"CREATE"})  ? Verb::create
                   : cursor.sees({"DROP"})  ? Verb::drop

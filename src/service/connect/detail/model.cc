@@ -22,6 +22,34 @@ void members_of_definition(auto& d, const auto& visit) {
     visit("resend_until", d.resend_until), visit("discard_until", d.discard_until);
     visit("created_in", d.created_in), visit("slot", d.slot), visit("numbers", d.numbers);
     visit("key", d.said.key), visit("max_length", d.said.max_length), visit("ttl_ms", d.said.ttl_ms);
+    visit("patterns", d.said.tables), visit("excepted", d.said.excepted), visit("prefix", d.said.prefix);
+    visit("publication", d.said.publication), visit("continues_on_error", d.said.continues_on_error);
+    visit("shares_slot", d.shares_slot);
+}
+
+void members_of_first_table(auto& t, const auto& visit) {
+    visit("target", t.target), visit("relation", t.relation), visit("relation_id", t.relation_id);
+    visit("is_created", t.is_created), visit("error", t.error);
+}
+
+void members_of_found_table(auto& t, const auto& visit) {
+    members_of_first_table(t, visit);
+    visit("is_named", t.is_named), visit("columns", t.columns), visit("warning", t.warning);
+}
+
+void members_of_source_table(auto& t, const auto& visit) {
+    members_of_first_table(t, visit);
+    visit("is_dropped", t.is_dropped), visit("epoch", t.epoch), visit("revision", t.revision), visit("state", t.state);
+    visit("warning", t.warning), visit("is_filled", t.is_filled), visit("copies", t.copies);
+    visit("copied_rows", t.copied_rows), visit("estimated_rows", t.estimated_rows), visit("refused", t.refused);
+    visit("id", t.id), visit("published", t.published), visit("dropped_columns", t.dropped_columns);
+    visit("dropped_lsn", t.dropped_lsn), visit("file", t.file), visit("altered", t.altered);
+    visit("partitions", t.partitions), visit("enum_labels", t.enum_labels);
+}
+
+void members_of_mirrored_column(auto& c, const auto& visit) {
+    visit("number", c.number), visit("name", c.name), visit("type_id", c.type_id), visit("type", c.type);
+    visit("path", c.path), visit("is_dropped", c.is_dropped);
 }
 
 void members_of_progress(auto& p, const auto& visit) {
@@ -39,7 +67,7 @@ void members_of_slot(auto& s, const auto& visit) {
     visit("copied", s.copied), visit("slot_bytes", s.bytes), visit("slot_limit", s.bytes_limit);
     visit("lag_ms", s.lag_ms), visit("timeline", s.timeline), visit("table_columns", s.table.columns);
     visit("table_file", s.table.file), visit("table_partitions", s.table.partitions);
-    visit("table_enum_labels", s.table.enum_labels);
+    visit("table_enum_labels", s.table.enum_labels), visit("gap", s.gap);
 }
 
 void members_of_refusal(auto& r, const auto& visit) {
@@ -71,6 +99,18 @@ struct GetMember {
     }
 };
 
+const Json& list_member(const Json& object, const char* name) {
+    static const Json empty = Json::array();
+    return object.contains(name) && object.at(name).is_array() ? object.at(name) : empty;
+}
+
+std::string quoted_targets(const std::vector<std::string>& targets) {
+    std::string text;
+    for (const std::string& target : targets)
+        text += (text.empty() ? "(" : ", ") + sql::quote_string(target);
+    return text + ')';
+}
+
 }  // namespace
 
 std::string state_name(const std::string& id, std::string_view part) {
@@ -84,10 +124,17 @@ Revised find_state(const apply::ObjectMap& objects, const std::string& id, std::
 std::string Definition::statement() const {
     using From = sql::ChangeConnector::From;
     const std::string here = sql::quoted_if_needed(said.relation);
-    const std::string there = sql::quoted_if_needed(said.connection) +
-                              (said.target.empty() ? "" : '(' + sql::quote_string(said.target) + ')');
-    std::string text = concat(said.is_source ? "CREATE SOURCE " : "CREATE SINK ", sql::quoted_if_needed(said.name),
-                              " FROM ", said.is_source ? there + " INTO " + here : here + " INTO " + there);
+    const std::string there =
+        sql::quoted_if_needed(said.connection) + (!has_into()           ? quoted_targets(said.tables)
+                                                  : said.target.empty() ? ""
+                                                                        : '(' + sql::quote_string(said.target) + ')');
+    std::string text =
+        concat(said.is_source ? "CREATE SOURCE " : "CREATE SINK ", sql::quoted_if_needed(said.name), " FROM ",
+               !has_into()      ? there
+               : said.is_source ? there + " INTO " + here
+                                : here + " INTO " + there);
+    if (!said.excepted.empty()) text += " EXCEPT " + quoted_targets(said.excepted);
+    if (!said.prefix.empty()) text += " PREFIX " + sql::quoted_if_needed(said.prefix);
     if (!said.format.empty()) text += " FORMAT " + said.format;
     if (said.follows) text += " FOLLOW";
     if (said.every_ms > 0) text += " EVERY " + record::format_duration(said.every_ms);
@@ -99,7 +146,9 @@ std::string Definition::statement() const {
     if (said.max_length > 0) text += concat(" MAXLEN ", said.max_length);
     if (said.ttl_ms > 0) text += " TTL " + record::format_duration(said.ttl_ms);
     if (said.overwrites) text += " OVERWRITE";
+    if (!said.publication.empty()) text += " PUBLICATION " + sql::quote_string(said.publication);
     if (said.stops_on_error) text += " ON ERROR STOP";
+    if (said.continues_on_error) text += " ON ERROR CONTINUE";
     return text;
 }
 
@@ -115,13 +164,81 @@ target::FileFormat Definition::file_format() const {
 std::string encode_definition(const Definition& definition) {
     Json json;
     members_of_definition(definition, PutMember{json});
+    for (const FoundTable& table : definition.tables)
+        members_of_first_table(table, PutMember{json["tables"].emplace_back()});
     return json_text(json);
 }
 
 Definition decode_definition(std::string_view text) {
     Definition definition;
-    members_of_definition(definition, GetMember{Json::parse(text, nullptr, false)});
+    const Json json = Json::parse(text, nullptr, false);
+    members_of_definition(definition, GetMember{json});
+    for (const Json& table : list_member(json, "tables"))
+        members_of_first_table(definition.tables.emplace_back(), GetMember{table});
     return definition;
+}
+
+std::string encode_found_tables(const std::vector<FoundTable>& tables) {
+    Json json;
+    for (const FoundTable& table : tables)
+        members_of_found_table(table, PutMember{json["tables"].emplace_back()});
+    return json_text(json);
+}
+
+std::vector<FoundTable> decode_found_tables(std::string_view text) {
+    std::vector<FoundTable> tables;
+    const Json json = Json::parse(text, nullptr, false);
+    for (const Json& table : list_member(json, "tables"))
+        members_of_found_table(tables.emplace_back(), GetMember{table});
+    return tables;
+}
+
+std::string encode_source_table(const SourceTable& table) {
+    Json json;
+    members_of_source_table(table, PutMember{json});
+    for (const MirroredColumn& column : table.columns)
+        members_of_mirrored_column(column, PutMember{json["columns"].emplace_back()});
+    return json_text(json);
+}
+
+SourceTable decode_source_table(std::string_view text) {
+    SourceTable table;
+    const Json json = Json::parse(text, nullptr, false);
+    members_of_source_table(table, GetMember{json});
+    for (const Json& column : list_member(json, "columns"))
+        members_of_mirrored_column(table.columns.emplace_back(), GetMember{column});
+    return table;
+}
+
+std::string table_part(std::size_t index) {
+    return concat("table.", index);
+}
+
+std::vector<SourceTable> tables_of(const apply::ObjectMap& objects, const Definition& source) {
+    if (source.slot.empty()) return {};
+    std::vector<FoundTable> first = source.tables;
+    if (source.has_into() && first.empty()) first = {{source.said.target, source.said.relation, source.relation_id}};
+    std::vector<SourceTable> tables;
+    for (std::size_t index = 0;; index++) {
+        const Revised stored = find_state(objects, source.id, table_part(index));
+        if (stored.revision == 0 && index >= first.size()) return tables;
+        SourceTable& table = tables.emplace_back(decode_source_table(stored.text));
+        if (stored.revision == 0 || (source.has_into() && table.relation_id != source.relation_id)) {
+            table = {};
+            table.target = first[index].target;
+            table.relation = first[index].relation;
+            table.relation_id = first[index].relation_id;
+            table.is_created = first[index].is_created;
+            table.error = first[index].error;
+            if (!table.error.empty()) table.state = "skipped";
+            continue;
+        }
+        if (table.epoch != source.epoch) table.is_dropped = false;
+        const bool is_resumed = table.state == "stopped" && table.revision != source.revision && !source.is_paused;
+        if (table.state == "skipped" || (!is_resumed && table.epoch == source.epoch)) continue;
+        table.state = "copying";
+        table.error.clear();
+    }
 }
 
 std::vector<Definition> definitions_in(const apply::ObjectMap& objects) {

@@ -4,8 +4,9 @@
 //   kind connector_state   cID.progress    its Progress; only its runs write these
 //                          cID.errors      the last refusals
 //                          cID.files.N     the files that a source has read (worker/file_source.cc)
-//                          cID.verified    a sink's last Verification
-//                          cID.verify      the number of the last ALTER SINK ... VERIFY, which writes it
+//                          cID.table.N     a SourceTable of a PostgreSQL source
+//                          cID.verified    the last Verification
+//                          cID.verify      the number of the last ALTER ... VERIFY, which writes it
 //   kind sink_dead_letter  cID.NUMBER      a row that the target refused (dead_letter.h)
 #pragma once
 
@@ -32,10 +33,25 @@ inline constexpr const char* errors_part = "errors";
 inline constexpr const char* request_part = "verify";
 inline constexpr const char* verification_part = "verified";
 inline constexpr std::size_t refusals_kept = 100;
+inline constexpr std::size_t slot_tables_max = 1000;  // of all sources of a replication slot
 
 using catalog::find_object, catalog::put_revised, catalog::Revised;
 std::string state_name(const std::string& id, std::string_view part);
 Revised find_state(const apply::ObjectMap& objects, const std::string& id, std::string_view part);
+
+// A table of PostgreSQL as CREATE SOURCE has found it.
+struct FoundTable {
+    std::string target, relation;
+    std::uint64_t relation_id = 0;
+    bool is_created = false;  // the source has created its mirror
+    std::string error = {};   // why it is skipped
+    // The definition does not keep these.
+    bool is_named = false;
+    std::string columns = {};  // with the key, as CREATE TABLE takes them
+    std::string warning = {};
+};
+std::string encode_found_tables(const std::vector<FoundTable>& tables);
+std::vector<FoundTable> decode_found_tables(std::string_view text);
 
 struct Definition {
     sql::ChangeConnector said;  // its CREATE, with the FROM of the last RESUME that had one
@@ -47,6 +63,8 @@ struct Definition {
     std::vector<std::uint32_t> numbers;  // of those, from format 5 on; 0: the sink now reads another relation
     Format created_in = Format::v3;      // the data format that was in force then
     std::string slot;                    // of a PostgreSQL source: the name of its replication slot and publication
+    bool shares_slot = false;            // later sources may use that slot too
+    std::vector<FoundTable> tables;
     // As of the last FROM. It begins an epoch, in which earlier positions do not count.
     std::string epoch;
     std::uint64_t relation_id = 0;  // packed
@@ -57,6 +75,8 @@ struct Definition {
     std::int64_t resend_until = 0, discard_until = 0;  // the number of the last dead letter at these statements
 
     std::string noun() const { return said.is_source ? "source" : "sink"; }
+    bool has_into() const { return said.tables.empty(); }
+    bool stops_at_bad_row() const { return said.stops_on_error || (has_into() && !said.continues_on_error); }
     std::string statement() const;
     std::string origin() const;  // for target::Sink
     target::FileFormat file_format() const;
@@ -83,8 +103,51 @@ struct SlotPosition {
     TableChecksums table = {};
     std::int64_t bytes = 0, bytes_limit = 0;  // as in target::PostgresSlot
     std::int64_t lag_ms = 0;
+    std::string gap = {};  // why changes are missing. The source then holds no WAL, and waits for FROM BEGINNING
     bool operator==(const SlotPosition&) const = default;
 };
+
+// A column of PostgreSQL as a mirror has last seen it.
+struct MirroredColumn {
+    std::int32_t number = 0;  // attnum
+    std::string name;
+    std::uint32_t type_id = 0;
+    std::string type;         // as target::mirrored_type() gives it
+    std::string path;         // of the mirror's column that it fills; empty: it is left out
+    bool is_dropped = false;  // and the mirror's column keeps its values
+    bool operator==(const MirroredColumn&) const = default;
+};
+
+// One table of a PostgreSQL source.
+struct SourceTable {
+    std::string target;  // empty: the place is free
+    std::string relation;
+    std::uint64_t relation_id = 0;  // 0: it has no mirror
+    bool is_created = false;        // by the source, which then also alters it
+    bool is_dropped = false;        // its mirror, in this epoch
+    std::string epoch;
+    std::int64_t revision = 0;      // of the definition under which it stopped
+    std::string state = "copying";  // or running, stopped, skipped
+    std::string error, warning;
+    bool is_filled = false;  // a copy has ended, in any epoch
+    std::int64_t copies = 0, copied_rows = 0, estimated_rows = 0;
+    std::int64_t refused = 0;  // since the last whole copy began
+    // PostgreSQL's table at the last inspection.
+    std::uint32_t id = 0;
+    std::string published;  // changes when changes of it may have gone unpublished
+    std::vector<MirroredColumn> columns;
+    std::int32_t dropped_columns = 0;
+    std::uint64_t dropped_lsn = 0;  // earlier commits may still have one of those
+    std::uint32_t file = 0;
+    std::uint32_t altered = 0, partitions = 0, enum_labels = 0;  // checksums
+    bool operator==(const SourceTable&) const = default;
+};
+std::string encode_source_table(const SourceTable& table);
+SourceTable decode_source_table(std::string_view text);
+std::string table_part(std::size_t index);
+// Returns a source's tables by their index, in the state that the last RESUME has left them in. Those of an earlier
+// epoch keep it until a run has inspected them.
+std::vector<SourceTable> tables_of(const apply::ObjectMap& objects, const Definition& source);
 
 struct Progress {
     std::string state = "running";  // or retrying, stopped
@@ -129,7 +192,7 @@ struct Refusal {
 std::string encode_refusals(const std::vector<Refusal>& refusals);
 std::vector<Refusal> decode_refusals(std::string_view text);
 
-// How a sink's target compared with its relation.
+// How a sink's target compared with its relation, or a source's mirrors with PostgreSQL.
 struct Verification {
     std::int64_t number = 0;        // of the request
     std::string state = "running";  // or equal, different, failed

@@ -379,7 +379,7 @@ Result<Message> Runner::store(std::string progress, std::string events, const st
     }
     const Revised before = part(progress_part);
     request->source = std::make_unique<replica::SourcePosition>(
-        replica::SourcePosition{run_, next_section(progress_part, std::move(progress))});
+        replica::SourcePosition{run_, {next_section(progress_part, std::move(progress))}, {}});
     const auto promise = std::make_shared<std::promise<replica::IngestOutcome>>();
     request->done = [promise](replica::IngestOutcome&& outcome) { promise->set_value(std::move(outcome)); };
     while (!shard_.submit(std::move(*request))) {  // NOLINT(bugprone-use-after-move): untouched where it is not taken

@@ -45,6 +45,8 @@ Status check_endpoint(const Change& said, Kind kind) {
     };
     if (said.is_source && !has_files(kind) && kind != Kind::kafka && kind != Kind::postgresql)
         return invalid_connector(of_kind + " cannot be a source: sources read files, Kafka or PostgreSQL");
+    if (said.is_source && (!said.tables.empty() || !said.publication.empty() || said.continues_on_error))
+        return invalid_connector("this source needs INTO, and takes no PUBLICATION or ON ERROR");
     if (said.follows && kind != Kind::folder)
         return invalid_connector("FOLLOW is only for files in a folder, and " + of_kind + " has none");
     if (kind == Kind::webhook && !said.target.empty())
@@ -232,7 +234,7 @@ Status check_format(const Change& statement, Format in_force) {
 // The definition stays as it is, because a new run of a view's sink would write over the differences.
 Result<catalog::Changed> request_verification(const Parts& parts, const Definition& definition) {
     const Kind kind = TRY(kind_of_endpoint(parts, definition.said));
-    if (!target::traits_of(kind, definition.file_format()).stores_position)
+    if (definition.said.is_source || !target::traits_of(kind, definition.file_format()).stores_position)
         return invalid_connector("only sinks to PostgreSQL, MongoDB, Redis and Iceberg can be verified");
     if (definition.is_paused)
         return make_error(Errc::conflict, "sink ", definition.said.name, " is paused; resume it first");

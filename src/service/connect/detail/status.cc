@@ -69,6 +69,56 @@ Status measure_lag(const Parts& parts, std::unique_ptr<store::Reader>& reader, c
     return {};
 }
 
+// A source of version 0.3 has only its progress, until a run of this version has inspected its table.
+std::vector<SourceTable> shown_tables(const apply::ObjectMap& objects, const Definition& source) {
+    std::vector<SourceTable> tables = tables_of(objects, source);
+    std::erase_if(tables, [](const SourceTable& table) { return table.target.empty(); });
+    Progress progress = decode_progress(find_state(objects, source.id, progress_part).text);
+    if (progress.epoch != source.epoch) progress = {};
+    for (SourceTable& table : tables) {
+        const bool is_from_now = source.said.from == sql::ChangeConnector::From::now;
+        if (table.epoch.empty() && (is_from_now ? progress.slot.lsn : progress.slot.copied) != 0)
+            table.state = "running";
+        if (progress.state != "stopped" || progress.revision != source.revision || table.state == "skipped") continue;
+        table.state = "stopped";
+        table.error = progress.error;
+    }
+    return tables;
+}
+
+// Gives a PostgreSQL source the state and the warnings of its tables.
+void add_table_states(const Definition& source, const std::vector<SourceTable>& tables, Progress& progress) {
+    constexpr std::size_t warning_bytes_max = 2000;
+    const SourceTable *stopped = nullptr, *waiting = nullptr;
+    bool is_copying = progress.slot.lsn == 0, has_work = false;
+    const auto named = [&source](const SourceTable& table, const std::string& text) {
+        return source.has_into() ? text : concat(table.target, ": ", text);
+    };
+    for (const SourceTable& table : tables) {
+        const bool is_stopped = table.state == "stopped" || (table.state == "skipped" && source.has_into());
+        const bool is_idle = is_stopped || table.state == "skipped";
+        if (is_stopped && stopped == nullptr && (!source.is_paused || table.revision == source.revision))
+            stopped = &table;
+        if (table.state == "copying" && !table.error.empty()) waiting = &table;
+        is_copying |= table.state == "copying";
+        has_work |= !is_idle;
+        const std::string warning =
+            is_idle && !source.has_into() ? concat(table.state, ": ", table.error) : table.warning;
+        if (!warning.empty() && progress.warning.size() < warning_bytes_max)
+            append_all(progress.warning, progress.warning.empty() ? "" : "; ", named(table, warning));
+    }
+    if (progress.state == "stopped") return;
+    if (stopped != nullptr && !has_work) {
+        progress.state = "stopped";
+        progress.error = named(*stopped, stopped->error);
+    } else if (progress.state == "running" && waiting != nullptr) {
+        progress.state = "retrying";
+        progress.error = named(*waiting, waiting->error);
+    } else if (progress.state == "running" && is_copying) {
+        progress.state = "copying";
+    }
+}
+
 std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool with_lag) {
     const auto present = parts.catalog.snapshot();
     std::vector<ConnectorStatus> all;
@@ -83,9 +133,7 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
             progress.error = progress.node = "";
         }
         const bool has_slot = !definition.slot.empty();
-        const bool has_copied = definition.said.from == sql::ChangeConnector::From::now ? progress.slot.lsn != 0
-                                                                                        : progress.slot.copied != 0;
-        if (has_slot && !has_copied && progress.state == "running") progress.state = "copying";
+        if (has_slot) add_table_states(definition, shown_tables(*present->objects, definition), progress);
         const record::StreamPtr stream = present->stream(definition.said.relation);
         const bool reads_stream = stream && stream->id.packed() == definition.relation_id && progress.start;
         ConnectorStatus status{std::move(definition), std::move(progress)};
@@ -123,8 +171,9 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
             const sql::ChangeConnector& said = one.definition.said;
             const Progress& progress = one.progress;
             auto& row = rows.emplace_back();
+            const std::string target = said.tables.empty() ? said.target : join_with(said.tables, ", ");
             for (const std::string& text :
-                 {said.name, said.relation, said.connection, said.target, progress.state, progress.node})
+                 {said.name, said.relation, said.connection, target, progress.state, progress.node})
                 row.push_back(text_or_null(text));
             row.insert(row.end(), {number_or_null(progress.position.written), number_or_null(progress.position.refused),
                                    number_or_null(one.lag), number_or_null(one.lag_ms)});
@@ -141,6 +190,28 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
     };
     return {of_sources ? "sys.sources" : "sys.sinks", query::RowsFrom::every_shard, query::typed_columns(columns),
             [rows_within] { return rows_within({}); }, rows_within};
+}
+
+query::ServerTable source_tables_table(const Parts& parts) {
+    const auto rows_now = [parts] {
+        const auto objects = parts.catalog.snapshot()->objects;
+        query::OwnedRows rows;
+        for (const Definition& source : definitions_in(*objects)) {
+            for (const SourceTable& table :
+                 source.slot.empty() ? std::vector<SourceTable>() : shown_tables(*objects, source))
+                rows.push_back({text_or_null(source.said.name), text_or_null(table.target),
+                                text_or_null(table.relation), text_or_null(table.state), text_or_null(table.error),
+                                text_or_null(table.warning), number_or_null(table.is_created ? 1 : 0),
+                                number_or_null(table.copies), number_or_null(table.copied_rows),
+                                number_or_null(table.estimated_rows), number_or_null(table.refused)});
+        }
+        return rows;
+    };
+    return {
+        "sys.source_tables", query::RowsFrom::every_shard,
+        query::typed_columns("source TEXT, target TEXT, relation TEXT, state TEXT, error TEXT, warning TEXT, created "
+                             "BOOLEAN, copies INTEGER, copied_rows INTEGER, estimated_rows INTEGER, refused INTEGER"),
+        rows_now};
 }
 
 query::ServerTable refusals_table(const Parts& parts, bool of_sources) {
@@ -218,16 +289,16 @@ query::ServerTable dead_letters_table(const Parts& parts) {
             [parts](const sql::StreamScope& scope) { return dead_letter_rows(parts, scope); }};
 }
 
-query::OwnedRows verification_rows(const Parts& parts) {
+query::OwnedRows verification_rows(const Parts& parts, bool of_sources) {
     const auto objects = parts.catalog.snapshot()->objects;
     query::OwnedRows rows;
-    for (const Definition& sink : definitions_in(*objects)) {
-        const std::int64_t asked = find_state(*objects, sink.id, request_part).revision;
-        if (asked == 0) continue;
-        Verification last = decode_verification(find_state(*objects, sink.id, verification_part).text);
+    for (const Definition& one : definitions_in(*objects)) {
+        const std::int64_t asked = find_state(*objects, one.id, request_part).revision;
+        if (asked == 0 || one.said.is_source != of_sources) continue;
+        Verification last = decode_verification(find_state(*objects, one.id, verification_part).text);
         if (last.number != asked) (last = {}).state = "waiting";
         auto& row = rows.emplace_back();
-        row = {text_or_null(sink.said.name), text_or_null(sink.said.relation), number_or_null(asked),
+        row = {text_or_null(one.said.name), text_or_null(one.said.relation), number_or_null(asked),
                text_or_null(last.state), number_or_null(last.time_ms > 0 ? std::optional(last.time_ms) : std::nullopt)};
         for (const std::int64_t count :
              {last.rows, last.target_rows, last.missing, last.extra, last.changed, last.unchecked})
@@ -237,12 +308,15 @@ query::OwnedRows verification_rows(const Parts& parts) {
     return rows;
 }
 
-query::ServerTable verifications_table(const Parts& parts) {
-    return {"sys.sink_verifications", query::RowsFrom::every_shard,
-            query::typed_columns("sink TEXT, relation TEXT, number INTEGER, state TEXT, time TIMESTAMP, rows INTEGER, "
-                                 "target_rows INTEGER, missing INTEGER, extra INTEGER, changed INTEGER, unchecked "
-                                 "INTEGER, differences TEXT, error TEXT"),
-            [parts] { return verification_rows(parts); }};
+query::ServerTable verifications_table(const Parts& parts, bool of_sources) {
+    const char* const noun = of_sources ? "source" : "sink";
+    return {
+        concat("sys.", noun, "_verifications"), query::RowsFrom::every_shard,
+        query::typed_columns(concat(noun,
+                                    " TEXT, relation TEXT, number INTEGER, state TEXT, time TIMESTAMP, rows INTEGER, "
+                                    "target_rows INTEGER, missing INTEGER, extra INTEGER, changed INTEGER, unchecked "
+                                    "INTEGER, differences TEXT, error TEXT")),
+        [parts, of_sources] { return verification_rows(parts, of_sources); }};
 }
 
 }  // namespace
@@ -258,7 +332,9 @@ std::vector<query::ServerTable> connector_tables(const Parts& parts) {
     };
     return {status_table(parts, false),
             status_table(parts, true),
-            verifications_table(parts),
+            source_tables_table(parts),
+            verifications_table(parts, false),
+            verifications_table(parts, true),
             dead_letters_table(parts),
             refusals_table(parts, false),
             refusals_table(parts, true),

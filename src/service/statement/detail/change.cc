@@ -207,6 +207,7 @@ Status check_unused(const Run& run, const std::string& name) {
     const std::string text =
         concat("SELECT 'sink ' || name FROM sys.sinks WHERE relation", is,
                " UNION SELECT 'source ' || name FROM sys.sources WHERE relation", is,
+               " UNION SELECT 'source ' || source FROM sys.source_tables WHERE state <> 'skipped' AND relation", is,
                " UNION SELECT 'consumer group ' || group_name FROM sys.group_offsets WHERE stream", is, " LIMIT 10");
     const Request request{
         .text = text, .arrived_us = run.context.clock.monotonic_us(), .committed = run.request.committed};
@@ -384,7 +385,10 @@ Outcome perform(const Run& run, const sql::ChangeConnector& change) {
     if (!allowed) return {allowed.error(), Cause::access};
     if (!run.context.change_connector) return Error{Errc::unsupported, "this server runs no sinks or sources"};
     TRY(check_ready(run.context));
-    return changed(run, run.context.change_connector(change));
+    const Result<catalog::Changed> result = run.context.change_connector(change);
+    Outcome outcome = changed(run, result);
+    if (outcome.summary) outcome.summary.value().warnings = result.value().warnings;
+    return outcome;
 }
 
 // alert/ applies the key's scope.

@@ -137,6 +137,11 @@ class ChangePlacer {
     Result<ShardId> operator()(const sql::ChangeConnector& change) const {
         if (const auto shard = owner_of("connector", change.name)) return *shard;
         if (change.verb != sql::ChangeConnector::Verb::create) return for_absent();
+        if (!change.shard_of.empty() && !names_.find(change.shard_of)) {
+            TRY(Status(refreshed_));
+            return make_error(Errc::not_found, "there is no stream or table named ", change.shard_of);
+        }
+        if (!change.tables.empty()) return for_new("", {change.shard, change.shard_of});
         return change.is_source ? for_new(change.relation, {}) : for_name(change.relation);  // it may create its table
     }
     Result<ShardId> operator()(const sql::ChangeAlert& change) const {
