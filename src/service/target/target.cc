@@ -17,7 +17,7 @@ struct System {
     Traits traits;
 };
 
-System system_of(Kind kind, FileFormat format) {
+System system_of(Kind kind, FileFormat format, bool replaces_files = false) {
     switch (kind) {
         case Kind::postgresql:
             return {postgres_target,
@@ -39,6 +39,16 @@ System system_of(Kind kind, FileFormat format) {
         case Kind::s3:
         case Kind::folder:
             break;
+    }
+    if (replaces_files) {
+        return {iceberg_ranges_target,
+                test_files,
+                {.stores_position = true,
+                 .replaces_files = true,
+                 .reads_columns = true,
+                 .reads_events = false,
+                 .rows_max = 50'000,
+                 .bytes_max = 32 << 20}};
     }
     const bool is_iceberg = format == FileFormat::iceberg;
     const Traits of_files{.stores_position = is_iceberg,
@@ -65,8 +75,8 @@ std::optional<Position> Position::parse(std::string_view text) {
     return position;
 }
 
-Traits traits_of(Kind kind, FileFormat format) {
-    return system_of(kind, format).traits;
+Traits traits_of(Kind kind, FileFormat format, bool replaces_files) {
+    return system_of(kind, format, replaces_files).traits;
 }
 
 std::vector<Row> last_of_each_key(std::span<const Row> rows) {
@@ -78,7 +88,7 @@ std::vector<Row> last_of_each_key(std::span<const Row> rows) {
 }
 
 std::unique_ptr<Target> make_target(const Sink& sink) {
-    return system_of(sink.connection.kind, sink.format).make(sink);
+    return system_of(sink.connection.kind, sink.format, sink.relation.kind == Relation::Kind::keyed).make(sink);
 }
 
 Result<std::string> test_connection(const connection::Connection& connection) {

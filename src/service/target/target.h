@@ -116,6 +116,7 @@ struct Sink {
     std::vector<std::string> first_columns = {};  // of the relation, when the sink was created
     bool has_begun = false;                       // begin() has succeeded in this epoch before
     Format in_force = format_newest;
+    bool deletes_on_tombstone = false;                      // events with a key can then be deleted rows
     std::int64_t every_ms = 0, max_length = 0, ttl_ms = 0;  // EVERY, MAXLEN and TTL; 0: none
     connection::OnRetry on_retry = {};
 };
@@ -124,12 +125,21 @@ struct Traits {
     bool stores_position = false;  // begin() returns it. Otherwise the log has it
     bool repeats_ranges = false;   // a batch's range is logged first, and a retry has the same rows
     bool collects_files = false;   // write() only collects, until commit()
+    bool replaces_files = false;   // write() collects one file, until replace_range(); commit() shows those files
     bool notes_keys = false;       // sweep() knows only the keys that this run has written or recalled
     bool reads_columns = false;
     bool reads_events = true;                            // Row::json, value and headers of events
     std::size_t rows_max = 10'000, bytes_max = 4 << 20;  // of a batch
 };
-Traits traits_of(connection::Kind kind, FileFormat format);
+// `replaces_files`: the rows of an Iceberg table change.
+Traits traits_of(connection::Kind kind, FileFormat format, bool replaces_files = false);
+
+// What one file has of a view or table: the rows after those of the file before it. The last file's range has no end.
+struct KeyRange {
+    std::string last;                 // the cursor of its last row. Cursors sort as their keys do
+    std::size_t rows = 0, bytes = 0;  // as they were read
+};
+inline constexpr const char* after_all_keys = "~";  // sorts after every cursor
 
 // A row in the form in which its target stores it. `key` is for people too. Equal rows have equal contents.
 using OnContent = std::function<Status(std::string_view key, std::string_view content)>;
@@ -154,6 +164,15 @@ class Target {
     virtual Status commit(const std::string& /*id*/, const Position& /*after*/) { return {}; }
     virtual Status maintain() { return {}; }            // called about once a second
     virtual std::string warning() const { return {}; }  // what of the rows will not arrive, or of maintain()
+
+    // With Traits::replaces_files. Returns the ranges of the files, in order, with those that wait for commit().
+    virtual std::vector<KeyRange> ranges() const { return {}; }
+    // Makes one file of the rows that write() has collected, if there are any. It replaces the files whose last row is
+    // after `after`, up to `until`. Returns false if one of those has the same rows, and stays.
+    virtual Result<bool> replace_range(const std::string& /*after*/, const std::string& /*until*/,
+                                       const KeyRange& /*range*/) {
+        return false;
+    }
 
     // To verify a target that stores its position; neither changes it. describe() shows what it would have of these
     // rows, all or none, and refuses rows as write() does. Of a deleted row only the key counts.

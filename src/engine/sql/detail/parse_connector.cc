@@ -127,6 +127,9 @@ Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
         } else if (!change.is_source && change.key.empty() && cursor.accept({"KEY"})) {
             for (const NameAt& column : TRY(cursor.names("KEY", "a column of the key", "the columns of the key")))
                 change.key.push_back(column.name);
+        } else if (!change.is_source && !change.deletes_on_tombstone && cursor.accept({"DELETE"})) {
+            TRY(cursor.expect({"ON", "TOMBSTONE"}));
+            change.deletes_on_tombstone = true;
         } else if (!change.is_source && change.max_length == 0 && cursor.accept({"MAXLEN"})) {
             change.max_length = TRY(cursor.integer("MAXLEN", 1, INT64_MAX));
         } else if (!change.is_source && change.ttl_ms == 0 && cursor.accept({"TTL"})) {

@@ -25,6 +25,7 @@ void members_of_definition(auto& d, const auto& visit) {
     visit("patterns", d.said.tables), visit("excepted", d.said.excepted), visit("prefix", d.said.prefix);
     visit("publication", d.said.publication), visit("continues_on_error", d.said.continues_on_error);
     visit("shares_slot", d.shares_slot);
+    visit("deletes_on_tombstone", d.said.deletes_on_tombstone), visit("replaces_files", d.replaces_files);
 }
 
 void members_of_first_table(auto& t, const auto& visit) {
@@ -143,6 +144,7 @@ std::string Definition::statement() const {
     for (const std::string& column : said.key)
         text += (&column == said.key.data() ? " KEY (" : ", ") + sql::quoted_if_needed(column);
     if (!said.key.empty()) text += ')';
+    if (said.deletes_on_tombstone) text += " DELETE ON TOMBSTONE";
     if (said.max_length > 0) text += concat(" MAXLEN ", said.max_length);
     if (said.ttl_ms > 0) text += " TTL " + record::format_duration(said.ttl_ms);
     if (said.overwrites) text += " OVERWRITE";
@@ -159,6 +161,10 @@ std::string Definition::origin() const {
 target::FileFormat Definition::file_format() const {
     using enum target::FileFormat;
     return said.format == "iceberg" ? iceberg : said.format == "ndjson" ? ndjson : parquet;
+}
+
+target::Traits Definition::traits(connection::Kind kind) const {
+    return target::traits_of(kind, file_format(), replaces_files);
 }
 
 std::string encode_definition(const Definition& definition) {

@@ -59,6 +59,7 @@ struct Definition {
     std::int64_t revision = 0;
     bool is_paused = false;
     bool is_keyed = false;               // it reads a view or table
+    bool replaces_files = false;         // and keeps an Iceberg table equal to it
     std::vector<std::string> columns;    // of the relation, at CREATE
     std::vector<std::uint32_t> numbers;  // of those, from format 5 on; 0: the sink now reads another relation
     Format created_in = Format::v3;      // the data format that was in force then
@@ -80,6 +81,7 @@ struct Definition {
     std::string statement() const;
     std::string origin() const;  // for target::Sink
     target::FileFormat file_format() const;
+    target::Traits traits(connection::Kind kind) const;
 };
 std::string encode_definition(const Definition& definition);
 Definition decode_definition(std::string_view text);

@@ -191,7 +191,7 @@ void Runner::watch(ObjectId id) {
 
 // A new run of a view's sink writes all rows again. It passes deletions on, so it needs one only for rows that wait.
 bool Runner::may_hold_rows() {
-    return !definition_.is_keyed || target::traits_of(connection_->kind, definition_.file_format()).collects_files ||
+    return !definition_.is_keyed || definition_.traits(connection_->kind).collects_files ||
            decode_progress(part(progress_part).text).state != "running";
 }
 

@@ -15,6 +15,7 @@
 #include <algorithm>
 #include <chrono>
 #include <initializer_list>
+#include <iterator>
 #include <utility>
 #include <variant>
 
@@ -76,6 +77,8 @@ Status bind_sink_clauses(Kind kind, const std::vector<std::string>& columns, Def
         return invalid_connector("MAXLEN and TTL are only for Redis");
     if (!said.key.empty() && kind != Kind::postgresql && kind != Kind::mongodb)
         return invalid_connector("KEY is only for PostgreSQL and MongoDB");
+    if (said.deletes_on_tombstone && said.key.empty())
+        return invalid_connector("DELETE ON TOMBSTONE needs KEY, which names the row that a tombstone deletes");
     if (definition.is_keyed && (!said.key.empty() || said.max_length > 0))
         return invalid_connector("KEY and MAXLEN are only for streams, and " + said.relation +
                                  " is written as one row for each of its own keys");
@@ -85,6 +88,27 @@ Status bind_sink_clauses(Kind kind, const std::vector<std::string>& columns, Def
         name = *column;
         if (std::ranges::count(said.key, name) > 1) return invalid_connector("KEY names " + name + " twice");
     }
+    return {};
+}
+
+// A tombstone has no value, so the columns that name its row must come from the rest of the record.
+Status check_tombstone_key(const Change& said, const record::Schema& schema) {
+    for (const std::string& name : said.key) {
+        const int column = schema.column(name);
+        if (column >= 0 && schema.columns[static_cast<std::size_t>(column)].source == record::ColumnSource::value)
+            return invalid_connector(concat("DELETE ON TOMBSTONE: a tombstone has no value, so its ", name,
+                                            " would be NULL. Use a KEY whose columns are FROM KEY or FROM HEADER"));
+    }
+    return {};
+}
+
+// For a sink that writes changing rows to files.
+Status bind_replaced_files(Format in_force, Definition& definition) {
+    TRY(require_format(in_force, Format::v5, "an Iceberg sink of rows that change"));
+    if (definition.said.from == Change::From::now || definition.said.from == Change::From::time)
+        return invalid_connector(concat("the Iceberg table gets all rows of ", definition.said.relation,
+                                        ", so this sink can only start FROM BEGINNING"));
+    definition.replaces_files = true;
     return {};
 }
 
@@ -157,21 +181,28 @@ Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Defi
     std::vector<std::string> columns;
     std::vector<std::uint32_t> numbers;
     const std::uint64_t relation_before = definition.relation_id;
+    const bool is_iceberg = definition.file_format() == target::FileFormat::iceberg;
+    const bool has_replaced_files = std::exchange(definition.replaces_files, false);
     const auto present = parts.catalog.snapshot();
     if (const auto* stream = present->streams.find(said.relation)) {
         said.relation = stream->name;
         definition.relation_id = stream->value->id.packed();
         definition.is_keyed = stream->value->is_table() && !said.is_source;
         if (said.is_source && stream->value->is_derived) return apply::takes_no_events(*stream->value);
-        if (definition.is_keyed && has_files(kind))
-            return invalid_connector("rows in files cannot change, so the table " + stream->name + " cannot go there");
+        if (definition.is_keyed && has_files(kind) && !is_iceberg)
+            return invalid_connector("rows in files cannot change, so the table " + stream->name +
+                                     " needs FORMAT ICEBERG");
+        if (definition.is_keyed && is_iceberg) TRY(bind_replaced_files(present->format, definition));
+        if (said.deletes_on_tombstone && !definition.is_keyed) TRY(check_tombstone_key(said, stream->value->schema));
         for (const record::Column& column : stream->value->schema.columns) {
             columns.push_back(column.name);
             if (present->format >= Format::v5) numbers.push_back(column.number);
         }
     } else if (const auto* view = present->views.find(said.relation); view != nullptr && !said.is_source) {
         const sql::CreateView create = TRY(sql::stored_view(view->value->statement));
-        if (has_files(kind)) TRY(check_final(create));
+        const bool replaces_files = is_iceberg && (has_replaced_files || !check_view_for_files(create, false));
+        if (has_files(kind)) TRY(check_view_for_files(create, replaces_files));
+        if (replaces_files) TRY(bind_replaced_files(present->format, definition));
         said.relation = view->name;
         definition.relation_id = view->value->id.packed();
         definition.is_keyed = true;
@@ -222,7 +253,19 @@ Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, co
     return definition;
 }
 
+// Returns the warning for a new sink that would keep the rows of deleted keys, if it is one.
+std::vector<std::string> warnings_of_tombstones(const Parts& parts, const Change& said) {
+    const record::StreamPtr stream = parts.catalog.snapshot()->stream(said.relation);
+    const Result<Kind> kind = kind_of_endpoint(parts, said);
+    if (said.is_source || said.deletes_on_tombstone || stream == nullptr || !stream->schema.needs_keys() || !kind ||
+        (kind.value() != Kind::postgresql && kind.value() != Kind::mongodb))
+        return {};
+    return {concat(stream->name, " is compacted, and a tombstone will become a row of NULLs in ", said.target,
+                   ". To delete the row of its key instead, create the sink with KEY (...) DELETE ON TOMBSTONE")};
+}
+
 Status check_format(const Change& statement, Format in_force) {
+    if (statement.deletes_on_tombstone) return require_format(in_force, Format::v5, "DELETE ON TOMBSTONE");
     if (statement.stops_on_error) return require_format(in_force, Format::v4, "ON ERROR STOP");
     if (!statement.key.empty() || statement.max_length > 0 || statement.ttl_ms > 0)
         return require_format(in_force, Format::v4, "a sink's KEY, MAXLEN or TTL");
@@ -264,11 +307,17 @@ Status await_position(const Parts& parts, const Definition& definition) {
 
 }  // namespace
 
-Status check_final(const sql::CreateView& view) {
+Status check_view_for_files(const sql::CreateView& view, bool replaces_files) {
+    if (replaces_files && view.keep_ms < 0) return {};
+    if (replaces_files)
+        return invalid_connector(concat("the Iceberg table would lose the rows that KEEP removes from ", view.name,
+                                        ". Use a view without KEEP, or append final windows: TUMBLE or HOP with EMIT "
+                                        "FINAL, and without LATENESS"));
     const bool has_order = view.window.kind == sql::WindowKind::tumble || view.window.kind == sql::WindowKind::hop;
     if (has_order && view.emit == sql::EmitMode::final_only && view.lateness_ms == 0) return {};
     return invalid_connector("rows in files cannot change, so " + view.name +
-                             " must be a view over TUMBLE or HOP with EMIT FINAL, and without LATENESS");
+                             " must be a view over TUMBLE or HOP with EMIT FINAL, and without LATENESS. FORMAT ICEBERG "
+                             "also takes rows that change");
 }
 
 Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres& ask, const Change& statement) {
@@ -319,9 +368,10 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         definition.said.overwrites = true;
         definition.checks_target = false;
     }
-    const catalog::Changed changed =
-        TRY(put_revised(parts.catalog, definition_kind, statement.name,
-                        {definition.revision, definition.id, encode_definition(definition)}));
+    catalog::Changed changed = TRY(put_revised(parts.catalog, definition_kind, statement.name,
+                                               {definition.revision, definition.id, encode_definition(definition)}));
+    if (statement.verb == Change::Verb::create)
+        std::ranges::move(warnings_of_tombstones(parts, statement), std::back_inserter(changed.warnings));
     if (statement.is_source && statement.from == Change::From::now) TRY(await_position(parts, definition));
     return changed;
 }

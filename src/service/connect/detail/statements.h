@@ -17,8 +17,8 @@ using AskPostgres = std::function<Result<std::string>(const std::string& connect
 Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres& ask,
                                           const sql::ChangeConnector& statement);
 
-// Whether each row of the view is written once, in the order of its windows, as files need it.
-// Errors: invalid_argument.
-Status check_final(const sql::CreateView& view);
+// Checks that a sink can write the view to files. Unless it replaces them, each row must be written once, in the order
+// of the windows. Errors: invalid_argument.
+Status check_view_for_files(const sql::CreateView& view, bool replaces_files);
 
 }  // namespace weir::connect

@@ -30,6 +30,7 @@ struct KeyTally {
     std::array<std::uint64_t, 4> sums{};
     std::vector<std::uint64_t> earlier;  // checksums
     std::int64_t time = INT64_MAX;
+    bool is_deleted = false;  // so no row of the target can be an old one that may stay
 };
 
 void judge_key(const std::string& key, const KeyTally& tally, const Comparison::Rules& rules, Verification& out) {
@@ -37,7 +38,7 @@ void judge_key(const std::string& key, const KeyTally& tally, const Comparison::
     out.rows += tally.rows[0];
     out.target_rows += tally.rows[1];
     if (lacking == 0 && tally.sums[0] == tally.sums[1]) return;
-    const bool is_old = tally.rows[0] == 0 && rules.may_be_extra && rules.may_be_extra(key);
+    const bool is_old = tally.rows[0] == 0 && !tally.is_deleted && rules.may_be_extra && rules.may_be_extra(key);
     // Rows that share a key cannot be told apart.
     const bool is_earlier = lacking == 0 && !tally.earlier.empty() &&
                             (tally.rows[1] > 1 || std::ranges::count(tally.earlier, tally.sums[1]) > 0);
@@ -98,6 +99,12 @@ Status Comparison::compare_part(std::FILE* file, std::size_t part, std::size_t p
         if (std::fread(key.data(), 1, key.size(), file) != key.size()) return failure();
         if (std::hash<std::string_view>()(key) / files_.size() % parts != part) continue;
         KeyTally& tally = tallies[key];
+        if (static_cast<Side>(mark.side) == Side::deleted) {
+            tally.rows[0] = 0;
+            tally.sums[0] = 0;
+            tally.is_deleted = true;
+            continue;
+        }
         tally.rows.at(mark.side) = rules.has_unique_keys ? 1 : tally.rows.at(mark.side) + 1;
         tally.sums.at(mark.side) = (rules.has_unique_keys ? 0 : tally.sums.at(mark.side)) + mark.checksum;
         if (mark.side == 0) tally.time = std::min(tally.time, mark.time);

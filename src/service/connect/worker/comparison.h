@@ -26,6 +26,7 @@ class Comparison {
         target,
         changing,  // this key is not compared
         earlier,   // what the target may have instead, because the row was written before it got a column
+        deleted,   // the relation no longer has the row that was added for this key
     };
 
     struct Rules {

@@ -57,6 +57,7 @@ class ViewReader : public RowReader {
     virtual Status read_changed(std::vector<std::string>& keys, std::size_t rows_max, std::size_t bytes_max,
                                 Rows& out) = 0;
     virtual void skip_to(const std::string& cursor) = 0;  // after seek(): read() goes on behind this row
+    virtual void end_at(const std::string& cursor) = 0;   // read() ends with this row, or target::after_all_keys
     // Rows of earlier windows stay in the target although the view lacks them.
     virtual Result<std::int64_t> kept_before_ms() = 0;
 };

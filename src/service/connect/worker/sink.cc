@@ -1,8 +1,10 @@
 // The one loop of all sinks: positions, batches, refused rows. Targets only write what they are given.
 //
 // A sink skips no row unless it keeps it: a refused row either becomes a dead letter first, or the run ends before it.
+#include "base/encodings.h"
 #include "base/limits.h"
 #include "base/utf8.h"
+#include "connect/worker/changed_ranges.h"
 #include "connect/worker/dead_letters.h"
 #include "connect/worker/pass.h"
 #include "connect/worker/readers.h"
@@ -30,7 +32,9 @@ using target::Position;
 constexpr std::int64_t idle_wait_ms_min = 250, idle_wait_ms_max = 4'000;
 constexpr std::size_t batch_copies = 4;  // as rows, as columns, and in the target's request
 constexpr std::size_t batch_bytes_min = 256 * limits::kib;
-constexpr std::int64_t refused_in_a_row_max = 100;  // then the target is more likely at fault than the rows
+constexpr std::size_t file_bytes_min = 4 * limits::mib;  // a file of changing rows may have this much on any budget
+constexpr std::int64_t rest_per_commit = 4;              // times as long as it took to write such files
+constexpr std::int64_t refused_in_a_row_max = 100;       // then the target is more likely at fault than the rows
 // A row that refers to a missing one is tried until it is this old. Sinks that start together with a backlog get a
 // moment in any case.
 constexpr std::int64_t curable_ms = 60'000, curable_after_start_ms = 5'000;
@@ -51,7 +55,7 @@ class SinkRun {
     explicit SinkRun(Job& job)
         : job_(job),
           progress_(job.progress),
-          traits_(target::traits_of(job.connection.kind, job.definition.file_format())),
+          traits_(job.definition.traits(job.connection.kind)),
           letters_(job, sink_),
           verifier_(job) {}
 
@@ -73,6 +77,7 @@ class SinkRun {
         ViewReader& view = *opened;
         reader_ = std::move(opened);
         TRY(begin());
+        if (traits_.replaces_files) return follow_ranges(view);
         return traits_.collects_files ? copy_in_order() : follow(view);
     }
 
@@ -99,6 +104,7 @@ class SinkRun {
                  .first_columns = definition.columns,
                  .has_begun = progress_.has_begun || progress_.position != *progress_.start,
                  .in_force = job_.format,
+                 .deletes_on_tombstone = definition.said.deletes_on_tombstone,
                  .every_ms = definition.said.every_ms,
                  .max_length = definition.said.max_length,
                  .ttl_ms = definition.said.ttl_ms,
@@ -129,7 +135,7 @@ class SinkRun {
 
     // After SKIP an error must reach write() at once, which looks for the row that causes it.
     bool pause_request(const connection::Retry& retry) {
-        if (is_told_to_skip() && !retry.is_asked && !traits_.collects_files) return false;
+        if (is_told_to_skip() && !retry.is_asked && !has_files()) return false;
         has_met_failure_ = true;
         return job_.pause_request(retry);
     }
@@ -152,6 +158,7 @@ class SinkRun {
         progress_.warning.insert(0, concat(tombstones_warning, progress_.warning.empty() ? "" : "; "));
     }
 
+    bool has_files() const { return traits_.collects_files || traits_.replaces_files; }
     bool is_single() const { return !job_.connection.batches; }  // each row is a request
 
     // Tells the server what this run holds, and returns how large the next batch may be.
@@ -443,6 +450,88 @@ class SinkRun {
         }
     }
 
+    // Views and tables whose files are replaced. A run begins by comparing all files, and so does a gap in the feed.
+    Error follow_ranges(ViewReader& view) {
+        ChangedRanges changed(target_->ranges());
+        changed.mark_all();
+        for (std::int64_t due_ms = 0; true;) {
+            const bool verifies = TRY(verifier_.is_asked());
+            const std::int64_t began_ms = job_.clock.monotonic_us() / 1000;
+            if (changed.any() && (verifies || began_ms >= due_ms)) {
+                TRY(commit_ranges(view, changed));
+                changed = ChangedRanges(target_->ranges());
+                const std::int64_t took_ms = job_.clock.monotonic_us() / 1000 - began_ms;
+                due_ms = began_ms + std::max(sink_.every_ms, (1 + rest_per_commit) * took_ms);
+            }
+            TRY(settle());
+            const std::int64_t left_ms = std::max<std::int64_t>(due_ms - job_.clock.monotonic_us() / 1000, 0);
+            Message news = TRY(verifies        ? verifier_.verify(sink_, *target_, position_)
+                               : changed.any() ? job_.wait(std::min(left_ms, idle_wait_ms_min))
+                                               : wait_for_news());
+            if (news.kind == Message::Kind::gap) changed.mark_all();
+            for (const std::string& key : news.texts)
+                changed.mark(to_hex(key));
+            progress_.lag += news.kind == Message::Kind::gap ? 1 : std::ssize(news.texts);
+            TRY(settle_deleted_letters(view, news.texts));
+        }
+    }
+
+    // The files lack a refused row, so its deletion only has to end its dead letter.
+    Status settle_deleted_letters(ViewReader& view, std::vector<std::string>& keys) {
+        if (letters_.by_number().empty()) return {};
+        while (!keys.empty()) {
+            TRY(view.read_changed(keys, traits_.rows_max, batch_bytes_min, rows_));
+            std::erase_if(rows_.rows, [](const target::Row& row) { return !row.is_deleted; });
+            letters_.settle(rows_.rows);
+        }
+        return {};
+    }
+
+    Status commit_ranges(ViewReader& view, const ChangedRanges& changed) {
+        pass_.name = concat(job_.run);
+        progress_.refused_in_a_row = 0;
+        const std::int64_t first_renewed = letters_.next_number();
+        for (const ChangedRanges::Span& span : changed.to_write(traits_.rows_max, TRY(file_bytes())))
+            TRY(write_span(view, span));
+        view.end_at(target::after_all_keys);
+        rows_ = {};
+        TRY(job_.hold(0));
+        TRY(target_->commit("", position_));
+        // A letter that was neither settled nor renewed is of a row that is gone.
+        const std::map<std::int64_t, DeadLetter>& letters = letters_.by_number();
+        while (changed.has_all() && !letters.empty() && letters.begin()->first < first_renewed)
+            letters_.settle(letters.begin()->first);
+        use_up_skip();
+        progress_.lag = idle_ms_ = 0;
+        return {};
+    }
+
+    // Tells the server what this run holds, and returns how large the rows of the next file may be.
+    Result<std::size_t> file_bytes() {
+        return std::clamp(TRY(job_.hold(2 * rows_.bytes)) / 2, file_bytes_min, traits_.bytes_max);
+    }
+
+    // Each file is one read, so it is of one moment. If the rows do not fit into one, they go into files of half the
+    // size, which have room to grow.
+    Status write_span(ViewReader& view, const ChangedRanges::Span& span) {
+        std::string after = span.after;
+        view.end_at(span.until);
+        for (std::size_t parts = 1; true; parts = 2) {
+            const std::size_t bytes_max = TRY(file_bytes());
+            view.skip_to(after);
+            TRY(view.read(traits_.rows_max / parts, bytes_max / parts, rows_));
+            if (!rows_.is_last && parts == 1) continue;
+            const std::size_t count = rows_.rows.size();
+            const target::KeyRange range{count == 0 ? after : view.cursor_after(count - 1), count, rows_.bytes};
+            const std::int64_t written = position_.written;
+            TRY(write());
+            if (!TRY(target_->replace_range(after, rows_.is_last ? span.until : range.last, range)))
+                position_.written = written;
+            if (rows_.is_last) return {};
+            after = range.last;
+        }
+    }
+
     // Writes rows_. If the target refuses them, each half is tried, down to the rows that are at fault.
     Status write() {
         std::vector<std::pair<std::size_t, std::size_t>> ranges;
@@ -542,7 +631,7 @@ class SinkRun {
     }
 
     Status save_position() {
-        if (!traits_.collects_files) progress_.position = position_;
+        if (!has_files()) progress_.position = position_;
         return job_.save_progress();
     }
 

@@ -200,6 +200,9 @@ class StreamReader final : public RowReader {
             text_.clear();
             target::append_json_object(text_, relation_, relation_.key, out.rows[at].values);
             out.rows[at].key = out.keep(text_);
+            // A tombstone without a key deletes nothing. The target refuses it, as it does any event without one.
+            for (const std::size_t c : relation_.key)
+                if (out.rows[at].values[c].type == store::ValueType::null) out.rows[at].is_deleted = false;
         }
         return {};
     }
@@ -318,6 +321,7 @@ class StreamReader final : public RowReader {
         row.partition = partition;
         row.offset = event.offset;
         row.time_ms = event.timestamp_ms;
+        row.is_deleted = !event.has_value && job_.definition.said.deletes_on_tombstone;
         if (event.has_key) row.key = out.keep(event.key);
         out.bytes += event.value.size() + event.key.size() + event.headers.size();
         if (reads_columns_) {

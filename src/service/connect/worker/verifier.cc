@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <map>
 #include <set>
 #include <utility>
@@ -20,7 +21,7 @@ class VerifyRun {
         : job_(job),
           sink_(sink),
           target_(target),
-          traits_(target::traits_of(sink.connection.kind, sink.format)),
+          traits_(job.definition.traits(sink.connection.kind)),
           comparison_(job.shard_dir) {}
 
     Status run(const target::Position& end, Message& changed, Verification& out) {
@@ -52,8 +53,12 @@ class VerifyRun {
                 static_cast<std::size_t>(std::ranges::upper_bound(rows_.passed, trimmed) - rows_.passed.begin());
             const auto kept = std::span<const target::Row>(rows_.rows).subspan(skipped);
             const bool has_key = !sink_.relation.key.empty();
-            const std::vector<target::Row> last =
+            std::vector<target::Row> last =
                 has_key ? target::last_of_each_key(kept) : std::vector(kept.begin(), kept.end());
+            std::vector<target::Row> deleted;
+            std::ranges::copy_if(last, std::back_inserter(deleted), &target::Row::is_deleted);
+            std::erase_if(last, [](const target::Row& row) { return row.is_deleted; });
+            TRY(expect(deleted, Side::deleted, 0));
             TRY(expect(last, Side::relation, has_key ? 0 : rows_.arrived_ms));
             TRY(expect_earlier_forms(last, passed));
         }

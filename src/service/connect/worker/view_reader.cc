@@ -40,7 +40,10 @@ std::string key_before(std::int64_t start_ms) {
 class ShardViewReader final : public ViewReader {
   public:
     ShardViewReader(Job& job, const target::Traits& traits)
-        : job_(job), is_keyed_(!traits.collects_files), reads_columns_(traits.reads_columns) {}
+        : job_(job),
+          is_keyed_(!traits.collects_files),
+          reads_columns_(traits.reads_columns),
+          replaces_files_(traits.replaces_files) {}
 
     Status open() {
         rows_ = TRY(query::ViewRows::open(*job_.disk, job_.shard_dir));
@@ -80,6 +83,7 @@ class ShardViewReader final : public ViewReader {
     }
 
     void skip_to(const std::string& cursor) override { after_ = from_hex(cursor).value_or(""); }
+    void end_at(const std::string& cursor) override { last_ = from_hex(cursor); }
 
     Status read(std::size_t rows_max, std::size_t bytes_max, Rows& out) override {
         const std::string from = after_;
@@ -133,6 +137,7 @@ class ShardViewReader final : public ViewReader {
         out.is_last = true;
         const LogIndex index =
             TRY(rows_->page(shape_, after_.empty(), after_, [&](std::string_view key, const Values* values) {
+                if (last_ && key > *last_) return false;
                 out.is_last = out.rows.size() < rows_max && out.bytes < bytes_max;
                 if (out.is_last) add_row(key, values, out);
                 return out.is_last;
@@ -173,7 +178,7 @@ class ShardViewReader final : public ViewReader {
         if (table_ && table_->id == shape_.id) {
             if (table_->version != shape_.version) return Error{Errc::recovering, "the table was altered"};
             use_sink_names(job_, *table_, relation_.columns);
-            if (reads_columns_) TRY(check_column_types(job_, *table_, relation_.columns));
+            if (reads_columns_ && !replaces_files_) TRY(check_column_types(job_, *table_, relation_.columns));
             relation_.key.assign(table_->primary_key.begin(), table_->primary_key.end());
             return is_keyed_ ? Status() : Error{Errc::unsupported, "a table cannot be written to files"};
         }
@@ -182,7 +187,8 @@ class ShardViewReader final : public ViewReader {
         TRY(select("SELECT statement FROM main._objects WHERE id = ?1",
                    [&statement](const Values& row) { statement = row[0].text; }));
         const sql::CreateView view = TRY(sql::stored_view(statement));
-        if (const Status fits = is_keyed_ ? Status() : check_final(view); !fits)
+        const bool has_files = !is_keyed_ || replaces_files_;
+        if (const Status fits = has_files ? check_view_for_files(view, replaces_files_) : Status(); !fits)
             return Error{Errc::unsupported, fits.error().detail};
         has_keep_ = view.keep_ms >= 0;
         const auto add_key = [&](std::ptrdiff_t term, const std::string& name, const char* type) {
@@ -278,7 +284,9 @@ class ShardViewReader final : public ViewReader {
             cells[c].text = out.keep(cells[c].text);
         row.is_deleted = values == nullptr;
         row.key = out.keep(object_of(relation_.key, cells));
-        if (!row.is_deleted) row.json = out.keep(object_of(all_columns_, cells));
+        if (!row.is_deleted && !replaces_files_) row.json = out.keep(object_of(all_columns_, cells));
+        for (std::size_t c = 0; replaces_files_ && c < relation_.columns.size(); c++)
+            out.bytes += sizeof(Value) + cells[c].text.size();
         out.bytes += row.key->size() + row.json.size();
         keys_.push_back(out.keep(key));
     }
@@ -302,7 +310,7 @@ class ShardViewReader final : public ViewReader {
     }
 
     Job& job_;
-    const bool is_keyed_, reads_columns_;
+    const bool is_keyed_, reads_columns_, replaces_files_;
     std::unique_ptr<query::ViewRows> rows_;
     query::ViewShape shape_;
     record::StreamPtr table_;  // null: it is a view
@@ -311,6 +319,7 @@ class ShardViewReader final : public ViewReader {
     bool has_keep_ = false, has_bad_key_ = false;
     std::string first_;                   // the sink has only the keys above this one
     std::string after_;                   // read() goes on above this one; "": from the beginning
+    std::optional<std::string> last_;     // and ends with this one
     std::vector<std::string_view> keys_;  // of the last read, in its Rows
     Values group_;
     std::vector<std::string> group_texts_;

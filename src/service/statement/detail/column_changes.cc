@@ -90,7 +90,9 @@ class ColumnChangeCheck {
             if (old < 0 ||
                 stream_.schema.columns[static_cast<std::size_t>(old)].declared_type() == column.declared_type())
                 continue;
-            const std::string sinks = names_of(ask_for_warning(sinks_of(stream_.name)));
+            // A table's Iceberg sink follows every type.
+            const char* const stopping = stream_.is_table() ? " AND statement NOT LIKE '%'') FORMAT iceberg%'" : "";
+            const std::string sinks = names_of(ask_for_warning(sinks_of(stream_.name) + stopping));
             if (sinks.empty()) return;
             warnings_.push_back(concat("a sink that writes typed columns stops at the new type of ", column.name,
                                        ": change its target, then use RESUME SINK. The sinks of ", stream_.name,

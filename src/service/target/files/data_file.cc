@@ -153,6 +153,7 @@ Status DataFiles::add(std::span<const Row> rows) {
 }
 
 DataFiles::Day DataFiles::day_of(const Row& row) const {
+    if (sink_.relation.kind == Relation::Kind::keyed) return mixed_days;
     if (sink_.format != FileFormat::iceberg || !sink_.relation.time_column) return day_number(row.time_ms);
     const store::Value& time = row.values[*sink_.relation.time_column];  // readers rely on the column's own day
     return time.type == store::ValueType::null ? Day() : day_number(time_of_cell(time));

@@ -1,4 +1,5 @@
-// Rows on their way into Parquet or NDJSON files, one for each day. They are kept in memory until the commit.
+// Rows on their way into Parquet or NDJSON files, one for each day, or one for all rows that can change. They are kept
+// in memory until the commit.
 #pragma once
 
 #include "base/result.h"

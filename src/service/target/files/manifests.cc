@@ -104,8 +104,9 @@ Manifest listed_manifest(const nlohmann::json& record, std::map<int, std::string
 
 }  // namespace
 
-ManifestWriter::ManifestWriter(std::int64_t snapshot, std::int64_t sequence, std::int64_t spec) {
-    listed_.spec = spec;
+ManifestWriter::ManifestWriter(std::int64_t snapshot, std::int64_t sequence, std::optional<std::int64_t> plain_spec)
+    : has_days_(!plain_spec) {
+    listed_.spec = plain_spec.value_or(0);
     listed_.snapshot = snapshot;
     listed_.sequence = listed_.min_sequence = sequence;
 }
@@ -116,7 +117,7 @@ void ManifestWriter::add(const DataFile& file, const std::string& uri, const std
     entry.number(entry_added).present().number(listed_.snapshot);
     entry.present().number(listed_.sequence).present().number(listed_.sequence);
     entry.number(0).bytes(uri).bytes("PARQUET");
-    if (listed_.spec == 0) entry.present(file.day.has_value());
+    if (has_days_) entry.present(file.day.has_value());
     if (file.day) entry.number(*file.day);
     entry.number(file.rows).number(file.size);
     using Statistics = parquet::ColumnStatistics;
@@ -161,11 +162,11 @@ void ManifestWriter::remove(const OwnFile& file) {
 }
 
 std::string ManifestWriter::finish(const std::string& uri, const std::map<std::string, std::string>& metadata) {
-    std::string file = encode_avro_file(manifest_schema(listed_.spec == 0), metadata, entries_);
+    std::string file = encode_avro_file(manifest_schema(has_days_), metadata, entries_);
     listed_.uri = uri;
     listed_.bytes = std::ssize(file);
     std::vector<PartitionSummary>& summaries = listed_.partitions.emplace();
-    if (listed_.spec != 0) return file;
+    if (!has_days_) return file;
     PartitionSummary& days = summaries.emplace_back();
     days.has_null = has_null_day_;
     if (first_day_ <= last_day_) {

@@ -47,10 +47,11 @@ Result<std::vector<OwnFile>> decode_own_manifest(std::string_view bytes);  // Er
 // The files that any manifest has, without the deleted ones; they only have `uri` and `size`. Errors: corrupt.
 Result<std::vector<OwnFile>> decode_live_files(std::string_view bytes);
 
-// Builds a manifest of one snapshot. Spec 0 is by day, and any other has no partitions.
+// Builds a manifest of one snapshot.
 class ManifestWriter {
   public:
-    ManifestWriter(std::int64_t snapshot, std::int64_t sequence, std::int64_t spec = 0);
+    // `plain_spec`: the id of a spec without partitions. Without it, the files follow spec 0, which is by day.
+    ManifestWriter(std::int64_t snapshot, std::int64_t sequence, std::optional<std::int64_t> plain_spec = {});
     void add(const DataFile& file, const std::string& uri, const std::vector<parquet::Field>& fields);
     void keep(const OwnFile& file);
     void remove(const OwnFile& file);
@@ -63,7 +64,7 @@ class ManifestWriter {
     void note_day(std::optional<std::int32_t> day);
 
     Manifest listed_;
-    bool has_null_day_ = false;
+    bool has_days_ = true, has_null_day_ = false;
     std::int32_t first_day_ = INT32_MAX, last_day_ = INT32_MIN;
     std::vector<std::string> entries_;
 };

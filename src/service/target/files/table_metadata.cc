@@ -126,6 +126,34 @@ Result<bool> TableMetadata::match_schema(std::vector<parquet::Field>& fields, st
     return true;
 }
 
+bool TableMetadata::replace_schema(std::vector<parquet::Field>& fields) {
+    const Json& present = schema().at("fields");
+    Json columns = Json::array();
+    for (parquet::Field& field : fields) {
+        const auto same = std::find_if(present.begin(), present.end(), [&](const Json& one) {
+            return one.at("name") == field.name &&
+                   without_spaces(one.at("type")) == without_spaces(iceberg_type(field));
+        });
+        if (same != present.end()) {
+            columns.push_back(*same);
+            columns.back()["required"] = false;
+        } else {
+            const std::int32_t id = json_.at("last-column-id").get<std::int32_t>() + 1;
+            json_["last-column-id"] = id;
+            columns.push_back({{"id", id}, {"name", field.name}, {"required", false}, {"type", iceberg_type(field)}});
+        }
+        field.id = columns.back().at("id");
+    }
+    if (columns == present) return false;
+    add_schema({{"type", "struct"}, {"fields", std::move(columns)}});
+    return true;
+}
+
+bool TableMetadata::has_partitions() const {
+    const Json* const spec = find("partition-specs", "spec-id", json_.at("default-spec-id"));
+    return spec != nullptr && !spec->at("fields").empty();
+}
+
 std::vector<std::string> TableMetadata::column_names() const {
     std::vector<std::string> names;
     for (const Json& column : schema().at("fields"))
@@ -175,6 +203,27 @@ std::map<std::string, std::string> TableMetadata::manifest_metadata(std::int64_t
 std::string TableMetadata::current_list() const {
     const auto* const current = find("snapshots", "snapshot-id", json_.value("current-snapshot-id", nlohmann::json()));
     return current != nullptr ? current->at("manifest-list").get<std::string>() : "";
+}
+
+std::string TableMetadata::newest_summary(const std::string& member) const {
+    const auto* const current = find("snapshots", "snapshot-id", json_.value("current-snapshot-id", nlohmann::json()));
+    if (current == nullptr || !current->contains("summary")) return {};
+    for (const Json& snapshot : json_.at("snapshots"))
+        if (snapshot.contains("summary") && snapshot.at("summary").contains(member) &&
+            snapshot.at("sequence-number") > current->at("sequence-number"))
+            return {};
+    return current->at("summary").value(member, "");
+}
+
+std::optional<std::vector<std::string>> TableMetadata::tagged_lists() const {
+    std::vector<std::string> lists;
+    for (const auto& reference : json_.at("refs").items()) {
+        if (reference.key() == "main") continue;
+        const Json* const snapshot = find("snapshots", "snapshot-id", reference.value().at("snapshot-id"));
+        if (snapshot == nullptr || reference.value().value("type", "") != "tag") return std::nullopt;
+        lists.push_back(snapshot->at("manifest-list"));
+    }
+    return lists;
 }
 
 void TableMetadata::add_snapshot(std::int64_t id, const std::string& list, nlohmann::json summary,
@@ -239,6 +288,7 @@ TableMetadata::Expired TableMetadata::expire_snapshots(std::int64_t now_ms) {
         if (!retained.contains(id) && gone.size() < expired_at_once_max) {
             gone.insert(id);
             expired.gone.push_back(snapshot.at("manifest-list"));
+            expired.newest_ms = std::max(expired.newest_ms, snapshot.at("timestamp-ms").get<std::int64_t>());
             older_count = remaining.size();
         } else {
             kept.insert(id);

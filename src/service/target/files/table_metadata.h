@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -39,16 +40,24 @@ class TableMetadata {
     // Gives the fields their ids, by name, and adds those that are missing. True: there were such.
     // Errors: as check().
     Result<bool> match_schema(std::vector<parquet::Field>& fields, std::size_t time_field);
+    // Makes the fields the table's only columns, and gives them their ids. A field keeps the id of the column that has
+    // its name and type. True: the schema has changed.
+    bool replace_schema(std::vector<parquet::Field>& fields);
+    bool has_partitions() const;
     std::map<std::string, std::string> manifest_metadata(std::int64_t spec_id) const;
     std::int64_t mixed_spec();  // the id of a spec without partitions; it is added if there is none
-    bool has_only_main() const { return json_.at("refs").size() == 1; }  // no tag, and no other branch
+    // The manifest lists of the tags. nullopt: there is also a branch other than main.
+    std::optional<std::vector<std::string>> tagged_lists() const;
 
     std::string current_list() const;  // the URI of the current snapshot's manifest list; "": there is none
+    // A member of the current snapshot's summary. Empty: it has none, or the table was rolled back to it.
+    std::string newest_summary(const std::string& member) const;
     void add_snapshot(std::int64_t id, const std::string& list, nlohmann::json summary, std::int64_t now_ms);
 
     // URIs of manifest lists. A manifest of `gone` that none of `heirs` has is in no snapshot any more.
     struct Expired {
         std::vector<std::string> gone, heirs;
+        std::int64_t newest_ms = 0;  // the time of the newest snapshot that is gone
     };
     // Obeys the properties gc.enabled and history.expire.*, and what each branch says of its own history.
     Expired expire_snapshots(std::int64_t now_ms);

@@ -221,7 +221,8 @@ class MongoTarget final : public Target {
         const nlohmann::json reply = TRY(server_.run(claim));
         const auto before = reply.find("value");
         if (before == reply.end() || !before->is_object()) return std::optional<Position>();
-        if (sink_.relation.kind == Relation::Kind::keyed) marks_until_us_ = clock_.monotonic_us() + mongo_marks_us;
+        if (sink_.relation.kind == Relation::Kind::keyed || sink_.deletes_on_tombstone)
+            marks_until_us_ = clock_.monotonic_us() + mongo_marks_us;
         const auto position = before->find("position");
         const bool is_ours = before->value("epoch", nlohmann::json()) == sink_.epoch && position != before->end();
         position_ = is_ours && position->is_string() ? position->get<std::string>() : "";
@@ -440,8 +441,9 @@ class MongoTarget final : public Target {
     // All but _id and _weir.
     Status add_members(Bson& out, const Row& row) const {
         const std::vector<Column>& columns = sink_.relation.columns;
+        if (row.is_deleted) return {};
         if (sink_.relation.kind == Relation::Kind::events) return add_event(out, row);
-        for (std::size_t c = 0; c < columns.size() && !row.is_deleted; c++) {
+        for (std::size_t c = 0; c < columns.size(); c++) {
             if (columns[c].type == Type::json && record::is_json(row.values[c].text))
                 TRY(JsonToBson::add(out, mongo_field(columns[c].name), row.values[c].text, false));
             else if (columns[c].subtype == record::Subtype::decimal && row.values[c].type == store::ValueType::text)
@@ -495,7 +497,10 @@ class MongoTarget final : public Target {
         update.array("updates");
         remove.array("deletes");
         std::size_t removed = 0;
-        for (const Row& row : batch.rows) {
+        // Deletions are sent first, so each must be the last event of its key.
+        const std::vector<Row> last = sink_.deletes_on_tombstone ? last_of_each_key(batch.rows) : std::vector<Row>();
+        const std::span<const Row> rows = last.empty() ? batch.rows : std::span(last);
+        for (const Row& row : rows) {
             if (row.is_deleted && !has_marks()) {
                 TRY(add_query(remove, row));
                 remove.integer("limit", 1).end();
@@ -509,7 +514,7 @@ class MongoTarget final : public Target {
             update.end().end();
         }
         if (removed > 0) TRY(send(remove));
-        return removed < batch.rows.size() ? send(update) : Status();
+        return removed < rows.size() ? send(update) : Status();
     }
 
     const Sink& sink_;

@@ -140,7 +140,11 @@ class PostgresTarget final : public Target {
         Status written = transaction(batch.after.text(), [&]() -> Status {
             if (batch.rows.empty()) return {};
             if (is_keyed_) TRY(remove(batch.rows));
-            if (is_upsert()) return insert(last_of_each_key(batch.rows));  // a statement changes a row only once
+            if (is_upsert()) {
+                const std::vector<Row> last = last_of_each_key(batch.rows);  // a statement changes a row only once
+                TRY(remove(last));
+                return insert(last);
+            }
             return can_copy(batch.rows) ? copy(table_, batch.rows) : insert(batch.rows);
         });
         if (!batch.is_snapshot) return written;

@@ -16,6 +16,7 @@ std::unique_ptr<Target> kafka_target(const Sink& sink);
 std::unique_ptr<Target> webhook_target(const Sink& sink);
 std::unique_ptr<Target> files_target(const Sink& sink);
 std::unique_ptr<Target> iceberg_target(const Sink& sink);
+std::unique_ptr<Target> iceberg_ranges_target(const Sink& sink);
 
 Result<std::string> test_postgres(const connection::Connection& connection);
 Result<std::string> test_redis(const connection::Connection& connection);

@@ -1,0 +1,125 @@
+// An Iceberg table (format version 2) that needs no catalog, as one run of a sink knows it.
+//
+//   TARGET/metadata/vN.metadata.json     a commit is the creation of the next one, if it is absent
+//   TARGET/metadata/version-hint.text    N; readers trust it, so every start repairs it
+//
+// Iceberg's Hadoop tables commit in the same way. Old metadata files are removed oldest first, and only after a day: a
+// run that wakes up late finds either the next name taken, or its own version gone.
+//
+// Calls that look at the metadata belong inside guarded(). Errors: those of target.h. Owner: one thread.
+#pragma once
+
+#include "base/json.h"
+#include "os/clock.h"
+#include "target/file_store.h"
+#include "target/files/manifests.h"
+#include "target/files/table_files.h"
+#include "target/files/table_metadata.h"
+#include "target/target.h"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace weir::target {
+
+class IcebergTable {
+  public:
+    static constexpr int commit_attempts_max = 10;
+
+    explicit IcebergTable(const Sink& sink);  // which outlives it
+
+    // The metadata is a file that anybody may have changed, and the library throws where a member has another type.
+    template <class Work>
+    Status guarded(const Work& work) {
+        try {
+            return work();
+        } catch (const Json::exception& failure) {
+            return unusable(concat("has metadata that cannot be read: ", failure.what()));
+        }
+    }
+    Error unusable(const std::string& why, Errc code = Errc::unsupported) const;
+    Error busy() const;
+    std::string warning(const std::string& own) const;  // `own`, together with this table's
+
+    FileStore& store() { return *store_; }
+    TableMetadata& metadata() { return table_; }
+    std::vector<Manifest>& manifests() { return manifests_; }  // of the current snapshot
+    std::vector<parquet::Field>& fields() { return fields_; }
+    const std::string& position() const { return position_; }  // of the sink's epoch; "": there is none
+    std::int64_t version() const { return version_; }          // 0: the table does not exist yet
+
+    // Errors: also conflict, if a later run has committed.
+    Status read_newest_version();
+    Result<bool> is_current();
+    // Makes fields(), and renames the table's columns that the relation has renamed. True: the metadata has changed.
+    bool follow_renames();
+    Status remove_hint_checksum();
+    Status write_hint();
+    Status check_store();  // after write_hint() or a commit
+
+    static std::string name_of(const std::string& uri) { return uri.substr(uri.rfind('/') + 1); }
+    std::string path_of(const std::string& uri) const { return folder_ + name_of(uri); }  // of a metadata file
+    Result<std::string> data_path_of(const std::string& uri) const;
+    // Returns how the manifests of the next snapshot end. No other run has these names.
+    std::string file_name(std::int64_t snapshot) const {
+        return concat(table_.next_sequence(), '-', snapshot, ".avro");
+    }
+    std::string list_path(std::int64_t snapshot) const { return folder_ + "snap-" + file_name(snapshot); }
+    // Returns the path of a snapshot's key ranges. That file is removed together with its manifest list.
+    std::string ranges_path(const std::string& list_uri) const;
+
+    bool has_delete_files() const;
+    Result<std::vector<OwnFile>> files_in(const Manifest& manifest);
+    Status read_file(const OwnFile& file, const OnPlainRow& on_row);
+    // These two work as those of Target do.
+    Status describe(std::span<const Row> rows, const OnContent& on_row);
+    Status scan(std::int64_t from_ms, const OnContent& on_row);
+
+    void begin_changes() { text_.clear(); }  // until they are committed, is_current() is false
+    // Adds a manifest to manifests(), unless it is empty. One named "replaced-..." has the files that are to go.
+    Status put_manifest(ManifestWriter& manifest, const std::string& name);
+    // A manifest that only names deleted files matters only to the snapshot that deleted them.
+    void forget_empty_manifests(std::int64_t but_of_snapshot = -1);
+    void shut_out_older_runs();  // from the next version on
+    // Commits manifests() as a snapshot, and adds their totals to `summary`. False: somebody else has committed first.
+    Result<bool> commit_snapshot(std::int64_t snapshot, Json summary, std::string position);
+    Result<bool> publish();  // commits metadata() as it is. False: that version exists already
+
+    // Removes each version a day after the next one took its place, with the files that had expired by then.
+    Status remove_old_versions();
+    // Removes expired files sooner: as soon as their snapshots are an hour old.
+    Status remove_replaced_rows();
+
+  private:
+    bool is_keyed() const { return sink_.relation.kind == Relation::Kind::keyed; }
+    std::string position_property() const;
+    std::string run_property() const;
+    Result<std::optional<std::string>> read_version(std::int64_t version);
+    Result<std::vector<Manifest>> read_list(const std::string& uri);
+    OnPlainRow shower(std::int64_t from_ms, const OnContent& on_row) const;
+    Status expire_snapshots();
+    Result<bool> create_version(const std::string& text);
+    Status remove_replaced_files(const std::string& manifest_uri);
+    Status remove_expired_files(const TableMetadata& of_version);
+
+    const Sink& sink_;
+    const std::unique_ptr<FileStore> store_;
+    const std::string folder_;  // of the metadata
+    std::vector<parquet::Field> fields_;
+    os::RealClock clock_;
+    TableMetadata table_;  // of version_
+    std::string text_;     // its file; "": table_ has changes that were not committed
+    std::vector<Manifest> manifests_;
+    std::int64_t version_ = 0, oldest_ = INT64_MAX;
+    std::int64_t cleaned_ = 0;     // the expired files up to this version are removed
+    std::int64_t checked_us_ = 0;  // when version_ was last known to be the newest
+    std::int64_t next_removal_ms_ = 0, next_cleaning_ms_ = 0;
+    std::string position_;
+    std::string store_warning_, snapshots_warning_, names_warning_;
+};
+
+}  // namespace weir::target
