@@ -2,10 +2,12 @@
 """Ingest with all of its work, and single events beside Redis. Servers run in the current folder.
 
 sustained  batches of 1,000, from the first request until column files and compression have caught up; also the peak,
-           which ends with the last answer, and the compactor's CPU time as a ratio to that of the other threads
+           which ends with the last answer, and the CPU time of each thread
 single     one event per request on 64 connections, and Redis Streams with appendfsync always: rate and CPU time
 """
 import argparse
+import collections
+import contextlib
 import glob
 import json
 import os
@@ -23,16 +25,28 @@ TAIL_EVENTS = 2_000  # of each partition, that get no column file
 EVENT = json.dumps({"event_id": "a" * 24, "text": "x" * 210})  # for Redis, as large as ours
 
 
-def cpu_seconds(pid: int, thread: str = "") -> float:
-    """Of the process, or of its threads with this name."""
-    if not thread:
-        return float(harness.cpu_ticks(pid) / os.sysconf("SC_CLK_TCK"))
-    ticks = 0
+def cpu_seconds(pid: int) -> float:
+    return float(harness.cpu_ticks(pid) / os.sysconf("SC_CLK_TCK"))
+
+
+def cpu_by_thread(pid: int) -> collections.Counter[str]:
+    """Microseconds by the threads' name. Threads that have ended count as "others"."""
+    used = collections.Counter({"others": round(cpu_seconds(pid) * 1e6)})
     for path in glob.glob(f"/proc/{pid}/task/*/stat"):
-        with open(path) as file:
-            name, fields = file.read().rsplit(")", 1)
-        ticks += sum(map(int, fields.split()[11:13])) if name.endswith("(" + thread) else 0
-    return ticks / os.sysconf("SC_CLK_TCK")
+        with contextlib.suppress(OSError), open(path) as file:
+            name, fields = file.read().split("(", 1)[1].rsplit(")", 1)
+            micros = sum(map(int, fields.split()[11:13])) * 1_000_000 // os.sysconf("SC_CLK_TCK")
+            used.update({re.sub(r"-\d+$", "", name): micros})
+            used.subtract({"others": micros})
+    return used
+
+
+def thread_table(used: collections.Counter[str], events: int) -> str:
+    """Has a row for each name that took a hundredth of the time. The ceiling is what one such thread could do."""
+    lines = [f"  {'threads':18}{'us an event':>12}{'share':>8}{'ceiling, events/s':>20}"]
+    lines += [f"  {name:18}{micros / events:12.2f}{micros / used.total():8.0%}{events / micros * 1e6:20,.0f}"
+              for name, micros in used.most_common() if micros * 100 >= used.total()]
+    return "\n".join(lines)
 
 
 def start_load(client: str, server: harness.Server, events: int, *options: str) -> subprocess.Popen[bytes]:
@@ -72,9 +86,9 @@ def sustained(client: str, events: int) -> str:
             assert time.monotonic() - began < 600, "the compactor does not catch up"
             time.sleep(0.1)
         rate = events / (time.monotonic() - began)
-        total, compactor = cpu_seconds(server.pid()), cpu_seconds(server.pid(), "weir-compact")
-    return (f"sustained {rate:,.0f} events/s, peak {peak:,.0f}; CPU {total / events * 1e6:.2f} us an event; "
-            f"column files and compression {compactor / (total - compactor):.2f} of the CPU of ingest")
+        used = cpu_by_thread(server.pid())
+    return (f"sustained {rate:,.0f} events/s, peak {peak:,.0f}; CPU {used.total() / events:.2f} us an event\n"
+            + thread_table(used, events))
 
 
 def single(client: str, events: int) -> tuple[float, float]:

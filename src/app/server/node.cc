@@ -52,8 +52,10 @@ std::unique_ptr<query::Compactor> start_compactor(const shard::LocalShard& shard
                                                   os::Disk& disk, Clock& clock, obs::Metrics& metrics) {
     query::CompactorOptions options;
     options.shard_dir = shard.data_dir();
-    // Each may take 64 MiB.
-    options.threads = std::max<std::size_t>(1, std::min(os::usable_cores() / 4, memory_bytes / (512 * limits::mib)));
+    // They need more CPU time than ingest itself, but give way to it. Each may take 64 MiB.
+    const std::size_t cores =
+        std::max<std::size_t>(os::usable_cores() / 2, std::min<std::size_t>(os::usable_cores(), 2));
+    options.threads = std::clamp<std::size_t>(memory_bytes / (256 * limits::mib), 1, cores);
     options.shard = [&shard] {
         const bool has_time = shard.can_read() && shard.backlog_bytes() < limits::apply_queue_bytes_max / 2;
         return query::CompactorOptions::Shard{has_time, shard.visible(), shard.checkpointed(), shard.format(),

@@ -8,6 +8,7 @@
 #include "os/bell.h"
 #include "os/inbox.h"
 #include "os/priority.h"
+#include "os/task_pool.h"
 #include "os/thread.h"
 #include "query/catalog_reader.h"
 #include "query/scan/column_file.h"
@@ -15,6 +16,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <latch>
 #include <set>
 #include <utility>
 #include <vector>
@@ -112,10 +114,11 @@ class ShardCompactor final : public Compactor {
         // Column files that cannot be written because a batch is damaged: their partition, and where they would end.
         std::set<std::pair<PartitionNo, std::int64_t>> damaged;
     };
-    // One thread's part of a visit, and what it finds.
-    struct Visit {
+    // One task of a visit, and what it finds: it writes a partition's column files, or compresses one of its segments.
+    struct Task {
         const Stream& stream;
-        std::string scratch;
+        std::function<Status(Task&)> work;
+        std::string scratch = {};
         std::set<std::pair<PartitionNo, std::int64_t>> damaged = stream.damaged;
         bool is_due = false;
         Status status = {};
@@ -196,44 +199,50 @@ class ShardCompactor final : public Compactor {
                 stream.sealed[partition] = bound.last_segment;
             stream.sealed_at = catalog.applied();
         }
-        Visit present{stream, columns_dir(options_.shard_dir) + "/compressing"};
+        std::vector<Task> tasks;
         const std::string columns = columns_dir(options_.shard_dir) + "/" + id.file_text();
-        if (parts.is_mostly_gaps())
+        if (parts.is_mostly_gaps()) {
             TRY(disk_.remove_tree(columns));
-        else if (stream.is_scanned || !is_plain_topic(parts.stream->schema) || TRY(disk_.exists(columns)))
-            TRY(update_partitions(stream, parts, present));
+        } else if (stream.is_scanned || !is_plain_topic(parts.stream->schema) || TRY(disk_.exists(columns))) {
+            for (const PartitionBound& of : parts.partitions)
+                tasks.push_back({stream, [&](Task& task) { return update_column_files(task, parts, of); }});
+        }
+        // These come last, because column files are sooner made from a segment that is not compressed yet.
+        for (const auto& durable : stream.durable) {
+            tasks.push_back({stream, [&, start = bounds[durable.first].start_offset](Task& task) {
+                                 const std::string dir = apply::partition_dir(options_.shard_dir, id, durable.first);
+                                 return compress_segments(task, dir, start, durable.second);
+                             }});
+        }
+        return run_all(tasks, stream);
+    }
+
+    // Runs the tasks side by side, and gives the stream what they have found.
+    Status run_all(std::vector<Task>& tasks, Stream& stream) {
+        std::latch open(std::ssize(tasks));
+        for (Task& task : tasks) {
+            threads_.post([&] {
+                task.scratch = concat(columns_dir(options_.shard_dir), "/writing", os::TaskPool::thread_index());
+                task.status = task.work(task);
+                open.count_down();
+            });
+        }
+        open.wait();
+        Status all;
+        std::map<std::string, std::int64_t> differences;
+        for (Task& task : tasks) {
+            stream.damaged.merge(task.damaged);
+            differences.merge(task.differences);
+            if (!task.status) all = task.status;
+        }
+        TRY(std::move(all));
         stream.wants_check = false;
-        for (const auto& [partition, below] : stream.durable)
-            TRY(compress_segments(present, apply::partition_dir(options_.shard_dir, id, partition),
-                                  bounds[partition].start_offset, below));
-        stream.is_due = present.is_due;
-        stream.differences = std::move(present.differences);
+        stream.is_due = std::ranges::any_of(tasks, &Task::is_due);
+        stream.differences = std::move(differences);
         return {};
     }
 
-    Status update_partitions(Stream& stream, const StreamTableParts& parts, Visit& all) {
-        std::vector<Visit> lanes;
-        while (lanes.empty() || lanes.size() < std::min(options_.threads, parts.partitions.size()))
-            lanes.push_back({stream, concat(columns_dir(options_.shard_dir), "/writing", lanes.size())});
-        const auto run = [&](std::size_t lane) {
-            for (std::size_t p = lane; p < parts.partitions.size() && lanes[lane].status; p += lanes.size())
-                lanes[lane].status = update_column_files(lanes[lane], parts, parts.partitions[p]);
-        };
-        std::vector<std::jthread> others;  // they inherit the low priority
-        for (std::size_t lane = 1; lane < lanes.size(); ++lane)
-            others.push_back(os::start_thread("weir-compact", [&run, lane] { run(lane); }));
-        run(0);
-        others.clear();
-        for (Visit& lane : lanes) {
-            stream.damaged.merge(lane.damaged);
-            all.differences.merge(lane.differences);
-            all.is_due = all.is_due || lane.is_due;
-            if (!lane.status) all.status = lane.status;
-        }
-        return all.status;
-    }
-
-    Status update_column_files(Visit& present, const StreamTableParts& parts, const PartitionBound& of) {
+    Status update_column_files(Task& task, const StreamTableParts& parts, const PartitionBound& of) {
         const std::string dir = columns_dir(options_.shard_dir, parts.stream->id, of.partition);
         std::vector<ColumnFileName> files = list_column_files(disk_, dir);
         std::vector<log::SegmentName> rewritten;
@@ -246,7 +255,7 @@ class ShardCompactor final : public Compactor {
         for (const ColumnFileName& file : files)
             if (is_stale(file)) TRY(disk_.remove(dir + "/" + file.text()));
         std::erase_if(files, is_stale);
-        if (present.stream.wants_check) TRY(remove_damaged(dir, files));
+        if (task.stream.wants_check) TRY(remove_damaged(dir, files));
         const std::int64_t end = of.bound.end_offset;
         const std::size_t columns = columns_in_name(parts.stream->schema);
         std::vector<ColumnFileName> kept;
@@ -260,19 +269,19 @@ class ShardCompactor final : public Compactor {
             const bool serves = next != files.end() && next->from == at && next->to <= end &&
                                 next->columns == columns && (is_tail || !next->is_tail);
             if (!serves && is_tail && end - at < options_.tail_events_min) break;
-            if (!serves && present.damaged.contains({of.partition, boundary})) {
+            if (!serves && task.damaged.contains({of.partition, boundary})) {
                 at = boundary;
                 continue;
             }
             if (!serves && written++ == files_per_visit) {
-                present.is_due = true;
+                task.is_due = true;
                 break;
             }
-            Result<ColumnFileName> made = serves ? Result<ColumnFileName>(*next)
-                                                 : write_column_file(parts, {of.partition, at, std::min(boundary, end)},
-                                                                     is_tail, present.scratch);
+            Result<ColumnFileName> made =
+                serves ? Result<ColumnFileName>(*next)
+                       : write_column_file(parts, {of.partition, at, std::min(boundary, end)}, is_tail, task.scratch);
             if (!made && made.error().code == Errc::corrupt) {
-                present.damaged.emplace(of.partition, boundary);
+                task.damaged.emplace(of.partition, boundary);
                 report(made.error());
                 continue;
             }
@@ -284,11 +293,11 @@ class ShardCompactor final : public Compactor {
             names.insert(file.text());
         for (const ColumnFileName& file : files) {
             // Outdated files still serve queries until their turn comes.
-            if (present.is_due && file.to > at && file.to <= end) names.insert(file.text());
+            if (task.is_due && file.to > at && file.to <= end) names.insert(file.text());
             if (!names.contains(file.text())) TRY(disk_.remove(dir + "/" + file.text()));
         }
         for (const std::string& name : names)
-            TRY(note_size(present, dir + "/" + name));
+            TRY(note_size(task, dir + "/" + name));
         return {};
     }
 
@@ -345,7 +354,7 @@ class ShardCompactor final : public Compactor {
     }
 
     // One segment at most, of those below the offset `below`.
-    Status compress_segments(Visit& present, const std::string& dir, std::int64_t start, std::int64_t below) {
+    Status compress_segments(Task& task, const std::string& dir, std::int64_t start, std::int64_t below) {
         if (below <= start) return {};
         const std::vector<log::SegmentName> names = TRY(log::list_segments(disk_, dir));
         bool has_compressed = false;
@@ -353,30 +362,30 @@ class ShardCompactor final : public Compactor {
             if ((i + 1 < names.size() ? names[i + 1].base_offset : names[i].end_offset) <= start) continue;
             const std::string path = log::segment_path(dir, names[i]);
             const std::string compressed = concat(path, log::compressed_suffix);
-            if (!present.stream.differences.contains(compressed) && TRY(disk_.exists(path))) {
+            if (!task.stream.differences.contains(compressed) && TRY(disk_.exists(path))) {
                 if (TRY(TRY(disk_.open(path, os::OpenMode::read))->size()) < options_.segment_bytes_min) continue;
                 if (std::exchange(has_compressed, true)) {
-                    present.is_due = true;
+                    task.is_due = true;
                     continue;
                 }
                 TRY(may_write());
                 TRY(disk_.make_dirs(columns_dir(options_.shard_dir)));
-                (void)disk_.remove(present.scratch);
-                TRY(log::compress_segment(disk_, path, present.scratch, [&]() -> Status {
+                (void)disk_.remove(task.scratch);
+                TRY(log::compress_segment(disk_, path, task.scratch, [&]() -> Status {
                     // The scratch file must not keep what a rewrite has removed.
                     return TRY(disk_.exists(path)) ? go_on() : make_error(Errc::not_found, path, " is gone");
                 }));
                 ++counters_.compressed_segments;
             }
-            TRY(note_size(present, compressed));
+            TRY(note_size(task, compressed));
         }
         return {};
     }
 
-    Status note_size(Visit& present, const std::string& path) {
-        const auto known = present.stream.differences.find(path);
-        std::int64_t& difference = present.differences[path];
-        if (known != present.stream.differences.end()) {
+    Status note_size(Task& task, const std::string& path) {
+        const auto known = task.stream.differences.find(path);
+        std::int64_t& difference = task.differences[path];
+        if (known != task.stream.differences.end()) {
             difference = known->second;
             return {};
         }
@@ -419,6 +428,8 @@ class ShardCompactor final : public Compactor {
     std::atomic<bool> wants_check_{false}, is_stopping_{false};
     os::Inbox<ObjectId> scanned_{limits::mib};
     os::Bell bell_;
+    // They begin with their first task, and inherit the low priority of the thread that posts it.
+    os::TaskPool threads_{"weir-compact", {.threads = options_.threads, .starts_on_demand = true}};
     std::jthread thread_;
 };
 

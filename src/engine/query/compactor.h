@@ -27,7 +27,7 @@ struct CompactorOptions {
     };
     std::string shard_dir;
     std::function<Shard()> shard;                 // called on the compactor's threads
-    std::size_t threads = 1;                      // that write the column files of a stream's partitions side by side
+    std::size_t threads = 1;                      // that write column files and compress segments side by side
     std::int64_t tail_events_min = 2'000;         // fewer new events of a partition are read from the log
     std::uint64_t segment_bytes_min = 64 << 10;   // smaller segments stay as they are
     std::uint64_t free_bytes_min = 384ULL << 20;  // with less room on the disk it writes nothing

@@ -6,6 +6,7 @@
 #include "http/detail/bearer.h"
 #include "http/detail/body_pace.h"
 #include "http/live/ws_handshake.h"
+#include "os/priority.h"
 #include "tls/session.h"
 
 #include <algorithm>
@@ -122,7 +123,7 @@ Loop::Loop(const ServerOptions& options, ServerParts parts, auth::Authenticator&
       auth_(auth),
       live_(live),
       budget_(options.memory, parts.ledger != nullptr ? *parts.ledger : own_ledger_, parts.catalog, parts.clock),
-      intake_({options.undeclared_streams, kept_answer, true},
+      intake_({options.undeclared_streams, kept_answer, true, std::clamp<std::size_t>(os::usable_cores() / 4, 1, 3)},
               {parts.catalog, parts.metrics, parts.clock, options.shards}, budget_),
       short_sql_(parts),
       metrics_(parts.metrics),

@@ -79,6 +79,18 @@ struct Job {
     cluster::Shards::Done reply;  // set if another node has brought it, and gets the receipt
 };
 
+struct DecodeThreads {
+    DecodeThreads(const Options& options, const Parts& parts, std::string name, std::size_t count,
+                  std::size_t bytes_max)
+        : pool(std::move(name), {.threads = count}) {
+        while (decoders.size() < count)
+            decoders.emplace_back(options, parts, bytes_max, os::let_others_run);
+    }
+
+    std::deque<Decoder> decoders;  // one for each thread
+    os::TaskPool pool;
+};
+
 Error too_late(Place place) {
     if (place == Place::shard || place == Place::other_shard)
         return {Errc::timed_out, "the events were not committed within 30 s"};
@@ -99,8 +111,8 @@ class Intake::State {
           received_(
               parts.metrics.counter("weir_ingest_bytes_total", "Bytes of events received, before decompression.")),
           loop_decoder_(options, parts, loop_body_bytes_max),
-          batch_decoder_(options, parts, batch_bytes_max, os::let_others_run),
-          large_decoder_(options, parts, SIZE_MAX, os::let_others_run) {
+          batch_threads_(options, parts, "weir-decode", options.decode_threads, batch_bytes_max),
+          large_thread_(options, parts, "weir-large", 1, SIZE_MAX) {
         for (std::size_t i = 0; i < stream_threads; ++i)
             stream_threads_.emplace_back("weir-streams", os::TaskPool::Options{.cost_max = streams_waiting_max});
         if (!serves_shards_) return;
@@ -258,7 +270,7 @@ class Intake::State {
                 return find_shard(ticket, job);
             case Step::wants_thread:
                 if (!work.is_large && work.body.size() <= batch_bytes_max)
-                    return decode_on(batch_thread_, batch_decoder_, ticket, job);
+                    return decode_on(batch_threads_, ticket, job);
                 // A body that has had a turn goes first: it holds memory that the others wait for.
                 job.place = Place::line;
                 line_.insert(job.large.bytes() > 0 ? line_.begin() : line_.end(), ticket);
@@ -266,20 +278,21 @@ class Intake::State {
         }
     }
 
-    void decode_on(os::TaskPool& thread, Decoder& decoder, Ticket ticket, Job& job) {
+    void decode_on(DecodeThreads& threads, Ticket ticket, Job& job) {
         job.place = Place::thread;
         const bool is_batch = job.work->plan.partition.has_value();
-        thread.post([this, &decoder, ticket, weak = std::weak_ptr(job.work), is_large = job.work->is_large, is_batch] {
-            Step step = Step::ended;
-            if (const std::shared_ptr<Work> work = weak.lock()) {
-                const bool had_slow_checks = std::exchange(work->has_slow_checks, false);
-                step = decoder.advance(*work);
-                // Small blocks, such as the messages about rejected events.
-                if (is_large && !had_slow_checks) os::return_freed_memory();
-                if (step == Step::wants_thread) work->is_large = true;
-            }
-            reports_->inbox.post({ticket, Decoded{step, is_large, is_batch}});
-        });
+        threads.pool.post(
+            [this, &threads, ticket, weak = std::weak_ptr(job.work), is_large = job.work->is_large, is_batch] {
+                Step step = Step::ended;
+                if (const std::shared_ptr<Work> work = weak.lock()) {
+                    const bool had_slow_checks = std::exchange(work->has_slow_checks, false);
+                    step = threads.decoders[os::TaskPool::thread_index()].advance(*work);
+                    // Small blocks, such as the messages about rejected events.
+                    if (is_large && !had_slow_checks) os::return_freed_memory();
+                    if (step == Step::wants_thread) work->is_large = true;
+                }
+                reports_->inbox.post({ticket, Decoded{step, is_large, is_batch}});
+            });
     }
 
     void make_stream(Ticket ticket, Job& job) {
@@ -410,7 +423,7 @@ class Intake::State {
                 continue;
             }
             ++decoding_batches_;
-            decode_on(large_thread_, large_decoder_, ticket, *job);
+            decode_on(large_thread_, ticket, *job);
         }
     }
 
@@ -456,13 +469,13 @@ class Intake::State {
         if (!is_alone && !budget_.free_memory().fits(needed)) {
             if (now_us >= next_return_us_) {
                 next_return_us_ = now_us + return_every_us;
-                large_thread_.post(os::return_freed_memory);
+                large_thread_.pool.post(os::return_freed_memory);
             }
             return Turn::waits_for_memory;
         }
         job.large.resize(bytes);
         work.is_large = is_decoding_large_ = true;
-        decode_on(large_thread_, large_decoder_, ticket, job);
+        decode_on(large_thread_, ticket, job);
         return Turn::begun;
     }
 
@@ -533,9 +546,9 @@ class Intake::State {
     std::int64_t next_return_us_ = 0;
     shard::Handle* asleep_ = nullptr;  // has requests that it was not woken for
     std::size_t asleep_bytes_ = 0;
-    Decoder loop_decoder_, batch_decoder_, large_decoder_;
+    Decoder loop_decoder_;
     // Last, because their tasks use what is above.
-    os::TaskPool batch_thread_{"weir-decode", {}}, large_thread_{"weir-large", {}};
+    DecodeThreads batch_threads_, large_thread_;
     std::deque<os::TaskPool> stream_threads_;
 };
 

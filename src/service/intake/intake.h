@@ -74,6 +74,8 @@ struct Options {
     std::string (*kept_answer)(std::string_view stream, const record::Fingerprint& body,
                                const replica::IngestOutcome& outcome) = nullptr;
     bool serves_shards = false;  // it takes the events that other shards pass on; true of one intake of a node
+    // With more than one, bodies can overtake each other, so a door must have only one of a sender's in flight.
+    std::size_t decode_threads = 1;
 };
 
 // All of them outlive the intake.

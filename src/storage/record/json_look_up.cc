@@ -16,16 +16,8 @@ namespace weir::record {
 namespace {
 
 using detail::Kind;
+using detail::piece_of;
 using detail::Token;
-
-// Of a token that is not absent.
-JsonPiece piece_of(const Token& token) {
-    using enum JsonPiece::Kind;
-    // In the order of Kind.
-    static constexpr JsonPiece::Kind kinds[] = {absent, null, text, integer, real, yes, no, object, array};
-    static_assert(std::size(kinds) == static_cast<std::size_t>(Kind::array) + 1);
-    return {kinds[static_cast<std::size_t>(token.kind)], token.raw()};
-}
 
 // SQLite compares a name as it stands in the JSON text, escapes included, so paths were written that way. A backslash
 // that begins no escape is itself.

@@ -7,6 +7,7 @@
 
 #include <catch2/catch_test_macros.hpp>
 
+#include <algorithm>
 #include <poll.h>
 
 namespace weir::intake {
@@ -86,6 +87,18 @@ TEST_CASE("A body of any size gets one receipt, and leaves nothing in the ledger
             CHECK(node.ledger.bytes(Account::bodies) + node.ledger.bytes(Account::large) == 0);
         }
     }
+}
+
+TEST_CASE("Several threads decode bodies side by side, and each body is stored once") {
+    Node node;
+    Door door(node, {.decode_threads = 3});
+    std::vector<std::string> bodies;
+    for (std::size_t i = 0; i < 30; ++i)
+        door.submit("fresh", bodies.emplace_back(event_of(loop_body_bytes_max + i)));
+    door.turn_until([&] { return door.receipts.size() == bodies.size(); });
+    for (const Receipt& receipt : door.receipts)
+        CHECK(receipt.outcome.accepted == 1);
+    CHECK(std::ranges::is_permutation(node.catalog.shard.bodies, bodies));
 }
 
 TEST_CASE("A receipt's error says whether to send again") {

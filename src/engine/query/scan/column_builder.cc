@@ -2,13 +2,11 @@
 #include "base/limits.h"
 #include "parquet/writer.h"
 #include "query/scan/column_file.h"
-#include "record/json.h"
-#include "record/json_look_up.h"
+#include "record/member_scanner.h"
 #include "store/native_functions.h"
 
 #include <algorithm>
 #include <array>
-#include <cstring>
 #include <deque>
 
 namespace weir::query {
@@ -17,85 +15,18 @@ namespace {
 constexpr std::size_t column_file_bytes_max = 24 * limits::mib;  // in memory
 constexpr std::size_t stored_text_bytes_max = 4 * limits::kib;   // one longer value leaves its column in the log
 constexpr std::size_t watched_members_max = 256, stored_members_max = 100;
-constexpr std::size_t member_name_bytes_max = 256;
-
-// The members of a well-formed JSON object.
-class MemberWalk {
-  public:
-    explicit MemberWalk(std::string_view object) : at_(object.data() + 1), end_(object.data() + object.size()) {}
-
-    bool next(record::JsonPiece& name, record::JsonPiece& value) {
-        skip_separators();
-        if (*at_ == '}') return false;
-        name = piece();
-        skip_separators();
-        value = piece();
-        return true;
-    }
-
-  private:
-    void skip_separators() {
-        while (*at_ <= ' ' || *at_ == ',' || *at_ == ':')
-            ++at_;
-    }
-    void skip_string() {
-        for (bool is_escaped = true; is_escaped;) {
-            at_ = static_cast<const char*>(std::memchr(at_ + 1, '"', static_cast<std::size_t>(end_ - at_ - 1)));
-            is_escaped = false;
-            for (const char* before = at_ - 1; *before == '\\'; --before)
-                is_escaped = !is_escaped;
-        }
-        ++at_;
-    }
-    void skip_nested() {
-        std::size_t depth = 0;
-        do {
-            if (*at_ == '"') {
-                skip_string();
-                continue;
-            }
-            if (*at_ == '{' || *at_ == '[') ++depth;
-            if (*at_ == '}' || *at_ == ']') --depth;
-            ++at_;
-        } while (depth > 0);
-    }
-    record::JsonPiece piece() {
-        using Kind = record::JsonPiece::Kind;
-        const char* const begin = at_;
-        Kind kind = Kind::integer;
-        if (*begin == '"') {
-            kind = Kind::text;
-            skip_string();
-        } else if (*begin == '{' || *begin == '[') {
-            kind = *begin == '{' ? Kind::object : Kind::array;
-            skip_nested();
-        } else {
-            for (; *at_ > ' ' && *at_ != ',' && *at_ != '}'; ++at_)
-                if (*at_ == '.' || *at_ == 'e' || *at_ == 'E') kind = Kind::real;
-            if (*begin > '9') kind = *begin == 'n' ? Kind::null : *begin == 't' ? Kind::yes : Kind::no;
-        }
-        return {kind, {begin, static_cast<std::size_t>(at_ - begin)}};
-    }
-
-    const char* at_;
-    const char* end_;
-};
 
 // A column, or a member of a JSON column or of another member.
 struct BuiltInput {
     std::size_t column = 0;
     std::vector<std::string> path;
-    std::string key;                               // the last name of the path, as it was first written
     std::array<parquet::ChunkBuilder, 3> by_type;  // integers, reals, texts
     parquet::ChunkBuilder truths;                  // of a member: where it is true or false
     bool is_stored = true;
     std::size_t last_row = SIZE_MAX;
-    std::vector<BuiltInput*> members;
     // Most members are also declared columns. While one has had its column's value in every row, it builds nothing.
     BuiltInput* twin = nullptr;  // of each, the other
     store::Value present;        // of a column, in the present row
-    // Of a JSON column.
-    bool is_json = true, lists_all_members = true;
 
     std::size_t values() const { return by_type[0].values() + by_type[1].values() + by_type[2].values(); }
     // Of a member, before the column has the present row.
@@ -119,6 +50,14 @@ struct BuiltInput {
     }
 };
 
+// A JSON column, whose members are stored in its place.
+struct JsonRoot {
+    std::size_t column = 0;
+    bool is_json = true;  // in all rows so far
+    record::MemberScanner scanner;
+    std::vector<BuiltInput*> members;  // by the scanner's numbers
+};
+
 bool is_same_value(const store::Value& a, const store::Value& b) {
     if (a.type != b.type) return false;
     if (a.type == store::ValueType::integer) return a.integer == b.integer;
@@ -134,7 +73,7 @@ class ColumnFileBuilder {
         for (std::size_t c = 0; c < schema.columns.size(); ++c) {
             const bool is_json = columns[c].sql_type == "JSON";
             if (columns[c].sql_type == "BLOB") continue;
-            (is_json ? roots_ : plain_).emplace_back().column = c;
+            (is_json ? roots_.emplace_back().column : plain_.emplace_back().column) = c;
             used_[c] = true;
             if (is_json && schema.columns[c].path.empty()) whole_event_ = c;
         }
@@ -152,7 +91,7 @@ class ColumnFileBuilder {
         for (BuiltInput& input : plain_)
             input.present = cell(input.column);
         const store::Value event = cell(value_);
-        for (BuiltInput& root : roots_)
+        for (JsonRoot& root : roots_)
             add_members(root, root.column == value_ ? event : cell(root.column));
         for (BuiltInput& input : plain_) {
             if (input.twin != nullptr && input.twin->last_row != rows_ && input.present.type != store::ValueType::null)
@@ -198,35 +137,30 @@ class ColumnFileBuilder {
     }
 
   private:
-    void add_members(BuiltInput& root, const store::Value& json) {
+    void add_members(JsonRoot& root, const store::Value& json) {
+        using Kind = record::JsonPiece::Kind;
         if (json.type == store::ValueType::null || !root.is_json) return;
         padded_.assign(json.text).append(record::JsonLookUp::padding_bytes, '\0');
-        std::string_view text(padded_.data(), json.text.size());
-        root.is_json = json.type == store::ValueType::text && !record::json_fault(text);
+        root.is_json = json.type == store::ValueType::text &&
+                       root.scanner.walk({padded_.data(), json.text.size()}, watched_members_max - members_.size());
         if (!root.is_json) return;
-        text.remove_prefix(text.find_first_not_of(" \t\r\n"));
-        if (text.front() == '{') objects_.emplace_back(&root, text);
-        while (!objects_.empty()) {
-            BuiltInput& parent = *objects_.back().first;
-            MemberWalk walk(objects_.back().second);
-            objects_.pop_back();
-            std::size_t expected = 0;
-            for (record::JsonPiece name, value; walk.next(name, value);) {
-                BuiltInput* member = member_of(parent, name, expected);
-                if (member == nullptr) root.lists_all_members = false;
-                // Of equal names the first is read.
-                if (member == nullptr || std::exchange(member->last_row, rows_) == rows_) continue;
-                if (value.kind == record::JsonPiece::Kind::object) objects_.emplace_back(member, value.raw);
-                if (value.kind == record::JsonPiece::Kind::object || value.kind == record::JsonPiece::Kind::array) {
-                    member->leave_twin();
-                    member->leave_in_log();
-                } else {
-                    add_to_member(*member, store::value_of_piece(value, scratch_));
-                    if (member->is_stored &&
-                        (value.kind == record::JsonPiece::Kind::yes || value.kind == record::JsonPiece::Kind::no))
-                        member->truths.add_text(rows_, value.raw);
-                }
+        while (root.members.size() < root.scanner.members()) {
+            BuiltInput& added = members_.emplace_back();
+            added.column = root.column;
+            added.path = root.scanner.path(root.members.size());
+            root.members.push_back(&added);
+        }
+        for (const auto& [number, value] : root.scanner.found()) {
+            BuiltInput& member = *root.members[number];
+            member.last_row = rows_;
+            if (value.kind == Kind::object || value.kind == Kind::array) {
+                member.leave_twin();
+                member.leave_in_log();
+                continue;
             }
+            add_to_member(member, store::value_of_piece(value, scratch_));
+            if (member.is_stored && (value.kind == Kind::yes || value.kind == Kind::no))
+                member.truths.add_text(rows_, value.raw);
         }
     }
 
@@ -245,26 +179,6 @@ class ColumnFileBuilder {
         member.add(rows_, value);
     }
 
-    // Null: too many members are watched. `expected`: where to look first, because events repeat their order.
-    BuiltInput* member_of(BuiltInput& parent, const record::JsonPiece& key, std::size_t& expected) {
-        if (expected < parent.members.size() && parent.members[expected]->key == key.raw)
-            return parent.members[expected++];
-        const std::string_view name = store::value_of_piece(key, scratch_).text;
-        for (std::size_t tried = 0; tried < parent.members.size(); ++tried) {
-            if (expected >= parent.members.size()) expected = 0;
-            BuiltInput* member = parent.members[expected++];
-            if (member->path.back() == name) return member;
-        }
-        if (members_.size() == watched_members_max || name.size() > member_name_bytes_max) return nullptr;
-        BuiltInput& added = members_.emplace_back();
-        added.column = parent.column;
-        added.key = key.raw;
-        added.path = parent.path;
-        added.path.emplace_back(name);
-        parent.members.push_back(&added);
-        return &added;
-    }
-
     void store_members() {
         std::vector<BuiltInput*> by_frequency;
         by_frequency.reserve(members_.size());
@@ -273,7 +187,7 @@ class ColumnFileBuilder {
         std::ranges::stable_sort(by_frequency, std::greater(), &BuiltInput::values);
         for (std::size_t i = stored_members_max; i < by_frequency.size(); ++i)
             by_frequency[i]->leave_in_log();
-        for (const BuiltInput& root : roots_) {
+        for (const JsonRoot& root : roots_) {
             if (!root.is_json) continue;
             std::vector<std::string> names = {columns_[root.column].name};
             if (root.column == whole_event_) names.push_back(columns_[value_].name);
@@ -288,7 +202,7 @@ class ColumnFileBuilder {
                 }
             }
             for (const std::string& name : names)
-                if (root.lists_all_members) metadata_.emplace_back(InputKey(name, {""}).others, "");
+                if (!root.scanner.has_left_out()) metadata_.emplace_back(InputKey(name, {""}).others, "");
         }
     }
 
@@ -328,11 +242,11 @@ class ColumnFileBuilder {
     std::vector<bool> used_;
     const std::size_t value_;
     std::size_t whole_event_ = SIZE_MAX;  // a JSON column that has been equal to _value so far
-    std::deque<BuiltInput> plain_, roots_, members_;
+    std::deque<BuiltInput> plain_, members_;
+    std::deque<JsonRoot> roots_;
     std::size_t rows_ = 0, unmeasured_bytes_ = 0;
     Selection events_;  // the rows that are no gaps
     std::string padded_, scratch_;
-    std::vector<std::pair<BuiltInput*, std::string_view>> objects_;  // still to be walked
 
     std::vector<parquet::Field> fields_;
     std::vector<parquet::Chunk> chunks_;

@@ -74,6 +74,18 @@ void unescape(std::string_view inside, std::string& out) {
     }
 }
 
+[[gnu::noinline]] std::string_view Scanner::unescaped_key(std::string_view written) {
+    key_.clear();
+    unescape(written, key_);
+    const std::size_t size = key_.size();
+    key_.append(8, '\0');  // the look-up reads a whole word
+    return {key_.data(), size};
+}
+
+[[gnu::noinline]] void Scanner::note_unknown(std::uint32_t parent, std::string_view written) {
+    unknown_->push_back({parent, written});
+}
+
 // The first byte that is not UTF-8 becomes the fault, unless the walk has found an earlier one.
 void Scanner::check_utf8(std::string_view text) {
     while (!text.empty() && (fault_ == Fault::none || text.data() <= fault_at_)) {

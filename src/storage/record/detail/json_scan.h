@@ -24,6 +24,7 @@
 
 #include "base/limits.h"
 #include "record/detail/json_plan.h"
+#include "record/json_look_up.h"
 
 namespace weir::record::detail {
 
@@ -40,6 +41,21 @@ struct Token {
     std::string_view raw() const {
         return kind == Kind::text ? std::string_view(begin - 1, size + std::size_t{2}) : std::string_view(begin, size);
     }
+};
+
+// The token must not be absent.
+inline JsonPiece piece_of(const Token& token) {
+    using enum JsonPiece::Kind;
+    // In the order of Kind.
+    static constexpr JsonPiece::Kind kinds[] = {absent, null, text, integer, real, yes, no, object, array};
+    static_assert(std::size(kinds) == static_cast<std::size_t>(Kind::array) + 1);
+    return {kinds[static_cast<std::size_t>(token.kind)], token.raw()};
+}
+
+// A member that the plan lacks, of an object that it has.
+struct UnknownMember {
+    std::uint32_t parent = 0;
+    std::string_view key;  // with its escapes
 };
 
 enum class Fault : std::uint8_t {
@@ -86,6 +102,8 @@ class Scanner {
         serial_ = 0;
     }
     const Plan& plan() const { return plan_; }
+    // From now on each walk appends to `list`, which outlives the scanner's walks.
+    void list_unknown_members(std::vector<UnknownMember>& list) { unknown_ = &list; }
 
     // Walks the value that begins after white space at `at`; returns the byte behind it, or null (fault(), fault_at()).
     // `stop_early`: returns as soon as all places are found, wherever it is then.
@@ -126,6 +144,8 @@ class Scanner {
     const char* skip_number(const char* at, const char* end, Kind& kind);
     void check_utf8(std::string_view text);
     std::uint32_t member(std::uint32_t node, const char* key, const char* key_end, bool escaped);
+    std::string_view unescaped_key(std::string_view written);
+    void note_unknown(std::uint32_t parent, std::string_view written);
     // Takes a place once: the first of duplicate keys is the one that is read.
     std::uint32_t claim(std::uint32_t node) {
         Token& t = tokens_[node];
@@ -148,6 +168,7 @@ class Scanner {
     Fault fault_ = Fault::none;
     const char* fault_at_ = nullptr;
     std::string key_;  // a key without its escapes
+    std::vector<UnknownMember>* unknown_ = nullptr;
 };
 
 // Bit i: byte i cannot simply be passed over inside a string (quote, backslash, control character).
@@ -228,17 +249,15 @@ inline const char* Scanner::skip_number(const char* at, const char* end, Kind& k
     return p;
 }
 
-inline std::uint32_t Scanner::member(std::uint32_t node, const char* key, const char* key_end, bool escaped) {
-    std::size_t size = static_cast<std::size_t>(key_end - key);
-    if (escaped) [[unlikely]] {
-        key_.clear();
-        unescape({key, size}, key_);
-        size = key_.size();
-        key_.append(8, '\0');  // the look-up reads a whole word
-        key = key_.data();
-    }
-    const std::uint32_t found = plan_.member(node, key, size);
-    return found == 0 ? 0 : claim(found);
+[[gnu::always_inline]] inline std::uint32_t Scanner::member(std::uint32_t node, const char* key, const char* key_end,
+                                                            bool escaped) {
+    const std::string_view written(key, key_end);
+    const std::string_view name = escaped ? unescaped_key(written) : written;
+    const std::uint32_t found = plan_.member(node, name.data(), name.size());
+    if (found != 0) return claim(found);
+    if (unknown_ != nullptr) [[unlikely]]
+        note_unknown(node, written);
+    return 0;
 }
 
 template <bool stop_early>
