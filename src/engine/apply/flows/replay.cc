@@ -259,7 +259,7 @@ Result<RecomputedView> recompute_rows(os::Disk& disk, store::Database& view_db, 
         stored->reset();
         return {};
     };
-    const auto flow = TRY(RowFlow::open(*plan.rows, {"r", 16 * limits::mib}, drafts, compare));
+    const auto flow = TRY(RowFlow::open(*plan.rows, {"r", 16 * limits::mib}, drafts, UINT64_MAX, compare));
     flow->hold();
     TRY(flow->start());
     for (const record::StreamPtr& source : plan.followed) {
