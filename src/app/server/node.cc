@@ -2,6 +2,7 @@
 
 #include "alert/alerts.h"
 #include "base/limits.h"
+#include "catalog/trial.h"
 #include "connect/archiver.h"
 #include "connect/connectors.h"
 #include "http/starting_server.h"
@@ -300,6 +301,7 @@ void Node::make_pools(const Opening& opening) {
 Status Node::open_shard(const Opening& opening) {
     const Settings& settings = opening.settings;
     const Identity& identity = opening.identity;
+    catalog::Trial::remove_leftovers(*disk_, shard::shard_dir(settings.data_dir, identity.shard));
     shard::LocalShardOptions shard;
     shard.hold_readers =
         [pools = std::array{queries_.get(), own_queries_.get(), tail_queries_.get(), alert_queries_.get()}](bool on) {
@@ -382,6 +384,20 @@ void Node::make_services(const Opening& opening) {
     };
     statements_->connectors_of = [this](ObjectId id) { return connect::copies_in_connectors(*catalog_, id); };
     statements_->cluster_state = [this] { return cluster_state(); };
+    statements_->declared = [](const catalog::CatalogSnapshot& present) {
+        std::vector<statement::Declared> all = connect::declared_connectors(present);
+        for (statement::Declared& one : alert::declared_alerts(present))
+            all.push_back(std::move(one));
+        return all;
+    };
+    statements_->make_trial = [this](statement::Context& trial) {
+        trial.change_connector = [this, &trial](const sql::ChangeConnector& change) {
+            return connectors_->change(change, &trial.catalog);
+        };
+        trial.change_alert = [this, &trial](const sql::ChangeAlert& change, const auth::Caller& caller) {
+            return alerts_->try_change(trial, change, caller);
+        };
+    };
 }
 
 Status Node::open_doors(Opening& opening) {

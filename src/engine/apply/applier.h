@@ -159,6 +159,9 @@ class Applier {
     static Result<std::unique_ptr<Applier>> open(ApplyOptions options, os::Disk& disk, Clock& clock,
                                                  stream::StateStore& state, Outputs outputs);
     ~Applier();
+    // For trying statements out: gives a new, empty shard the definitions of another, and none of its events. `logs`
+    // has the partitions of streams, without segments. Errors: corrupt, io, disk_full.
+    Status adopt(const Definitions& all, const std::map<ObjectId, std::vector<log::PartitionState>>& logs);
 
     // Applies one entry; entries at or below applied() are skipped. Errors: io, corrupt, disk_full: the process must
     // end.

@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "base/wire.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -94,14 +95,26 @@ Result<ObjectMap> read_objects(stream::StateReader& state) {
 }
 
 Status ObjectStore::recover(stream::StateReader& state, Format in_force) {
+    (void)adopt(TRY(read_objects(state)), in_force);
+    return {};
+}
+
+RowWrite ObjectStore::adopt(ObjectMap objects, Format in_force, const std::vector<std::string>& kinds) {
     format_ = in_force;
-    objects_ = TRY(read_objects(state));
+    objects_ = std::move(objects);
+    snapshot_.reset();
     totals_.clear();
+    std::vector<RowWrite> rows;
     for (const auto& [name, object] : objects_) {
         totals_[name.first].count++;
         totals_[name.first].bytes += object_bytes(name.second, object->body);
+        if (std::ranges::count(kinds, name.first) > 0) rows.push_back(changed(name));
     }
-    return {};
+    return [rows = std::move(rows)](store::Database& database) -> Status {
+        for (const RowWrite& row : rows)
+            TRY(row(database));
+        return {};
+    };
 }
 
 Result<RowWrite> ObjectStore::put(const log::ObjectPut& section, std::int64_t append_ms) {

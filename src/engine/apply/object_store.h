@@ -36,6 +36,8 @@ using RowWrite = std::function<Status(store::Database&)>;  // for the next row c
 class ObjectStore {
   public:
     Status recover(stream::StateReader& state, Format in_force);
+    // Takes these in the place of all that it has. The result writes the rows of those whose kind is among `kinds`.
+    RowWrite adopt(ObjectMap objects, Format in_force, const std::vector<std::string>& kinds = {});
     // Errors: too_large, not_found, which are answers; corrupt (a newer version wrote the entry).
     Result<RowWrite> put(const log::ObjectPut& section, std::int64_t append_ms);
     Result<RowWrite> drop(const log::ObjectDrop& section);

@@ -12,28 +12,6 @@
 namespace weir::sql {
 namespace {
 
-std::string column_text(const record::Column& column) {
-    std::string out = quoted_if_needed(column.name) + " " + column.stored_type();
-    if (const record::TimeRule* rule = column.time_rule.get()) {
-        if (!rule->format().empty()) out += " FORMAT " + quote_string(rule->format());
-        if (!rule->zone().empty())
-            out += concat(" ZONE ", quote_string(rule->zone()), " VERSION ", quote_string(rule->first_table()));
-        if (rule->table() != rule->first_table()) out += " TO " + quote_string(rule->table());
-    }
-    if (column.number_format != record::NumberFormat::plain)
-        out += " FORMAT " + quote_string(record::number_format_name(column.number_format));
-    if (column.not_null) out += " NOT NULL";
-    if (!column.check_sql.empty()) {
-        out += " CHECK (" + column.stated_check() + ")";
-        if (column.check_semantics >= 3) out += concat(" SEMANTICS ", column.check_semantics);
-        if (column.check_semantics >= 4) out += " PRINTED " + quote_string(column.check_sql);
-    }
-    if (!column.default_sql.empty()) out += " DEFAULT (" + column.default_sql + ")";
-    if (column.source != record::ColumnSource::value) return out + " FROM " + column.path_text;
-    if (column.path != default_path(column.name)) out += " FROM " + quote_string(column.path_text);
-    return out;
-}
-
 // "a, b"
 std::string column_names(const record::Schema& schema, const std::vector<int>& columns) {
     std::string out;
@@ -68,6 +46,28 @@ bool slides_by_weeks(const ViewWindow& window) {
 }
 
 }  // namespace
+
+std::string column_text(const record::Column& column) {
+    std::string out = quoted_if_needed(column.name) + " " + column.stored_type();
+    if (const record::TimeRule* rule = column.time_rule.get()) {
+        if (!rule->format().empty()) out += " FORMAT " + quote_string(rule->format());
+        if (!rule->zone().empty())
+            out += concat(" ZONE ", quote_string(rule->zone()), " VERSION ", quote_string(rule->first_table()));
+        if (rule->table() != rule->first_table()) out += " TO " + quote_string(rule->table());
+    }
+    if (column.number_format != record::NumberFormat::plain)
+        out += " FORMAT " + quote_string(record::number_format_name(column.number_format));
+    if (column.not_null) out += " NOT NULL";
+    if (!column.check_sql.empty()) {
+        out += " CHECK (" + column.stated_check() + ")";
+        if (column.check_semantics >= 3) out += concat(" SEMANTICS ", column.check_semantics);
+        if (column.check_semantics >= 4) out += " PRINTED " + quote_string(column.check_sql);
+    }
+    if (!column.default_sql.empty()) out += " DEFAULT (" + column.default_sql + ")";
+    if (column.source != record::ColumnSource::value) return out + " FROM " + column.path_text;
+    if (column.path != default_path(column.name)) out += " FROM " + quote_string(column.path_text);
+    return out;
+}
 
 std::string joins_text(const std::string& alias, const std::vector<Join>& joins) {
     std::string out = alias.empty() ? "" : " AS " + quoted_if_needed(alias);

@@ -21,6 +21,7 @@ constexpr std::int64_t file_deadline_us = 60'000'000;
 bool changes_nothing(const Call& call, const Parameters& parameters, const Answer& answer) {
     switch (call.route->id) {
         case RouteId::sql:
+        case RouteId::plan:
         case RouteId::proposal:
         case RouteId::unpack:
         case RouteId::test_connection:
@@ -76,7 +77,8 @@ std::optional<std::int64_t> query_deadline_us(const Call& call) {
     // Iceberg and SSO count because a bucket or provider that hangs must not take the threads of lists and definitions.
     if (id == RouteId::shared_dashboard || id == RouteId::resend || id == RouteId::iceberg || id == RouteId::sso)
         return call.usual_deadline_us();
-    if (id == RouteId::proposal || id == RouteId::unpack) return call.arrived_us + file_deadline_us;
+    if (id == RouteId::proposal || id == RouteId::unpack || id == RouteId::plan)
+        return call.arrived_us + file_deadline_us;
     const bool is_sql = call.route->handler == handle_sql;
     if (!is_sql && id != RouteId::events) return std::nullopt;
     const auto parameters = parse_query(call.query);

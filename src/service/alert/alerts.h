@@ -62,6 +62,9 @@ struct Parts {
     std::function<std::uint64_t()> logged_bytes;       // what this node has written to its WAL since the start
 };
 
+// For plans: all alerts that users have defined.
+std::vector<statement::Declared> declared_alerts(const catalog::CatalogSnapshot& present);
+
 class Watcher;
 
 class Alerts {
@@ -77,6 +80,9 @@ class Alerts {
     // For an admin. Blocks until the change is applied, or the test message is answered. Errors: invalid_argument,
     // not_found, already_exists, forbidden, conflict, those of the query and those of Catalog::put_object().
     Result<catalog::Changed> change(const sql::ChangeAlert& statement, const auth::Caller& caller);
+    // The same for a plan: it changes only the catalog of `trial`.
+    Result<catalog::Changed> try_change(const statement::Context& trial, const sql::ChangeAlert& statement,
+                                        const auth::Caller& caller) const;
 
   private:
     const Parts parts_;

@@ -148,7 +148,7 @@ void Connectors::stop() {
     supervisor_->stop();
 }
 
-Result<catalog::Changed> Connectors::change(const sql::ChangeConnector& statement) {
+Result<catalog::Changed> Connectors::change(const sql::ChangeConnector& statement, catalog::Catalog* trial) {
     const Parts& parts = supervisor_->parts;
     const auto ask = [&](const std::string& connection, Message order) -> Result<std::string> {
         const connection::Connection to = TRY(parts.connections()->named(connection));
@@ -156,6 +156,10 @@ Result<catalog::Changed> Connectors::change(const sql::ChangeConnector& statemen
         if (!end) return end.error().code == Errc::cancelled ? Error{Errc::io, "no answer within 45 s"} : end.error();
         return end.value().text(0).empty() ? end.value().text(1) : outcome_of(end.value(), to);
     };
+    if (trial != nullptr)
+        return change_connector({*trial, parts.feed, parts.metrics, parts.disk, parts.clock, parts.connections,
+                                 parts.node, parts.memory, parts.last_removal, parts.archive_connection, true},
+                                ask, statement);
     Result<catalog::Changed> changed = change_connector(parts, ask, statement);
     supervisor_->bell.ring();
     // Whoever has paused a sink may change its target next, or send events that it must not write yet.

@@ -43,6 +43,7 @@ struct Parts {
     // The last entry of a DELETE from a relation, and whether this node's readers still find what it removes.
     std::function<std::pair<LogIndex, bool>(ObjectId relation)> last_removal = {};
     std::string archive_connection = {};  // no sink or source may use it
+    bool is_trial = false;  // `catalog` is a catalog::Trial: nothing runs, and no other system may be changed
 };
 
 // sys.sinks, sys.sources, sys.connections, and the tables of their errors, dead letters and verifications.
@@ -52,6 +53,9 @@ void register_connector_metrics(const Parts& parts);
 // For DELETE: the sinks that read a relation, and the sources that fill it.
 std::vector<statement::ConnectorCopies> copies_in_connectors(catalog::Catalog& catalog, ObjectId relation);
 
+// For plans: all sinks and sources.
+std::vector<statement::Declared> declared_connectors(const catalog::CatalogSnapshot& present);
+
 class Connectors {
   public:
     // `own_shard` must not forward to another node: connectors run while it is ready(), that is, while it leads.
@@ -60,8 +64,8 @@ class Connectors {
     void stop();  // ends the processes and threads
 
     // Blocks until the change is applied. Errors: invalid_argument, not_found, already_exists, conflict, and those of
-    // Catalog::put_object().
-    Result<catalog::Changed> change(const sql::ChangeConnector& statement);
+    // Catalog::put_object(). With `trial`, it changes only that catalog.
+    Result<catalog::Changed> change(const sql::ChangeConnector& statement, catalog::Catalog* trial = nullptr);
     // Tries a connection from this node; blocks for up to 45 s. Returns what answered.
     // Errors: not_found (no such connection), conflict (it does not work, and why).
     Result<std::string> test(const std::string& connection);

@@ -40,6 +40,14 @@ struct ConnectorCopies {
         erase = {};
 };
 
+// A stored sink, source or alert, as plans see it (plan.h).
+struct Declared {
+    std::string statement;                         // its CREATE
+    std::vector<std::string> created_tables = {};  // by a source, which also keeps their columns current
+    // Says whether another CREATE of a sink or source defines the same, wherever it starts. An alert has none.
+    std::function<bool(const sql::ChangeConnector&)> is_same = {};
+};
+
 struct Context {
     catalog::Catalog& catalog;
     query::Pool& queries;
@@ -64,6 +72,10 @@ struct Context {
     // For DELETE; both may be empty.
     std::function<std::vector<ConnectorCopies>(ObjectId relation)> connectors_of = {};
     cluster::ReadState cluster_state = {};
+    // For plans; both may be empty. The second makes change_connector and change_alert of a context change only that
+    // context's catalog, and no other system.
+    std::function<std::vector<Declared>(const catalog::CatalogSnapshot&)> declared = {};
+    std::function<void(Context&)> make_trial = {};
 };
 
 }  // namespace weir::statement

@@ -34,6 +34,9 @@ Result<std::vector<NameAt>> parse_primary_key(Cursor& cursor);  // (a, b) behind
 // The path that a column has when it names none.
 std::vector<record::PathStep> default_path(std::string_view column);
 
+// canonical.cc. Returns a column as a stored definition has it, without its history.
+std::string column_text(const record::Column& column);
+
 // alter.cc. The cursor stands behind ALTER STREAM.
 Result<AlterStream> parse_alter_stream(Cursor& cursor);
 // alter_columns.cc. The cursor stands at ALTER, RENAME or DROP.

@@ -27,6 +27,8 @@ enum class RouteId : std::uint8_t {
     influx_ping,
     sql,
     get_sql,
+    definitions,
+    plan,
     streams,
     stream,
     events,
@@ -122,7 +124,7 @@ struct RouteContext;
 // Runs on a pool thread. An Error becomes its problem document. The answer is ignored if the handler streamed through
 // the Reply. The handlers are in routes/.
 using Handler = Result<Answer>(const RouteContext&, const Call&, const Parameters&, Reply&);
-Handler handle_sql;
+Handler handle_sql, handle_definitions, handle_plan;
 Handler handle_streams, handle_stream, handle_views;
 Handler handle_events, handle_event, handle_histogram, handle_resend;
 Handler handle_proposal, handle_identity, handle_unpack;
@@ -195,6 +197,9 @@ inline constexpr auto routes = std::to_array<Route>({
     {RouteId::sql, "sql", "POST", "/v1/sql", Permission::read, Scope::filtered, Place::pool, handle_sql,
      sql_body_bytes_max},
     {RouteId::get_sql, "get_sql", "GET", "/v1/sql", Permission::read, Scope::filtered, Place::pool, handle_sql},
+    data_route(RouteId::definitions, "definitions", "/v1/definitions", Scope::refused, handle_definitions),
+    {RouteId::plan, "plan", "POST", "/v1/plan", Permission::admin, Scope::refused, Place::pool, handle_plan,
+     limits::definitions_bytes_max},
     data_route(RouteId::streams, "streams", "/v1/streams", Scope::filtered, handle_streams),
     data_route(RouteId::stream, "stream", "/v1/streams/{stream}", Scope::stream, handle_stream),
     data_route(RouteId::events, "events", "/v1/streams/{stream}/events", Scope::stream, handle_events),

@@ -139,4 +139,19 @@ Result<catalog::Changed> Alerts::change(const sql::ChangeAlert& statement, const
     return changed;
 }
 
+Result<catalog::Changed> Alerts::try_change(const statement::Context& trial, const sql::ChangeAlert& statement,
+                                            const auth::Caller& caller) const {
+    const Parts parts{trial,       trial.own_queries, trial.catalog.home(), parts_.feed,       parts_.metrics,
+                      parts_.disk, parts_.node,       parts_.cluster,       parts_.reloadable, {},
+                      {}};
+    return change_alert(parts, statement, caller, trial.stopping);
+}
+
+std::vector<statement::Declared> declared_alerts(const catalog::CatalogSnapshot& present) {
+    std::vector<statement::Declared> all;
+    for (const Definition& definition : definitions_in(*present.objects))
+        all.push_back({definition.statement()});
+    return all;
+}
+
 }  // namespace weir::alert

@@ -34,6 +34,7 @@ inline constexpr const char* request_part = "verify";
 inline constexpr const char* verification_part = "verified";
 inline constexpr std::size_t refusals_kept = 100;
 inline constexpr std::size_t slot_tables_max = 1000;  // of all sources of a replication slot
+inline constexpr std::int64_t every_ms_default = 60'000;  // of a sink that writes files
 
 using catalog::find_object, catalog::put_revised, catalog::Revised;
 std::string state_name(const std::string& id, std::string_view part);

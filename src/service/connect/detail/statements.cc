@@ -28,7 +28,6 @@ using Change = sql::ChangeConnector;
 constexpr std::chrono::seconds leader_patience{5};
 constexpr std::chrono::milliseconds position_look_every{20};
 constexpr std::int64_t position_wait_us_max = 25'000'000, failing_wait_us_max = 5'000'000;
-constexpr std::int64_t every_ms_default = 60'000;
 constexpr std::size_t slot_name_bytes_max = 40;  // of the source's name: PostgreSQL allows 63 in all
 
 Error invalid_connector(std::string why) {
@@ -346,7 +345,7 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         const catalog::Changed dropped =
             TRY(parts.catalog.drop_object(*apply::find_catalog_kind(definition_kind), statement.name));
         // The slot of a restored copy's source may still be production's.
-        if (!definition.slot.empty() && !is_held) TRY(drop_slot_of(ask, definition));
+        if (!definition.slot.empty() && !is_held && !parts.is_trial) TRY(drop_slot_of(ask, definition));
         return dropped;
     } else if (statement.verb == Change::Verb::verify) {
         return request_verification(parts, definition);
@@ -372,7 +371,8 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
                                                {definition.revision, definition.id, encode_definition(definition)}));
     if (statement.verb == Change::Verb::create)
         std::ranges::move(warnings_of_tombstones(parts, statement), std::back_inserter(changed.warnings));
-    if (statement.is_source && statement.from == Change::From::now) TRY(await_position(parts, definition));
+    if (statement.is_source && statement.from == Change::From::now && !parts.is_trial)
+        TRY(await_position(parts, definition));
     return changed;
 }
 

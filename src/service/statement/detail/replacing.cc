@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "record/time_rule.h"
+#include "sql/difference.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -30,19 +31,6 @@ auth::Caller without_scope(auth::Caller caller) {
 
 bool may_have_events(const Run& run, const record::Stream& stream) {
     return listed_by(run, run.caller, "SELECT 'yes' FROM " + sql::quoted_name(stream.name) + " LIMIT 1") != "";
-}
-
-// The paths that `from` masks, and `to` does not mask or masks in another way.
-std::string lost_masks(const record::Stream& from, const record::Stream& to) {
-    std::string paths;
-    for (const record::Mask& mask : from.schema.masks) {
-        const auto covers = [&mask](const record::Mask& other) {
-            return other.path == mask.path && (other.kind == record::Mask::Kind::null ||
-                                               (other.kind == mask.kind && other.characters <= mask.characters));
-        };
-        if (std::ranges::none_of(to.schema.masks, covers)) append_all(paths, paths.empty() ? "" : ", ", mask.path_text);
-    }
-    return paths;
 }
 
 // Whether `column` reads what `shown` reads, or a member of that.
@@ -106,7 +94,7 @@ Warnings swap_warnings(const Run& run, const record::Stream& first, const record
     const bool is_first_used = may_have_events(run, first), is_second_used = may_have_events(run, second);
     // Senders use the name of the stream that has events.
     const auto check_name = [&](const record::Stream& old, const record::Stream& next, bool is_old_used) {
-        if (const std::string paths = lost_masks(old, next); !paths.empty())
+        if (const std::string paths = sql::lost_masks(old.schema, next.schema); !paths.empty())
             warnings.push_back(concat("the stream that is now named ", old.name, " lacks the MASK of ", paths,
                                       ", so new events are stored with these values; add it with ALTER STREAM"));
         if (is_old_used && next.schema.needs_keys())
@@ -144,7 +132,7 @@ Warnings copy_warnings(const Run& run, const record::Stream& target, const std::
                                   ": if the copy replaces the original, raise its RETAIN"));
     warn_of_columns(target, here != nullptr ? here->name : source,
                     here != nullptr ? here->schema : schema_by_names(shown), warnings);
-    if (const std::string paths = here != nullptr ? lost_masks(*here, target) : ""; !paths.empty())
+    if (const std::string paths = here != nullptr ? sql::lost_masks(here->schema, target.schema) : ""; !paths.empty())
         warnings.push_back(concat(target.name, " lacks the MASK that ", here->name, " has for ", paths,
                                   ": the copied values stay masked, but new events are stored with theirs"));
     if (target.schema.needs_keys() && may_have_events(run, target))

@@ -1,0 +1,91 @@
+// Copies the definitions of a running shard into an empty one, so that statements can be tried with the checks that
+// apply itself makes (catalog/trial.h).
+#include "apply/applier.h"
+#include "apply/detail/state.h"
+#include "apply/flows/flows.h"
+#include "apply/plain_view.h"
+#include "apply/registry.h"
+#include "apply/tables.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::apply {
+namespace {
+
+// Returns the catalog entries of all streams and flows. A view that is being replaced has its new definition.
+std::map<ObjectId, CatalogRecord> catalog_entries_of(const Definitions& all) {
+    std::map<ObjectId, CatalogRecord> entries;
+    for (const auto& stream : all.streams)
+        entries[stream.value->id] = {log::ObjectKind::stream, stream.name, stream.value->statement};
+    for (const auto& named : all.views) {
+        const ViewDefinition& view = *named.value;
+        const bool is_replaced = !view.replacement.is_null();
+        if (view.kind == FlowKind::view)
+            entries[is_replaced ? view.replacement : view.id] = {
+                log::ObjectKind::view, view.name, is_replaced ? view.replacement_statement : view.statement};
+    }
+    return entries;
+}
+
+}  // namespace
+
+Status Applier::adopt(const Definitions& all, const std::map<ObjectId, std::vector<log::PartitionState>>& logs) {
+    applied_ = all.index;
+    present_.format = all.format;
+    // Queries read these kinds from view.db.
+    write_later(objects_.adopt(*all.objects, all.format,
+                               {log::saved_query_kind_name, plain_view_kind_name, schema_kind_name, subject_kind_name,
+                                stream_schemas_kind_name}));
+    catalog_ = catalog_entries_of(all);
+    const auto define = [&](ObjectId id, const CatalogRecord& entry) -> Status {
+        if (entry.kind == log::ObjectKind::view) {
+            const record::StreamPtr root = present_.root_stream(TRY(sql::stored_view(entry.statement)).stream);
+            return define_view({id, root == nullptr ? ObjectId() : root->id, entry.name, entry.statement}, 0);
+        }
+        const record::StreamPtr def = all.stream(entry.name);
+        TRY(define_stream({id, def->version, entry.name, entry.statement}, def->created_at_ms));
+        streams_.at(id)->def = def;  // it has the versions of its subject
+        tell_stream(def);
+        return {};
+    };
+    std::vector<ObjectId> waiting;
+    for (const auto& [id, entry] : catalog_) {
+        ++catalog_counts_[entry.kind == log::ObjectKind::stream ? 0 : 1];
+        names_[entry.name].push_back(id);
+        waiting.push_back(id);
+    }
+    // A flow can be older than a view that it reads, so it may need a later round.
+    while (!waiting.empty()) {
+        std::vector<ObjectId> later;
+        Status failure;
+        for (const ObjectId id : waiting) {
+            const CatalogRecord entry = catalog_.at(id);
+            Status defined = prefixed(define(id, entry), "copying the definition of ", entry.name, ": ");
+            TRY(flows_->end_entry(0));
+            if (defined) continue;
+            later.push_back(id);
+            if (failure) failure = std::move(defined);
+        }
+        if (later.size() == waiting.size()) return failure;
+        waiting = std::move(later);
+    }
+    for (auto& [id, stream] : streams_) {
+        const auto states = logs.find(id);
+        if (states == logs.end()) continue;
+        for (std::size_t p = 0; p < std::min(stream->partitions.size(), states->second.size()); ++p)
+            stream->partitions[p] =
+                log::PartitionLog::begin(disk_, partition_dir(options_.dir, id, static_cast<PartitionNo>(p)),
+                                         states->second[p], partition_options(*stream->def));
+    }
+    for (const auto& flow : all.views) {
+        const auto copy = views_.find(flow.value->id);
+        if (copy == views_.end() || !flow.value->state.starts_with("stopped")) continue;
+        copy->second->state = flow.value->state;
+        tell_view(*copy->second);
+    }
+    unsettled_ = true;
+    return {};
+}
+
+}  // namespace weir::apply

@@ -1,0 +1,26 @@
+// Definitions as people write them. A stored definition also has what the server has added to keep its meaning fixed:
+// EXACT, SEMANTICS, PRINTED, the versions of time zones, and the numbers and earlier DEFAULTs of columns.
+#pragma once
+
+#include "record/schema.h"
+#include "sql/statement.h"
+
+#include <string>
+#include <string_view>
+
+namespace weir::sql {
+
+// These return a statement of several lines, without a ';'. Without `lists_columns`, a derived stream or table has only
+// its SELECT, its key and its RETAIN.
+std::string written_text(CreateStream stream, bool lists_columns);
+std::string written_text(CreateView view);
+// Returns a column as ADD COLUMN takes it.
+std::string written_column(record::Column column, bool is_of_table);
+// Returns its type with FORMAT and ZONE.
+std::string written_type(const record::Column& column);
+
+// Says whether two texts differ at most in spaces, comments, the quotes of names, and the case of keywords and
+// functions. The case of other names counts, because a member of an event has one.
+bool is_same_sql(std::string_view a, std::string_view b);
+
+}  // namespace weir::sql

@@ -1,0 +1,298 @@
+#include "sql/difference.h"
+
+#include "base/text.h"
+#include "record/stream.h"
+#include "record/time.h"
+#include "record/time_rule.h"
+#include "sql/definition_text.h"
+#include "sql/detail/parsers.h"
+#include "sql/tokens.h"
+#include "sql/topic.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::sql {
+namespace {
+
+bool has_same_source(const record::Column& a, const record::Column& b) {
+    return a.source == b.source && a.path == b.path && a.header == b.header;
+}
+
+// A column of version 0.3 has the type that it was declared with, although it is not exact.
+bool has_same_type(const record::Column& stored, record::Column wanted) {
+    if (wanted.names_uuid) return stored.subtype == record::Subtype::uuid || stored.stored_type() == "TEXT";
+    wanted.names_digits = wanted.names_digits || stored.loses_digits();
+    return written_type(stored) == written_type(wanted);
+}
+
+const std::string& check_text_of(const record::Column& column) {
+    return column.check_sql.empty() || column.check_as_written.empty() ? column.check_sql : column.check_as_written;
+}
+
+std::string retain_text(std::int64_t retain_ms) {
+    return retain_ms == record::retain_forever_ms ? "FOREVER" : record::format_duration(retain_ms);
+}
+
+class StreamComparison {
+  public:
+    StreamComparison(const CreateStream& stored, CreateStream wanted,
+                     const std::function<bool(const record::Column&)>& is_kept)
+        : stored_(stored), wanted_(std::move(wanted)), is_kept_(is_kept) {}
+
+    Result<Difference> run() {
+        if (stored_.is_table != wanted_.is_table || stored_.query.has_value() != wanted_.query.has_value())
+            TRY(check_change(stored_, wanted_, true));
+        if (!stored_.query) {
+            match_columns();
+            TRY(check_identity());
+            if (propose_renames()) return std::move(result_);
+            propose_new_columns();
+            for (std::size_t w = 0; w < partners_.size(); ++w)
+                if (partners_[w] >= 0) propose_changes(stored_column(partners_[w]), wanted_.schema.columns[w]);
+        }
+        propose_settings();
+        if (stored_.query) return std::move(result_);
+        propose_ids();
+        propose_masks();
+        propose_drops();
+        return std::move(result_);
+    }
+
+  private:
+    static std::size_t own_columns(const CreateStream& stream) {
+        return stream.schema.columns.size() - (stream.is_table ? 1 : 0);
+    }
+    const record::Column& stored_column(int index) const {
+        return stored_.schema.columns[static_cast<std::size_t>(index)];
+    }
+    bool is_matched(std::size_t stored) const { return std::ranges::count(partners_, static_cast<int>(stored)) > 0; }
+
+    void propose(const std::vector<std::string>& clauses, std::string loss = {}) {
+        if (clauses.empty()) return;
+        result_.alterations.push_back({concat(stored_.is_table ? "ALTER TABLE " : "ALTER STREAM ",
+                                              quoted_if_needed(stored_.name), ' ', join_with(clauses, ", ")),
+                                       std::move(loss)});
+    }
+
+    // A column is known by its name and path, else by its path, and else by its name.
+    void match_columns() {
+        partners_.assign(own_columns(wanted_), -1);
+        const auto match_by = [this](const auto& is_same) {
+            for (std::size_t w = 0; w < partners_.size(); ++w)
+                for (std::size_t s = 0; partners_[w] < 0 && s < own_columns(stored_); ++s)
+                    if (is_same(stored_.schema.columns[s], wanted_.schema.columns[w]) && !is_matched(s))
+                        partners_[w] = static_cast<int>(s);
+        };
+        using record::Column;
+        match_by([](const Column& a, const Column& b) { return same_word(a.name, b.name) && has_same_source(a, b); });
+        match_by([](const Column& a, const Column& b) { return has_same_source(a, b) && has_same_type(a, b); });
+        match_by([this](const Column& a, const Column& b) { return has_same_source(a, b) && !is_kept_(a); });
+        match_by([](const Column& a, const Column& b) { return same_word(a.name, b.name); });
+    }
+
+    // Returns the stored column that a wanted one is. -1: `wanted` is none; -2: it is new.
+    int stored_index(int wanted) const {
+        if (wanted < 0) return -1;
+        const int partner = partners_[static_cast<std::size_t>(wanted)];
+        return partner < 0 ? -2 : partner;
+    }
+    std::vector<int> stored_indexes(std::vector<int> wanted) const {
+        for (int& index : wanted)
+            index = stored_index(index);
+        return wanted;
+    }
+
+    // ALTER has no clause for these, and check_change() knows why.
+    Status check_identity() const {
+        CreateStream changed = stored_;
+        changed.primary_key = stored_indexes(wanted_.primary_key);
+        changed.schema.event_time = stored_index(wanted_.schema.event_time);
+        changed.schema.partition_by = stored_index(wanted_.schema.partition_by);
+        changed.schema.on_error = wanted_.schema.on_error;
+        changed.schema.lenient = wanted_.schema.lenient;
+        if (changed.primary_key != stored_.primary_key || changed.schema.event_time != stored_.schema.event_time ||
+            changed.schema.partition_by != stored_.schema.partition_by) {
+            // It compares key columns by what they read, and two columns can read the same.
+            for (std::size_t c = 0; c < changed.schema.columns.size(); ++c)
+                changed.schema.columns[c].header = concat(c);
+            CreateStream before = stored_;
+            before.schema.columns = changed.schema.columns;
+            TRY(check_change(before, changed, true));
+        }
+        TRY(check_change(stored_, changed, true));
+        if (stored_.schema.dedup_key.empty() || !wanted_.schema.dedup_key.empty()) return {};
+        return make_error(Errc::conflict, "the DEDUP KEY of ", stored_.name,
+                          " cannot be removed, because clients that resend events rely on it. Create another stream");
+    }
+
+    // A column whose name is needed gets another one first.
+    bool propose_renames() {
+        record::Schema now = stored_.schema;
+        std::vector<std::string> clauses;
+        const auto rename = [&](int index, const std::string& to) {
+            std::string& name = now.columns[static_cast<std::size_t>(index)].name;
+            clauses.push_back(concat("RENAME COLUMN ", quoted_if_needed(name), " TO ", quoted_if_needed(to)));
+            name = to;
+        };
+        for (std::size_t w = 0; w < partners_.size(); ++w) {
+            const std::string& name = wanted_.schema.columns[w].name;
+            if (partners_[w] < 0 || now.columns[static_cast<std::size_t>(partners_[w])].name == name) continue;
+            if (const int holder = now.column(name); holder >= 0 && holder != partners_[w]) {
+                std::string unused = name + "_old";
+                while (now.column(unused) >= 0 || wanted_.schema.column(unused) >= 0)
+                    unused += '_';
+                rename(holder, unused);
+            }
+            rename(partners_[w], name);
+        }
+        propose(clauses);
+        return !clauses.empty();
+    }
+
+    void propose_new_columns() {
+        std::vector<std::string> clauses;
+        for (std::size_t w = 0; w < partners_.size(); ++w)
+            if (partners_[w] < 0)
+                clauses.push_back("ADD COLUMN " + written_column(wanted_.schema.columns[w], stored_.is_table));
+        propose(clauses);
+    }
+
+    void propose_changes(const record::Column& stored, const record::Column& wanted) {
+        const std::string alter = concat("ALTER COLUMN ", quoted_if_needed(stored.name), ' ');
+        std::vector<std::string> clauses;
+        if (stored.not_null != wanted.not_null)
+            clauses.push_back(alter + (wanted.not_null ? "SET" : "DROP") + " NOT NULL");
+        if (!has_same_type(stored, wanted)) {
+            clauses.push_back(alter + "TYPE " + written_type(wanted));
+        } else if (wanted.names_uuid && stored.subtype != record::Subtype::uuid) {
+            result_.notes.push_back(concat("column ", stored.name,
+                                           " stays TEXT, which is how version 0.3 stored a UUID; only an ALTER COLUMN "
+                                           "... TYPE UUID of your own converts it"));
+        }
+        if (!has_same_source(stored, wanted)) {
+            const bool is_path = wanted.source == record::ColumnSource::value;
+            clauses.push_back(alter + "SET FROM " + (is_path ? quote_string(wanted.path_text) : wanted.path_text));
+        }
+        if (!is_same_sql(stored.default_sql, wanted.default_sql))
+            clauses.push_back(
+                concat(alter, wanted.default_sql.empty() ? "DROP DEFAULT" : "SET DEFAULT (" + wanted.default_sql + ")",
+                       stored_.is_table ? "" : " FROM NOW"));
+        // A CHECK of SEMANTICS 2 is stored as the parser has rewritten it.
+        const bool has_same_check = is_same_sql(check_text_of(stored), check_text_of(wanted)) ||
+                                    (stored.check_semantics < 3 && is_same_sql(stored.check_sql, wanted.check_sql));
+        if (!has_same_check)
+            clauses.push_back(alter +
+                              (wanted.check_sql.empty() ? "DROP CHECK" : "SET CHECK (" + check_text_of(wanted) + ")"));
+        propose(clauses);
+    }
+
+    std::string changed_configs() const {
+        const auto &before = stored_.schema.topic_configs, &after = wanted_.schema.topic_configs;
+        std::vector<std::string> changes;
+        for (const auto& [name, value] : after)
+            if (!before.contains(name) || before.at(name) != value)
+                changes.push_back(concat(quote_string(name), " = ", quote_string(value)));
+        for (const auto& [name, value] : before)
+            if (!after.contains(name)) changes.push_back(quote_string(name) + " = DEFAULT");
+        return join_with(changes, ", ");
+    }
+
+    // These go together, because DEDUP WITHIN and topic configs must fit RETAIN.
+    void propose_settings() {
+        const record::Schema &before = stored_.schema, &after = wanted_.schema;
+        std::vector<std::string> clauses;
+        if (after.partitions != before.partitions && !stored_.query)
+            clauses.push_back(concat("SET PARTITIONS ", after.partitions));
+        const std::string configs = changed_configs();
+        if (!configs.empty()) clauses.push_back("SET (" + configs + ")");
+        // The end of compaction would bring back the default RETAIN.
+        if (wanted_.retain_ms != stored_.retain_ms || only_compacts(before) != only_compacts(after))
+            clauses.push_back("SET RETAIN " + retain_text(wanted_.retain_ms));
+        if (wanted_.retain_bytes != stored_.retain_bytes || only_compacts(before) != only_compacts(after))
+            clauses.push_back("SET MAX " + (wanted_.retain_bytes < 0 ? "NONE" : format_size(wanted_.retain_bytes)));
+        if (after.delay_ms != before.delay_ms)
+            clauses.push_back("SET DELAY " + record::format_duration(after.delay_ms));
+        if (after.max_future_ms != before.max_future_ms)
+            clauses.push_back("SET MAX FUTURE " + record::format_duration(after.max_future_ms));
+        if (after.idle_after_ms != before.idle_after_ms)
+            clauses.push_back("SET IDLE AFTER " +
+                              (after.idle_after_ms < 0 ? "NEVER" : record::format_duration(after.idle_after_ms)));
+        if (after.subject != before.subject)
+            clauses.push_back("SET SCHEMA " + (after.subject.empty() ? "NONE" : quote_string(after.subject)));
+        if (!stored_.query && stored_indexes(after.dedup_key) == before.dedup_key &&
+            after.dedup_within_ms != before.dedup_within_ms)
+            clauses.push_back("SET DEDUP WITHIN " + record::format_duration(after.dedup_within_ms));
+        std::string loss = loss_text(stored_, wanted_);
+        if (loss.empty() && after.needs_keys() && !before.needs_keys())
+            loss = "compaction would remove all events but the last of each key";
+        propose(clauses, std::move(loss));
+    }
+
+    void propose_ids() {
+        if (stored_indexes(wanted_.schema.dedup_key) == stored_.schema.dedup_key) return;
+        std::vector<std::string> names;
+        for (const int key : wanted_.schema.dedup_key)
+            names.push_back(quoted_if_needed(wanted_.schema.columns[static_cast<std::size_t>(key)].name));
+        propose({concat("SET DEDUP KEY (", join_with(names, ", "), ") WITHIN ",
+                        record::format_duration(wanted_.schema.dedup_within_ms))});
+    }
+
+    void propose_masks() {
+        const std::string lost = lost_masks(stored_.schema, wanted_.schema);
+        if (lost.empty() && lost_masks(wanted_.schema, stored_.schema).empty()) return;
+        propose({wanted_.schema.masks.empty() ? "SET MASK NONE" : "SET" + masks_text(wanted_.schema.masks)},
+                lost.empty() ? "" : concat("the MASK of ", lost, " would be removed or weakened"));
+    }
+
+    void propose_drops() {
+        const bool has_new_column = std::ranges::count(partners_, -1) > 0;
+        for (std::size_t s = 0; s < own_columns(stored_); ++s) {
+            const record::Column& column = stored_.schema.columns[s];
+            if (is_matched(s) || is_kept_(column)) continue;
+            std::string loss = concat("column ", column.name, " would be dropped");
+            if (has_new_column && column.source == record::ColumnSource::value)
+                append_all(loss, " (to rename it instead, give the new column FROM ", quote_string(column.path_text),
+                           ")");
+            propose({"DROP COLUMN " + quoted_if_needed(column.name)}, std::move(loss));
+        }
+    }
+
+    const CreateStream& stored_;
+    const CreateStream wanted_;
+    const std::function<bool(const record::Column&)>& is_kept_;
+    std::vector<int> partners_;  // by wanted column: the stored one; -1: it is new
+    Difference result_;
+};
+
+}  // namespace
+
+Result<Difference> difference(const CreateStream& stored, const CreateStream& wanted, bool states_retain,
+                              const std::function<bool(const record::Column&)>& is_kept) {
+    CreateStream whole = wanted;
+    if (wanted.query && wanted.schema.columns.empty()) whole.schema = stored.schema;
+    if (wanted.query) {
+        whole.retain_ms = wanted.query->retain_ms.value_or(wanted.retain_ms);
+        whole.retain_bytes = wanted.query->retain_bytes.value_or(wanted.retain_bytes);
+    }
+    if (!states_retain && !only_compacts(whole.schema)) {
+        whole.retain_ms = stored.retain_ms;
+        if (whole.retain_bytes < 0) whole.retain_bytes = stored.retain_bytes;
+    }
+    if (stored.schema.may_have_tombstones()) remember_tombstones(whole.schema);
+    return StreamComparison(stored, std::move(whole), is_kept).run();
+}
+
+std::string lost_masks(const record::Schema& from, const record::Schema& to) {
+    std::string paths;
+    for (const record::Mask& mask : from.masks) {
+        const auto covers = [&mask](const record::Mask& other) {
+            return other.path == mask.path && (other.kind == record::Mask::Kind::null ||
+                                               (other.kind == mask.kind && other.characters <= mask.characters));
+        };
+        if (std::ranges::none_of(to.masks, covers)) append_all(paths, paths.empty() ? "" : ", ", mask.path_text);
+    }
+    return paths;
+}
+
+}  // namespace weir::sql

@@ -1,0 +1,79 @@
+// GET /v1/definitions and POST /v1/plan: a shard's pipeline as SQL, and the steps that make it match a file.
+#include "base/ascii.h"
+#include "cluster/shard_calls.h"
+#include "http/detail/call.h"
+#include "http/detail/read_wait.h"
+#include "record/json.h"
+#include "statement/definitions.h"
+#include "statement/plan.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace weir::http {
+namespace {
+
+// Returns the shard that the request is about, unless it is this node's. Errors: invalid_argument, not_found.
+Result<std::optional<ShardId>> other_shard_asked(const RouteContext& context, const Parameters& parameters) {
+    const auto number = parse_unsigned(parameter(parameters, "shard").value_or("0"), UINT16_MAX);
+    if (!number) return bad_input("shard must be the number of a shard, such as 0");
+    const ShardId shard(static_cast<std::uint16_t>(*number));
+    if (shard == context.parts.catalog.home().id()) return std::optional<ShardId>();
+    if (cluster::Shards* shards = context.statements.shards) {
+        TRY(shards->refresh());
+        if (std::ranges::count(cluster::other_shards(*shards), shard) > 0) return std::optional(shard);
+    }
+    return make_error(Errc::not_found, "there is no shard ", *number, ": see `weir shard ls`");
+}
+
+std::vector<std::string> names_between_commas(std::string_view list) {
+    std::vector<std::string> names;
+    while (!list.empty()) {
+        const std::string_view name = list.substr(0, list.find(','));
+        names.emplace_back(trimmed(name));
+        list.remove_prefix(std::min(list.size(), name.size() + 1));
+    }
+    return names;
+}
+
+}  // namespace
+
+Result<Answer> handle_definitions(const RouteContext& context, const Call&, const Parameters& parameters,
+                                  Reply& reply) {
+    TRY(check_known(parameters, {"shard", "name"}));
+    if (const std::optional<ShardId> other = TRY(other_shard_asked(context, parameters))) {
+        reply.pass_to(*other, true);
+        return Answer();
+    }
+    TRY(statement::check_ready(context.statements));
+    std::string list = "[";
+    const std::string name(parameter(parameters, "name").value_or(""));
+    for (const statement::Definition& one : TRY(statement::definitions_of(context.statements, name)))
+        append_object(list, {{"name", one.name}, {"kind", one.kind}, {"statement", one.statement}});
+    return json_answer({{"definitions", RawJson{list + ']'}}});
+}
+
+Result<Answer> handle_plan(const RouteContext& context, const Call& call, const Parameters& parameters, Reply& reply) {
+    TRY(check_known(parameters, {"shard", "allow_drop"}));
+    if (const std::optional<ShardId> other = TRY(other_shard_asked(context, parameters))) {
+        reply.pass_to(*other, true);
+        return Answer();
+    }
+    if (!record::is_utf8(call.body)) return bad_input("the body must be SQL in UTF-8");
+    const statement::PlanRequest request{
+        call.body, names_between_commas(parameter(parameters, "allow_drop").value_or("")), call.query_deadline_us};
+    const auto steps = statement::make_plan(context.statements, call.caller, request);
+    if (!steps) return steps.error().position < 0 ? refused(steps.error()) : refused(steps.error(), call.body);
+    std::string list = "[";
+    for (const statement::PlanStep& step : steps.value())
+        append_object(list, {{"name", step.name},
+                             {"kind", step.kind},
+                             {"action", step.action},
+                             {"statement", step.statement},
+                             {"notes", RawJson{json_strings(step.notes)}}});
+    return json_answer({{"steps", RawJson{list + ']'}}});
+}
+
+}  // namespace weir::http

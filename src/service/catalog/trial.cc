@@ -1,0 +1,157 @@
+#include "catalog/trial.h"
+
+#include "apply/applier.h"
+#include "catalog/local_catalog.h"
+#include "os/temp_folder.h"
+#include "store/reader.h"
+
+#include <deque>
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace weir::catalog {
+namespace {
+
+constexpr const char* trials_folder = "/trials";
+
+// No checkpoint of a trial is ever written.
+class EmptyStateStore final : public stream::StateStore {
+  public:
+    Result<std::optional<std::string>> get(std::string_view) override { return std::optional<std::string>(); }
+    Status scan(std::string_view, const std::function<bool(std::string_view, std::string_view)>&) override {
+        return {};
+    }
+    Status commit_after(const stream::StateSource&, const std::vector<stream::StateChange>&) override {
+        return refusal();
+    }
+    Result<std::unique_ptr<StateStore>> make_scratch() override { return refusal(); }
+
+  private:
+    static Error refusal() { return {Errc::io, "a trial stores no state"}; }
+};
+
+class TrialShard final : public Trial, public shard::Handle {
+  public:
+    TrialShard(shard::Handle& running, os::TempFolder folder) : running_(running), folder_(std::move(folder)) {}
+
+    Status start(const CatalogSnapshot& definitions, os::Disk& disk, Clock& clock) {
+        apply::ApplyOptions options;
+        options.shard = id();
+        options.dir = options.wal_dir = folder_.path();
+        options.checkpoint_every_us = INT64_MAX / 2;
+        options.database.cache_kib = 1024;
+        const auto ignore = [](auto&&...) {};
+        apply::Applier::Outputs outputs{[this](auto now) { catalog_.on_definitions(std::move(now)); },
+                                        ignore,
+                                        ignore,
+                                        ignore,
+                                        ignore,
+                                        ignore,
+                                        ignore,
+                                        ignore,
+                                        ignore,
+                                        ignore};
+        outputs.repair_run = ignore;
+        catalog_.attach(*this);
+        applier_ = TRY(apply::Applier::open(std::move(options), disk, clock, state_, std::move(outputs)));
+        TRY(applier_->adopt(definitions, TRY(read_logs(clock))));
+        TRY(applier_->settle(true));
+        return {};
+    }
+
+    Catalog& catalog() override { return catalog_; }
+    bool has_had_events(ObjectId stream) const override { return used_.contains(stream); }
+    Status health() const override { return health_; }
+
+    ShardId id() const override { return running_.id(); }
+    bool take(replica::IngestRequest&&) override { return false; }
+    // The catalog proposes a statement's second entry while its first is being applied.
+    bool propose(shard::Control&& control) override {
+        proposed_.push_back(std::move(control));
+        if (std::exchange(is_applying_, true)) return true;
+        for (; !proposed_.empty(); proposed_.pop_front()) {
+            const shard::Control& next = proposed_.front();
+            bool is_answered = false;
+            if (health_) health_ = apply_control(next, is_answered);
+            if (!health_ && !is_answered && next.applied) next.applied({}, health_);
+        }
+        is_applying_ = false;
+        return true;
+    }
+    std::int64_t append_clock_ms() const override { return running_.append_clock_ms(); }
+    record::FingerprintKey fingerprint_key() const override { return running_.fingerprint_key(); }
+    bool ready() const override { return true; }
+    bool disk_full() const override { return running_.disk_full(); }
+    LogIndex committed() const override { return applier_->visible(); }
+    LogIndex visible() const override { return applier_->visible(); }
+    bool wait_visible(LogIndex, std::chrono::milliseconds) override { return true; }
+    std::string data_dir() const override { return folder_.path(); }
+
+  private:
+    // Returns empty partitions that know what RETAIN and compaction have removed from the running ones.
+    Result<std::map<ObjectId, std::vector<log::PartitionState>>> read_logs(Clock& clock) {
+        std::map<ObjectId, std::vector<log::PartitionState>> logs;
+        const auto tables =
+            TRY(store::Reader::open(running_.data_dir() + "/view.db", [&clock] { return clock.monotonic_us(); }));
+        TRY(tables->begin_snapshot());
+        TRY(tables->query_internal(
+            "SELECT stream, start_offset, end_offset, coalesce(compacted_below, 0) FROM _ends LEFT JOIN _rewrites "
+            "USING (stream, partition) WHERE partition >= 0 ORDER BY stream, partition",
+            [&](const std::vector<store::Value>& row) {
+                const ObjectId stream = ObjectId::from_packed(static_cast<std::uint64_t>(row[0].integer));
+                log::PartitionState& state = logs[stream].emplace_back();
+                state.start_offset = state.end_offset = row[1].integer;
+                state.rewrites.compacted_below = row[3].integer;
+                if (row[2].integer > 0) used_.insert(stream);
+            }));
+        tables->end_snapshot();
+        return logs;
+    }
+
+    Status apply_control(const shard::Control& control, bool& is_answered) {
+        auto buffer = std::make_shared<log::EntryBuffer>();
+        buffer->owned = {control.section.substr(log::leading_mark_bytes(control.section))};
+        buffer->bytes = buffer->owned[0].size();
+        buffer->append_time_ms = append_clock_ms();
+        buffer->parts.emplace_back();
+        log::Committed entry;
+        entry.index = LogIndex(applier_->applied().value + 1);
+        entry.term = Term(1);
+        entry.buffer = std::move(buffer);
+        entry.done.emplace_back([&](LogIndex index, Status status) {
+            is_answered = true;
+            if (control.applied) control.applied(index, std::move(status));
+        });
+        TRY(applier_->apply(std::move(entry)));
+        TRY(applier_->settle(true));
+        return is_answered ? Status() : Error{Errc::io, "the trial's entry got no answer"};
+    }
+
+    shard::Handle& running_;
+    const os::TempFolder folder_;
+    EmptyStateStore state_;
+    LocalCatalog catalog_{false};
+    std::unique_ptr<apply::Applier> applier_;
+    std::deque<shard::Control> proposed_;
+    bool is_applying_ = false;
+    Status health_;
+    std::set<ObjectId> used_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Trial>> Trial::open(Catalog& running, os::Disk& disk, Clock& clock) {
+    const std::string parent = running.home().data_dir() + trials_folder;
+    TRY(disk.make_dir(parent));
+    auto trial = std::make_unique<TrialShard>(running.home(), TRY(os::TempFolder::make(parent, "trial")));
+    TRY(trial->start(*running.snapshot(), disk, clock));
+    return std::unique_ptr<Trial>(std::move(trial));
+}
+
+void Trial::remove_leftovers(os::Disk& disk, const std::string& shard_dir) {
+    (void)disk.remove_tree(shard_dir + trials_folder);
+}
+
+}  // namespace weir::catalog

@@ -1,0 +1,70 @@
+// Sinks and sources as `weir definitions` prints them, and as a plan compares them.
+#include "base/ascii.h"
+#include "connect/connectors.h"
+#include "connect/detail/model.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::connect {
+namespace {
+
+// Gives a sink's KEY the names that its stream's columns have now.
+void rename_sink_key(const catalog::CatalogSnapshot& present, Definition& sink) {
+    const record::StreamPtr stream = present.stream(sink.said.relation);
+    if (stream == nullptr || stream->id.packed() != sink.relation_id) return;
+    for (std::string& name : sink.said.key) {
+        const auto first = static_cast<std::size_t>(std::ranges::find(sink.columns, name) - sink.columns.begin());
+        const int now = first < sink.numbers.size() ? stream->schema.numbered(sink.numbers[first]) : -1;
+        if (now >= 0) name = stream->schema.columns[static_cast<std::size_t>(now)].name;
+    }
+}
+
+// A table that somebody has dropped and created again is not the source's any more.
+std::vector<std::string> created_tables_of(const catalog::CatalogSnapshot& present, const Definition& source) {
+    std::vector<std::string> names;
+    const auto add_created = [&](const auto& tables) {
+        for (const auto& table : tables) {
+            const record::StreamPtr mirror = present.stream(present.declared_name(table.relation));
+            if (table.is_created && mirror != nullptr && mirror->id.packed() == table.relation_id)
+                names.push_back(mirror->name);
+        }
+    };
+    add_created(source.tables);
+    if (!source.slot.empty()) add_created(tables_of(*present.objects, source));
+    return names;
+}
+
+// Returns the CREATE without its defaults, and without the clauses that only concern its start.
+std::string comparable_statement(sql::ChangeConnector said) {
+    said.from = sql::ChangeConnector::From::unsaid;
+    said.overwrites = false;
+    if (said.every_ms == every_ms_default) said.every_ms = 0;
+    if (!said.is_source && said.format == "parquet") said.format.clear();
+    if (said.is_source && said.tables.empty()) said.stops_on_error = false;
+    if (!said.tables.empty()) said.continues_on_error = false;
+    std::ranges::sort(said.tables);
+    std::ranges::sort(said.excepted);
+    said.relation = lower_ascii(said.relation);
+    for (std::string& name : said.key)
+        name = lower_ascii(name);
+    Definition definition;
+    definition.said = std::move(said);
+    return definition.statement();
+}
+
+}  // namespace
+
+std::vector<statement::Declared> declared_connectors(const catalog::CatalogSnapshot& present) {
+    std::vector<statement::Declared> all;
+    for (Definition& definition : definitions_in(*present.objects)) {
+        rename_sink_key(present, definition);
+        const auto is_same = [stored = comparable_statement(definition.said)](const sql::ChangeConnector& other) {
+            return comparable_statement(other) == stored;
+        };
+        all.push_back({definition.statement(), created_tables_of(present, definition), is_same});
+    }
+    return all;
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,62 @@
+#include "statement/definitions.h"
+
+#include "apply/flow_plan.h"
+#include "base/ascii.h"
+#include "sql/definition_text.h"
+#include "statement/detail/pipeline.h"
+
+#include <set>
+#include <utility>
+#include <variant>
+
+namespace weir::statement {
+namespace {
+
+// A derived stream or table lists its columns only if its SELECT alone would give it other settings, or more columns.
+std::string derived_text(const catalog::CatalogSnapshot& present, const sql::CreateStream& stored) {
+    std::string brief = sql::written_text(stored, false);
+    const Result<sql::Statement> parsed = sql::parse(brief);
+    const auto* again = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
+    if (again == nullptr || !is_same_select(present, stored, *again)) return sql::written_text(stored, true);
+    const Result<sql::CreateStream> fresh = apply::settle_flow(
+        *again, nullptr, [&present](std::string_view name) { return present.source(name); }, present.format);
+    const auto settings_of = [](const sql::CreateStream& stream) {
+        return std::tie(stream.retain_ms, stream.retain_bytes, stream.schema.delay_ms, stream.schema.max_future_ms,
+                        stream.schema.idle_after_ms, stream.schema.topic_configs);
+    };
+    if (!fresh || settings_of(fresh.value()) == settings_of(stored)) return brief;
+    return sql::written_text(stored, true);
+}
+
+// Parentheses make a row view of a query that could also be one that groups a stream.
+std::string view_text(const catalog::CatalogSnapshot& present, sql::CreateView stored) {
+    std::string text = sql::written_text(stored);
+    const Result<sql::Statement> parsed = sql::parse(text);
+    const auto* again = parsed ? std::get_if<sql::CreateView>(&parsed.value()) : nullptr;
+    if (!stored.is_row_view || (again != nullptr && is_same_view(present, stored, *again))) return text;
+    stored.query.sql = '(' + stored.query.sql + ')';
+    return sql::written_text(std::move(stored));
+}
+
+}  // namespace
+
+Result<std::vector<Definition>> definitions_of(const Context& context, const std::string& name) {
+    const std::vector<PipelineObject> objects = TRY(stored_objects(context));
+    const auto present = context.catalog.snapshot();
+    std::set<std::string> mirrors;
+    for (const PipelineObject& object : objects)
+        for (const std::string& table : object.declared.created_tables)
+            mirrors.insert(relation_key(table));
+    std::vector<Definition> all;
+    for (const PipelineObject& object : objects) {
+        if (mirrors.contains(object.key()) || (!name.empty() && !same_text(name, object.name))) continue;
+        std::string text = object.text;
+        if (const auto* view = object.as<sql::CreateView>()) text = view_text(*present, *view);
+        if (const auto* stream = object.as<sql::CreateStream>())
+            text = stream->query ? derived_text(*present, *stream) : sql::written_text(*stream, true);
+        all.push_back({object.name, object.kind(), std::move(text)});
+    }
+    return all;
+}
+
+}  // namespace weir::statement

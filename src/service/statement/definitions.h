@@ -1,0 +1,22 @@
+// A shard's definitions as SQL that `weir apply` takes (plan.h).
+#pragma once
+
+#include "base/result.h"
+#include "statement/context.h"
+
+#include <string>
+#include <vector>
+
+namespace weir::statement {
+
+struct Definition {
+    std::string name;
+    std::string kind;       // stream, table, view, plain view, sink, source or alert
+    std::string statement;  // its CREATE, as a person would write it, without a ';'
+};
+
+// Returns each object after those that it reads. Tables that a source has created are left out. With a `name`, it
+// returns only what has that name. Errors: corrupt.
+Result<std::vector<Definition>> definitions_of(const Context& context, const std::string& name);
+
+}  // namespace weir::statement

@@ -1,0 +1,225 @@
+#include "statement/detail/pipeline.h"
+
+#include "apply/flow_plan.h"
+#include "apply/plain_view.h"
+#include "apply/tables.h"
+#include "base/ascii.h"
+#include "sql/definition_text.h"
+#include "sql/joined_row.h"
+#include "sql/script.h"
+#include "sql/tokens.h"
+#include "statement/detail/placement.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+namespace weir::statement {
+namespace {
+
+constexpr int pipeline_depth_max = 20;  // above that of 8 flows and 8 plain views; it ends the count in a circle
+
+void add_joined(const std::vector<sql::Join>& joins, std::vector<std::string>& reads) {
+    for (const sql::Join& join : joins)
+        if (join.kind != sql::Join::Kind::each) reads.push_back(relation_key(join.name));
+}
+
+// A query also reads a relation through its dead letters, its late rows or its changes.
+void add_queried(const std::string& query, std::vector<std::string>& reads) {
+    for (const std::string& table : table_names(query)) {
+        const std::string key = reads.emplace_back(relation_key(table));
+        for (const std::string_view suffix : {sql::dead_letters_suffix, sql::late_suffix, apply::changes_suffix})
+            if (key.ends_with(suffix)) reads.push_back(key.substr(0, key.size() - suffix.size()));
+    }
+}
+
+// Errors: invalid_argument, if the statement is no CREATE.
+Result<PipelineObject> object_of(sql::Statement statement, std::string text) {
+    PipelineObject object{{}, std::move(statement), std::move(text), {}};
+    if (const auto* stream = object.as<sql::CreateStream>()) {
+        object.name = stream->name;
+        for (const sql::FlowQuery* select :
+             stream->query ? stream->query->selects() : std::vector<const sql::FlowQuery*>()) {
+            object.reads.push_back(relation_key(select->stream));
+            add_joined(select->joins, object.reads);
+        }
+    } else if (const auto* view = object.as<sql::CreateView>()) {
+        object.name = view->name;
+        object.reads.push_back(relation_key(view->stream));
+        add_joined(view->joins, object.reads);
+    } else if (const auto* plain = object.as<sql::CreatePlainView>()) {
+        object.name = plain->name;
+        if (!plain->fields_of.empty()) object.reads.push_back(relation_key(plain->fields_of));
+        add_queried(plain->query, object.reads);
+    } else if (const auto* connector = object.as<sql::ChangeConnector>()) {
+        object.name = connector->name;
+        if (!connector->relation.empty()) object.reads.push_back(relation_key(connector->relation));
+    } else if (const auto* alert = object.as<sql::ChangeAlert>()) {
+        object.name = alert->name;
+        add_queried(alert->query, object.reads);
+    }
+    if (!object.name.empty() && sql::next_token(object.text, 0).is_word("CREATE")) return object;
+    return sql::error_at(0, "a pipeline's file has only CREATE statements; send others with `weir sql`");
+}
+
+// Sources come before flows, because they may create the tables that flows read.
+int rank_in_pipeline(const PipelineObject& object) {
+    if (object.takes_events()) return 0;
+    if (const auto* connector = object.as<sql::ChangeConnector>()) return connector->is_source ? 1 : 4;
+    if (object.as<sql::CreatePlainView>() != nullptr) return 3;
+    return object.as<sql::ChangeAlert>() != nullptr ? 5 : 2;
+}
+
+std::vector<PipelineObject> in_order_of_reading(std::vector<PipelineObject> objects) {
+    std::map<std::string, int> depths;
+    bool has_changed = true;
+    for (int round = 0; has_changed && round < pipeline_depth_max; ++round) {
+        has_changed = false;
+        for (const PipelineObject& object : objects) {
+            int depth = 0;
+            for (const std::string& read : object.reads)
+                depth = std::max(depth, depths[read] + 1);
+            has_changed = std::exchange(depths[object.key()], depth) != depth || has_changed;
+        }
+    }
+    std::multimap<std::pair<int, int>, PipelineObject*> places;
+    for (PipelineObject& object : objects) {
+        const int rank = rank_in_pipeline(object);
+        places.emplace(std::pair(rank, rank == 2 || rank == 3 ? depths[object.key()] : 0), &object);
+    }
+    std::vector<PipelineObject> sorted;
+    sorted.reserve(objects.size());
+    for (const auto& place : places)
+        sorted.push_back(std::move(*place.second));
+    return sorted;
+}
+
+sql::FindStream sources_in(const catalog::CatalogSnapshot& present) {
+    return [&present](std::string_view name) { return present.source(name); };
+}
+
+// Returns the SELECT and the key of a derived stream or table.
+std::string select_of(sql::CreateStream stream) {
+    for (const int key : std::exchange(stream.primary_key, {}))
+        stream.query->primary_key.push_back({stream.schema.columns[static_cast<std::size_t>(key)].name, {}});
+    stream.name = "s";
+    stream.schema.columns.clear();
+    stream.query->retain_ms = stream.query->retain_bytes = std::nullopt;
+    stream.query->from_now = false;  // it only concerns the start
+    return sql::written_text(std::move(stream), false);
+}
+
+}  // namespace
+
+std::string relation_key(std::string_view name) {
+    return '/' + lower_ascii(name);
+}
+
+const char* PipelineObject::kind() const {
+    if (const auto* stream = as<sql::CreateStream>()) return stream->is_table ? "table" : "stream";
+    if (const auto* connector = as<sql::ChangeConnector>()) return connector->is_source ? "source" : "sink";
+    if (as<sql::CreateView>() != nullptr) return "view";
+    return as<sql::CreatePlainView>() != nullptr ? "plain view" : "alert";
+}
+
+std::string PipelineObject::key() const {
+    if (as<sql::ChangeConnector>() != nullptr) return "connector/" + name;
+    return as<sql::ChangeAlert>() != nullptr ? "alert/" + name : relation_key(name);
+}
+
+bool PipelineObject::takes_events() const {
+    const auto* stream = as<sql::CreateStream>();
+    return stream != nullptr && !stream->query;
+}
+
+Result<std::vector<PipelineObject>> listed_objects(std::string_view script) {
+    std::vector<PipelineObject> objects;
+    std::set<std::string> keys;
+    for (sql::Token token = sql::next_token(script, 0); token.kind != sql::TokenKind::end;
+         token = sql::next_token(script, token.end())) {
+        const std::size_t from = token.position;
+        std::size_t to = from;
+        for (; token.kind != sql::TokenKind::end && !token.is(";"); token = sql::next_token(script, to))
+            to = token.end();
+        if (to == from) continue;
+        const std::string text(script.substr(from, to - from));
+        Result<sql::Statement> parsed = sql::parse_whole(text);
+        Result<PipelineObject> object = parsed ? object_of(std::move(parsed).value(), text) : parsed.error();
+        if (object && !keys.insert(object.value().key()).second)
+            object = sql::error_at(0, "the file defines " + object.value().name + " twice");
+        if (!object) {
+            Error error = std::move(object).error();
+            error.position = std::max<std::int64_t>(error.position, 0) + static_cast<std::int64_t>(from);
+            return error;
+        }
+        objects.push_back(std::move(object).value());
+    }
+    return in_order_of_reading(std::move(objects));
+}
+
+Result<std::vector<PipelineObject>> stored_objects(const Context& context) {
+    const auto present = context.catalog.snapshot();
+    std::vector<PipelineObject> objects;
+    const auto add = [&objects](const std::string& text) -> Status {
+        objects.push_back(TRY(object_of(TRY(sql::parse(text)), text)));
+        return {};
+    };
+    for (const auto& stream : present->streams)
+        TRY(add(stream.value->statement));
+    for (const auto& flow : present->views) {
+        const std::string& text = latest_statement(*flow.value);
+        if (flow.value->kind == apply::FlowKind::view)
+            objects.push_back(TRY(object_of(TRY(sql::stored_view(text)), text)));
+    }
+    for (const auto& view :
+         apply::objects_of(*present->objects, *apply::find_catalog_kind(apply::plain_view_kind_name))) {
+        const apply::PlainView plain =
+            apply::find_plain_view(*present->objects, view.first).value_or(apply::PlainView());
+        TRY(add(concat("CREATE VIEW ", sql::quoted_if_needed(plain.name), plain.columns.empty() ? "" : " ",
+                       plain.columns, " AS\n  ", plain.sql)));
+    }
+    for (Declared& declared : context.declared ? context.declared(*present) : std::vector<Declared>()) {
+        TRY(add(declared.statement));
+        objects.back().declared = std::move(declared);
+    }
+    return in_order_of_reading(std::move(objects));
+}
+
+const std::string& latest_statement(const catalog::ViewDefinition& view) {
+    return view.replacement.is_null() ? view.statement : view.replacement_statement;
+}
+
+bool is_same_view(const catalog::CatalogSnapshot& present, sql::CreateView stored, sql::CreateView wanted) {
+    wanted.name = stored.name;
+    const record::StreamPtr source = present.source(wanted.stream);
+    wanted.is_row_view = wanted.is_row_view || (source != nullptr && source->is_table());
+    if (!wanted.is_row_view) {
+        wanted.stream = present.declared_name(wanted.stream);
+        wanted.semantics = stored.semantics;
+        wanted.is_semantics_implied = false;
+        sql::settle(wanted, stored.semantics);
+    }
+    const std::string text = sql::written_text(std::move(stored));
+    if (sql::is_same_sql(text, sql::written_text(wanted))) return true;
+    if (source == nullptr || wanted.is_row_view) return false;
+    const auto row =
+        sql::JoinedRow::make(wanted.stream, source->schema, wanted.alias, wanted.joins, sources_in(present));
+    return row && sql::write_members(wanted, row.value()) &&
+           sql::is_same_sql(text, sql::written_text(std::move(wanted)));
+}
+
+bool is_same_select(const catalog::CatalogSnapshot& present, const sql::CreateStream& stored,
+                    const sql::CreateStream& wanted) {
+    const std::string text = select_of(stored);
+    // A star stands for the columns that its stream has now, unless the statement lists them.
+    const record::StreamPtr source = present.source(wanted.query->stream);
+    const std::size_t count = wanted.schema.columns.empty() && source != nullptr ? source->schema.columns.size()
+                                                                                 : wanted.schema.columns.size();
+    if (!stored.is_table && stored.query->is_whole_event() && count != stored.schema.columns.size()) return false;
+    if (sql::is_same_sql(text, select_of(wanted))) return true;
+    const Result<sql::CreateStream> settled = apply::settle_flow(wanted, &stored, sources_in(present), present.format);
+    return settled && sql::is_same_sql(text, select_of(settled.value()));
+}
+
+}  // namespace weir::statement

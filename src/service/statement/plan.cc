@@ -1,0 +1,415 @@
+#include "statement/plan.h"
+
+#include "apply/registry.h"
+#include "base/ascii.h"
+#include "base/text.h"
+#include "catalog/trial.h"
+#include "cluster/shard_calls.h"
+#include "sql/definition_text.h"
+#include "sql/difference.h"
+#include "sql/tokens.h"
+#include "statement/detail/pipeline.h"
+#include "statement/detail/placement.h"
+#include "statement/detail/run.h"
+#include "statement/freshness.h"
+#include "store/expression.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+#include <variant>
+
+namespace weir::statement {
+namespace {
+
+constexpr int plan_repeats_max = 3;  // of one statement: a change of what a flow reads can make it necessary again
+
+struct Proposal {
+    const char* action;
+    std::string statement;
+    std::string loss = {};
+};
+
+// What the plan does about one object.
+struct Goal {
+    const PipelineObject* object;
+    bool is_dropped = false;
+    std::map<std::string, int> taken = {};  // by statement
+    std::optional<PlanStep> refusal = {};   // at the last attempt
+    std::vector<std::string> notes = {};
+
+    PlanStep step(const char* action, std::string statement = {}, std::vector<std::string> why = {}) const {
+        return {object->name, object->kind(), action, std::move(statement), std::move(why)};
+    }
+};
+
+// Returns a CREATE that begins with `verb`, and has no OR REPLACE or IF NOT EXISTS of its own.
+std::string with_verb(std::string_view verb, const std::string& create) {
+    const auto after = [&create](const sql::Token& token) { return sql::next_token(create, token.end()); };
+    sql::Token first = after(sql::next_token(create, 0));
+    if (first.is_word("OR")) first = after(after(first));
+    const sql::Token last = first.is_word("MATERIALIZED") ? after(first) : first;
+    sql::Token name = after(last);
+    if (name.is_word("IF") && after(name).is_word("NOT")) name = after(after(after(name)));
+    return concat(verb, ' ', create.substr(first.position, last.end() - first.position), ' ',
+                  create.substr(name.position));
+}
+
+bool states_retain(const PipelineObject& object) {
+    const sql::CreateStream& create = *object.as<sql::CreateStream>();
+    if (create.query && create.query->retain_ms) return true;
+    if (create.retain_ms != sql::CreateStream().retain_ms) return true;
+    int depth = 0;
+    for (sql::Token token = sql::next_token(object.text, 0); token.kind != sql::TokenKind::end;) {
+        const sql::Token next = sql::next_token(object.text, token.end());
+        depth += token.is("(") ? 1 : token.is(")") ? -1 : 0;
+        const bool is_length = next.kind == sql::TokenKind::duration || next.kind == sql::TokenKind::string;
+        if ((depth == 0 && token.is_word("RETAIN") && is_length) || (token.text == "'retention.ms'" && next.is("=")))
+            return true;
+        token = next;
+    }
+    return false;
+}
+
+// A stored DEFAULT is the value of what was written. A DECIMAL could lose digits on the way.
+sql::CreateStream with_default_values(sql::CreateStream create) {
+    for (record::Column& column : create.schema.columns) {
+        if (column.default_sql.empty() || column.loses_digits() || column.is_exact()) continue;
+        if (const auto value = store::constant_literal(column.default_sql))
+            column.default_sql = value.value() == "NULL" ? "" : value.value();
+    }
+    return create;
+}
+
+// Returns the fields for which the versions of a topic's subject add columns.
+Result<std::set<std::string>> schema_fields_of(const catalog::CatalogSnapshot& present, const record::Stream& stream) {
+    std::set<std::string> fields;
+    if (!stream.schema.keeps_all()) return fields;
+    const apply::FindObject find = apply::find_in(present.objects);
+    const auto binding = apply::StreamBinding::of(TRY(find(apply::StreamBinding::name_of(stream.id))).get());
+    for (const apply::StreamBinding::Version& version : binding.versions) {
+        schemas::Source source = TRY(TRY(apply::StoredSchema::load(find, version.id)).source(find));
+        source.mapping = version.mapping;
+        const auto schema = schemas::Schema::compile(source);
+        if (!schema) continue;
+        for (const schemas::Field& field : schema.value()->fields())
+            fields.insert(field.name);
+    }
+    return fields;
+}
+
+const std::string* query_of_object(const PipelineObject& object) {
+    if (const auto* view = object.as<sql::CreatePlainView>()) return view->fields_of.empty() ? &view->query : nullptr;
+    const auto* alert = object.as<sql::ChangeAlert>();
+    return alert == nullptr ? nullptr : &alert->query;
+}
+
+class Planner {
+  public:
+    Planner(const Context& running, const Context& context, catalog::Trial& trial, const auth::Caller& caller,
+            const PlanRequest& request)
+        : running_(running), context_(context), trial_(trial), caller_(caller), request_(request) {}
+
+    Result<std::vector<PlanStep>> run(const std::vector<PipelineObject>& listed) {
+        stored_ = TRY(stored_objects(context_));
+        for (const PipelineObject& object : stored_) {
+            stored_by_key_[object.key()] = &object;
+            for (const std::string& table : object.declared.created_tables)
+                mirrors_[relation_key(table)] = &object;
+        }
+        for (const PipelineObject& object : listed)
+            goals_.push_back({&object});
+        find_unlisted();
+        // A step can change what was compared earlier, so the last round takes none.
+        for (std::size_t before = SIZE_MAX; std::exchange(before, steps_.size()) != steps_.size();) {
+            for (auto goal = goals_.begin(); goal != goals_.end(); ++goal) {
+                if (!TRY(pursue(*goal))) continue;
+                for (auto earlier = goals_.begin(); earlier != goal; ++earlier)
+                    if (earlier->refusal) TRY(pursue(*earlier));
+            }
+        }
+        return all_steps();
+    }
+
+  private:
+    bool may_lose(const std::string& name) const {
+        return std::ranges::any_of(request_.allow_drop, [&name](const auto& one) { return same_text(one, name); });
+    }
+
+    void find_unlisted() {
+        std::set<std::string> listed;
+        for (const Goal& goal : goals_)
+            listed.insert(goal.object->key());
+        for (const auto& [table, source] : mirrors_)
+            if (listed.contains(source->key())) listed.insert(table);
+        std::set<std::string> reached = listed;
+        std::vector<Goal> drops;
+        for (const PipelineObject& object : stored_) {
+            if (listed.contains(object.key())) continue;
+            const bool is_reader =
+                std::ranges::any_of(object.reads, [&reached](const auto& read) { return reached.contains(read); });
+            const Goal goal{&object, true};
+            if (is_reader) reached.insert(object.key());
+            if (is_reader) (may_lose(object.name) ? drops : unlisted_).push_back(goal);
+            // Its name may be meant for a listed object of another kind.
+            const auto has_its_name = [&object](const Goal& other) {
+                return same_text(other.object->name, object.name);
+            };
+            if (is_reader || !may_lose(object.name) || std::ranges::any_of(goals_, has_its_name)) continue;
+            undroppable_.push_back(
+                goal.step("refused", {},
+                          {concat(object.takes_events() ? "a plan never drops a stream or table that takes events"
+                                                        : "it reads nothing of this file, so the plan does not drop it",
+                                  ": use DROP if you no longer need it")}));
+        }
+        goals_.insert(goals_.end(), drops.rbegin(), drops.rend());
+    }
+
+    // Takes the steps that the object can take now. Returns whether there was one.
+    Result<bool> pursue(Goal& goal) {
+        const std::size_t before = steps_.size();
+        while (TRY(take_a_step(goal))) {
+        }
+        return steps_.size() > before;
+    }
+
+    Result<bool> take_a_step(Goal& goal) {
+        if (context_.stopping) return Error{Errc::shutting_down, "the server is stopping"};
+        if (context_.clock.monotonic_us() >= request_.deadline_us)
+            return Error{Errc::deadline, "the plan ran out of time: divide the file, and apply one part after another"};
+        goal.refusal.reset();
+        const Result<std::vector<Proposal>> proposals = goal.is_dropped ? propose_drop(goal) : propose(goal);
+        if (!proposals) goal.refusal = goal.step("refused", {}, {proposals.error().detail});
+        for (const Proposal& proposal : proposals ? proposals.value() : std::vector<Proposal>()) {
+            Outcome outcome = attempt(goal, proposal);
+            TRY(trial_.health());
+            if (!outcome.summary && !goal.refusal)
+                goal.refusal = goal.step("refused", proposal.statement, {outcome.summary.error().detail});
+            if (!outcome.summary || !outcome.has_changed) continue;
+            ++goal.taken[proposal.statement];
+            std::vector<std::string>& notes = outcome.summary.value().warnings;
+            if (!proposal.loss.empty()) notes.insert(notes.begin(), proposal.loss);
+            steps_.push_back(goal.step(proposal.action, proposal.statement, std::move(notes)));
+            return true;
+        }
+        return false;
+    }
+
+    Outcome attempt(const Goal& goal, const Proposal& proposal) const {
+        const std::string& name = goal.object->name;
+        if (!proposal.loss.empty() && !may_lose(name))
+            return make_error(Errc::conflict, proposal.loss, ". If that is intended, add --allow-drop ", name);
+        if (goal.taken.contains(proposal.statement) && goal.taken.at(proposal.statement) == plan_repeats_max)
+            return Error{Errc::conflict, "this statement does not give it the definition that the file has"};
+        sql::Statement parsed = TRY(sql::parse(proposal.statement));
+        // A trial has no events whose fields it could know.
+        if (auto* view = std::get_if<sql::CreatePlainView>(&parsed); view != nullptr && !view->fields_of.empty())
+            view->query = "SELECT * FROM " + sql::quoted_name(std::exchange(view->fields_of, {}));
+        const Request request = request_for(proposal.statement);
+        EachRow none;
+        const Run run{context_, caller_, request, none};
+        if (cluster::is_sharded(context_.shards)) {
+            const ShardId shard = TRY(place_statement(run, parsed));
+            if (shard != context_.shards->own())
+                return make_error(Errc::conflict, "it belongs to shard ", shard.value,
+                                  ", and this file describes shard ", context_.shards->own().value,
+                                  ": move it to that shard's file");
+        }
+        return std::visit([&run](const auto& one) { return perform(run, one); }, parsed);
+    }
+
+    Request request_for(const std::string& text) const {
+        return {.text = text, .arrived_us = context_.clock.monotonic_us(), .was_passed = true};
+    }
+
+    Result<std::vector<Proposal>> propose_drop(const Goal& goal) const {
+        if (!goal.taken.empty()) return std::vector<Proposal>();
+        const PipelineObject& object = *goal.object;
+        // DROP itself only looks at flows, and would leave other readers failing.
+        std::vector<std::string> readers;
+        for (const PipelineObject& other : TRY(stored_objects(context_)))
+            if (std::ranges::count(other.reads, object.key()) > 0) readers.push_back(other.name);
+        if (!readers.empty())
+            return make_error(Errc::conflict, "it is read by ", join_with(readers, ", "),
+                              ": drop or change what reads it in the same plan");
+        const std::string words = object.as<sql::CreateView>() != nullptr        ? "MATERIALIZED VIEW"
+                                  : object.as<sql::CreatePlainView>() != nullptr ? "VIEW"
+                                                                                 : upper_ascii(object.kind());
+        return std::vector<Proposal>{{"drop", concat("DROP ", words, ' ', sql::quoted_if_needed(object.name))}};
+    }
+
+    // Returns nothing if the object is as the file has it. Errors: conflict, if no statement can make it so.
+    Result<std::vector<Proposal>> propose(Goal& goal) const {
+        const PipelineObject& object = *goal.object;
+        const auto present = context_.catalog.snapshot();
+        const std::string name = present->declared_name(object.name);
+        if (const auto mirror = mirrors_.find(object.key()); mirror != mirrors_.end())
+            return make_error(Errc::conflict, "source ", mirror->second->name,
+                              " has created this table, and keeps its columns current: leave it out of the file");
+        if (const record::StreamPtr stream = present->stream(name); stream && object.as<sql::CreateStream>() != nullptr)
+            return propose_for_stream(goal, *present, *stream);
+        const catalog::ViewPtr flow = present->flow(name);
+        if (flow != nullptr && flow->kind == apply::FlowKind::view && object.as<sql::CreateView>() != nullptr)
+            return propose_for_view(goal, *present, *flow);
+        const auto* plain = object.as<sql::CreatePlainView>();
+        if (const auto view = plain == nullptr ? std::nullopt : apply::find_plain_view(*present->objects, name)) {
+            const bool is_same = sql::is_same_sql(view->sql, plain->query) && view->columns == plain->columns;
+            return replacing(object, is_same || !plain->fields_of.empty(), "alter");
+        }
+        if (!goal.taken.empty()) return std::vector<Proposal>();
+        const auto stored = stored_by_key_.find(object.key());
+        if (stored == stored_by_key_.end()) return creating(object);
+        if (const auto* alert = object.as<sql::ChangeAlert>()) {
+            const sql::ChangeAlert& old = *stored->second->as<sql::ChangeAlert>();
+            return replacing(object,
+                             sql::is_same_sql(old.query, alert->query) && old.every_ms == alert->every_ms &&
+                                 old.for_ms == alert->for_ms && old.connection == alert->connection,
+                             "alter");
+        }
+        const auto* connector = object.as<sql::ChangeConnector>();
+        if (connector == nullptr)
+            return make_error(Errc::conflict, "the server has a ", stored->second->kind(),
+                              " of this name: choose another name, or drop that first");
+        if (stored->second->declared.is_same(*connector)) return std::vector<Proposal>();
+        return make_error(Errc::conflict, "a ", object.kind(),
+                          " cannot be changed, because it would lose its position. Give the new one another name, or "
+                          "drop the old one first. The server has: ",
+                          stored->second->text);
+    }
+
+    std::vector<Proposal> creating(const PipelineObject& object) const {
+        std::string text = with_verb("CREATE", object.text);
+        const auto is_unplaced = [](const auto* create) { return create->shard < 0 && create->shard_of.empty(); };
+        const auto* source = object.as<sql::ChangeConnector>();
+        const bool needs_shard = object.takes_events()
+                                     ? is_unplaced(object.as<sql::CreateStream>())
+                                     : source != nullptr && !source->tables.empty() && is_unplaced(source);
+        if (needs_shard && cluster::is_sharded(context_.shards))
+            append_all(text, " SHARD ", context_.shards->own().value);
+        return {{"create", std::move(text)}};
+    }
+
+    static std::vector<Proposal> replacing(const PipelineObject& object, bool is_same, const char* action) {
+        if (is_same) return {};
+        return {{action, with_verb("CREATE OR REPLACE", object.text)}};
+    }
+
+    static void note_state(Goal& goal, const catalog::ViewPtr& flow) {
+        if (flow != nullptr && flow->state.starts_with("stopped")) goal.notes.push_back("it has " + flow->state);
+    }
+
+    Result<std::vector<Proposal>> propose_for_stream(Goal& goal, const catalog::CatalogSnapshot& present,
+                                                     const record::Stream& stream) const {
+        const PipelineObject& object = *goal.object;
+        const sql::CreateStream wanted = with_default_values(*object.as<sql::CreateStream>());
+        const sql::Statement parsed = TRY(sql::parse(stream.statement));
+        const auto& stored = std::get<sql::CreateStream>(parsed);
+        const std::set<std::string> fields = TRY(schema_fields_of(present, stream));
+        const auto is_of_schema = [&fields](const record::Column& column) {
+            return column.path.size() == 1 && fields.contains(column.path[0].name);
+        };
+        sql::Difference difference = TRY(sql::difference(stored, wanted, states_retain(object), is_of_schema));
+        goal.notes = std::move(difference.notes);
+        note_state(goal, present.flow(stream.name));
+        std::vector<Proposal> proposals;
+        // A dropped column that looks like a rename is refused before its successor is added, or the hint would go.
+        for (sql::Alteration& alteration : difference.alterations) {
+            if (!alteration.loss.empty() && !may_lose(object.name))
+                return std::vector<Proposal>{{"alter", std::move(alteration.statement), std::move(alteration.loss)}};
+            proposals.push_back({"alter", std::move(alteration.statement), std::move(alteration.loss)});
+        }
+        if (stored.query && !is_same_select(present, stored, wanted))
+            proposals.push_back({"alter", with_verb("CREATE OR REPLACE", object.text)});
+        return proposals;
+    }
+
+    Result<std::vector<Proposal>> propose_for_view(Goal& goal, const catalog::CatalogSnapshot& present,
+                                                   const catalog::ViewDefinition& view) const {
+        const sql::CreateView& wanted = *goal.object->as<sql::CreateView>();
+        const bool is_same = is_same_view(present, TRY(sql::stored_view(latest_statement(view))), wanted);
+        goal.notes.clear();
+        note_state(goal, present.flow(view.name));
+        // Apply would refuse this, but not in a trial, which has no events.
+        const record::StreamPtr source = present.root_stream(wanted.stream);
+        if (!is_same && wanted.from_now && source != nullptr && trial_.has_had_events(source->id))
+            return make_error(Errc::conflict,
+                              "a view with FROM NOW cannot be rebuilt, because the rows of the events in ",
+                              source->name, " would be lost. Leave FROM NOW out, or give the new view another name");
+        return replacing(*goal.object, is_same, "rebuild");
+    }
+
+    // Returns why the steps make a plain view or an alert fail that works now. Empty: they do not.
+    std::string breakage_of(const PipelineObject& object, bool is_listed) const {
+        const std::string* query = query_of_object(object);
+        if (query == nullptr || steps_.empty()) return {};
+        // A rename rewrites the plain views that the file does not list.
+        const bool is_by_name = !is_listed && object.as<sql::CreatePlainView>() != nullptr;
+        const Request request = request_for("EXPLAIN QUERY PLAN " +
+                                            (is_by_name ? "SELECT * FROM " + sql::quoted_name(object.name) : *query));
+        const auto explain = [&](const Context& where) {
+            EachRow none;
+            return read_rows({where, caller_, request, none}, where.own_queries, request.text, none);
+        };
+        const Result<query::QuerySummary> afterwards = explain(context_);
+        return afterwards || !explain(running_) ? "" : "it would no longer work: " + afterwards.error().detail;
+    }
+
+    std::vector<PlanStep> all_steps() const {
+        std::vector<PlanStep> all = steps_, unchanged;
+        for (const Goal& goal : goals_) {
+            const std::string breakage = goal.refusal || goal.is_dropped ? "" : breakage_of(*goal.object, true);
+            if (goal.refusal)
+                all.push_back(*goal.refusal);
+            else if (!breakage.empty())
+                all.push_back(goal.step("refused", {}, {breakage}));
+            else if (goal.taken.empty())
+                unchanged.push_back(goal.step("unchanged", {}, goal.notes));
+        }
+        all.insert(all.end(), undroppable_.begin(), undroppable_.end());
+        for (const Goal& goal : unlisted_) {
+            all.push_back(goal.step("unlisted"));
+            if (std::string breakage = breakage_of(*goal.object, false); !breakage.empty())
+                all.back().notes.push_back(std::move(breakage));
+        }
+        all.insert(all.end(), unchanged.begin(), unchanged.end());
+        return all;
+    }
+
+    const Context &running_, &context_;  // the second is the trial's
+    catalog::Trial& trial_;
+    const auth::Caller& caller_;
+    const PlanRequest& request_;
+    std::vector<PipelineObject> stored_;  // before the first step
+    std::map<std::string, const PipelineObject*> stored_by_key_;
+    std::map<std::string, const PipelineObject*> mirrors_;  // from a table's key to the source that has created it
+    std::vector<Goal> goals_, unlisted_;
+    std::vector<PlanStep> steps_, undroppable_;
+};
+
+}  // namespace
+
+Result<std::vector<PlanStep>> make_plan(const Context& context, const auth::Caller& caller,
+                                        const PlanRequest& request) {
+    const std::vector<PipelineObject> listed = TRY(listed_objects(request.script));
+    TRY(check_ready(context));
+    TRY(check_disk_space(context));
+    if (!catch_up_with_leader(context).is_current())
+        return Error{Errc::recovering, "this node is behind the leader or has none: try again, or ask another node"};
+    if (context.disk == nullptr) return Error{Errc::unsupported, "this server makes no plans"};
+    const auto trial = TRY(catalog::Trial::open(context.catalog, *context.disk, context.clock));
+    query::PoolOptions options;
+    options.shard_dir = trial->catalog().home().data_dir();
+    options.workers_max = 1;
+    options.server_tables.assign(context.own_queries.server_tables().begin(),
+                                 context.own_queries.server_tables().end());
+    const std::unique_ptr<query::Pool> queries = query::Pool::make(std::move(options));
+    Context tried{trial->catalog(), *queries, *queries, context.clock, context.auth, context.stopping, context.leader};
+    tried.shards = context.shards;
+    tried.disk = context.disk;
+    tried.declared = context.declared;
+    if (context.make_trial) context.make_trial(tried);
+    return Planner(context, tried, *trial, caller, request).run(listed);
+}
+
+}  // namespace weir::statement
