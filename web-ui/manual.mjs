@@ -59,17 +59,17 @@ function tree(tokens, where) {
   return tokens.flatMap(one);
 }
 
-// [{ id, title, group, body }], in the groups and the order of the README's table.
+// [{ id, title, group, body }], in the groups and the order of the table of contents.
 export function manual(root) {
   const folder = path.join(root, "web-ui/manual");
-  const table = fs.readFileSync(path.join(root, "README.md"), "utf8").matchAll(/^\| ([\w ]+) \| (\[.*) \|$/gm);
-  const listed = [...table].flatMap(([, group, links]) => [...links.matchAll(/\(web-ui\/manual\/([a-z]+)\.md\)/g)].map(([, id]) => ({ id, group })));
+  const table = fs.readFileSync(path.join(folder, "README.md"), "utf8").matchAll(/^\| ([\w: ]+) \| (\[.*) \|$/gm);
+  const listed = [...table].flatMap(([, group, links]) => [...links.matchAll(/\(([a-z]+)\.md\)/g)].map(([, id]) => ({ id, group })));
   const pages = listed.map(({ id, group }) => {
     const [title, ...body] = tree(lexer(fs.readFileSync(path.join(folder, `${id}.md`), "utf8")), id);
     return { id, title: plain(title), group, body };
   });
-  const missing = fs.readdirSync(folder).filter((name) => !pages.some((p) => `${p.id}.md` === name));
-  if (missing.length > 0) throw new Error(`README.md's table of the manual lacks ${missing}`);
+  const missing = fs.readdirSync(folder).filter((name) => name !== "README.md" && !pages.some((p) => `${p.id}.md` === name));
+  if (missing.length > 0) throw new Error(`the table in web-ui/manual/README.md lacks ${missing}`);
   return pages;
 }
 

@@ -23,11 +23,12 @@ from harness import ROOT, Server, free_ports
 
 README = os.path.join(ROOT, "README.md")
 MANUAL = os.path.join(ROOT, "web-ui", "manual")
+CONTENTS = os.path.join(MANUAL, "README.md")
 HOWS = {"sh", "sh keeps running", "sh root", "sql", "text", "json", "toml", "nginx", "ini", "js", "python", "go"}
 
 
 def pages():
-    return [README] + sorted(glob.glob(os.path.join(MANUAL, "*.md")))
+    return [README] + sorted(set(glob.glob(os.path.join(MANUAL, "*.md"))) - {CONTENTS})
 
 
 def blocks(path):
@@ -120,7 +121,7 @@ def anchors(path):
 
 
 def test_manual_every_link_leads_somewhere():
-    for path in pages():
+    for path in [CONTENTS, *pages()]:
         text = re.sub(r"^ *```.*?^ *```|`[^`\n]*`", "", open(path).read(), flags=re.M | re.S)
         for target in re.findall(r"\]\(([^)\s]+)\)", text):
             if re.match(r"https?:", target):
@@ -131,8 +132,8 @@ def test_manual_every_link_leads_somewhere():
             assert not anchor or anchor in anchors(at), f"{path}: {target}: {sorted(anchors(at))}"
 
 
-def test_manual_the_readme_is_short_and_lists_every_page():
+def test_manual_the_readme_is_short_and_the_contents_list_every_page():
     text = open(README).read()
     assert len(text.encode()) <= 7 * 1024, len(text.encode())
-    listed = re.findall(r"\]\(web-ui/manual/(\w+)\.md\)", text[text.index("## The manual"):])
+    listed = re.findall(r"\]\((\w+)\.md\)", open(CONTENTS).read())
     assert sorted(listed) == sorted(os.path.basename(p)[:-3] for p in pages()[1:]), listed

@@ -69,3 +69,15 @@ test("a screen leads to its topic, commands name this server, and the manual nee
   noFaults(page);
   await page.context().close();
 });
+
+test("the search finds the jobs that people name in their own words", async () => {
+  const page = await tab(`${node.url}/settings`);
+  await page.getByRole("heading", { name: "Settings" }).waitFor();
+  await page.keyboard.press("Control+k");
+  for (const [words, section] of [["javascript", "JavaScript"], ["gdpr", "Erase a person"], ["docker logs", "Docker logs"], ["journald", "journald"]]) {
+    await page.getByRole("combobox", { name: "Go to" }).fill(words);
+    await page.getByRole("option", { name: new RegExp(`^${section}.*manual`) }).first().waitFor();
+  }
+  noFaults(page);
+  await page.context().close();
+});
