@@ -577,6 +577,8 @@ void Applier::copy_log() {
 StreamFacts Applier::facts_of(const Stream& stream, bool with_recent) const {
     StreamFacts facts;
     facts.stream = stream.def;
+    facts.key_version = stream.key_version;
+    facts.awaits_ids = stream.id_change.is_pending();
     bool can_cut = false;
     for (const auto& partition : stream.partitions) {
         facts.end_offsets.push_back(partition->end_offset());

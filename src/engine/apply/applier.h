@@ -66,6 +66,8 @@ struct StreamFacts {
     // Reads what is stored at a place. Set of an undeclared stream that has ids, after recovery: some may be of a
     // program that hashed the id without the event's bytes.
     std::function<Result<std::optional<std::string>>(const dedup::Place&)> stored_event = {};
+    std::uint32_t key_version = 0;  // see StreamProgress
+    bool awaits_ids = false;        // it has an IdChange, so `runs` and `recent` must not be used
 };
 
 struct ApplyOptions {
@@ -111,6 +113,7 @@ struct ApplyCounters {  // read by metrics
     // Events by outcome since recovery ended, whichever node received them.
     std::atomic<std::uint64_t> stored{0}, duplicate{0}, dead_lettered{0}, refused{0};
     std::atomic<std::uint64_t> rewritten_index{0}, rewritten_segments{0}, removed_records{0}, rewrites_waiting{0};
+    std::atomic<std::uint64_t> id_changes_waiting{0};  // streams
 };
 
 // Rewrites some segments (detail/rewrites.h). It must be called once, and stops early if `may_go_on` says no.
@@ -143,8 +146,9 @@ class Applier {
         std::function<void(ObjectId, std::int64_t tick_due_ms, bool keep_log)> stream_needs = {};
         std::function<void(ObjectId)> view_caught_up =
             {};  // an entry "view live" is due; said again to each new leader
-        std::function<void(StreamFacts&&)> stream_altered = {};  // has another definition; recent is empty here
-        std::function<void(RepairJob&&)> repair_run = {};        // answers with run_repaired(), whenever it is done
+        // It has another definition, or an IdChange has begun or ended. Only at that end `recent` is filled.
+        std::function<void(StreamFacts&&)> stream_altered = {};
+        std::function<void(RepairJob&&)> repair_run = {};  // answers with run_repaired(), whenever it is done
         // A request that this process took and another node stored: told when it is visible where it has no outcome of
         // its own, else at once. And the first entry of each term, behind all that is told of the terms before.
         std::function<void(const log::Relayed&, LogIndex, const Status&)> relayed = {};
@@ -174,7 +178,7 @@ class Applier {
     void checkpoint_done(CheckpointDone&& done);
     void want_checkpoint() { checkpoint_wanted_ = true; }
     void want_copy(CopyOrder&& order) { copy_orders_.push_back(std::move(order)); }  // each at a checkpoint of its own
-    bool ids_are_damaged() const { return repairing_; }
+    bool ids_are_damaged() const { return repairing_ && !changing_ids_; }
     // This node leads from the entry behind `after` on: once that is applied and may be read, recovered() says what the
     // log holds, and what the leader should propose is said again.
     void tell_leader(LogIndex after) { leader_waits_ = after; }
@@ -300,8 +304,18 @@ class Applier {
     Status recover_known_ids();
     void forget_past_runs(Stream& stream, std::int64_t through_ms);
     Status forget_missing_past_runs(Stream& stream);
+    // id_changes.cc
+    void change_dedup_key(Stream& stream, bool from_now);
+    void forget_ids(const log::Remove& removed);
+    void await_ids(Stream& stream);
+    void end_id_change(Stream& stream);
+    Result<bool> advance_id_change(Stream& stream);
+    void adopt_changed_ids(Stream& stream, RepairDone&& done);
+    void drop_outdated_runs(Stream& stream, CheckpointDone::Stream& result);
     // repair.cc
     Status begin_repair();
+    RepairJob repair_job(Stream& stream, LogIndex removed_through) const;
+    void postpone_repair(Stream& stream) const;
     void adopt_repaired();
     static void give_up_run(Stream& stream, const dedup::RunState& lost, const std::string& why);
     Status define_view(const log::DefineView& define, std::int64_t append_ms);
@@ -445,6 +459,7 @@ class Applier {
     bool build_is_behind_ = false;        // of one of them, after its last slice: entries wait
     bool busy_ = false;                   // an entry was applied since the last slice of a build
     bool repair_wanted_ = false, repairing_ = false;
+    bool changing_ids_ = false;  // the job that runs is one of an IdChange
     std::int64_t next_repair_us_ = 0;
     std::optional<RepairDone> repaired_;        // waits for the end of a checkpoint
     std::vector<dedup::RunPtr> replaced_runs_;  // by repaired ones, since the last checkpoint began

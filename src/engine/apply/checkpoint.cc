@@ -35,6 +35,12 @@ void stream_fields(auto& wire, auto& record) {
     wire(record.counters.stored, record.counters.duplicate, record.counters.dead_lettered, record.counters.refused);
 }
 
+void id_change_fields(auto& wire, auto& record) {
+    auto& change = record.id_change;
+    wire(record.key_version, change.index, change.key_index, change.since_ms, change.until_ms);
+    wire.list(change.forgotten, [&](auto& range) { wire(range.from.packed, range.to.packed); });
+}
+
 void view_fields(auto& wire, auto& record) {
     wire(record.stream, record.name, record.statement, record.created_at_ms, record.state, record.built_up_to,
          record.has_one_delay, record.first_ms);
@@ -108,8 +114,8 @@ Result<CheckpointDone::Stream> write_stream_runs(os::Disk& disk, StreamRuns& str
         TRY(open_run(state));
     }
     std::vector<dedup::RunState> states;
-    for (const auto& run : done.runs)
-        if (!run->is_damaged()) states.push_back(run->state());
+    for (const auto& run : done.runs)  // a run that is being rewritten must keep its number
+        if (!run->is_damaged() && stream.record.id_change.forgotten.empty()) states.push_back(run->state());
     for (const auto& group : dedup::plan_merges(states)) {
         std::vector<dedup::RunPtr> sources;
         const dedup::RunState merged = dedup::merged_past_run(group, done.next_run++);
@@ -184,6 +190,7 @@ std::string StreamRecord::encode() const {
     for (std::size_t p = 0; p < partitions.size(); p++)
         out.i64(p < ids_from.size() ? ids_from[p] : 0);
     out(past_max_future_ms, buckets_behind, cut_by_max_ms, counters.bad_times);
+    if (key_version != 0 || id_change.is_pending()) id_change_fields(out, *this);
     return bytes;
 }
 
@@ -210,6 +217,7 @@ Result<StreamRecord> StreamRecord::decode(std::string_view bytes) {
         record.ids_from.push_back(in.i64());
     in(record.past_max_future_ms, record.buckets_behind, record.cut_by_max_ms);
     if (in.goes_on()) in(record.counters.bad_times);
+    if (in.goes_on()) id_change_fields(in, record);
     if (!in.is_whole()) return Error{Errc::corrupt, "a stream's record in the checkpoint is malformed"};
     return record;
 }

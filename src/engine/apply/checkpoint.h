@@ -15,6 +15,7 @@
 #pragma once
 
 #include "apply/definitions.h"
+#include "apply/repair.h"
 #include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
@@ -53,6 +54,15 @@ struct StreamCounters {
     std::uint64_t bad_times = 0;  // of the stored; absent in records of before it was counted
 };
 
+// What this node still has to do to a stream's runs, after SET DEDUP KEY or FORGET IDS (id_changes.cc). Format 5.
+struct IdChange {
+    LogIndex index;                           // of the last entry that asked for something; 0: nothing is left to do
+    LogIndex key_index;                       // of the new key, until the ids of stored events have been read; else 0
+    std::int64_t since_ms = 0, until_ms = 0;  // the append times of those events
+    std::vector<PlaceRange> forgotten;        // ascending, and apart
+    bool is_pending() const { return index.value != 0; }
+};
+
 // What apply keeps of a stream in the same form as its record has it.
 struct StreamProgress {
     StreamCounters counters;
@@ -64,6 +74,8 @@ struct StreamProgress {
     std::uint32_t buckets_behind = 0;        // how far behind their run's bucket ids may be
     // The latest append time of an event that MAX removed, and not RETAIN. INT64_MIN: none.
     std::int64_t cut_by_max_ms = INT64_MIN;
+    std::uint32_t key_version = 0;  // of the definition that SET DEDUP KEY made last; 0: there was none
+    IdChange id_change;
 };
 
 struct StreamRecord : StreamProgress {

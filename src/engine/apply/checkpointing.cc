@@ -106,6 +106,7 @@ Status Applier::begin_checkpoint() {
         runs.retain_ms = stream->def->retain_ms;
         runs.record = record_of(*stream);
         stream->checkpoint_within_ms = stream->def->schema.dedup_within_ms;
+        stream->checkpoint_key_version = stream->key_version;
         stream->checkpoint_ends.clear();
         for (const auto& partition : stream->partitions)
             stream->checkpoint_ends.push_back(partition->end_offset());
@@ -188,6 +189,7 @@ void Applier::checkpoint_done(CheckpointDone&& done) {
         Stream& stream = *it->second;
         stream.next_run = std::max(stream.next_run, result.next_run);
         stream.sealed.clear();
+        if (stream.checkpoint_key_version != stream.key_version) drop_outdated_runs(stream, result);
         stream.runs = std::move(result.runs);
         rebucket(stream.runs, stream.checkpoint_within_ms, stream.def->schema.dedup_within_ms);
         for (const auto& run : stream.runs)
@@ -195,7 +197,8 @@ void Applier::checkpoint_done(CheckpointDone&& done) {
         stream.past_runs = std::move(result.past_runs);
         for (const dedup::RunState& run : result.replaced_past_runs)
             unlink_past_run(stream, run.number);
-        for (std::size_t p = 0; p < stream.known.size() && result.has_all_ids; p++)
+        for (std::size_t p = 0; p < std::min(stream.known.size(), stream.checkpoint_ends.size()) && result.has_all_ids;
+             p++)
             stream.known[p].to = std::max(stream.known[p].from, stream.checkpoint_ends[p]);
         if (result.lost_past_ms != INT64_MIN) forget_past_runs(stream, result.lost_past_ms);
         // What expired while the checkpoint ran.

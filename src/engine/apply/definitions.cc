@@ -214,6 +214,9 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& sent) {
     auto create = TRY(stored_stream(define.name, define.statement));
     create.schema.registered = TRY(schemas_of_stream(find_in(objects_.snapshot()), old.id));
     TRY(sql::check_change(TRY(stored_stream(old.name, old.statement)), create, format() >= Format::v4));
+    const bool has_new_key = sql::has_new_dedup_key(old.schema, create.schema);
+    if (has_new_key != (define.key != log::DefineStream::Key::same))
+        return make_error(Errc::conflict, "only SET DEDUP KEY changes the key of ", old.name);
     std::vector<std::int64_t> starts, ends;
     for (const auto& partition : stream.partitions) {
         starts.push_back(partition->start_offset());
@@ -246,7 +249,10 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& sent) {
         partition->set_options(partition_options(*def));
     stream.dead->set_options(partition_options(*def));
     stream.journal->set_options(journal_options(*def));
-    change_within(stream, old_within_ms, schema.dedup_within_ms);
+    if (has_new_key)
+        change_dedup_key(stream, define.key == log::DefineStream::Key::from_now);
+    else
+        change_within(stream, old_within_ms, schema.dedup_within_ms);
     for (auto* view : stream.views) {
         view->has_one_delay = view->has_one_delay && !times_change;
         view->changed = true;
@@ -539,6 +545,7 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
     exec_later(std::move(removal));
     std::erase(touched_, &stream);
     recent_ids_ -= stream.recent_count() + stream.expired.entries.size();
+    counters_.id_changes_waiting -= stream.id_change.is_pending() ? 1 : 0;
     unlink_later({stream.dir}, true);
     purge_->note_removed();
     tell_gone(id, stream.def->name);

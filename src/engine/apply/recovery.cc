@@ -181,6 +181,8 @@ Status Applier::recover_streams() {
                                    "dedup index of stream ", record.name, ": "));
         for (const auto& run : stream.runs)
             repair_wanted_ = repair_wanted_ || run->is_damaged();
+        repair_wanted_ = repair_wanted_ || stream.id_change.is_pending();
+        counters_.id_changes_waiting += stream.id_change.is_pending() ? 1 : 0;
         TRY(forget_missing_past_runs(stream));
     }
     return {};

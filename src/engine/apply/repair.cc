@@ -81,6 +81,10 @@ class RunMaker {
 
   private:
     Status write_part() {
+        // Events from before SET DEDUP KEY may share an id. The first one stays.
+        std::ranges::stable_sort(ids_, {}, &dedup::RunEntry::id);
+        ids_.erase(std::unique(ids_.begin(), ids_.end(), [](const auto& a, const auto& b) { return a.id == b.id; }),
+                   ids_.end());
         const dedup::RunState part{bucket_, next_run_++, ids_.size()};
         const std::string path = dedup::run_path(dir_, part.number);
         TRY(dedup::write_run(disk_, path, std::exchange(ids_, {})));
@@ -140,6 +144,7 @@ Status read_ids(os::Disk& disk, const RepairJob& job, PartitionNo partition, con
         record::Record record;
         while (TRY(records.next(record))) {
             if (record.offset < events.from || record.offset >= events.to) continue;
+            if (has_place(job.left_out, dedup::Place::of(partition, record.offset))) continue;
             record::Fingerprint id;
             if (job.stream->id.is_null()) {  // the answers to requests with a key, which is the record's
                 id = dedup::id_of_bytes(record.key);
@@ -187,24 +192,101 @@ Result<std::vector<dedup::RunPtr>> make_again(os::Disk& disk, const RepairJob& j
     return runs;
 }
 
+// Calls `on_id` for each id of the run, in order.
+Status for_each_id(const dedup::Run& run, const OnId& on_id, const std::function<bool()>& may_go_on) {
+    constexpr std::uint64_t pages_at_once = 64;
+    std::vector<dedup::RunEntry> entries;
+    for (std::uint64_t page = 0; page < run.page_count(); page += pages_at_once) {
+        if (!may_go_on()) return Error{Errc::cancelled, "the server is stopping"};
+        os::let_others_run();
+        entries.clear();
+        TRY(run.read_pages(page, std::min(pages_at_once, run.page_count() - page), entries));
+        for (const dedup::RunEntry& entry : entries)
+            TRY(on_id(entry));
+    }
+    return {};
+}
+
+// Most runs have none of the ids, so each is first only read.
+Status leave_out_ids(os::Disk& disk, const RepairJob& job, std::uint64_t& next_run, RepairDone& done,
+                     const std::function<bool()>& may_go_on) {
+    for (const dedup::RunPtr& source : job.sources) {
+        bool has_any = false;
+        const OnId look = [&](const dedup::RunEntry& entry) {
+            has_any = has_any || has_place(job.left_out, entry.place);
+            return Status();
+        };
+        TRY(for_each_id(*source, look, may_go_on));
+        if (!has_any) continue;
+        RunMaker run(disk, job, source->state().bucket, next_run);
+        const OnId keep = [&](const dedup::RunEntry& entry) {
+            return has_place(job.left_out, entry.place) ? Status() : run.add(entry);
+        };
+        TRY(for_each_id(*source, keep, may_go_on));
+        done.rewritten.emplace_back(source->state().number, TRY(run.finish()));
+    }
+    return {};
+}
+
 }  // namespace
+
+void join_ranges(std::vector<PlaceRange>& ranges) {
+    std::ranges::sort(ranges, {}, [](const PlaceRange& range) { return range.from.packed; });
+    std::vector<PlaceRange> joined;
+    for (const PlaceRange& range : ranges) {
+        if (joined.empty() || joined.back().to.packed < range.from.packed) joined.push_back(range);
+        joined.back().to.packed = std::max(joined.back().to.packed, range.to.packed);
+    }
+    ranges = std::move(joined);
+}
+
+bool has_place(const std::vector<PlaceRange>& ranges, dedup::Place place) {
+    const auto range =
+        std::ranges::partition_point(ranges, [place](const PlaceRange& one) { return one.to.packed <= place.packed; });
+    return range != ranges.end() && range->from.packed <= place.packed;
+}
 
 RepairDone repair_run(os::Disk& disk, const RepairJob& job, const std::function<bool()>& may_go_on) {
     RepairDone done{job.stream->id, job.lost, job.stream->schema.dedup_within_ms, job.next_run, {}, {}};
     done.lacks_events = job.lacks_events;
     std::uint64_t next_run = job.next_run;
-    auto runs = make_again(disk, job, next_run, done.unread_ids, may_go_on);
-    if (runs) {
+    done.purpose = job.purpose;
+    done.asked_at = job.asked_at;
+    if (job.purpose == RepairPurpose::forget)
+        done.status = leave_out_ids(disk, job, next_run, done, may_go_on);
+    else if (auto runs = make_again(disk, job, next_run, done.unread_ids, may_go_on))
         done.runs = std::move(runs).value();
-        return done;
-    }
-    done.status = std::move(runs).error();
+    else
+        done.status = std::move(runs).error();
+    if (done.status) return done;
+    done.rewritten.clear();
     for (std::uint64_t made = job.next_run; made < next_run; made++)  // most are there; the others are no loss
         (void)disk.remove(dedup::run_path(stream_dir(job.shard_dir, job.stream->id) + "/dedup", made));
     return done;
 }
 
 // ---- what the applier does about it ---------------------------------------------------------------------------------
+
+// Returns a job that leaves out the events that were deleted up to an entry, and that this node's files still have.
+RepairJob Applier::repair_job(Stream& stream, LogIndex removed_through) const {
+    RepairJob job{
+        options_.dir, stream.def, options_.fingerprint_key, stream.read_bounds(), stream.journal->state(), {}};
+    job.next_run = std::exchange(stream.next_run, stream.next_run + repair_numbers);
+    for (PartitionNo p = 0; p < std::ssize(stream.partitions); p++) {
+        for (const log::Removal& removal : stream.partition(p).rewrites().waiting) {
+            if (removal.index > removed_through) break;
+            for (const log::OffsetRange& range : removal.offsets)
+                job.left_out.push_back({dedup::Place::of(p, range.from), dedup::Place::of(p, range.to)});
+        }
+    }
+    join_ranges(job.left_out);
+    return job;
+}
+
+void Applier::postpone_repair(Stream& stream) const {
+    stream.repair_pause_us = std::clamp(stream.repair_pause_us * 2, try_again_us, try_again_us_max);
+    stream.next_repair_us = clock_.monotonic_us() + stream.repair_pause_us;
+}
 
 // One run at a time, between checkpoints: those number runs too.
 Status Applier::begin_repair() {
@@ -233,16 +315,16 @@ Status Applier::begin_repair() {
                 forget_past_runs(*stream, first_bucket * dedup::bucket_width_ms(within_ms) - 1);
             obs::log(obs::Level::warning, "dedup_run_damaged",
                      {{"stream", def.name}, {"file", run->path()}, {"what", "it is rebuilt from the events"}});
-            RepairJob job{
-                options_.dir, stream->def,  options_.fingerprint_key, stream->read_bounds(), stream->journal->state(),
-                lost,         first_bucket, stream->next_run};
+            RepairJob job = repair_job(*stream, applied_);
+            job.lost = lost;
+            job.first_bucket = first_bucket;
             job.lacks_events = dedup::bucket_of(stream->cut_by_max_ms, within_ms) >= first_bucket;
-            stream->next_run += repair_numbers;
             repairing_ = true;
             next_repair_us_ = 0;
             outputs_.repair_run(std::move(job));
             return {};
         }
+        if (stream->id_change.is_pending() && TRY(advance_id_change(*stream))) return {};
     }
     repair_wanted_ = next_repair_us_ != INT64_MAX;
     if (!repair_wanted_) next_repair_us_ = 0;
@@ -288,18 +370,18 @@ void Applier::adopt_repaired() {
     if (!repaired_ || checkpoint_running_) return;
     RepairDone done = std::move(*repaired_);
     repaired_.reset();
-    repairing_ = false;
+    repairing_ = changing_ids_ = false;
     const auto it = streams_.find(done.stream);
     if (it == streams_.end()) return;  // dropped meanwhile; its folder goes as a whole
     Stream& stream = *it->second;
+    if (done.purpose != RepairPurpose::damage) return adopt_changed_ids(stream, std::move(done));
     const auto old =
         std::ranges::find_if(stream.runs, [&](const auto& run) { return run->state().number == done.lost.number; });
     if (old == stream.runs.end()) return unlink_later(done.runs);  // its bucket expired meanwhile
     if (!done.status) {
         const Error& error = done.status.error();
         if (error.code == Errc::corrupt) return give_up_run(stream, done.lost, error.detail);
-        stream.repair_pause_us = std::clamp(stream.repair_pause_us * 2, try_again_us, try_again_us_max);
-        stream.next_repair_us = clock_.monotonic_us() + stream.repair_pause_us;
+        postpone_repair(stream);
         obs::log(obs::Level::error, "dedup_run_not_mended",
                  {{"stream", stream.def->name},
                   {"file", (*old)->path()},

@@ -8,6 +8,8 @@
 //
 // Where MAX, a DELETE or compaction took events, their ids are only in runs. Then the neighbours stay, the intact pages
 // are kept, and the events fill the gaps between those. An id is lost only if both its page and its event are.
+//
+// The same thread does the jobs of SET DEDUP KEY and FORGET IDS (id_changes.cc).
 #pragma once
 
 #include "base/ids.h"
@@ -22,9 +24,25 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::apply {
+
+// Events of one partition. `to` is not among them.
+struct PlaceRange {
+    dedup::Place from, to;
+};
+// Sorts the ranges, and joins those that touch.
+void join_ranges(std::vector<PlaceRange>& ranges);
+// Whether such ranges have the place.
+bool has_place(const std::vector<PlaceRange>& ranges, dedup::Place place);
+
+enum class RepairPurpose : std::uint8_t {
+    damage,
+    new_key,  // reads the ids of all buckets from first_bucket to that of `lost`, which is no run
+    forget,   // writes `sources` again
+};
 
 struct RepairJob {
     std::string shard_dir;
@@ -37,6 +55,10 @@ struct RepairJob {
     std::uint64_t next_run = 1;     // numbers from here on are free
     std::size_t ids_at_once = 500'000;  // in memory
     bool lacks_events = false;          // whose ids it may hold
+    RepairPurpose purpose = RepairPurpose::damage;
+    LogIndex asked_at = {};                 // the entry that it works for, unless that is damage
+    std::vector<PlaceRange> left_out = {};  // deleted events, whose ids the new runs must not have
+    std::vector<dedup::RunPtr> sources = {};
 };
 // How many numbers a job may use.
 constexpr std::uint64_t repair_numbers = 1'000'000;
@@ -50,6 +72,10 @@ struct RepairDone {
     std::vector<dedup::RunPtr> runs;  // one a bucket; none where `status` is an error
     bool lacks_events = false;        // as in the job
     std::uint64_t unread_ids = 0;     // then: how many were in damaged pages
+    RepairPurpose purpose = RepairPurpose::damage;
+    LogIndex asked_at = {};
+    // Of `forget`: the number of each source that has changed, and what takes its place. Null: no id is left of it.
+    std::vector<std::pair<std::uint64_t, dedup::RunPtr>> rewritten = {};
 };
 
 // `may_go_on` is asked now and then. Errors: corrupt (the log), not_found (retention took a file meanwhile), disk_full,

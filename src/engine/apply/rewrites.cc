@@ -383,6 +383,9 @@ void Applier::Rewrites::begin_next() {
     std::optional<std::tuple<bool, bool, Place>> best;
     for (const auto& [place, due] : due_) {
         const std::vector<log::Removal>& waiting = find(place)->rewrites().waiting;
+        // A new DEDUP KEY must still find the events that were deleted after it, unless its job keeps failing.
+        const Stream& stream = *self_.streams_.at(place.first);
+        if (stream.id_change.key_index.value != 0 && stream.repair_pause_us == 0) continue;
         const bool has_its_room = due.room_wanted > 0 && free_bytes() >= free_bytes_min() + due.room_wanted;
         if ((now_us < due.from_us && !has_its_room) || waiting.back().index > self_.visible()) continue;
         const LogIndex last =

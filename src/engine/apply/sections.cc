@@ -133,6 +133,7 @@ class Applier::Sections {
     Status operator()(const log::Remove& remove) {
         Status removed = self_.rewrites_->remove(remove, append_ms_);
         if (removed) TRY(self_.flows_->forget_events(remove));
+        if (removed && remove.forgets_ids) self_.forget_ids(remove);
         return answer(std::move(removed));
     }
 

@@ -107,16 +107,7 @@ class AlterParser {
         if (cursor_.sees({"MAX"})) return max_size();
         if (cursor_.accept({"IDLE", "AFTER", "NEVER"})) return set(alter_.idle_after_ms, where, "IDLE AFTER", -1);
         if (cursor_.accept({"IDLE", "AFTER"})) return set_duration(alter_.idle_after_ms, where, "IDLE AFTER");
-        if (cursor_.accept({"DEDUP"})) {
-            if (cursor_.sees({"KEY"}))
-                return cursor_.unsupported(
-                    "DEDUP KEY cannot be changed, because stored events were deduplicated by the current key; create "
-                    "another stream and SWAP them. DEDUP WITHIN can be changed");
-            TRY(cursor_.expect({"WITHIN"}));
-            TRY(set_duration(alter_.dedup_within_ms, where, "DEDUP WITHIN"));
-            if (alter_.dedup_within_ms->value > 0) return {};
-            return cursor_.error(cursor_.previous(), "WITHIN 0 would remember nothing");
-        }
+        if (cursor_.accept({"DEDUP"})) return dedup(where);
         if (cursor_.sees_any({"EVENT", "ON", "KEY"}))
             return cursor_.unsupported(
                 upper_ascii(where.text) +
@@ -124,6 +115,21 @@ class AlterParser {
         if (where.is_word("ADD")) return cursor_.error(where, "write ADD COLUMN without SET");
         return cursor_.unexpected(
             {"ADD", "ALTER", "RENAME", "DROP", "RETAIN", "MAX", "DELAY", "MAX FUTURE", "IDLE AFTER", "DEDUP", "MASK"});
+    }
+
+    Status dedup(const Token& where) {
+        AlterStream::DedupKey key{{}, cursor_.position()};
+        if (cursor_.accept({"KEY"}))
+            for (NameAt& column : TRY(cursor_.names("DEDUP KEY", "a column in DEDUP KEY", "the columns of DEDUP KEY")))
+                key.columns.push_back(std::move(column.name));
+        TRY(cursor_.expect({"WITHIN"}));
+        TRY(set_duration(alter_.dedup_within_ms, where, "DEDUP WITHIN"));
+        if (alter_.dedup_within_ms->value == 0)
+            return cursor_.error(cursor_.previous(), "WITHIN 0 would remember nothing");
+        if (key.columns.empty()) return {};
+        key.from_now = cursor_.accept({"FROM", "NOW"});
+        alter_.dedup_key = std::move(key);
+        return {};
     }
 
     Status max_size() {
@@ -186,6 +192,53 @@ std::string keys_of(const record::Schema& schema) {
     for (const int key : schema.dedup_key)
         names += (names.empty() ? "" : ", ") + name_of(schema, key);
     return names.empty() ? "none" : names;
+}
+
+// Returns why the stream cannot get another DEDUP KEY. Empty: it can.
+std::string dedup_key_fault(const CreateStream& stream, const record::Schema& before) {
+    if (stream.is_table) return "is a table, whose rows have their PRIMARY KEY";
+    if (stream.query) return "is defined by a SELECT: set the key on the stream that it reads";
+    if (stream.schema.lenient)
+        return "was not declared, so it compares the bytes of events with the same id: create a stream with the key, "
+               "and SWAP the two";
+    if (stream.schema.needs_keys() || before.needs_keys())
+        return "is compacted, so the ids of earlier events cannot be read, and the keys of its records must keep their "
+               "meaning: create another stream";
+    return {};
+}
+
+// `before`: the definition that the statement began with.
+Status set_dedup_key(CreateStream& stream, const record::Schema& before, const AlterStream::DedupKey& key) {
+    record::Schema& schema = stream.schema;
+    const std::vector<int> old_key = std::exchange(schema.dedup_key, {});
+    for (const std::string& name : key.columns) {
+        const int index = schema.column(name);
+        if (index < 0) return error_at(key.position, stream.name + " has no column " + name);
+        if (std::ranges::count(schema.dedup_key, index) > 0)
+            return error_at(key.position, "DEDUP KEY names " + name + " twice");
+        schema.dedup_key.push_back(index);
+    }
+    if (schema.dedup_key == old_key) return {};
+    if (const std::string why = dedup_key_fault(stream, before); !why.empty())
+        return error_at(key.position, concat("the DEDUP KEY cannot be changed: ", stream.name, " ", why),
+                        Errc::conflict);
+    bool changes_values = false;
+    for (int index = 0; index < std::ssize(schema.columns); ++index) {
+        record::Column& column = schema.columns[static_cast<std::size_t>(index)];
+        const bool is_key = std::ranges::count(schema.dedup_key, index) > 0;
+        if (is_key == (std::ranges::count(old_key, index) > 0)) continue;
+        if (is_key && (is_masked(before.masks, column) || is_masked(schema.masks, column)))
+            return error_at(key.position,
+                            concat("column ", column.name,
+                                   " has a MASK, so its stored values may not be those that were sent, and it cannot "
+                                   "become a key: choose other columns, or create another stream"),
+                            Errc::conflict);
+        const bool has_rounded = column.rounds();
+        column.keeps_places = is_key || index == schema.partition_by;
+        changes_values = changes_values || column.rounds() != has_rounded;
+    }
+    if (changes_values) schema.revision = before.revision + 1;
+    return {};
 }
 
 // Why a stream cannot have this many partitions from now on; empty: it can.
@@ -327,6 +380,7 @@ Status settle_stream(AlterStream& statement, Format in_force) {
     if (statement.is_table) TRY(require_format(in_force, Format::v5, "ALTER TABLE"));
     if (statement.compacts) TRY(require_format(in_force, Format::v4, "COMPACT"));
     if (statement.masks) TRY(require_format(in_force, Format::v4, "MASK"));
+    if (statement.dedup_key) TRY(require_format(in_force, Format::v5, "SET DEDUP KEY"));
     if (!statement.new_name.empty()) TRY(require_format(in_force, Format::v4, "renaming a stream"));
     for (AlterStream::ColumnChange& change : statement.changes) {
         TRY(require_format(in_force, Format::v4, "changing a column"));
@@ -377,7 +431,7 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& as_written)
     stream.check_places.assign(columns_before, {});
     stream.written_check_places.clear();
     stream.default_places.assign(columns_before, {});
-    const record::Schema before = changes_columns ? schema : record::Schema();
+    const record::Schema before = changes_columns || statement.dedup_key ? schema : record::Schema();
     for (const auto& change : statement.changes)
         TRY(change_column(stream, change));
     for (const auto& added : statement.columns)
@@ -418,12 +472,12 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& as_written)
     if (statement.delay_ms) schema.delay_ms = statement.delay_ms->value;
     if (statement.max_future_ms) schema.max_future_ms = statement.max_future_ms->value;
     if (statement.idle_after_ms) schema.idle_after_ms = statement.idle_after_ms->value;
+    if (statement.dedup_key) TRY(set_dedup_key(stream, before, *statement.dedup_key));
     if (const auto& within = statement.dedup_within_ms) {
         if (schema.dedup_key.empty())
-            return error_at(within->position, stream.name +
-                                                  " has no DEDUP KEY, and one cannot be added to an existing "
-                                                  "stream; create another stream");
-        if (within->value < schema.dedup_within_ms)
+            return error_at(within->position,
+                            stream.name + " has no DEDUP KEY: to add one, use SET DEDUP KEY (column) WITHIN ...");
+        if (within->value < schema.dedup_within_ms && !(statement.dedup_key && has_new_dedup_key(before, schema)))
             return error_at(
                 within->position,
                 concat("DEDUP WITHIN can only be increased: it is ", record::format_duration(schema.dedup_within_ms),
@@ -442,7 +496,7 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& as_written)
         return make_error(Errc::too_large, "the stream's statement would have more than ", limits::sql_bytes_max,
                           " bytes");
     // The parser has the rules of how a column's parts go together.
-    if (const auto again = changes_columns ? parse(canonical(stream)) : Statement(); !again)
+    if (const auto again = changes_columns || statement.dedup_key ? parse(canonical(stream)) : Statement(); !again)
         return Error{again.error().code, again.error().detail};
     return stream;
 }
@@ -493,9 +547,12 @@ Status check_change(const CreateStream& from, const CreateStream& to, bool chang
     if (!std::ranges::equal(from.primary_key, to.primary_key, is_same)) return refuse("a table keeps its key");
     if (!is_same(old.event_time, now.event_time))
         return refuse("EVENT TIME must remain " + name_of(old, old.event_time) + ", because windows depend on it");
-    if (!std::ranges::equal(old.dedup_key, now.dedup_key, is_same))
-        return refuse("DEDUP KEY must remain " + keys_of(old) + ", because stored events were deduplicated by it");
-    if (!old.dedup_key.empty() && now.dedup_within_ms < old.dedup_within_ms)
+    const bool has_new_key = !std::ranges::equal(old.dedup_key, now.dedup_key, is_same);
+    if (has_new_key && now.dedup_key.empty())
+        return refuse("DEDUP KEY must remain " + keys_of(old) + ", because clients that resend events rely on it");
+    if (has_new_key && !changes_columns)
+        return needs_alter("its DEDUP KEY would change, which is " + keys_of(old), " SET DEDUP KEY");
+    if (!has_new_key && !old.dedup_key.empty() && now.dedup_within_ms < old.dedup_within_ms)
         return refuse("DEDUP WITHIN must be at least " + record::format_duration(old.dedup_within_ms) +
                       ", because clients that resend events rely on it");
     if (const std::string why = partitions_fault(old, now.partitions); !why.empty()) return refuse(why);

@@ -91,19 +91,17 @@ Result<ChangeKind> parse_change_kind(Cursor& cursor) {
 }
 
 // Whether every value of a table's column fits the other type.
-bool is_wider(const record::Column& from, const record::Column& to) {
+bool holds_all_values(const record::Column& from, const record::Column& to) {
     using record::ColumnType;
     if (from.stored_type() == to.stored_type()) return true;
     if (to.declared_type() == "TEXT") return from.type != ColumnType::json && from.type != ColumnType::blob;
-    if (from.is_exact() && to.is_exact())
-        return from.precision != 0 && from.scale == to.scale && to.precision > from.precision;
-    return from.declared_type() == "INTEGER" && to.declared_type() == "REAL";
+    return is_wider(from, to);
 }
 
 // Returns why a table cannot have the change. Empty: it can.
 std::string table_change_fault(const record::Column& column, const AlterStream::ColumnChange& change) {
     if (column.name == deleted_column) return "_deleted marks a row's deletion, and cannot be changed";
-    if (change.kind == ChangeKind::type && !is_wider(column, change.to.column))
+    if (change.kind == ChangeKind::type && !holds_all_values(column, change.to.column))
         return concat("column ", column.name, " is ", column.declared_type(),
                       ", and a table's column can only become TEXT, REAL for INTEGER, or a DECIMAL with more digits "
                       "and the same scale. For another type, add a column and send the rows again");
@@ -122,7 +120,7 @@ bool reads_stored_alike(const record::Column& a, record::Column b) {
         b.default_sql = b.earlier_defaults.back().sql;
         b.earlier_defaults = a.earlier_defaults;
     }
-    return reads_alike(a, b);
+    return reads_alike(a, b) && a.rounds() == b.rounds();
 }
 
 // Whether the text has a star, NATURAL, or a word that is spelled like the column.
@@ -141,6 +139,18 @@ bool mentions(std::string_view text, std::string_view column) {
 }
 
 }  // namespace
+
+bool is_wider(const record::Column& from, const record::Column& to) {
+    if (from.is_exact() && to.is_exact())
+        return from.precision != 0 && from.scale == to.scale && to.precision > from.precision;
+    return from.declared_type() == "INTEGER" && to.declared_type() == "REAL";
+}
+
+bool has_new_dedup_key(const record::Schema& from, const record::Schema& to) {
+    return !std::ranges::equal(from.dedup_key, to.dedup_key, [&](int a, int b) {
+        return reads_alike(from.columns[static_cast<std::size_t>(a)], to.columns[static_cast<std::size_t>(b)]);
+    });
+}
 
 Status parse_column_history(Cursor& cursor, record::Column& column) {
     if (cursor.next().is_word("NUMBER")) {
@@ -259,13 +269,15 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
             break;
     }
     const std::string role = role_of(stream, index);
-    if (!role.empty() && (change.kind == ChangeKind::drop || !reads_alike(before, column)))
-        return error_at(change.to.position,
-                        concat("column ", before.name, " is ", role,
-                               stream.is_table ? ", so it can only be renamed. To change it, create another table"
-                                               : ", which decides how events are stored. To change it, create a second "
-                                                 "stream, SWAP the two, and INSERT the old events"),
-                        Errc::conflict);
+    if (!role.empty() && (change.kind == ChangeKind::drop || !reads_alike(before, column))) {
+        const char* const advice =
+            stream.is_table ? ", so it can only be renamed. To change it, create another table"
+            : index == schema.event_time || index == schema.partition_by
+                ? ", which decides how events are stored. To change it, create a second stream, INSERT the old events, "
+                  "and SWAP the two"
+                : ". To change it, first use SET DEDUP KEY with other columns, such as a new one with the same FROM";
+        return error_at(change.to.position, concat("column ", before.name, " is ", role, advice), Errc::conflict);
+    }
     return change.kind == ChangeKind::drop ? drop_column(stream, index, change.to.position) : Status();
 }
 

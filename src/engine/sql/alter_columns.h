@@ -18,6 +18,11 @@ namespace weir::sql {
 
 constexpr std::size_t earlier_defaults_max = 16;  // of one column
 
+// Whether the other type is REAL for INTEGER, or an exact DECIMAL with more digits and the same scale.
+bool is_wider(const record::Column& from, const record::Column& to);
+// Whether events have other ids under the other definition.
+bool has_new_dedup_key(const record::Schema& from, const record::Schema& to);
+
 // What has become of one column.
 struct ColumnFate {
     int index = -1;           // in the new definition; -1: it was dropped

@@ -18,6 +18,8 @@ struct Printed {
     std::string written;
     std::string type;  // as in a TableShape
     std::string sql;   // for SQLite
+    // The columns that were INTEGER where it was planned. A definition does not store them.
+    std::vector<std::string> integers = {};
 };
 
 constexpr std::size_t joins_max = 8;

@@ -104,6 +104,10 @@ Status check_masks(const CreateStream& stream) {
     return {};
 }
 
+bool is_masked(const std::vector<Mask>& masks, const record::Column& column) {
+    return std::ranges::any_of(masks, [&column](const Mask& mask) { return overlaps(mask, column); });
+}
+
 Status set_masks(CreateStream& stream, std::vector<Mask> masks) {
     for (std::size_t c = 0; c < stream.schema.columns.size(); ++c) {
         const record::Column& column = stream.schema.columns[c];

@@ -202,7 +202,12 @@ Result<Statement> parse_delete(Cursor& cursor) {
     const auto is_end = [](const Token& token) { return token.kind == TokenKind::end || token.is(";"); };
     const Token& first = cursor.peek();
     int depth = 0;
-    for (; !is_end(cursor.peek()) && !(cursor.sees({"CASCADE"}) && is_end(cursor.peek(1))); cursor.next()) {
+    const auto ends_condition = [&] {
+        std::size_t ahead = cursor.sees({"CASCADE"}) ? 1 : 0;
+        if (cursor.peek(ahead).is_word("FORGET") && cursor.peek(ahead + 1).is_word("IDS")) ahead += 2;
+        return is_end(cursor.peek(ahead));
+    };
+    for (; !ends_condition(); cursor.next()) {
         depth += cursor.peek().is("(") ? 1 : cursor.peek().is(")") ? -1 : 0;
         if (depth < 0) return cursor.error("')' without '('");
     }
@@ -211,6 +216,7 @@ Result<Statement> parse_delete(Cursor& cursor) {
     deletion.condition = cursor.written_since(first);
     deletion.condition_position = static_cast<std::int64_t>(first.position);
     deletion.cascade = cursor.accept({"CASCADE"});
+    deletion.forgets_ids = cursor.accept({"FORGET", "IDS"});
     return Statement(std::move(deletion));
 }
 

@@ -227,6 +227,12 @@ struct AlterStream {
     bool compacts = false;       // COMPACT, which stands alone too
     bool is_table = false;       // ALTER TABLE
     bool keeps_numbers = false;  // of columns. settle_stream() sets it if the format in force stores them
+    struct DedupKey {            // its WITHIN is dedup_within_ms
+        std::vector<std::string> columns;
+        std::int64_t position = -1;
+        bool from_now = false;  // the ids of stored events are not read
+    };
+    std::optional<DedupKey> dedup_key = {};
 };
 
 struct Insert {
@@ -248,6 +254,7 @@ struct DeleteRows {
     std::int64_t condition_position = 0;  // in the statement that was parsed
     bool cascade = false;
     bool is_explained = false;  // EXPLAIN DELETE only counts
+    bool forgets_ids = false;   // FORGET IDS: the events can be sent again
 };
 
 // CREATE, DROP, PAUSE or RESUME of a sink or a source; ALTER, to verify it or for a sink's dead letters.
@@ -347,8 +354,9 @@ Result<CreateView> stored_view(std::string_view text);
 // default_places are of the ALTER's text. Errors: invalid_argument with position, too_large.
 Result<CreateStream> altered(CreateStream present, const AlterStream& statement);
 
-// Whether a stream of the one definition may have the other from an entry on. Its identity (keys, event time) stays.
-// Without `changes_columns`, so do its columns and its MASK. Errors: conflict, says which part may not change and why.
+// Whether a stream of the one definition may have the other from an entry on. Its PRIMARY KEY, BY and EVENT TIME stay.
+// Without `changes_columns`, so do its columns, its MASK and its DEDUP KEY. Errors: conflict, says which part may not
+// change and why.
 Status check_change(const CreateStream& from, const CreateStream& to, bool changes_columns = false);
 // Why the other definition would lose events that the one keeps (a shorter RETAIN, a lower MAX); empty: it does not.
 std::string loss_text(const CreateStream& from, const CreateStream& to);

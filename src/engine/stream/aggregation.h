@@ -70,6 +70,7 @@ struct AggregateTerm {
     double quantile = 0;        // of approx_quantile and the percentiles, from 0 to 1
     bool is_exact = false;      // a sum of DECIMALs
     bool takes_latest = false;  // of the rows with the same y; otherwise the earliest
+    bool takes_reals = false;   // the type of `input` is REAL
 };
 
 // A row's texts share this, for whoever reads the row gets it whole (store/reader.cc has a MiB more). A key stands in

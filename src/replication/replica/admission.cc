@@ -164,37 +164,47 @@ void Admission::define(StreamAdmission&& admission) {
     state->oldest_append_ms = admission.oldest_append_ms;
     state->oldest_bucket = admission.oldest_bucket;
     state->bytes = admission.bytes;
-    if (!schema.dedup_key.empty()) {
-        if (!admission.runs.empty()) next_share_us_ = 0;
-        state->index = std::make_unique<dedup::Index>(schema.dedup_within_ms);
-        state->index->adopt(std::move(admission.runs), LogIndex(0));
-        // Which entries brought them is not known any more; the index tells buckets apart by entries. There were at
-        // least as many as there are buckets.
-        const std::size_t sealed = admission.sealed_count;
-        CHECK(admission.recent_index.value >= admission.recent.size() - sealed &&
-              admission.sealed_index.value >= sealed);
-        std::uint64_t entry_index = admission.sealed_index.value - sealed;
-        for (std::size_t i = 0; i < admission.recent.size(); i++) {
-            const dedup::NewIds& ids = admission.recent[i];
-            if (i == sealed) entry_index = admission.recent_index.value - (admission.recent.size() - sealed);
-            state->index->begin_bucket(ids.bucket, LogIndex(++entry_index));
-            for (const auto& entry : ids.entries) {
-                dedup::Index::Found found;
-                // A replayed id is there once: the log holds each id once within its window.
-                (void)state->index->insert_if_new(entry.id, entry.place, LogIndex(entry_index), found);
-            }
-        }
-    }
+    take_ids(*state, admission);
     if (admission.stored_event) {
         state->former_ids = std::make_unique<FormerIds>(options_.fingerprint_key, std::move(admission.stored_event));
     }
     streams_[admission.stream->id] = std::move(state);
 }
 
+// None of the stream's events is in flight, so these are all of its ids.
+void Admission::take_ids(StreamState& state, StreamAdmission& admission) {
+    const record::Schema& schema = admission.stream->schema;
+    state.key_version = admission.key_version;
+    state.awaits_ids = admission.awaits_ids;
+    state.index.reset();
+    if (schema.dedup_key.empty() || state.awaits_ids) return;
+    if (!admission.runs.empty()) next_share_us_ = 0;
+    state.index = std::make_unique<dedup::Index>(schema.dedup_within_ms);
+    state.index->adopt(std::move(admission.runs), LogIndex(0));
+    // Which entries brought them is not known any more; the index tells buckets apart by entries. There were at
+    // least as many as there are buckets.
+    const std::size_t sealed = admission.sealed_count;
+    CHECK(admission.recent_index.value >= admission.recent.size() - sealed && admission.sealed_index.value >= sealed);
+    std::uint64_t entry_index = admission.sealed_index.value - sealed;
+    for (std::size_t i = 0; i < admission.recent.size(); i++) {
+        const dedup::NewIds& ids = admission.recent[i];
+        if (i == sealed) entry_index = admission.recent_index.value - (admission.recent.size() - sealed);
+        state.index->begin_bucket(ids.bucket, LogIndex(++entry_index));
+        for (const auto& entry : ids.entries) {
+            dedup::Index::Found found;
+            // A replayed id is there once: the log holds each id once within its window.
+            (void)state.index->insert_if_new(entry.id, entry.place, LogIndex(entry_index), found);
+        }
+    }
+}
+
 void Admission::alter(StreamState& state, StreamAdmission&& altered) {
     const std::int64_t from_ms = state.stream->schema.dedup_within_ms;
     const std::int64_t to_ms = altered.stream->schema.dedup_within_ms;
-    if (state.index && from_ms != to_ms) state.index->change_within(from_ms, to_ms);
+    if (state.awaits_ids || altered.awaits_ids)
+        take_ids(state, altered);
+    else if (state.index && from_ms != to_ms)
+        state.index->change_within(from_ms, to_ms);
     state.stream = std::move(altered.stream);
     state.partitions.resize(static_cast<std::size_t>(state.stream->schema.partitions));
     state.bucket_begun = LogIndex(0);
@@ -211,7 +221,11 @@ void Admission::on_message(AdmissionMessage&& any) {
     struct Visitor {
         Admission& self;
         void operator()(IngestRequest&& m) const { self.requests_.push_back(std::move(m)); }
-        void operator()(message::Control&& m) const { self.controls_.push_back(std::move(m)); }
+        void operator()(message::Control&& m) const {
+            // Apply would take the events of the same entry after it.
+            m.alone = m.alone || log::ids_changed_by(m.section).has_value();
+            self.controls_.push_back(std::move(m));
+        }
         void operator()(message::Leading&& m) const {
             self.leading_ = true;
             self.next_index_ = self.first_index_ = m.next_index;
@@ -245,6 +259,7 @@ void Admission::on_message(AdmissionMessage&& any) {
         }
         void operator()(message::CommittedUpTo&& m) const { self.committed_ = std::max(self.committed_, m.index); }
         void operator()(message::AppliedUpTo&& m) const {
+            self.applied_ = std::max(self.applied_, m.index);
             self.unapplied_.reach(m.index);
             self.unwritten_.reach(m.index);
             self.next_disk_look_us_ = 0;
@@ -298,6 +313,15 @@ Error Admission::without_ids(StreamState& state, const Error& why, bool was_begu
     if (was_begun) return {Errc::timed_out, what + "part of the request may be stored: send it again"};
     return {Errc::recovering, what + "nothing was stored: send it again. If this continues, the server's log " +
                                   "(dedup_run_lost) says why"};
+}
+
+Status Admission::check_ids_are_current(const StreamState& state, const IngestRequest& request) const {
+    if (state.awaits_ids || applied_ < state.ids_changed_at)
+        return make_error(Errc::recovering, "the ids of stream ", state.stream->name,
+                          " are being rewritten after SET DEDUP KEY or FORGET IDS; nothing was stored: send it again");
+    if (request.stream->version >= state.key_version) return {};
+    return make_error(Errc::recovering, "the DEDUP KEY of ", state.stream->name,
+                      " has just changed; nothing was stored: send it again");
 }
 
 std::int64_t Admission::step() {
@@ -412,6 +436,8 @@ void Admission::add_control(message::Control&& control) {
         pending_->add_section(control.section.substr(0, mark_bytes));
         control.section.erase(0, mark_bytes);
     }
+    if (const std::optional<ObjectId> stream = log::ids_changed_by(control.section))
+        if (StreamState* const state = find(*stream)) state->ids_changed_at = next_index_;
     if (const auto step = log::staging_step_in(control.section)) (void)staging_.take(*step);  // apply gives the answer
     pending_->add_section(std::move(control.section));
     pending_->followed.controls.push_back(std::move(control.applied));
@@ -447,7 +473,7 @@ Status Admission::check_streams(const IngestRequest& request) {
             return make_error(Errc::not_found, "stream ", one.stream->name, " was dropped; nothing was stored");
         if (state->stream->is_derived)  // apply gives its offsets
             return Error{Errc::conflict, "events cannot be sent to a derived stream"};
-        return {};
+        return check_ids_are_current(*state, one);
     };
     if (request.source)
         for (const IngestRequest& other : request.source->others)

@@ -74,6 +74,8 @@ struct StreamAdmission {
     std::int64_t oldest_bucket = INT64_MAX;     // oldest dedup bucket with a run
     std::int64_t bytes = 0;                     // of its segments
     StoredEvent stored_event = {};              // set where some of its ids may be former ones
+    std::uint32_t key_version = 0;              // of the first definition that had its DEDUP KEY
+    bool awaits_ids = false;                    // apply is still changing them, so no event can be judged
 };
 
 namespace message {
@@ -103,7 +105,8 @@ struct Recovered {   // apply: everything before this leadership is applied
 struct StreamDefined {
     StreamAdmission stream;
 };
-struct StreamAltered {  // the same stream by another definition; offsets and ids are admission's own
+// The same stream by another definition. Its offsets are admission's own, and so are its ids unless they were awaited.
+struct StreamAltered {
     StreamAdmission stream;
 };
 struct StreamDropped {
@@ -282,7 +285,9 @@ class Admission {
     void share_dedup_memory();
     void note_dedup_memory_needed(std::size_t wanted_bytes);
     StreamState* find(ObjectId id);
+    Status check_ids_are_current(const StreamState& state, const IngestRequest& request) const;
     void define(StreamAdmission&& admission);
+    void take_ids(StreamState& state, StreamAdmission& admission);
     void alter(StreamState& state, StreamAdmission&& altered);
 
     AdmissionOptions options_;
@@ -305,7 +310,7 @@ class Admission {
     std::uint64_t leadership_id_ = 0;
     LogIndex next_index_;   // of the pending entry
     LogIndex first_index_;  // of this leadership
-    LogIndex committed_;
+    LogIndex committed_, applied_;
     Backlog unapplied_;     // bytes that this node has not applied
     Backlog unfollowed_;    // bytes that no other voter has applied
     Backlog unsealed_ids_;  // dedup ids that no run holds yet

@@ -67,6 +67,9 @@ void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
             apply.removed_records);
     gauge("weir_rewrites_waiting", "Deletions and compactions of partitions that this node still has to carry out.",
           apply.rewrites_waiting);
+    gauge("weir_dedup_changes_waiting",
+          "Streams whose ids this node still has to rewrite, after SET DEDUP KEY or FORGET IDS.",
+          apply.id_changes_waiting);
     counter("weir_checkpoints_total", "Checkpoints completed.", apply.checkpoints);
     counter("weir_log_syncs_total", "Syncs of event files between checkpoints, because too many files were open.",
             apply.log_syncs);

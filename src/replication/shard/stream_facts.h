@@ -20,7 +20,9 @@ inline replica::StreamAdmission admission_of(apply::StreamFacts&& facts) {
             .oldest_append_ms = facts.oldest_append_ms,
             .oldest_bucket = facts.oldest_bucket,
             .bytes = facts.bytes,
-            .stored_event = std::move(facts.stored_event)};
+            .stored_event = std::move(facts.stored_event),
+            .key_version = facts.key_version,
+            .awaits_ids = facts.awaits_ids};
 }
 
 }  // namespace weir::shard

@@ -14,6 +14,7 @@
 #include "record/exact_number.h"
 #include "record/json.h"
 #include "record/subtypes.h"
+#include "sql/alter_columns.h"
 #include "sql/row_plan.h"
 #include "sql/settle_stream.h"
 #include "sql/tokens.h"
@@ -354,8 +355,11 @@ void LocalCatalog::release_dropped(const CatalogSnapshot& before) {
 
 bool LocalCatalog::propose(const log::Section& section, std::function<void(LogIndex, Status)> applied,
                            const std::string& mark) {
-    const bool gives_id = std::holds_alternative<log::CatalogPut>(section);
-    return shard_->propose({mark + log::encode_section(section), std::move(applied), gives_id});
+    const auto* define = std::get_if<log::DefineStream>(&section);
+    // Flows may be opened again for a wider type, and their state is whole only between entries.
+    const bool is_alone =
+        std::holds_alternative<log::CatalogPut>(section) || (define != nullptr && !define->readers.empty());
+    return shard_->propose({mark + log::encode_section(section), std::move(applied), is_alone});
 }
 
 void LocalCatalog::propose_step(const log::Section& section, const Promise& promise, ObjectId id, const Next& next,
@@ -529,7 +533,8 @@ Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
 }
 
 // The stream by another definition. Errors: conflict, also where another statement changed it first; invalid_argument.
-Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::CreateStream next, const sql::Sent& sent) {
+Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::CreateStream next, const sql::Sent& sent,
+                                       bool ids_from_now) {
     // Without such a column SQLite reads these as something else, and so do the views and CHECKs that are there.
     constexpr std::array<std::string_view, 5> known = {"true", "false", "rowid", "oid", "_rowid_"};
     for (const record::Column& column : next.schema.columns) {
@@ -541,9 +546,11 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
                               "meaning: choose another name and add FROM '$.",
                               name, "'");
     }
+    const bool has_new_key = sql::has_new_dedup_key(stream.schema, next.schema);
     const std::string statement = sql::definition(std::move(next));
     if (definition_of(stream.statement) == statement) return Changed{false, stream.id, shard_->visible()};
     log::DefineStream define{stream.id, stream.version + 1, stream.name, statement, author_of(sent, statement)};
+    if (has_new_key) define.key = ids_from_now ? log::DefineStream::Key::from_now : log::DefineStream::Key::changed;
     if (const auto present = snapshot(); present->format >= Format::v5) {
         record::Stream later = stream;
         later.statement = statement;
@@ -617,7 +624,7 @@ Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
     unrevised.schema.revision = stream->schema.revision;
     if (sql::definition(std::move(unrevised)) == definition_of(stream->statement))
         return Changed{false, stream->id, shard_->visible()};
-    return redefine(*stream, std::move(next), as_written.sent);
+    return redefine(*stream, std::move(next), as_written.sent, as_written.dedup_key && as_written.dedup_key->from_now);
 }
 
 Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {

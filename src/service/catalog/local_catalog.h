@@ -62,7 +62,8 @@ class LocalCatalog final : public Catalog {
     Result<Changed> change(const log::Section& section, ObjectId id = {}, const Next& next = {},
                            const std::string& mark = {});
     Result<Changed> replace(const record::Stream& stream, const sql::CreateStream& statement);
-    Result<Changed> redefine(const record::Stream& stream, sql::CreateStream next, const sql::Sent& sent);
+    Result<Changed> redefine(const record::Stream& stream, sql::CreateStream next, const sql::Sent& sent,
+                             bool ids_from_now = false);
     Result<Changed> rename(const record::Stream& stream, const sql::AlterStream& statement);
     Result<Changed> create_object(log::CatalogPut put, ObjectId stream, const sql::Sent& sent);
     Status wait_settled(std::string_view name) const;

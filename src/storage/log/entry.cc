@@ -20,6 +20,8 @@ constexpr std::size_t batch_head_bytes = 8 + 4 + 4 + 4 + 4 + 8 + 8 + 8;
 constexpr std::uint8_t batch_type = 1, staging_step_type = 64, mark_type = 72;
 // Other forms of ObjectPut and ObjectDrop.
 constexpr std::uint8_t save_query_type = 13, drop_query_type = 14, claimed_object_put_type = 20;
+// The forms of DefineStream and Remove that change dedup ids. Each body begins with its stream.
+constexpr std::uint8_t new_key_type = 35, new_key_from_now_type = 36, forgetting_remove_type = 68;
 
 struct SectionType {
     std::uint8_t number;
@@ -78,6 +80,10 @@ std::uint8_t type_of(const Section& section) {
     if (put != nullptr && put->claim_epoch != 0) return claimed_object_put_type;
     if (put != nullptr && fits_format2(*put)) return save_query_type;
     if (drop != nullptr && drop->kind == saved_query_kind_name) return drop_query_type;
+    if (const auto* define = std::get_if<DefineStream>(&section); define && define->key != DefineStream::Key::same)
+        return define->key == DefineStream::Key::changed ? new_key_type : new_key_from_now_type;
+    if (const auto* remove = std::get_if<Remove>(&section); remove && remove->forgets_ids)
+        return forgetting_remove_type;
     return std::ranges::find_if(section_types, [&](const SectionType& type) { return type.is_of(section); })->number;
 }
 
@@ -86,6 +92,12 @@ Result<Section> blank_section(std::uint8_t type) {
     if (type == claimed_object_put_type) return Section(ObjectPut());
     if (type == save_query_type) return Section(ObjectPut{saved_query_kind_name, "", {"", ""}});
     if (type == drop_query_type) return Section(ObjectDrop{saved_query_kind_name, ""});
+    if (type == forgetting_remove_type) return Section(Remove{{}, 0, {}, true});
+    if (type == new_key_type || type == new_key_from_now_type) {
+        DefineStream define;
+        define.key = type == new_key_type ? DefineStream::Key::changed : DefineStream::Key::from_now;
+        return Section(std::move(define));
+    }
     const auto* known = std::ranges::find(section_types, type, &SectionType::number);
     if (known != section_types.end()) return known->make();
     return make_error(Errc::corrupt, "an entry has a section of unknown type ", type,
@@ -350,6 +362,14 @@ std::optional<StagingStep> staging_step_in(std::string_view section) {
     if (section.size() < section_head_bytes || section[0] != staging_step_type) return std::nullopt;
     Result<StagingStep> step = StagingStep::decode(section.substr(section_head_bytes));
     return step ? std::optional(std::move(step).value()) : std::nullopt;
+}
+
+std::optional<ObjectId> ids_changed_by(std::string_view section) {
+    section.remove_prefix(leading_mark_bytes(section));
+    if (section.size() < section_head_bytes + sizeof(le64)) return std::nullopt;
+    const auto type = static_cast<std::uint8_t>(section[0]);
+    if (type != new_key_type && type != new_key_from_now_type && type != forgetting_remove_type) return std::nullopt;
+    return ObjectId::from_packed(WireReader(section.substr(section_head_bytes)).u64());
 }
 
 std::size_t leading_mark_bytes(std::string_view sections) {

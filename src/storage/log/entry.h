@@ -12,6 +12,7 @@
 //                  | claim epoch u64 (none where it is 0)
 //   catalog drop:  id u64
 //   define stream: id u64 | version u32 | name | statement | author
+//                  one with a new DEDUP KEY has a type of its own, and another with FROM NOW
 //   rename stream: id u64 | version u32 | name | swapped with u64 | claim epoch u64 | author
 //   define view:   id u64 | stream u64 | name | statement | author
 //   drop stream: id u64 | with its views: u8 1      drop view: id u64 | author
@@ -33,6 +34,7 @@
 //   new producer:  nothing; the entry's index becomes its id (log/producers.h)
 //   trim:          stream u64 | partition i32 | offset i64     the partition begins there from now on
 //   remove:        stream u64 | partition i32 | count u32 | {from i64 | to i64}...     see log/rewrite.h
+//                  with FORGET IDS it has a type of its own
 //   compact:       stream u64 | partition i32 | {from i64 | to i64 | bytes u64}...
 //   erase:         flow u64 | step u8 | {hi u64 | lo u64}...
 //   group generation, group epoch, group commit, group drop: see log/groups.h
@@ -125,6 +127,8 @@ struct DefineStream {
     std::string statement;
     Author author = {};
     std::vector<Restated> readers = {};  // needs format 5
+    // A new DEDUP KEY needs format 5, and is alone in its entry. `from_now`: the ids of stored events are not read.
+    enum class Key : std::uint8_t { same, changed, from_now } key = Key::same;
 };
 // Needs format 4.
 struct RenameStream {
@@ -223,6 +227,7 @@ struct Remove {
     ObjectId stream;
     PartitionNo partition = 0;
     std::vector<OffsetRange> offsets;  // ascending, and apart
+    bool forgets_ids = false;          // then it needs format 5, and is alone in its entry
 };
 constexpr std::size_t removed_ranges_max = 32'768;  // of one section
 // Of the records that are old enough at the entry's append time, only the last of each key stays. Format 4.
@@ -305,6 +310,9 @@ Result<Entry> decode_entry(const EntryBuffer& buffer);
 
 // What encode_section() has made, if it is a step.
 std::optional<StagingStep> staging_step_in(std::string_view section);
+
+// Returns the stream whose dedup ids an encoded section changes, if there is one. A Mark may stand in front of it.
+std::optional<ObjectId> ids_changed_by(std::string_view section);
 
 // A control section can be proposed with an encoded Mark in front, so that both get into one entry. This returns the
 // size of that mark, or 0 if there is none.

@@ -87,7 +87,7 @@ TEST_CASE("ALTER STREAM refuses what would change the events that are there, and
     refuses_change("SET DEDUP WITHIN 30m", "30m", "DEDUP WITHIN can only be increased: it is 1h");
     refuses_change("SET DEDUP WITHIN 8d", "8d", "may not exceed RETAIN 7d: also set RETAIN");
     refuses_change("SET RETAIN 30m", "30m", "DEDUP WITHIN 1h may not exceed RETAIN 30m: RETAIN must be at least");
-    refuses_change("SET DEDUP KEY (n) WITHIN 1h", "KEY", "deduplicated by the current key");
+    refuses_change("SET DEDUP KEY (none) WITHIN 1h", "KEY", "has no column none");
     refuses_change("SET DEDUP WITHIN 1h", "1h", "has no DEDUP KEY", "CREATE STREAM s (id TEXT)");
     refuses_change("SET DELAY 1h", "1h", "belong to EVENT TIME", "CREATE STREAM s (id TEXT)");
     refuses_change("SET PARTITIONS 5", "5", "create another stream");
@@ -193,7 +193,7 @@ TEST_CASE("one definition may follow another where the events read alike, their 
     says("CREATE STREAM s (id TEXT, n REAL CHECK (n >= 0), ts TIMESTAMP" + rest, "column n must keep");
     says(columns + ", x TEXT NOT NULL" + rest, "NOT NULL without a DEFAULT");
     says(columns + ", DEDUP KEY (id) WITHIN 1h) PARTITIONS 2 BY id", "EVENT TIME must remain ts");
-    says(columns + ", EVENT TIME ts, DEDUP KEY (n) WITHIN 1h) PARTITIONS 2 BY id", "DEDUP KEY must remain id");
+    says(columns + ", EVENT TIME ts, DEDUP KEY (n) WITHIN 1h) PARTITIONS 2 BY id", "s SET DEDUP KEY");
     says(columns + ", EVENT TIME ts, DEDUP KEY (id) WITHIN 1m) PARTITIONS 2 BY id", "must be at least 1h");
     says(columns + ", EVENT TIME ts, DEDUP KEY (id) WITHIN 1h) PARTITIONS 3 BY id",
          "PARTITIONS 2 BY id cannot be changed");

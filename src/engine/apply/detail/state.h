@@ -46,7 +46,8 @@ struct Applier::Stream : StreamProgress {
     std::set<std::uint64_t> unmendable;                    // damaged runs whose ids are nowhere else (repair.h)
     std::int64_t next_repair_us = 0, repair_pause_us = 0;  // after a try that failed
     bool had_runs = false;                                 // a folder for them, at the start
-    std::int64_t checkpoint_within_ms = 0;  // WITHIN, by which the runs of the checkpoint under way are bucketed
+    std::int64_t checkpoint_within_ms = 0;     // WITHIN, by which the runs of the checkpoint under way are bucketed
+    std::uint32_t checkpoint_key_version = 0;  // the key whose ids they have
     std::map<std::int64_t, std::vector<dedup::RunEntry>> recent;  // by bucket: ids that no run holds
     // Of those, what the checkpoint under way makes runs of: another leader has to know them, too.
     std::vector<dedup::NewIds> sealed;

@@ -42,8 +42,13 @@ Result<Change> read_delete(std::vector<Token>& tokens, syntax::Tree& tree, std::
     std::size_t last = tokens.size() - 2;
     while (tokens[last].is(";"))
         --last;
-    change.cascades = tokens[last].is_word("cascade");
-    if (change.cascades) tokens[last] = {syntax::TokenKind::op, tokens[last].position, ";"};
+    std::size_t end = last + 1;  // of the condition
+    change.forgets_ids = tokens[last].is_word("ids") && tokens[last - 1].is_word("forget");
+    if (change.forgets_ids) end -= 2;
+    change.cascades = tokens[end - 1].is_word("cascade");
+    if (change.cascades) --end;
+    for (; end <= last; ++end)
+        tokens[end] = {syntax::TokenKind::op, tokens[end].position, ";"};
     change.query = TRY(syntax::parse_query(tree, syntax::Grammar::postgres, verb));
     if (!is_filter_of_table(*change.query) || change.query->selects[0]->where == nullptr)
         return tree.error(verb, "DELETE needs one stream, table or view, then WHERE and a condition");
@@ -126,7 +131,7 @@ Translation Translator::run(const Change& change) {
         const syntax::Select& select = *change.query->selects[0];
         if (const Relation* relation = stored_relation(select.from[0].name, select.from[0].span.first))
             out.sql = concat(change.is_explained ? "EXPLAIN " : "", "DELETE", filter(select, *relation),
-                             change.cascades ? " CASCADE" : "");
+                             change.cascades ? " CASCADE" : "", change.forgets_ids ? " FORGET IDS" : "");
     }
     return finished(std::move(out));
 }

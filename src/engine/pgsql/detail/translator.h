@@ -32,7 +32,7 @@ Result<std::vector<syntax::Token>> read_tokens(std::string_view text, std::deque
 // An INSERT or a DELETE.
 struct Change {
     const syntax::Query* query = nullptr;  // of a DELETE: a SELECT with its table and its condition
-    bool is_insert = false, is_explained = false, cascades = false;
+    bool is_insert = false, is_explained = false, cascades = false, forgets_ids = false;
     // Only of an INSERT:
     std::string name = {};
     std::size_t name_token = 0;

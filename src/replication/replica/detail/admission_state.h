@@ -81,6 +81,10 @@ struct Admission::StreamState {
     std::int64_t tick_due_ms = INT64_MAX;
     bool keep_log = false;
     bool told_unreadable = false;  // its ids, since it has these runs
+    // No event may follow an entry that changes its ids, until apply has said what became of them.
+    LogIndex ids_changed_at;
+    bool awaits_ids = false;
+    std::uint32_t key_version = 0;
 };
 
 struct Admission::Pending {

@@ -8,6 +8,7 @@
 #include "sql/tokens.h"
 #include "statement/detail/column_changes.h"
 #include "statement/detail/column_warnings.h"
+#include "statement/detail/id_changes.h"
 #include "statement/detail/plain_views.h"
 #include "statement/detail/replacing.h"
 #include "statement/detail/run.h"
@@ -334,7 +335,7 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     return outcome;
 }
 
-// ALTER and DROP run on a full disk, because they are how space is freed.
+// ALTER and DROP run on a full disk, because they are how space is freed, unless they rewrite rows or ids.
 Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     sql::AlterStream alter = as_written;
     if (auto absent = check_visible(run, alter.is_table ? "table" : "stream", alter.name, alter.if_exists))
@@ -353,7 +354,13 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     if (!checked) return {checked.error(), checked.error().code == Errc::forbidden ? Cause::access : Cause::statement};
     std::vector<std::string> warnings = std::move(checked).value();
     if (!alter.new_name.empty()) warnings = rename_warnings(run, alter);
+    const record::StreamPtr before = run.context.catalog.snapshot()->stream(alter.name);
+    if (alter.dedup_key) {
+        if (auto refused = check_dependents(run, alter.name, "changing the DEDUP KEY of ")) return std::move(*refused);
+        TRY(check_disk_space(run.context));
+    }
     Outcome outcome = changed(run, run.context.catalog.alter(alter));
+    if (outcome.has_changed && alter.dedup_key && before != nullptr) finish_new_key(run, *before, warnings);
     if (outcome.has_changed && !alter.changes.empty() && !alter.is_table)
         for (std::string& warning : warnings_of_unread_values(run, alter, outcome.summary.value().applied_index))
             warnings.push_back(std::move(warning));

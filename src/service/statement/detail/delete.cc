@@ -12,6 +12,7 @@
 #include "sql/row_plan.h"
 #include "sql/tokens.h"
 #include "statement/detail/delete_search.h"
+#include "statement/detail/id_changes.h"
 #include "statement/detail/plain_views.h"
 
 #include <algorithm>
@@ -46,8 +47,10 @@ class Deletion {
         all_ = run_.context.catalog.snapshot();
         visible_ = catalog::within(all_, run_.caller.streams);
         TRY(require_format(all_->format, Format::v4, "DELETE"));
+        if (statement_.forgets_ids) TRY(require_format(all_->format, Format::v5, "FORGET IDS"));
         if (!statement_.is_explained) TRY(check_can_begin());
         TRY(search_target());
+        if (statement_.forgets_ids) TRY(check_has_ids());
         TRY(search_below());
         TRY(search_answers());
         TRY(search_transactions());
@@ -59,7 +62,12 @@ class Deletion {
             TRY(check_names_unchanged());
             index = TRY(carry_out());
             wait_for_nodes(index);
+            if (statement_.forgets_ids) wait_for_ids(run_, parts_[0].doomed.name, warnings_);
         }
+        if (statement_.forgets_ids && parts_[0].doomed.count == 0)
+            warnings_.emplace_back(
+                "no event matches, so no id is forgotten. The ids of events that an earlier DELETE removed stay until "
+                "DEDUP WITHIN is over");
         add_note("backups", "backup", "not reached: earlier backups keep the data. Delete again after a restore");
         if (apply::archive_history(*all_->objects))
             add_note("archive", "archive",
@@ -123,6 +131,25 @@ class Deletion {
         streams_.push_back(owner->name);
         parts_.push_back({std::move(doomed)});
         return {};
+    }
+
+    Status check_has_ids() const {
+        const Doomed& target = parts_[0].doomed;
+        const record::StreamPtr stream = target.kind == "stream" ? all_->stream(target.name) : nullptr;
+        if (stream != nullptr && !stream->schema.dedup_key.empty()) return {};
+        return make_error(Errc::invalid_argument, target.name,
+                          " has no DEDUP KEY, so it has no ids to forget; nothing was deleted: leave FORGET IDS out");
+    }
+
+    // Returns what becomes of a flow that the DELETE does not reach, if the events are sent again.
+    static std::string repeat_note(const apply::ViewDefinition& flow) {
+        if (flow.kind == apply::FlowKind::table) return ". It keeps the rows that it made of these events";
+        if (flow.kind == apply::FlowKind::stream)
+            return ". It keeps what it made of these events, and gets it again if they are sent again";
+        return concat(
+            ". It still counts these events, and counts them twice if they are sent again: use ALTER "
+            "MATERIALIZED VIEW ",
+            sql::quoted_if_needed(flow.name), " REBUILD");
     }
 
     bool is_row_view(const std::string& name) const {
@@ -266,6 +293,8 @@ class Deletion {
             Doomed doomed{flow->name, apply::flow_kind_name(flow->kind), flow->id};
             doomed.note = follows_only(flow->name) ? "it follows what it reads" : "not reached: " + why;
             if (!follows_only(flow->name)) search_.note_counted_values(*flow, doomed);
+            if (!follows_only(flow->name) && statement_.forgets_ids && parts_[0].doomed.count > 0)
+                doomed.note += repeat_note(*flow);
             parts_.push_back({std::move(doomed)});
         }
         if (hidden > 0) add_note("", "flow", concat("not reached: ", hidden, " that this key does not see"));
@@ -345,7 +374,8 @@ class Deletion {
     }
 
     Status log_offsets(const Doomed& doomed) {
-        log::Remove remove{doomed.id, 0, {}};
+        const bool forgets_ids = statement_.forgets_ids && &doomed == &parts_[0].doomed;
+        log::Remove remove{doomed.id, 0, {}, forgets_ids};
         for (const auto& [partition, offset] : doomed.offsets) {
             if (!remove.offsets.empty() && partition == remove.partition && offset == remove.offsets.back().to) {
                 remove.offsets.back().to++;
@@ -353,7 +383,7 @@ class Deletion {
             }
             if (partition != remove.partition || remove.offsets.size() == log::removed_ranges_max) {
                 if (!remove.offsets.empty()) TRY(log_entry(remove));
-                remove = {doomed.id, partition, {}};
+                remove = {doomed.id, partition, {}, forgets_ids};
             }
             remove.offsets.push_back({offset, offset + 1});
         }
@@ -426,6 +456,7 @@ class Deletion {
 
     query::QuerySummary answer(LogIndex index) const {
         query::QuerySummary summary{.applied_index = index, .warnings = search_.warnings()};
+        summary.warnings.insert(summary.warnings.end(), warnings_.begin(), warnings_.end());
         if (has_changed_ && listed_.is_cancelled())
             summary.warnings.emplace_back("CANCEL QUERY came after the search, when the DELETE could not be stopped");
         const auto text = [](std::string_view one) { return one.empty() ? store::Value() : store::Value::of(one); };
@@ -459,6 +490,7 @@ class Deletion {
     std::vector<ObjectId> reached_;     // the target, and the flows below it
     std::vector<std::string> streams_;  // that lose events or dead letters
     std::string mark_;                  // for the next entry
+    std::vector<std::string> warnings_;
     bool has_changed_ = false;
 };
 
