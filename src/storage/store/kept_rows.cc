@@ -1,11 +1,10 @@
 #include "store/detail/kept_rows.h"
 
 #include "base/check.h"
+#include "store/join_hash.h"
 
 #include <algorithm>
 #include <array>
-#include <charconv>
-#include <cmath>
 #include <cstring>
 #include <deque>
 #include <numeric>
@@ -17,7 +16,7 @@ namespace {
 constexpr std::uint32_t rows_between_looks = 4'096;
 constexpr std::size_t kept_read_bytes = 32 * limits::kib;  // of a spill file at a time
 constexpr std::size_t kept_head_bytes = 8;
-constexpr std::int64_t digits_alone_from = 1'000'000'000'000'000'000;  // 19 digits: text may have more of them
+constexpr std::size_t zone_rows_min = 8;
 
 template <class T>
 void put_bytes(std::string& out, T value) {
@@ -39,101 +38,6 @@ std::uint32_t hash_of_kept(const char* row) {
 std::size_t size_of_kept(const char* row) {
     row += sizeof(std::uint32_t);
     return take_bytes<std::uint32_t>(row);
-}
-
-// What a text is when SQLite compares it with a number.
-enum class Reading : unsigned char { text, integer, other_number };
-
-Reading read(std::string_view text, bool& is_negative, std::string_view& digits) {
-    const auto is_blank = [](char c) { return c == ' ' || (c >= '\t' && c <= '\r'); };
-    while (!text.empty() && is_blank(text.front()))
-        text.remove_prefix(1);
-    while (!text.empty() && is_blank(text.back()))
-        text.remove_suffix(1);
-    is_negative = !text.empty() && text.front() == '-';
-    if (!text.empty() && (text.front() == '-' || text.front() == '+')) text.remove_prefix(1);
-    std::size_t at = 0;
-    const auto skip_digits = [&] {
-        const std::size_t begin = at;
-        while (at < text.size() && text[at] >= '0' && text[at] <= '9')
-            ++at;
-        return at - begin;
-    };
-    std::size_t count = skip_digits();
-    if (count > 0 && at == text.size()) {
-        digits = text.substr(std::min(text.find_first_not_of('0'), text.size() - 1));
-        return Reading::integer;
-    }
-    if (at < text.size() && text[at] == '.') {
-        ++at;
-        count += skip_digits();
-    }
-    if (count == 0) return Reading::text;
-    if (at < text.size() && (text[at] == 'e' || text[at] == 'E')) {
-        ++at;
-        if (at < text.size() && (text[at] == '-' || text[at] == '+')) ++at;
-        if (skip_digits() == 0) return Reading::text;
-    }
-    return at == text.size() ? Reading::other_number : Reading::text;
-}
-
-// One value's part of a key. False: it may equal values of other kinds.
-bool append_part(std::string& key, const Value& value) {
-    const auto put_integer = [&key](std::int64_t v) {
-        key += 'i';
-        put_bytes(key, v);
-    };
-    const auto put_digits = [&key](bool is_negative, std::string_view digits) {
-        key += is_negative ? '-' : '+';
-        put_bytes(key, digits.size());
-        key += digits;
-    };
-    switch (value.type) {
-        case ValueType::null:
-            key += 'n';  // equals nothing
-            return true;
-        case ValueType::integer:
-            if (value.integer > -digits_alone_from && value.integer < digits_alone_from) {
-                put_integer(value.integer);
-            } else {
-                char digits[24];
-                const char* end = std::to_chars(digits, digits + sizeof digits, value.integer).ptr;
-                const bool is_negative = value.integer < 0;
-                const char* begin = digits + (is_negative ? 1 : 0);
-                put_digits(is_negative, std::string_view(begin, static_cast<std::size_t>(end - begin)));
-            }
-            return true;
-        case ValueType::real:
-            if (!(std::fabs(value.real) < static_cast<double>(digits_alone_from))) return false;
-            if (std::floor(value.real) == value.real) {
-                put_integer(static_cast<std::int64_t>(value.real));
-            } else {
-                key += 'r';
-                put_bytes(key, value.real);
-            }
-            return true;
-        case ValueType::text:
-        case ValueType::blob: {
-            bool is_negative = false;
-            std::string_view digits;
-            const Reading reading = read(value.text, is_negative, digits);
-            if (reading == Reading::other_number) return false;
-            if (reading == Reading::text) {
-                key += 't';
-                put_bytes(key, value.text.size());
-                key += value.text;
-                return true;
-            }
-            std::int64_t number = 0;
-            const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-            if (parsed.ec == std::errc() && number < digits_alone_from)
-                put_integer(is_negative ? -number : number);
-            else
-                put_digits(is_negative, digits);
-            return true;
-        }
-    }
-    return false;
 }
 
 }  // namespace
@@ -158,18 +62,35 @@ Result<std::string_view> KeptRows::Cursor::next() {
     return row;
 }
 
-KeptRows::KeptRows(std::vector<int> by, const std::vector<bool>& used, record::FingerprintKey key, SpillSpace& space)
-    : by_(std::move(by)), columns_(used.size()), key_(key), space_(space), file_(space) {
+KeptRows::KeptRows(std::vector<int> by, const std::vector<bool>& used, record::FingerprintKey key, SpillSpace& space,
+                   std::vector<ValueRanges::Test> tests)
+    : by_(std::move(by)), columns_(used.size()), key_(key), space_(space), ranges_(std::move(tests)), file_(space) {
     for (std::size_t c = 0; c < used.size(); ++c)
         if (used[c]) used_.push_back(static_cast<int>(c));
 }
 
-std::uint32_t KeptRows::hash(const std::vector<Value>& values, std::string& scratch) const {
-    scratch.clear();
-    for (const Value& value : values) {
-        if (!append_part(scratch, value)) return 0;
+std::uint32_t KeptRows::hash(const std::vector<Value>& values) const {
+    std::uint32_t all = 1;
+    for (std::size_t i = 0; i < values.size() && all != wild_hash; ++i)
+        all = join_hash(values[i], key_.seed + all * 0x9e3779b97f4a7c15);
+    return all;
+}
+
+std::int64_t KeptRows::decode(std::string_view row, std::vector<Value>& values) const {
+    const char* at = row.data() + kept_head_bytes;
+    const auto row_id = take_bytes<std::int64_t>(at);
+    for (const int column : used_) {
+        Value& value = values[static_cast<std::size_t>(column)];
+        value = Value::null();
+        value.type = static_cast<ValueType>(*at++);
+        if (value.type == ValueType::integer) value.integer = take_bytes<std::int64_t>(at);
+        if (value.type == ValueType::real) value.real = take_bytes<double>(at);
+        if (value.type != ValueType::text && value.type != ValueType::blob) continue;
+        const auto size = take_bytes<std::uint32_t>(at);
+        value.text = std::string_view(at, size);
+        at += size;
     }
-    return static_cast<std::uint32_t>(record::fingerprint(key_, scratch).lo) | 1U;
+    return row_id;
 }
 
 void KeptRows::append(Scan& row, std::uint32_t hash) {
@@ -225,14 +146,13 @@ Status KeptRows::fill(Scan& rows, std::size_t bytes_max, const std::function<Sta
         return {};
     };
     std::vector<Value> key(by_.size());
-    std::string scratch;
     std::size_t count = 0;
     while (TRY(rows.next())) {
         if (++count % rows_between_looks == 0 && go_on) TRY(go_on());
         for (std::size_t i = 0; i < by_.size(); ++i)
             key[i] = rows.column(by_[i]);
         if (std::ranges::count(key, ValueType::null, &Value::type) > 0) continue;  // equals nothing
-        append(rows, hash(key, scratch));
+        append(rows, hash(key));
         if (bytes_.size() + run_bytes / 16 >= run_bytes) TRY(end_run());
         if (bytes_.size() < run_bytes / 8 || bytes_.capacity() + run_bytes / 16 >= run_bytes) continue;
         bytes_.reserve(run_bytes);  // doubling would go beyond it
@@ -240,11 +160,29 @@ Status KeptRows::fill(Scan& rows, std::size_t bytes_max, const std::function<Sta
     if (run_ends.empty()) {
         buckets_ = std::clamp<std::size_t>(count, 1, buckets_max);
         arrange();
-        return {};
+    } else {
+        TRY(end_run());
+        std::string().swap(bytes_);
+        TRY(merge(runs, run_ends, go_on));
     }
-    TRY(end_run());
-    std::string().swap(bytes_);
-    return merge(runs, run_ends, go_on);
+    if (!ranges_.has_tests()) return {};
+    return find_ranges(std::max(zone_rows_min, count / (bytes_max / 8 / ranges_.zone_bytes() + 1)), go_on);
+}
+
+Status KeptRows::find_ranges(std::size_t zone_rows, const std::function<Status()>& go_on) {
+    Cursor cursor(file_.size() > 0 ? &file_ : nullptr, bytes_);
+    cursor.seek(0, starts_.back());
+    std::vector<Value> values(columns_);
+    for (std::uint64_t at = 0, count = 0; at < starts_.back(); ++count) {
+        if (count % rows_between_looks == 0 && go_on) TRY(go_on());
+        if (count % zone_rows == 0) ranges_.begin_zone(at);
+        const std::string_view row = TRY(cursor.next());
+        (void)decode(row, values);
+        ranges_.add(values);
+        at += row.size();
+    }
+    ranges_.finish(starts_.back());
+    return {};
 }
 
 Status KeptRows::merge(const SpillFile& runs, const std::vector<std::uint64_t>& ends,
@@ -289,37 +227,43 @@ KeptRows::Found::Found(std::shared_ptr<const KeptRows> rows)
       cursor_(rows_->file_.size() > 0 ? &rows_->file_ : nullptr, rows_->bytes_),
       values_(rows_->columns_) {}
 
-void KeptRows::Found::find(const std::vector<Value>& values) {
-    hash_ = rows_->hash(values, key_);
-    if (hash_ != 0 && (bits_of(hash_) & ~rows_->filter_[rows_->word_of(hash_)]) != 0) return cursor_.seek(0, 0);
+void KeptRows::Found::find(const std::vector<Value>& values, const std::vector<Value>& compared) {
+    hash_ = rows_->hash(values);
+    // SQLite may use the memory of its values again before the last row is read.
+    compared_ = compared;
+    compared_texts_.resize(compared.size());
+    for (std::size_t i = 0; i < compared.size(); ++i)
+        compared_[i].text = compared_texts_[i].assign(compared[i].text);
+    ValueRanges::prepare(compared_);
+    if (hash_ != wild_hash && (bits_of(hash_) & ~rows_->filter_[rows_->word_of(hash_)]) != 0) return seek(0, 0);
     const std::size_t bucket = rows_->bucket_of(hash_);
-    cursor_.seek(rows_->starts_[bucket], hash_ == 0 ? rows_->starts_.back() : rows_->starts_[bucket + 1]);
+    seek(rows_->starts_[bucket], hash_ == wild_hash ? rows_->starts_.back() : rows_->starts_[bucket + 1]);
+}
+
+void KeptRows::Found::seek(std::uint64_t from, std::uint64_t to) {
+    if (!rows_->ranges_.has_tests()) return cursor_.seek(from, to);
+    cursor_.seek(0, 0);
+    rows_->ranges_.find({from, to}, compared_, later_);
 }
 
 // The rows of the hash, and then those that may equal anything.
 Result<bool> KeptRows::Found::next() {
-    std::string_view row;
-    while (row.empty() || (hash_ != 0 && hash_of_kept(row.data()) != hash_)) {
-        row = TRY(cursor_.next());
-        if (!row.empty()) continue;
-        if (hash_ == 0 || rows_->starts_[1] == 0) return false;
-        hash_ = 0;
-        cursor_.seek(0, rows_->starts_[1]);
+    while (true) {
+        const std::string_view row = TRY(cursor_.next());
+        if (!row.empty()) {
+            if (hash_ != wild_hash && hash_of_kept(row.data()) != hash_) continue;
+            row_id_ = rows_->decode(row, values_);
+            if (compared_.empty() || rows_->ranges_.may_pass(values_, compared_)) return true;
+        } else if (!later_.empty()) {
+            cursor_.seek(later_.back().first, later_.back().second);
+            later_.pop_back();
+        } else if (hash_ == wild_hash || rows_->starts_[1] == 0) {
+            return false;
+        } else {
+            hash_ = wild_hash;
+            seek(0, rows_->starts_[1]);
+        }
     }
-    const char* at = row.data() + kept_head_bytes;
-    row_id_ = take_bytes<std::int64_t>(at);
-    for (const int column : rows_->used_) {
-        Value& value = values_[static_cast<std::size_t>(column)];
-        value = Value::null();
-        value.type = static_cast<ValueType>(*at++);
-        if (value.type == ValueType::integer) value.integer = take_bytes<std::int64_t>(at);
-        if (value.type == ValueType::real) value.real = take_bytes<double>(at);
-        if (value.type != ValueType::text && value.type != ValueType::blob) continue;
-        const auto size = take_bytes<std::uint32_t>(at);
-        value.text = std::string_view(at, size);
-        at += size;
-    }
-    return true;
 }
 
 }  // namespace weir::store::detail

@@ -234,7 +234,9 @@ class SqliteReader final : public Reader {
         drop_unused([&](const std::string& key) { return words.find(key) != std::string::npos; });
         deadline_us_ = limits.deadline_us;
         steps_left_ = limits.steps_max > 0 ? limits.steps_max : INT_MAX;
-        Result<bool> result = run_statement(sql, parameters, limits, sink);
+        const Status prepared = limits.prepare ? limits.prepare() : Status();
+        registry_.error.reset();
+        Result<bool> result = prepared ? run_statement(sql, parameters, limits, sink) : Result<bool>(prepared.error());
         registry_.kept.clear();
         deadline_us_ = 0;
         steps_left_ = INT_MAX;
@@ -259,7 +261,7 @@ class SqliteReader final : public Reader {
         bool in_use = false;           // added since clear_names(); other views are kept, and nobody may read them
     };
 
-    // While one lives, statements are our own: the authoriser lets everything pass and no deadline counts.
+    // While one lives, statements are our own: the authoriser lets everything pass, and only OwnRows have a deadline.
     class Trusted {
       public:
         explicit Trusted(SqliteReader& reader) : reader_(reader) { ++reader_.trusted_; }
@@ -271,7 +273,6 @@ class SqliteReader final : public Reader {
         SqliteReader& reader_;
     };
 
-    // Deadlines are for whoever asks for the next row: no step of these takes long.
     class OwnRows final : public Scan {
       public:
         OwnRows(SqliteReader& reader, std::string sql, Prepared statement)
@@ -280,8 +281,12 @@ class SqliteReader final : public Reader {
 
         Result<bool> next() override {
             const Trusted trusted(reader_);
+            ++reader_.own_steps_;
             const int code = sqlite3_step(statement_.get());
+            --reader_.own_steps_;
             if (code == SQLITE_ROW || code == SQLITE_DONE) return code == SQLITE_ROW;
+            if ((code & 0xff) == SQLITE_INTERRUPT) return out_of_time();
+            if (reader_.registry_.error) return *reader_.registry_.error;
             return detail::error_of(reader_.db_.get(), code, "internal query");
         }
         Value column(int index) override { return detail::value_of(sqlite3_column_value(statement_.get(), index)); }
@@ -527,7 +532,7 @@ class SqliteReader final : public Reader {
 
     static int progress(void* self) {
         auto& reader = *static_cast<SqliteReader*>(self);
-        if (reader.trusted_ > 0) return 0;
+        if (reader.trusted_ > 0) return reader.own_steps_ > 0 && !reader.may_go_on() ? 1 : 0;
         return !reader.may_go_on() || --reader.steps_left_ <= 0 ? 1 : 0;
     }
 
@@ -602,7 +607,8 @@ class SqliteReader final : public Reader {
     std::int64_t schema_version_ = -1;
     Name* collecting_ = nullptr;  // notes the tables that a view being added reads
     int trusted_ = 0;
-    Error refused_;  // what the authoriser said of the last statement; empty detail: nothing
+    int own_steps_ = 0;  // calls of OwnRows::next() in progress
+    Error refused_;      // what the authoriser said of the last statement; empty detail: nothing
     std::int64_t deadline_us_ = 0;
     int steps_left_ = INT_MAX;  // of the run in progress, in thousands
 };

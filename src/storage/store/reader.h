@@ -28,6 +28,8 @@ struct ReadLimits {
     std::int64_t rows_max = 10'000;  // then `truncated`
     int steps_max = 0;               // of SQLite's machine, in thousands (some 20 us each); then deadline. 0: none
     bool will_come_again = false;    // the same text, with other parameters: it stays compiled
+    // Runs before the statement is compiled, within its deadline. Sources may learn their sizes here.
+    std::function<Status()> prepare = {};
 };
 
 struct ResultColumn {
@@ -66,7 +68,7 @@ class Reader {
     virtual Status query_while(const std::string& sql, const std::function<bool(const std::vector<Value>&)>& on_row,
                                const std::vector<Value>& parameters) = 0;
     // The rows of a trusted statement, one by one, for a source of ours to read while the user's statement runs. They
-    // have no row_id(). Gone before the reader is.
+    // have no row_id(), and that statement's deadline holds for them. Gone before the reader is.
     virtual Result<std::unique_ptr<Scan>> open_rows(const std::string& sql, const std::vector<Value>& parameters) = 0;
     // Names that the user's statement may use, beside nothing else (table functions excepted): a source as a
     // table, and SQL text of a view over our internal tables. Dropped by clear_names(). A name shadows an internal

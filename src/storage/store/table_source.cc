@@ -33,13 +33,14 @@ struct CursorPlan {
     std::vector<bool> used;
     std::vector<std::pair<int, int>> arguments;  // column and comparison
     std::vector<int> joined_by;
+    std::vector<ValueRanges::Test> tests;
     bool is_by_key = false;
     Kept* kept = nullptr;  // of a join
 };
 
 struct SourceCursor : sqlite3_vtab_cursor {
     CursorPlan plan;
-    std::vector<Value> joined_values;
+    std::vector<Value> joined_values, compared_values;
     std::unique_ptr<Scan> read;
     std::optional<KeptRows::Found> found;
     Scan* scan = nullptr;          // one of those two
@@ -115,6 +116,7 @@ constexpr double look_up_cost = 200.0;
 // In a plan's text, in place of a Comparison: equals a value of another table.
 constexpr int joined = 100;
 constexpr int joined_by_key = 101;  // the same, and the source finds such rows by itself
+constexpr int compared = 110;       // plus a Comparison: the hint of an inequality
 
 // Under NOCASE more texts are equal than a source knows.
 bool compares_bytes(sqlite3_index_info* plan, int i) {
@@ -171,6 +173,14 @@ int source_best_index(sqlite3_vtab* raw, sqlite3_index_info* plan) {
     }
     for (int i = 0; i < plan->nConstraint; ++i) {
         const auto& constraint = plan->aConstraint[i];
+        const auto hint =
+            constraint.op == SQLITE_INDEX_CONSTRAINT_MATCH ? table.source->hint_of(constraint.iColumn) : std::nullopt;
+        if (hint) {
+            if (constraint.usable == 0) return SQLITE_CONSTRAINT;  // SQLite cannot evaluate it in another plan
+            joins = true;
+            hand_down(i, *hint == Comparison::eq ? joined : compared + static_cast<int>(*hint));
+            plan->aConstraintUsage[i].omit = 1;
+        }
         if (constraint.usable == 0 || constraint.iColumn < 0 || plan->aConstraintUsage[i].argvIndex > 0) continue;
         const auto op = comparison_of(constraint.op);
         if (key.empty() && op == Comparison::eq && compares_bytes(plan, i) && is_of_another_table(plan, i)) {
@@ -262,21 +272,32 @@ std::string text_of(const std::vector<Constraint>& constraints) {
     return out;
 }
 
-Result<std::shared_ptr<const KeptRows>> keep_rows(SourceTable& table, const CursorPlan& plan,
-                                                  const std::vector<Constraint>& constraints) {
-    SourceRegistry& registry = *table.registry;
-    std::vector<bool> columns = plan.used;
-    for (const int column : plan.joined_by)
-        columns[static_cast<std::size_t>(column)] = true;
+Result<std::shared_ptr<const KeptRows>> keep_rows(SourceRegistry& registry, const CursorPlan& plan, Scan& scan) {
     sqlite3_uint64 seed = 0;
     sqlite3_randomness(sizeof seed, &seed);
-    auto rows = std::make_shared<KeptRows>(plan.joined_by, columns, record::FingerprintKey{seed}, *registry.spill);
+    auto rows = std::make_shared<KeptRows>(plan.joined_by, plan.used, record::FingerprintKey{seed}, *registry.spill,
+                                           plan.tests);
     std::size_t room = registry.kept_bytes_max;
     for (const auto& [name, other] : registry.kept)
         room -= other.rows ? std::min(room, other.rows->bytes()) : 0;
-    const std::unique_ptr<Scan> scan = TRY(table.source->open_scan(columns, constraints));
-    TRY(rows->fill(*scan, std::max(room, registry.kept_bytes_max / 16), registry.go_on));
+    TRY(rows->fill(scan, std::max(room, registry.kept_bytes_max / 16), registry.go_on));
     return std::shared_ptr<const KeptRows>(std::move(rows));
+}
+
+// Opens a scan of the source, or of its copy if it is always kept.
+Result<std::unique_ptr<Scan>> open_rows_of(SourceTable& table, const std::vector<bool>& used,
+                                           const std::vector<Constraint>& constraints) {
+    if (table.source->keeping() != Keeping::always) return table.source->open_scan(used, constraints);
+    Kept& copy = table.registry->kept[{table.source.get(), ""}];
+    if (!copy.rows) {
+        CursorPlan all;
+        all.used.assign(used.size(), true);
+        const std::unique_ptr<Scan> scan = TRY(table.source->open_scan(all.used, {}));
+        copy.rows = TRY(keep_rows(*table.registry, all, *scan));
+    }
+    auto found = std::make_unique<KeptRows::Found>(copy.rows);
+    found->find({});
+    return std::unique_ptr<Scan>(std::move(found));
 }
 
 // Points the cursor to the kept rows that may have the values of a join. They are read when a plan comes again; where
@@ -288,7 +309,7 @@ Result<bool> find_kept(SourceTable& table, SourceCursor& cursor, const std::vect
     if (!kept.rows && std::ranges::find(plan.joined_by, table.source->sorted_by()) != plan.joined_by.end()) {
         cursor.pays = &kept.rows_read;
         if (kept.rows_read <= table.source->estimated_rows()) return false;
-    } else if (!kept.rows) {
+    } else if (!kept.rows && table.source->keeping() == Keeping::when_asked_again) {
         // Finding one row by the key costs as much as putting some hundred into the hash table.
         const auto rows = static_cast<std::uint64_t>(std::max<std::int64_t>(0, table.source->estimated_rows()));
         if (kept.asked++ < (plan.is_by_key ? std::max<std::uint64_t>(64, rows / 512) : 1)) return false;
@@ -299,12 +320,14 @@ Result<bool> find_kept(SourceTable& table, SourceCursor& cursor, const std::vect
         cursor.found.reset();
     }
     if (!kept.rows) {
-        kept.rows = TRY(keep_rows(table, plan, kept.is_unconstrained ? std::vector<Constraint>() : constraints));
+        const std::unique_ptr<Scan> scan =
+            TRY(open_rows_of(table, plan.used, kept.is_unconstrained ? std::vector<Constraint>() : constraints));
+        kept.rows = TRY(keep_rows(*table.registry, plan, *scan));
         kept.constraints = text_of(constraints);
     }
     if (!cursor.found || cursor.found->rows() != kept.rows.get()) cursor.found.emplace(kept.rows);
     KeptRows::Found& found = cursor.found.value();
-    found.find(cursor.joined_values);
+    found.find(cursor.joined_values, cursor.compared_values);
     cursor.scan = &found;
     return true;
 }
@@ -322,11 +345,15 @@ CursorPlan read_plan(SourceTable& table, const char* text, int count) {
         auto& [column, number] = plan.arguments.emplace_back();
         at = std::from_chars(at + 1, end, column).ptr;
         at = std::from_chars(at + 1, end, number).ptr;
-        if (number != joined && number != joined_by_key) continue;
+        if (number < joined) continue;
+        plan.used[static_cast<std::size_t>(column)] = true;
         plan.is_by_key = number == joined_by_key;
-        plan.joined_by.push_back(column);
+        if (number >= compared)
+            plan.tests.push_back({column, static_cast<Comparison>(number - compared)});
+        else
+            plan.joined_by.push_back(column);
     }
-    if (!plan.joined_by.empty()) plan.kept = &table.registry->kept[{table.source.get(), text}];
+    if (!plan.joined_by.empty() || !plan.tests.empty()) plan.kept = &table.registry->kept[{table.source.get(), text}];
     return plan;
 }
 
@@ -338,6 +365,7 @@ int source_filter(sqlite3_vtab_cursor* raw, int, const char* text, int count, sq
     cursor.pays = nullptr;
     cursor.at_end = true;
     cursor.joined_values.clear();
+    cursor.compared_values.clear();
     if (cursor.plan.text != text) cursor.plan = read_plan(table, text, count);  // a text lives as long as the statement
     const CursorPlan& plan = cursor.plan;
 
@@ -345,6 +373,10 @@ int source_filter(sqlite3_vtab_cursor* raw, int, const char* text, int count, sq
     std::list<std::string> texts;
     for (std::size_t i = 0; i < plan.arguments.size(); ++i) {
         const auto [column, number] = plan.arguments[i];
+        if (number >= compared) {
+            cursor.compared_values.push_back(value_of(arguments[i]));
+            continue;
+        }
         if (number == joined || number == joined_by_key) {
             if (cursor.joined_values.emplace_back(value_of(arguments[i])).type == ValueType::null) return SQLITE_OK;
             continue;
@@ -362,7 +394,7 @@ int source_filter(sqlite3_vtab_cursor* raw, int, const char* text, int count, sq
         }
         if (fitted) constraints.push_back(std::move(*fitted));
     }
-    if (!plan.joined_by.empty()) {
+    if (plan.kept != nullptr) {
         const auto found = find_kept(table, cursor, constraints);
         if (!found) return fail(table, found.error());
         if (found.value()) return advance(table, cursor);
@@ -374,7 +406,7 @@ int source_filter(sqlite3_vtab_cursor* raw, int, const char* text, int count, sq
             if (fitted) constraints.push_back(std::move(*fitted));
         }
     }
-    auto scan = table.source->open_scan(plan.used, constraints);
+    auto scan = open_rows_of(table, plan.used, constraints);
     if (!scan) return fail(table, std::move(scan).error());
     cursor.read = std::move(scan).value();
     cursor.scan = cursor.read.get();

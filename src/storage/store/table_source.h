@@ -36,6 +36,13 @@ struct Constraint {
 constexpr int found_by_key = 1;
 constexpr int found_by_values = 2;
 
+// When a join puts the rows of a source into a hash table.
+enum class Keeping : std::uint8_t {
+    when_asked_again,
+    at_once,
+    always,  // also without a join. The statement then opens only one scan, which has all columns
+};
+
 class Scan {
   public:
     virtual ~Scan() = default;
@@ -58,6 +65,10 @@ class TableSource {
     // The column that the table is sorted by: a scan for one value of it reads the rows that it yields, where others
     // read the whole table. -1: there is none.
     virtual int sorted_by() const { return -1; }
+    virtual Keeping keeping() const { return Keeping::when_asked_again; }
+    // Of a source that is always kept: `column MATCH value` is a hint, which says that the join only wants rows where
+    // the column compares so with the value, or holds a BLOB. Other rows may pass too. nullopt: MATCH is an error.
+    virtual std::optional<Comparison> hint_of(int /*column*/) const { return std::nullopt; }
     // `used[c]`: column c will be asked for. Errors: anything a read can hit.
     virtual Result<std::unique_ptr<Scan>> open_scan(const std::vector<bool>& used,
                                                     const std::vector<Constraint>& constraints) = 0;
