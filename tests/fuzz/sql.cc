@@ -58,9 +58,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (query) {
         require(query.value().user_position(query.value().sql.size()) <= size);
         const PushdownCatalog catalog{find, [](const std::string&) { return std::optional(PushdownCatalog::Stream{}); },
-                                      [](const std::string& name) { return name.size() % 4 != 0; }};
+                                      [](const std::string& name) { return name.size() % 4 != 0; },
+                                      [](const std::string&) { return std::optional<std::int64_t>(9); }};
         if (const auto pushed = push_down(query.value().sql, catalog)) {
-            require(!pushed->scans.empty() && find(pushed->scans[0].stream) != nullptr);
+            require(pushed->scans.empty() ? !pushed->subqueries.empty() : find(pushed->scans[0].stream) != nullptr);
             // As much a statement as it was, over a table that the catalog does not know.
             const auto tokens = tokenize(pushed->sql);
             require(tokens || tokens.error().code == Errc::too_large);

@@ -7,7 +7,6 @@
 #include "query/compactor.h"
 #include "query/explain.h"
 #include "query/log_snapshot.h"
-#include "query/pushed_table.h"
 #include "query/row_source.h"
 #include "query/shown_values.h"
 #include "query/stored_tables.h"
@@ -17,7 +16,6 @@
 #include "sql/row_plan.h"
 #include "sql/tokens.h"
 #include "store/database.h"
-#include "types/functions.h"
 
 #include <algorithm>
 #include <set>
@@ -48,13 +46,6 @@ std::string_view stem(std::string_view name, std::string_view suffix) {
     return sql::same_word(end, suffix) ? name.substr(0, name.size() - suffix.size()) : std::string_view();
 }
 
-// Whether equal arguments give equal results throughout a query. With two arguments, min() and max() do.
-bool is_stable_scalar(std::string_view name) {
-    const types::Function* function = types::find_function(name, 2);
-    return function != nullptr && function->kind == types::Kind::scalar && function->flows != types::Flows::never &&
-           function->flows != types::Flows::chance;
-}
-
 }  // namespace
 
 Status CatalogReader::begin(const QueryRequest& request) {
@@ -68,6 +59,7 @@ Status CatalogReader::begin(const QueryRequest& request) {
     now_ms_ = request.now_ms;
     tables_.clear();
     stream_rows_.clear();
+    pass_keys_ = {};
     if (streams_.size() > kept_definitions_max) streams_.clear();
     if (view_shapes_.size() > kept_definitions_max) view_shapes_.clear();
     applied_ = TRY(read_applied(reader_));
@@ -443,39 +435,6 @@ Result<StreamTableParts> CatalogReader::parts_of(const Table& table) {
         TRY(select_value(reader_, "SELECT state FROM main._known_ids WHERE stream = ?1", {id_value(table.object.id)}));
     if (!known_ids.text.empty()) parts.known_ids = TRY(dedup::KnownIds::decode(known_ids.text));
     return parts;
-}
-
-Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::RewrittenQuery& query,
-                                                              const std::vector<Value>& parameters) {
-    const auto stream = [this](const std::string& name) -> std::optional<sql::PushdownCatalog::Stream> {
-        const auto rows = stream_rows_.find(name);
-        if (rows == stream_rows_.end()) return std::nullopt;
-        const std::int64_t count = rows->second->estimated_rows();
-        return {{count, rows->second->key(), count < scan_options_.rows_min}};
-    };
-    const auto is_large = [&](const std::string& name) {
-        const auto found = stream(name);
-        return found && !found->is_small;
-    };
-    if (std::ranges::none_of(query.tables, is_large)) return std::optional<sql::Pushdown>();
-    auto pushed =
-        sql::push_down(query.sql, {[this](std::string_view name) { return find(name); }, stream, is_stable_scalar});
-    // The authoriser sees the user's statement, and not the parts that scans evaluate.
-    if (!pushed || !compile_query(reader_, query.sql, parameters)) return std::optional<sql::Pushdown>();
-    const auto has_groups = [](const sql::PushedScan& scan) {
-        return scan.mode != sql::PushedScan::Mode::rows || scan.top;
-    };
-    const auto grouping = static_cast<std::size_t>(std::ranges::count_if(pushed->scans, has_groups));
-    for (const sql::PushedScan& scan : pushed->scans) {
-        StreamTableParts parts = TRY(parts_of_stream(scan.stream));
-        if (parts.is_mostly_gaps() && scan.join_keys.empty()) return std::optional<sql::Pushdown>();
-        const PushedContext context{&reader_, parameters, scan_options_.threads,
-                                    scan_options_.group_bytes_max / std::max<std::size_t>(grouping, 1), &met_damage_};
-        const auto table = make_pushed_table(std::move(parts), scan, context);
-        // A stream may have a column with one of the names that were made up.
-        if (!table || !add_source(scan.name, scan.stream, table.value())) return std::optional<sql::Pushdown>();
-    }
-    return pushed;
 }
 
 Status CatalogReader::add_view(const Table& table) {

@@ -19,12 +19,14 @@
 #include "store/reader.h"
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 namespace weir::query {
@@ -60,6 +62,8 @@ class CatalogReader {
     // there is none, or SQLite refuses the query. The parameters' texts must outlive the query.
     Result<std::optional<sql::Pushdown>> push_down(const sql::RewrittenQuery& query,
                                                    const std::vector<store::Value>& parameters);
+    // The ReadLimits::prepare of that statement, which reduces the streams of its joins. It can be taken once.
+    std::function<Status()> take_preparation() { return std::exchange(pass_keys_, {}); }
     bool met_damaged_column_file() const { return met_damage_; }      // since begin()
     Result<StreamTableParts> parts_of_stream(std::string_view name);  // Errors: not_found, corrupt, io
 
@@ -128,6 +132,7 @@ class CatalogReader {
     Status add(const Table& table);
     Status decide_caching(const std::vector<std::string>& names);
     Result<StreamTableParts> parts_of(const Table& table);
+    std::optional<std::int64_t> stored_rows(const std::string& name);  // of what was added; pushed_query.cc
     Status add_view(const Table& table);
     Status add_with_keys(const Table& table);
     Status add_system_table(const std::string& name);
@@ -150,6 +155,7 @@ class CatalogReader {
     Status status_;
     std::map<std::string, std::optional<Table>, std::less<>> tables_;         // by the name that was asked for
     std::map<std::string, std::shared_ptr<store::TableSource>> stream_rows_;  // added, by the stream's name
+    std::function<Status()> pass_keys_;
     std::vector<TableRows> server_tables_;
     sql::StreamScope scope_;
     std::string leader_;

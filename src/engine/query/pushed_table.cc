@@ -38,10 +38,7 @@ class PassedRows final : public store::Scan {
         return term == sql::PushedScan::none ? store::Value::null()
                                              : blocks_.values(term).at(blocks_.block().rows[at_]);
     }
-    std::int64_t row_id() override {
-        const Block& block = blocks_.block();
-        return std::int64_t{block.stretch.partition} << 48 | (block.stretch.from + block.rows[at_]);
-    }
+    std::int64_t row_id() override { return blocks_.block().stretch.row_id(blocks_.block().rows[at_]); }
 
   private:
     std::vector<std::size_t> terms_;  // by column
@@ -202,8 +199,8 @@ class GroupRows final : public store::Scan {
 
 class PushedTable final : public store::TableSource {
   public:
-    explicit PushedTable(std::shared_ptr<TermEvaluator> evaluator)
-        : evaluator_(std::move(evaluator)), scan_(evaluator_->scan()) {
+    PushedTable(std::shared_ptr<TermEvaluator> evaluator, std::vector<std::string> key_sources)
+        : evaluator_(std::move(evaluator)), scan_(evaluator_->scan()), key_sources_(std::move(key_sources)) {
         const std::vector<store::SourceColumn>& inputs = evaluator_->inputs();
         if (scan_.mode == PushedMode::rows) columns_ = inputs;
         for (std::size_t input = 0; input < columns_.size(); ++input)
@@ -219,8 +216,13 @@ class PushedTable final : public store::TableSource {
     const std::vector<store::SourceColumn>& columns() const override { return columns_; }
     // A guess for conditions, so that of two equal streams the filtered one is in the hash table.
     std::int64_t estimated_rows() const override {
+        if (const std::optional<std::int64_t> left = evaluator_->reduction().rows) return *left;
         const std::int64_t all = evaluator_->log_table().estimated_rows();
         return scan_.is_joined && !scan_.conditions.empty() ? all / 4 : all;
+    }
+    // A reduced stream is small, so its hash table costs less than reading its files a second time.
+    store::Keeping keeping() const override {
+        return evaluator_->reduction().rows ? store::Keeping::at_once : store::Keeping::when_asked_again;
     }
     std::vector<int> key() const override {
         return scan_.finds_by_key ? evaluator_->log_table().key() : std::vector<int>();
@@ -258,6 +260,9 @@ class PushedTable final : public store::TableSource {
         if (files > 0)
             append_all(words, "; ", events, " of the events are in ", files, " column file", files == 1 ? "" : "s");
         if (!scan_.conditions.empty()) words += "; filters them as it reads";
+        for (const std::string& source : key_sources_)
+            append_all(words, &source == key_sources_.data() ? "; may skip the rows without a partner in " : ", ",
+                       source);
         if (scan_.top)
             words += concat("; finds the first rows of ", scan_.top->partition.empty() ? "the order" : "each group",
                             " before it reads the rest of them");
@@ -294,7 +299,7 @@ class PushedTable final : public store::TableSource {
     }
 
     Result<std::vector<Filter>> filters_of(const std::vector<store::Constraint>& constraints) const {
-        std::vector<Filter> filters = TRY(evaluator_->filters());
+        std::vector<Filter> filters = TRY(evaluator_->filters(evaluator_->reduction()));
         for (const store::Constraint& constraint : constraints)
             filters.push_back({{PushedOrder::Kind::compares, input_terms_[static_cast<std::size_t>(constraint.column)],
                                 false, orders_of(constraint.op)},
@@ -310,6 +315,7 @@ class PushedTable final : public store::TableSource {
             used[input < used.size() ? input : scan_.members[input - used.size()].column] = true;
         std::vector<store::Constraint> constraints;
         for (const Filter& filter : filters) {
+            if (filter.narrows) continue;
             const sql::PushedScan::Term& term = scan_.terms[filter.condition.term];
             if (term.kind != sql::PushedScan::Term::Kind::input) continue;
             using store::Comparison;
@@ -351,6 +357,7 @@ class PushedTable final : public store::TableSource {
 
     std::shared_ptr<TermEvaluator> evaluator_;
     const sql::PushedScan& scan_;
+    std::vector<std::string> key_sources_;
     std::vector<store::SourceColumn> columns_;
     std::vector<std::size_t> input_terms_;  // in the mode `rows`, by column
     std::shared_ptr<Groups> kept_;          // for a join, which may ask again
@@ -358,10 +365,22 @@ class PushedTable final : public store::TableSource {
 
 }  // namespace
 
-Result<std::shared_ptr<store::TableSource>> make_pushed_table(StreamTableParts parts, sql::PushedScan scan,
-                                                              PushedContext context) {
-    auto evaluator = TRY(TermEvaluator::make(std::move(parts), std::move(scan), std::move(context)));
-    return std::shared_ptr<store::TableSource>(std::make_shared<PushedTable>(std::move(evaluator)));
+Result<std::unique_ptr<store::Scan>> PushedContext::open_rows(const std::string& sql) const {
+    std::vector<store::Value> used = parameters;
+    used.resize(sql::parameter_count(sql));
+    return reader->open_rows(sql, used);
+}
+
+std::shared_ptr<store::TableSource> make_pushed_table(std::shared_ptr<TermEvaluator> evaluator,
+                                                      std::vector<std::string> key_sources) {
+    return std::make_shared<PushedTable>(std::move(evaluator), std::move(key_sources));
+}
+
+store::Comparison comparison_of(unsigned orders) {
+    using store::Comparison;
+    if (orders == PushedOrder::equal) return Comparison::eq;
+    if ((orders & PushedOrder::less) != 0) return orders == PushedOrder::less ? Comparison::lt : Comparison::le;
+    return orders == PushedOrder::greater ? Comparison::gt : Comparison::ge;
 }
 
 }  // namespace weir::query

@@ -11,6 +11,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <string>
 #include <vector>
 
 namespace weir::query {
@@ -22,11 +23,19 @@ struct PushedContext {
     os::TaskPool* threads = nullptr;  // may be null
     std::size_t group_bytes_max = 0;  // above it, groups come in parts, or the stream is read several times
     bool* met_damage = nullptr;       // set if a column file is damaged
+
+    // Runs a text of the sql::Pushdown with its parameters.
+    Result<std::unique_ptr<store::Scan>> open_rows(const std::string& sql) const;
 };
 
-// Adds a table of its own to the reader, to evaluate expressions over. Its scans fail with Errc::unsupported where only
-// the original statement can give the answer.
-Result<std::shared_ptr<store::TableSource>> make_pushed_table(StreamTableParts parts, sql::PushedScan scan,
-                                                              PushedContext context);
+class TermEvaluator;
+
+// Its scans fail with Errc::unsupported where only the original statement can give the answer. `key_sources` are the
+// tables whose keys may reduce it, for EXPLAIN.
+std::shared_ptr<store::TableSource> make_pushed_table(std::shared_ptr<TermEvaluator> evaluator,
+                                                      std::vector<std::string> key_sources);
+
+// `orders` are the bits of sql::PushedScan::Condition::Order, and not those of <>.
+store::Comparison comparison_of(unsigned orders);
 
 }  // namespace weir::query

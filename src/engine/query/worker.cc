@@ -466,6 +466,7 @@ class QueryWorker {
         const std::optional<std::string> by_members = TRY(catalog_->look_up_members(query.sql));
         std::optional<sql::Pushdown> pushed;
         if (pushes_down_) pushed = TRY(catalog_->push_down(query, parameters));
+        const std::function<Status()> prepare = catalog_->take_preparation();
         // A join that scans once for each row costs more than any pushdown saves.
         if (by_members && pushed && pushed->misses_join_key) pushed.reset();
         // Before it runs, because without the files it may run out of time.
@@ -486,7 +487,9 @@ class QueryWorker {
             if (!lines) return in_text_of(query, std::move(lines).error());
             return answer_lines(lines.value());
         }
-        auto ran = reader_->run(first_sql, first_parameters, read_limits, sink);
+        store::ReadLimits first_limits = read_limits;
+        if (pushed) first_limits.prepare = prepare;
+        auto ran = reader_->run(first_sql, first_parameters, first_limits, sink);
         // Only the user's own statement says whether it fails, and where. After SQLite ran out of memory its temporary
         // tables are gone.
         const auto may_repeat = [&] {

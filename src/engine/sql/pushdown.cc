@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/number_text.h"
 #include "sql/detail/edits.h"
+#include "sql/detail/pushed_statement.h"
 #include "sql/detail/scan_terms.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
@@ -20,37 +21,6 @@ namespace {
 constexpr std::size_t pushed_scans_max = 16;
 constexpr std::size_t pushed_tokens_max = 4'000;  // planning takes quadratic time in places
 constexpr std::size_t pushed_outputs_max = 200;
-constexpr std::string_view pushed_prefix = "weir ";  // of the names that are made up here
-
-struct PushedStatement {
-    const std::string& sql;
-    const syntax::Tree& tree;
-    const PushdownCatalog& catalog;
-
-    // Null: a subquery, a function, or a name that a WITH anywhere defines.
-    const TableShape* shape_of(const syntax::Table& table) const {
-        if (table.form != syntax::Table::Form::name || table.span.last != table.span.first + 1) return nullptr;
-        for (const syntax::Query& query : tree.queries)
-            if (find_named(query.with, table.name, &syntax::CommonTable::name)) return nullptr;
-        return catalog.find(table.name);
-    }
-
-    ScannedTable scanned(const ScannedSelect& select, const syntax::Table& table, const TableShape& shape) const {
-        return {sql, tree, select, shape, table.alias.value_or(shape.name), table};
-    }
-
-    // Whether a subquery is known to read nothing of the SELECT around it.
-    bool is_closed(const syntax::Query& query) const {
-        const auto select = ScannedSelect::of(query, *query.selects[0]);
-        if (!select || select->is_compound || !query.with.empty() || select->select.from.size() != 1 ||
-            std::ranges::any_of(select->nodes, &syntax::Expr::query))
-            return false;
-        const syntax::Table& table = select->select.from[0];
-        const TableShape* shape = shape_of(table);
-        PushedScan unused;
-        return shape != nullptr && !ScanTerms(scanned(*select, table, *shape), catalog, unused).has_other_names();
-    }
-};
 
 // A join finds a stream's rows by an expression if that is a column of its table. So `own = other` gets `AND other =
 // key` behind it. The key is NUMERIC, so it equals whatever the expression equals, and more; the original decides.
@@ -61,7 +31,8 @@ struct JoinEquality {
 
 struct PlannedScans {
     std::vector<Edit> edits;
-    std::vector<JoinEquality> equalities;
+    std::vector<JoinEquality> equalities = {};
+    std::map<const syntax::Table*, std::size_t> scans = {};
 };
 
 // Tries to read one table of a SELECT in one mode.
@@ -122,6 +93,7 @@ class ScanPlanner {
                 if (!restricts || !terms_[conjunct].is_own) {
                     remaining_.push_back(conjunct);
                     if (restricts) restricting_.push_back(conjunct);
+                    if (restricts) terms_.add_implied_condition(conjunct);
                     continue;
                 }
                 terms_.add_condition(conjunct);
@@ -223,7 +195,7 @@ class ScanPlanner {
     // An aggregate of this SELECT's columns is its own, even inside a subquery: (SELECT max(s.n)) reads all rows of s.
     bool may_aggregate_in_subquery() const {
         for (const ScanNode node : select_.nodes) {
-            if (node->query == nullptr || statement_.is_closed(*node->query)) continue;
+            if (node->query == nullptr || statement_.names.is_closed(*node->query)) continue;
             for (const syntax::Expr& call : statement_.tree.exprs) {
                 if (call.kind != syntax::Kind::call || call.token < node->query->span.first ||
                     call.token >= node->query->span.last)
@@ -261,7 +233,8 @@ class ScanPlanner {
     bool plan_rows(const std::vector<int>& key, bool is_nested) {
         plan_top();
         const bool reads_all = aggregates() || terms_.has_unknown_calls() || has_window();
-        if (!scan_.top && scan_.conditions.empty() && !scan_.is_joined && !reads_all) {
+        const bool may_get_keys = std::ranges::any_of(restricting_, &syntax::Expr::query);
+        if (!scan_.top && scan_.conditions.empty() && !scan_.is_joined && !reads_all && !may_get_keys) {
             if (!is_nested && select_.order_by.empty()) return false;  // the log serves the first rows sooner
             // The SELECT around it may look events up.
             std::vector<std::size_t> shown;
@@ -279,7 +252,7 @@ class ScanPlanner {
 
     bool can_group() const {
         for (const ScanNode node : select_.nodes)
-            if (node->query != nullptr && !statement_.is_closed(*node->query)) return false;
+            if (node->query != nullptr && !statement_.names.is_closed(*node->query)) return false;
         return !terms_.has_unknown_calls() && std::ranges::count(select_.items, nullptr) == 0;
     }
 
@@ -459,11 +432,9 @@ struct PushedStream {
 std::vector<PushedStream> streams_of(const PushedStatement& statement, const syntax::Select& select) {
     std::vector<PushedStream> streams;
     for (const syntax::Table* table : tables_of(select.from)) {
-        const TableShape* shape = statement.shape_of(*table);
-        if (shape == nullptr) continue;
-        TableShape copied = *shape;
-        if (auto stream = statement.catalog.stream(copied.name))
-            streams.push_back({table, std::move(copied), std::move(*stream)});
+        const std::optional<TableShape>& shape = statement.names.source_of(*table).shape;
+        if (!shape) continue;
+        if (auto stream = statement.catalog.stream(shape->name)) streams.push_back({table, *shape, std::move(*stream)});
     }
     std::ranges::stable_sort(streams, std::greater(), [](const PushedStream& each) { return each.stream.rows; });
     return streams;
@@ -492,6 +463,7 @@ void push_select_down(const PushedStatement& statement, const syntax::Query& que
                      .plan(each.stream.key, is_nested, planned))
                 continue;
             has_keys = !scan.finds_by_key;
+            planned.scans[each.table] = out.scans.size();
             out.scans.push_back(std::move(scan));
             break;
         }
@@ -511,6 +483,18 @@ void add_equalities(const PushedStatement& statement, PlannedScans& planned) {
         added.push_back({Edit::Order::closes, end, end, concat(" AND (", value.sql, ") = ", key)});
     }
     planned.edits.insert(planned.edits.end(), added.begin(), added.end());
+}
+
+// SQLite would ask a table for all the columns in EXISTS (SELECT * ...).
+void drop_unread_stars(const syntax::Tree& tree, std::vector<Edit>& edits) {
+    for (const syntax::Expr& test : tree.exprs) {
+        if (test.kind != syntax::Kind::exists || test.query->selects.size() > 1 || !test.query->order_by.empty())
+            continue;
+        const syntax::Select& select = *test.query->selects[0];
+        for (const syntax::Item& item : select.items)
+            if (item.value == nullptr && !select.is_distinct && select.group_by.empty())
+                edits.push_back(replacing(tree, item.span, "1"));
+    }
 }
 
 bool allows_pushdown(const std::vector<Token>& tokens) {
@@ -533,23 +517,28 @@ std::optional<Pushdown> push_down(const std::string& sql, const PushdownCatalog&
     const auto parsed = syntax::read_query(sql, syntax::Grammar::sqlite);
     if (!parsed || !allows_pushdown(parsed.value().tokens)) return std::nullopt;
     const syntax::Tree& tree = parsed.value().tree;
-    PlannedScans planned{number_parameters(tree), {}};
-    std::vector<Edit>& edits = planned.edits;
-    const auto edited = [&] {
-        keep_names(tree, edits);
-        return apply_edits(sql, 0, sql.size(), edits).sql;
-    };
-    if (!edits.empty()) return push_down(edited(), catalog);  // once: all parameters have numbers then
-    std::map<std::size_t, std::pair<const syntax::Query*, const syntax::Select*>> in_text_order;
-    for (const syntax::Query& query : tree.queries)
-        for (const syntax::Select* select : query.selects)
-            if (select->rows.empty()) in_text_order[select->span.first] = {&query, select};
+    if (std::vector<Edit> numbers = number_parameters(tree); !numbers.empty()) {
+        keep_names(tree, numbers);
+        return push_down(apply_edits(sql, 0, sql.size(), numbers).sql, catalog);  // once: all have numbers then
+    }
+    const QueryNames names(tree, *parsed.value().root, catalog.find);
+    PushedStatement statement{sql, tree, *parsed.value().root, catalog, names};
+    SubqueryPlanner subqueries(statement);
+    statement.constants = subqueries.take_constants();
+    subqueries.take_joined();
+    std::map<std::size_t, const QueryNames::Scope*> in_text_order;
+    for (const QueryNames::Scope& scope : names.scopes())
+        if (scope.select.rows.empty()) in_text_order[scope.select.span.first] = &scope;
     Pushdown out;
-    for (const auto& [first, select] : in_text_order)
-        push_select_down({sql, tree, catalog}, *select.first, *select.second, out, planned);
-    if (out.scans.empty()) return std::nullopt;
-    add_equalities({sql, tree, catalog}, planned);
-    out.sql = edited();
+    PlannedScans planned;
+    for (const auto& [first, scope] : in_text_order)
+        push_select_down(statement, scope->query, scope->select, out, planned);
+    if (!out.scans.empty()) plan_join_keys(statement, planned.scans, subqueries, out);
+    drop_unread_stars(tree, planned.edits);
+    add_equalities(statement, planned);
+    out.subqueries = subqueries.finish(planned.edits);
+    if (out.scans.empty() && out.subqueries.empty()) return std::nullopt;
+    out.sql = apply_edits(sql, 0, sql.size(), planned.edits).sql;
     return out;
 }
 

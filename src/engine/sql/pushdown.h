@@ -12,6 +12,9 @@
 //           filters and adds up those. A group may come in any number of parts. The other streams of a join
 //           come as rows.
 //
+// The tables of a join pass their keys to each other before SQLite starts, and scans leave out the rows that have no
+// partner (detail/join_keys.cc). Some subqueries run as statements of their own (detail/subqueries.cc).
+//
 // Only what is known to keep the answer is moved. `NOT INDEXED` after any table's name turns all of it off.
 #pragma once
 
@@ -36,6 +39,7 @@ struct PushedScan {
         std::size_t column = 0;
         std::vector<std::string> path;
         bool is_truth = false;  // json_type(column -> path) instead, but only where that is 'true' or 'false'
+        bool is_json = false;   // column -> path instead
     };
     // A deterministic expression over inputs. SQLite can evaluate every one; the kind says where that is not needed.
     struct Term {
@@ -143,9 +147,41 @@ struct PushedScan {
     std::optional<Top> top;
 };
 
+// A table of the statement that gives the keys of its rows to others, or takes theirs.
+struct KeyedTable {
+    std::string name;                     // for people
+    std::size_t scan = PushedScan::none;  // that reads it
+    std::vector<std::size_t> terms = {};  // its keys in that scan
+    // Without a scan, its keys come from SELECT `values` FROM `from`, and SQLite still reads all of its rows.
+    std::vector<std::string> values = {};
+    std::string from = {};
+    bool has_conditions = false;
+    std::int64_t rows = 0;      // before those; 0 for a subquery
+    std::string subquery = {};  // that passes its keys when it runs. Empty: the statement itself
+};
+struct JoinKey {
+    std::size_t table = 0, key = 0;
+    bool operator==(const JoinKey&) const = default;
+};
+struct KeyPass {  // a row whose key `to` equals no key `from` can be left out
+    JoinKey from, to;
+    bool operator==(const KeyPass&) const = default;
+};
+
+// The table `name` has the rows of `sql`.
+struct PushedSubquery {
+    std::string name;
+    std::string sql = {};
+    // Its last columns are hidden ones for `column MATCH value`. These are their orders, as in PushedScan::Condition.
+    std::vector<unsigned> hints = {};
+};
+
 struct Pushdown {
     std::string sql;  // its parameters, and those in terms and constants, are numbered: ?1
     std::vector<PushedScan> scans;
+    std::vector<PushedSubquery> subqueries;  // each reads only earlier ones
+    std::vector<KeyedTable> keyed;
+    std::vector<KeyPass> passes;
     bool keeps_order = true;       // its rows come in the order in which the original's do
     bool misses_join_key = false;  // it joins a stream on an expression for which the stream has no column
 };
@@ -159,6 +195,8 @@ struct PushdownCatalog {
     std::function<const TableShape*(std::string_view name)> find;
     std::function<std::optional<Stream>(const std::string& name)> stream;  // nullopt: no stream
     std::function<bool(const std::string& name)> is_deterministic_scalar;
+    // Of a stream, a table or a view. nullopt: it is something else.
+    std::function<std::optional<std::int64_t>(const std::string& name)> stored_rows;
 };
 
 // `sql` came from rewrite_query(). nullopt: there is nothing to move. The result means the same only if SQLite accepts

@@ -51,6 +51,7 @@ class BothPaths {
         std::uint64_t log_records = 0;  // that the second read; not counted with threads
         bool met_damage = false;
         bool is_grouped = false;  // the first scan gives finished groups
+        std::size_t passes = 0, subqueries = 0;
     };
     Answers run(const std::string& text, const std::vector<store::Value>& parameters = {}) {
         must(reader_->begin_snapshot());
@@ -63,10 +64,12 @@ class BothPaths {
         Answers answers{answer(query.sql, parameters), ""};
         *counters_ = {};
         if (pushed) {
-            answers.is_grouped = pushed->scans[0].mode == sql::PushedScan::Mode::groups;
+            answers.is_grouped = !pushed->scans.empty() && pushed->scans[0].mode == sql::PushedScan::Mode::groups;
             std::vector<store::Value> used = parameters;
             used.resize(sql::parameter_count(pushed->sql));
-            answers.pushed = answer(pushed->sql, used);
+            answers.pushed = answer(pushed->sql, used, catalog_.take_preparation());
+            answers.passes = pushed->passes.size();
+            answers.subqueries = pushed->subqueries.size();
         }
         answers.log_records = counters_->records;
         answers.met_damage = catalog_.met_damaged_column_file();
@@ -78,9 +81,11 @@ class BothPaths {
     std::int64_t now_us = 1, deadline_us = 0;
 
   private:
-    std::string answer(const std::string& sql, const std::vector<store::Value>& parameters) {
+    std::string answer(const std::string& sql, const std::vector<store::Value>& parameters,
+                       std::function<Status()> prepare = {}) {
         ExactText rows;
-        const auto ran = reader_->run(sql, parameters, {.deadline_us = deadline_us, .rows_max = INT64_MAX}, rows);
+        const auto ran = reader_->run(
+            sql, parameters, {.deadline_us = deadline_us, .rows_max = INT64_MAX, .prepare = std::move(prepare)}, rows);
         return ran ? rows.text + (reader_->warnings().empty() ? "" : "warned") : "error: " + ran.error().detail;
     }
 

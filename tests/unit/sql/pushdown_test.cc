@@ -28,7 +28,8 @@ std::optional<Pushdown> pushed_down(const std::string& text) {
                             [](const std::string& name) {
                                 return name == "s" ? std::optional(PushdownCatalog::Stream{9, {0}}) : std::nullopt;
                             },
-                            [](const std::string& name) { return name != "random" && name != "group_concat"; }});
+                            [](const std::string& name) { return name != "random" && name != "group_concat"; },
+                            [](const std::string&) { return std::optional<std::int64_t>(9); }});
 }
 
 // "groups", "rows top", "parts, rows"; "": nothing is moved.

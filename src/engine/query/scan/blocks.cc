@@ -19,7 +19,7 @@ constexpr Code skipped_rows_min = 2'048;  // fewer are read sooner than the log 
 struct MemberReader {
     std::size_t column = 0;
     std::optional<record::JsonLookUp> look_up;  // none: the column itself
-    bool is_truth = false;
+    bool is_truth = false, is_json = false;
 };
 
 record::JsonLookUp look_up_of(const std::vector<std::string>& path) {
@@ -34,6 +34,11 @@ store::Value truth_of_piece(const record::JsonPiece& piece) {
     if (piece.kind == record::JsonPiece::Kind::yes) return store::Value::of(std::string_view("true"));
     return piece.kind == record::JsonPiece::Kind::no ? store::Value::of(std::string_view("false"))
                                                      : store::Value::null();
+}
+
+store::Value json_of_piece(const record::JsonPiece& piece, std::string& scratch) {
+    if (piece.kind == record::JsonPiece::Kind::absent) return store::Value::null();
+    return store::Value::of(std::string_view(scratch = record::compact_json(piece.raw)));
 }
 
 const Selection& every_row() {
@@ -69,7 +74,7 @@ BlockReader::BlockReader(StreamTableParts parts, std::vector<store::SourceColumn
     for (const store::SourceColumn& column : columns_)
         keys_.emplace_back(column.name, std::vector<std::string>());
     for (const sql::PushedScan::Member& member : members_)
-        keys_.emplace_back(columns_[member.column].name, member.path, member.is_truth);
+        keys_.emplace_back(columns_[member.column].name, member.path, member.is_truth, member.is_json);
     for (const Bound& bound : bounds_) {
         if (static_cast<int>(bound.input) != parts_.stream->schema.event_time || bound.lets_nulls_pass) continue;
         const bool has_equal = (bound.orders & order_bit(0)) != 0;
@@ -105,6 +110,15 @@ std::deque<Stretch> BlockReader::stretches() const {
         add(of.bound.end_offset, std::nullopt);
     }
     return all;
+}
+
+bool BlockReader::may_read_log(const Stretch& stretch) const {
+    if (!stretch.file) return true;
+    const auto file = ColumnFile::open(
+        *parts_.disk, columns_dir(parts_.shard_dir, parts_.stream->id, stretch.partition), *stretch.file);
+    return !file || !std::ranges::all_of(needed_, [&](std::size_t input) {
+        return is_position(input) || file.value().has(keys_[input]);
+    });
 }
 
 Status BlockReader::open(Block& block, const std::function<Status()>& go_on) const {
@@ -194,7 +208,7 @@ Status BlockReader::load_from_log(Block& block, const std::function<Status()>& g
         MemberReader reader{input, std::nullopt};
         if (input >= columns_.size())
             reader = {members_[input - columns_.size()].column, look_up_of(members_[input - columns_.size()].path),
-                      keys_[input].is_truth};
+                      keys_[input].is_truth, keys_[input].is_json};
         used[reader.column] = true;
         targets.emplace_back(&block.inputs[input].emplace(), std::move(reader));
         targets.back().first->codes.resize(block.stretch.rows());
@@ -210,7 +224,9 @@ Status BlockReader::load_from_log(Block& block, const std::function<Status()>& g
                 padded.assign(value.text).append(record::JsonLookUp::padding_bytes, '\0');
                 const record::JsonPiece piece = reader.look_up->find({padded.data(), value.text.size()});
                 if (piece.kind == record::JsonPiece::Kind::malformed) return Error{Errc::unsupported, "malformed JSON"};
-                value = reader.is_truth ? truth_of_piece(piece) : store::value_of_piece(piece, scratch);
+                value = reader.is_truth  ? truth_of_piece(piece)
+                        : reader.is_json ? json_of_piece(piece, scratch)
+                                         : store::value_of_piece(piece, scratch);
             }
             vector->codes[row] = vector->append(value);
             block.text_bytes += value.text.size();
@@ -264,7 +280,7 @@ void BlockQueue::cancel() {
 Stretch BlockQueue::cut() {
     Stretch piece = stretches_.front();
     const auto rows = static_cast<std::int64_t>(rows_max_);
-    if (piece.rows() <= rows_max_)
+    if (piece.rows() <= rows_max_ || (!cuts_files_ && !reader_->may_read_log(piece)))
         stretches_.pop_front();
     else if (is_reversed_)
         piece.from = stretches_.front().to = piece.to - rows;
@@ -276,6 +292,7 @@ Stretch BlockQueue::cut() {
 void BlockQueue::split(const Block& block) {
     cancel();
     stretches_.push_front(block.stretch);
+    cuts_files_ = true;
     rows_max_ = std::max<std::size_t>(block.stretch.rows() / 4, 1);
 }
 

@@ -34,6 +34,7 @@ struct Stretch {
     std::int64_t from = 0, to = 0;
     std::optional<ColumnFileName> file = std::nullopt;
     std::size_t rows() const { return static_cast<std::size_t>(to - from); }
+    std::int64_t row_id(Code row) const { return std::int64_t{partition} << 48 | (from + row); }
 };
 
 struct Block {
@@ -69,7 +70,8 @@ class BlockReader {
     const StreamTableParts& parts() const { return parts_; }
     const std::vector<std::size_t>& needed() const { return needed_; }
     std::size_t append_time() const { return append_time_; }
-    std::deque<Stretch> stretches() const;  // all rows of the snapshot, in order
+    std::deque<Stretch> stretches() const;            // all rows of the snapshot, in order
+    bool may_read_log(const Stretch& stretch) const;  // false: its file has all inputs
 
     // Opens the file, and selects the rows that are no gaps, or none if its statistics rule them out. Errors: as
     // load().
@@ -101,7 +103,8 @@ class BlockReader {
 // Hands out a reader's blocks in order, while scan threads read the next ones. Owner: the worker's main thread.
 class BlockQueue {
   public:
-    // `threads` may be null. `is_streamed`: the first blocks are small, because they may be all that is asked for.
+    // `threads` may be null. `is_streamed`: the first blocks of the log are small, because they may be all that is
+    // asked for. A file is decoded whole anyway.
     BlockQueue(std::shared_ptr<const BlockReader> reader, os::TaskPool* threads, std::function<Status()> go_on,
                bool is_streamed, bool is_reversed);
     ~BlockQueue() { cancel(); }
@@ -131,6 +134,7 @@ class BlockQueue {
     std::deque<Stretch> stretches_;
     std::deque<std::shared_ptr<Ahead>> ahead_;
     std::size_t rows_max_;
+    bool cuts_files_ = false;  // after a block was too large
     const bool is_reversed_;
     std::optional<AppendTimes> append_times_;
     Stretch appended_;  // what append_times_ was last asked for

@@ -71,8 +71,8 @@ std::vector<ColumnFileName> list_column_files(os::Disk& disk, const std::string&
     return files;
 }
 
-InputKey::InputKey(std::string_view column, const std::vector<std::string>& path, bool of_truth)
-    : text(sql::quoted_name(column)), is_truth(of_truth) {
+InputKey::InputKey(std::string_view column, const std::vector<std::string>& path, bool of_truth, bool of_json)
+    : text(sql::quoted_name(column)), is_truth(of_truth), is_json(of_json) {
     if (!path.empty()) others = text + ".*";
     for (const std::string& name : path)
         text += "." + sql::quoted_name(name);
@@ -100,6 +100,8 @@ std::optional<std::vector<std::size_t>> ColumnFile::columns_of(const InputKey& k
     };
     const auto truths = key.is_truth ? find(concat(key.text, truth_mark)) : footer_.metadata.end();
     auto entry = truths != footer_.metadata.end() ? truths : find(key.text);
+    if (key.is_json && entry != footer_.metadata.end() && find(concat(key.text, json_mark)) == footer_.metadata.end())
+        return std::nullopt;
     if (entry == footer_.metadata.end()) entry = find(key.others);
     if (entry == footer_.metadata.end() || entry->second == input_in_log) return std::nullopt;
     std::vector<std::size_t> columns;

@@ -16,13 +16,17 @@
 //   "status"                  4      the number of the Parquet column; inputs with the same values share one
 //   "payload"."price"         5,6    a member has a column for each type of value that it has
 //   "payload"."coupon"               NULL in every row
-//   "payload"."items"         log    not stored: an object or array, long text, or too rare
+//   "payload"."items"         log    not stored: an object, a long array or text, or too rare
 //   "payload".*                      every member of "payload" that is not listed is NULL in every row
 //
 // A member's true and false are stored as 1 and 0. What tells them from numbers is an input of its own:
 //
 //   "payload"."paid"?         7      the text true or false where the member is that, and else NULL
 //   ?                                every other member is never true or false. Version 0.3 wrote neither key
+//
+// Short arrays are stored as their JSON text, like other text. So is a JSON column that has no objects.
+//
+//   "payload"."tags"[]               the member is an array wherever it is present, so -> gives what ->> does
 #pragma once
 
 #include "apply/tables.h"
@@ -46,7 +50,7 @@
 namespace weir::query {
 
 inline constexpr std::string_view column_file_kind = "weirhouse columns", column_file_version = "1";  // in the metadata
-inline constexpr std::string_view input_in_log = "log", truth_mark = "?";
+inline constexpr std::string_view input_in_log = "log", truth_mark = "?", json_mark = "[]";
 
 struct ColumnFileName {
     std::int64_t from = 0, to = 0;
@@ -72,10 +76,11 @@ std::uint32_t stamp_of(const std::vector<log::SegmentName>& rewritten, std::int6
 std::vector<ColumnFileName> list_column_files(os::Disk& disk, const std::string& dir);
 
 struct InputKey {
-    InputKey(std::string_view column, const std::vector<std::string>& path, bool of_truth = false);
+    InputKey(std::string_view column, const std::vector<std::string>& path, bool of_truth = false,
+             bool of_json = false);
     std::string text;
-    bool is_truth = false;  // see sql::PushedScan::Member
-    std::string others;     // of a member: the key of its column's other members
+    bool is_truth = false, is_json = false;  // see sql::PushedScan::Member
+    std::string others;                      // of a member: the key of its column's other members
 };
 
 class ColumnFile {

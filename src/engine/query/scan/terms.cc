@@ -61,13 +61,18 @@ bool compares_unconverted(std::string_view type, store::ValueType constant) {
     return is_number && (type == "INTEGER" || type == "REAL" || type == "TIMESTAMP" || type == "BOOLEAN");
 }
 
-// For each entry, whether its rows pass.
-std::vector<std::uint8_t> passing_entries(const Filter& filter, const Vector& values) {
+// For each entry that one of `rows` has, whether it passes.
+std::vector<std::uint8_t> passing_entries(const Filter& filter, const Vector& values, const Selection& rows) {
     const sql::PushedScan::Condition& condition = filter.condition;
     const std::size_t count = values.entries.size();
     const store::Value constant = borrow(filter.constant);
     std::vector<std::uint8_t> passes(count, !condition.is_negated);
     const auto judge = [&](const auto& holds) {
+        if (rows.size() < count / 2) {
+            for (const Code row : rows)
+                if (const Code code = values.codes[row]; code != 0) passes[code] = holds(code);
+            return;
+        }
         for (std::size_t code = 1; code < count; ++code)
             passes[code] = holds(code);
     };
@@ -118,19 +123,14 @@ std::size_t TermEvaluator::term_of_input(std::size_t input) {
     return scan_.terms.size() - 1;
 }
 
-std::vector<store::Value> TermEvaluator::parameters_of(const std::string& sql) const {
-    std::vector<store::Value> used = context_.parameters;
-    used.resize(sql::parameter_count(sql));
-    return used;
-}
-
 Result<OwnedValue> TermEvaluator::constant(const std::string& sql) const {
-    const auto row = TRY(context_.reader->open_rows("SELECT " + sql, parameters_of(sql)));
+    const auto row = TRY(context_.open_rows("SELECT " + sql));
     return TRY(row->next()) ? own(row->column(0)) : OwnedValue();
 }
 
-Result<std::vector<Filter>> TermEvaluator::filters() const {
-    std::vector<Filter> all;
+Result<std::vector<Filter>> TermEvaluator::filters(const Reduction& reduction) const {
+    std::vector<Filter> all = reduction.before;
+    if (reduction.has_conditions) return all;
     for (const sql::PushedScan::Condition& condition : scan_.conditions) {
         Filter& filter = all.emplace_back(Filter{condition});
         if (condition.kind == FilterKind::is_present) continue;
@@ -146,6 +146,7 @@ Result<std::vector<Filter>> TermEvaluator::filters() const {
         }
         if (!is_native) filter.condition = {FilterKind::is_present, condition.general};
     }
+    all.insert(all.end(), reduction.after.begin(), reduction.after.end());
     return all;
 }
 
@@ -160,8 +161,8 @@ std::shared_ptr<const BlockReader> TermEvaluator::reader(const std::vector<Filte
     };
     for (const Filter& filter : filters) {
         need(filter.condition.term);
-        const ScanTerm& term = scan_.terms[filter.condition.term];
-        if (filter.condition.kind == FilterKind::compares && term.kind == ScanTerm::Kind::input)
+        if (filter.condition.kind != FilterKind::compares) continue;
+        if (const ScanTerm& term = scan_.terms[filter.condition.term]; term.kind == ScanTerm::Kind::input)
             bounds.push_back(
                 {term.inputs[0], filter.condition.orders, borrow(filter.constant), filter.lets_nulls_pass});
     }
@@ -282,8 +283,8 @@ Result<Vector> TermEvaluator::evaluate_in_sqlite(const ScanTerm& term, std::vect
         distinct.refine(*vectors[input], rows, seed());
     values_->vectors = std::move(vectors);
     values_->rows = std::move(distinct.firsts);
-    const auto results = TRY(context_.reader->open_rows(
-        concat("SELECT ", term.sql, " FROM temp.", sql::quoted_name(scan_.name + " inputs")), parameters_of(term.sql)));
+    const auto results =
+        TRY(context_.open_rows(concat("SELECT ", term.sql, " FROM temp.", sql::quoted_name(scan_.name + " inputs"))));
     Vector out;
     std::vector<Code> code_of;
     store::Value last;
@@ -304,11 +305,12 @@ Result<Vector> TermEvaluator::evaluate_in_sqlite(const ScanTerm& term, std::vect
 }
 
 Status TermEvaluator::apply(const Filter& filter, Block& block, BlockQueue& blocks) const {
+    if (filter.only_skips_blocks) return {};
     if (filter.narrows) return filter.narrows(block, blocks);
     const Vector& values = *TRY(evaluate(filter.condition.term, block, blocks));
     if (filter.condition.kind == FilterKind::is_like && !values.holds_only(store::ValueType::text))
         return apply({{FilterKind::is_present, filter.condition.general}}, block, blocks);
-    const std::vector<std::uint8_t> passes = passing_entries(filter, values);
+    const std::vector<std::uint8_t> passes = passing_entries(filter, values, block.rows);
     const std::uint8_t* const passes_of = passes.data();
     const Code* const codes = values.codes.data();
     Code* const kept = block.rows.data();
@@ -348,7 +350,11 @@ Result<bool> FilteredBlocks::next(const Bound* also) {
 }
 
 Result<bool> FilteredBlocks::read_block(const Bound* also) {
-    const auto& ahead = is_dense_ ? reader_->needed() : evaluator_->scan().terms[filters_[0].condition.term].inputs;
+    static const std::vector<std::size_t> no_inputs;
+    const std::size_t first = is_dense_ ? sql::PushedScan::none : filters_[0].condition.term;
+    const auto& ahead = is_dense_                        ? reader_->needed()
+                        : first == sql::PushedScan::none ? no_inputs
+                                                         : evaluator_->scan().terms[first].inputs;
     if (!TRY(blocks_.next(block_, ahead))) return false;
     if (also != nullptr && !reader_->may_pass(block_, *also)) block_.rows.clear();
     for (const Filter& filter : filters_)

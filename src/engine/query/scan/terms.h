@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::query {
@@ -27,10 +28,19 @@ struct Filter {
     bool lets_nulls_pass = false;
     std::function<bool(std::string_view)> matches = {};
     std::function<Status(Block&, BlockQueue&)> narrows = {};  // if set, it chooses the rows in the condition's place
+    bool only_skips_blocks = false;                           // its rows may pass or not
+};
+
+// What the keys of other tables leave of a stream (passed_keys.h).
+struct Reduction {
+    std::optional<std::int64_t> rows = {};        // a count or a guess
+    std::vector<Filter> before = {}, after = {};  // the scan's conditions
+    bool has_conditions = false;                  // they need not be checked again
 };
 
 class TermEvaluator {
   public:
+    // Adds a table of its own to the reader, to evaluate expressions over.
     static Result<std::shared_ptr<TermEvaluator>> make(StreamTableParts parts, sql::PushedScan scan,
                                                        PushedContext context);
 
@@ -42,7 +52,9 @@ class TermEvaluator {
     std::size_t term_of_input(std::size_t input);
 
     Result<OwnedValue> constant(const std::string& sql) const;
-    Result<std::vector<Filter>> filters() const;
+    const Reduction& reduction() const { return reduction_; }
+    void reduce(Reduction reduction) { reduction_ = std::move(reduction); }
+    Result<std::vector<Filter>> filters(const Reduction& reduction) const;
     // For a pass that applies `filters`, which must outlive it, and then reads `terms`.
     std::shared_ptr<const BlockReader> reader(const std::vector<Filter>& filters,
                                               const std::vector<std::size_t>& terms) const;
@@ -53,7 +65,6 @@ class TermEvaluator {
 
   private:
     TermEvaluator() = default;
-    std::vector<store::Value> parameters_of(const std::string& sql) const;
     // A term's values in some rows of a block: an input or a term of the block, or else its own.
     struct Operand {
         const Vector* borrowed = nullptr;
@@ -72,6 +83,7 @@ class TermEvaluator {
     StreamTableParts parts_;
     sql::PushedScan scan_;
     PushedContext context_;
+    Reduction reduction_;
     std::shared_ptr<store::TableSource> log_table_;
     std::vector<store::SourceColumn> inputs_;
     std::shared_ptr<DistinctValues> values_;

@@ -54,7 +54,7 @@ class ColumnLister {
             if (same_word(table.name, "generate_series")) return named({table.qualifier()});
             return named({"key", "value", "type", "atom", "id", "parent", "fullkey", "path"});  // json_each, json_tree
         }
-        const syntax::CommonTable* common = table.query == nullptr ? common_table(table) : nullptr;
+        const syntax::CommonTable* common = table.query == nullptr ? common_table_of(tree_, table) : nullptr;
         if (common != nullptr && !common->columns.empty()) return named(common->columns);
         if (const syntax::Query* query = common != nullptr ? common->query : table.query) {
             if (depth_ == syntax::nesting_max) return too_many(table);
@@ -71,15 +71,6 @@ class ColumnLister {
         }
         is_complete_ = is_complete_ && !out.empty();
         return out;
-    }
-
-    // Inner queries come first in the tree.
-    const syntax::CommonTable* common_table(const syntax::Table& table) const {
-        for (const syntax::Query& query : tree_.queries) {
-            if (table.span.first < query.span.first || table.span.first >= query.span.last) continue;
-            if (const auto* common = find_named(query.with, table.name, &syntax::CommonTable::name)) return common;
-        }
-        return nullptr;
     }
 
     Result<std::vector<std::string>> of_result(const syntax::Select& select) {
@@ -102,6 +93,15 @@ class ColumnLister {
 };
 
 }  // namespace
+
+// Inner queries come first in the tree.
+const syntax::CommonTable* common_table_of(const syntax::Tree& tree, const syntax::Table& table) {
+    for (const syntax::Query& query : tree.queries) {
+        if (table.span.first < query.span.first || table.span.first >= query.span.last) continue;
+        if (const auto* common = find_named(query.with, table.name, &syntax::CommonTable::name)) return common;
+    }
+    return nullptr;
+}
 
 Result<FromColumns> FromColumns::of(const syntax::Tree& tree, const syntax::Select& select, const FindShape& find) {
     return ColumnLister(tree, find).of(select);

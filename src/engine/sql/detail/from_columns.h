@@ -11,6 +11,9 @@
 
 namespace weir::sql {
 
+// Returns the table of a WITH that this entry of FROM names. nullptr: none.
+const syntax::CommonTable* common_table_of(const syntax::Tree& tree, const syntax::Table& table);
+
 struct FromColumns {
     struct Column {
         std::string name;

@@ -4,6 +4,7 @@
 #include "record/json_look_up.h"
 #include "record/time.h"
 #include "sql/tokens.h"
+#include "types/type.h"
 #include "types/words.h"
 
 #include <algorithm>
@@ -85,15 +86,6 @@ TermKind operation_of(const syntax::Expr& node) {
                              : TermKind::other;
 }
 
-unsigned orders_of(NodeOp op) {
-    const auto order_if = [op](ScanCondition::Order order, std::initializer_list<NodeOp> ops) {
-        return std::ranges::count(ops, op) > 0 ? unsigned{order} : 0U;
-    };
-    return order_if(ScanCondition::less, {NodeOp::less, NodeOp::less_equal, NodeOp::not_equal}) |
-           order_if(ScanCondition::equal, {NodeOp::equal, NodeOp::less_equal, NodeOp::greater_equal}) |
-           order_if(ScanCondition::greater, {NodeOp::greater, NodeOp::greater_equal, NodeOp::not_equal});
-}
-
 ScanNode operand_at(ScanNode node, std::size_t index) {
     return &node->args[index]->bare();
 }
@@ -122,6 +114,15 @@ std::int64_t grain_of_format(std::string_view format) {
 }
 
 }  // namespace
+
+unsigned orders_of(NodeOp op) {
+    const auto order_if = [op](ScanCondition::Order order, std::initializer_list<NodeOp> ops) {
+        return std::ranges::count(ops, op) > 0 ? unsigned{order} : 0U;
+    };
+    return order_if(ScanCondition::less, {NodeOp::less, NodeOp::less_equal, NodeOp::not_equal}) |
+           order_if(ScanCondition::equal, {NodeOp::equal, NodeOp::less_equal, NodeOp::greater_equal}) |
+           order_if(ScanCondition::greater, {NodeOp::greater, NodeOp::greater_equal, NodeOp::not_equal});
+}
 
 ScanNode scan_node(const syntax::Expr* expr) {
     return expr == nullptr ? nullptr : &expr->bare();
@@ -173,27 +174,40 @@ std::optional<ScannedSelect> ScannedSelect::of(const syntax::Query& query, const
 }
 
 ScanTerms::ScanTerms(ScannedTable table, const PushdownCatalog& catalog, PushedScan& scan)
-    : table_(std::move(table)), scan_(scan) {
-    for (const ScanNode node : table_.select.nodes) {
-        Facts& facts = facts_[node];
-        if (node->kind == NodeKind::column) resolve(node);
-        has_other_names_ = has_other_names_ || node->kind == NodeKind::clock;
-        if (node->query != nullptr || node->over != nullptr || node->kind == NodeKind::clock) {
-            facts.is_own = false;
-        } else if (node->kind == NodeKind::call) {
-            facts.is_aggregate = pushed_aggregate(*node) != ScanOutput::Kind::key;
-            facts.is_own = !facts.is_aggregate && catalog.is_deterministic_scalar(node->text);
-            has_unknown_calls_ = has_unknown_calls_ || !(facts.is_own || facts.is_aggregate);
-        }
-        facts.has_collation = node->kind == NodeKind::collate;
-        for (const ScanNode child : operands_of(node)) {
-            facts.is_own = facts.is_own && facts_.at(child).is_own;
-            facts.has_input = facts.has_input || facts_.at(child).has_input;
-            facts.has_collation = facts.has_collation || facts_.at(child).has_collation;
-        }
-        find_member(node);
-        if (asks_for_truth(node)) find_truth(operand_at(node, 0));
+    : table_(std::move(table)), catalog_(catalog), scan_(scan) {
+    for (const ScanNode node : table_.select.nodes)
+        add_facts(node);
+}
+
+// Recurses as deep as the expression is, which the parser limits.
+void ScanTerms::learn(ScanNode value) {
+    if (facts_.contains(value)) return;
+    for (const ScanNode child : operands_of(value))
+        learn(child);
+    add_facts(value);
+}
+
+// Those of its operands are known.
+void ScanTerms::add_facts(ScanNode node) {
+    Facts& facts = facts_[node];
+    if (node->kind == NodeKind::column) resolve(node);
+    has_other_names_ = has_other_names_ || node->kind == NodeKind::clock;
+    if ((node->query != nullptr && !table_.constants.contains(node)) || node->over != nullptr ||
+        node->kind == NodeKind::clock) {
+        facts.is_own = false;
+    } else if (node->kind == NodeKind::call) {
+        facts.is_aggregate = pushed_aggregate(*node) != ScanOutput::Kind::key;
+        facts.is_own = !facts.is_aggregate && catalog_.is_deterministic_scalar(node->text);
+        has_unknown_calls_ = has_unknown_calls_ || !(facts.is_own || facts.is_aggregate);
     }
+    facts.has_collation = node->kind == NodeKind::collate;
+    for (const ScanNode child : operands_of(node)) {
+        facts.is_own = facts.is_own && facts_.at(child).is_own;
+        facts.has_input = facts.has_input || facts_.at(child).has_input;
+        facts.has_collation = facts.has_collation || facts_.at(child).has_collation;
+    }
+    find_member(node);
+    if (asks_for_truth(node)) find_truth(operand_at(node, 0));
 }
 
 // A column comes before an item's name, except where the name is all of an ORDER BY term.
@@ -231,7 +245,7 @@ void ScanTerms::resolve(ScanNode node) {
 
 void ScanTerms::find_truth(ScanNode type) {
     const Facts& json = facts_.at(operand_at(type, 0));
-    if (json.root == none || json.is_member || json.path.empty()) return;
+    if (!json.is_json) return;
     Facts& facts = facts_.at(type);
     facts.root = json.root;
     facts.path = json.path;
@@ -243,7 +257,7 @@ void ScanTerms::find_member(ScanNode node) {
     if ((!is_call && !node->is(NodeOp::member) && !node->is(NodeOp::member_value)) || node->args.size() != 2) return;
     const Facts& json = facts_.at(operand_at(node, 0));
     const ScanNode right = operand_at(node, 1);
-    if (json.root == none || json.is_member || right->kind != NodeKind::string) return;
+    if (json.root == none || (json.is_member && !json.is_json) || right->kind != NodeKind::string) return;
     std::vector<std::string> path = json.path;
     if (const auto steps = record::parse_sql_path(right->text); steps && !steps->empty()) {
         for (const record::JsonStep& step : *steps) {
@@ -259,7 +273,8 @@ void ScanTerms::find_member(ScanNode node) {
     }
     facts_.at(node).root = json.root;
     facts_.at(node).path = std::move(path);
-    facts_.at(node).is_member = !node->is(NodeOp::member);
+    facts_.at(node).is_member = true;
+    facts_.at(node).is_json = node->is(NodeOp::member);
 }
 
 bool ScanTerms::is_term(ScanNode node) const {
@@ -272,10 +287,11 @@ std::size_t ScanTerms::input_of(ScanNode node) {
     std::size_t known = 0;
     while (known < scan_.members.size() &&
            (scan_.members[known].column != facts.root || scan_.members[known].path != facts.path ||
-            scan_.members[known].is_truth != facts.is_truth))
+            scan_.members[known].is_truth != facts.is_truth || scan_.members[known].is_json != facts.is_json))
         ++known;
     if (known == scan_.members.size())
-        scan_.members.push_back({concat(scan_.name, " member ", known), facts.root, facts.path, facts.is_truth});
+        scan_.members.push_back(
+            {concat(scan_.name, " member ", known), facts.root, facts.path, facts.is_truth, facts.is_json});
     return table_.shape.columns.size() + known;
 }
 
@@ -308,6 +324,8 @@ std::string ScanTerms::text(ScanNode node) {
         edits.push_back(replace(input, facts_.at(input).is_member
                                            ? stand_in(input, member_name(input))
                                            : quoted_name(table_.shape.columns[facts_.at(input).column].first)));
+    for (const auto& [subquery, reading] : table_.constants)
+        edits.push_back(replace(subquery, reading));
     return "(" + apply_edits(table_.sql, table_.tree.begin(node->span), table_.tree.end(node->span), edits).sql + ")";
 }
 
@@ -387,14 +405,14 @@ std::size_t ScanTerms::term(ScanNode node) {
     return computed != none ? computed : add_term(node, text(node), TermKind::other);
 }
 
-// Other types of columns have text, but make SQLite convert what looks like a number.
+// A JSON column holds text, but makes SQLite convert what looks like a number.
 std::size_t ScanTerms::comparison_term(ScanNode left, NodeOp op, ScanNode right) {
     const auto converts = [this](ScanNode side) {
         const std::size_t column = facts_.at(side).column;
         if (column == none) return false;
-        const std::string& type = table_.shape.columns[column].second;
-        return !types::has_word("TEXT INTEGER REAL TIMESTAMP TIMESTAMP(6) BOOLEAN UUID?", type) &&
-               !type.starts_with("DECIMAL");
+        const std::string& name = table_.shape.columns[column].second;
+        const std::optional<types::Type> type = types::type_named(name.substr(0, name.find_first_of("(?")));
+        return !type || types::stored_as(*type) == record::ColumnType::json;
     };
     const unsigned orders = orders_of(op);
     constexpr auto signs = std::to_array<const char*>({"", " < ", " = ", " <= ", " > ", " <> ", " >= "});
@@ -531,8 +549,8 @@ void ScanTerms::add_condition(ScanNode node) {
     const std::vector<ScanNode> sides = operands_of(node);
     const bool is_plain = !facts_.at(node).has_collation;
     if (const unsigned orders = orders_of(node->op); is_plain && orders != 0) {
-        const unsigned mirrored = (orders & ScanCondition::equal) | (orders & ScanCondition::less) << 2 | orders >> 2;
-        if (add_comparison(node, sides[0], orders, sides[1]) || add_comparison(node, sides[1], mirrored, sides[0]))
+        if (add_comparison(node, sides[0], orders, sides[1]) ||
+            add_comparison(node, sides[1], mirrored(orders), sides[0]))
             return;
     }
     if (is_plain && node->kind == NodeKind::between && !node->is_negated &&
@@ -546,6 +564,41 @@ void ScanTerms::add_condition(ScanNode node) {
     if (has_operand && node->is(NodeOp::is) && sides[1]->kind == NodeKind::null)
         return scan_.conditions.push_back({ScanCondition::Kind::is_present, term(sides[0]), !node->is_negated});
     scan_.conditions.push_back({ScanCondition::Kind::is_present, truth_term(node)});
+}
+
+std::vector<std::vector<ScanNode>> ScanTerms::own_branches(ScanNode node) const {
+    std::vector<std::vector<ScanNode>> branches;
+    for (std::size_t i = 0; node->kind == NodeKind::any_of && i < node->args.size(); ++i) {
+        std::vector<ScanNode>& own = branches.emplace_back(conjuncts(node->args[i]));
+        std::erase_if(own, [this](ScanNode part) { return !is_term(part) || !facts_.at(part).has_input; });
+        if (own.empty()) return {};
+    }
+    return branches;
+}
+
+void ScanTerms::add_implied_condition(ScanNode node) {
+    const auto connected = [this](TermKind kind, std::vector<std::size_t> operands) {
+        std::string sql;
+        for (const std::size_t operand : operands)
+            append_all(sql,
+                       sql.empty()                ? "("
+                       : kind == TermKind::all_of ? " AND "
+                                                  : " OR ",
+                       "(", scan_.terms[operand].sql, ")");
+        return operands.size() == 1 ? operands[0] : combined_term({kind, sql + ")", {}, 1, std::move(operands)});
+    };
+    std::vector<std::size_t> branches;
+    for (const std::vector<ScanNode>& branch : own_branches(node)) {
+        std::vector<std::size_t> parts(branch.size());
+        std::ranges::transform(branch, parts.begin(), [this](ScanNode part) { return term(part); });
+        branches.push_back(connected(TermKind::all_of, std::move(parts)));
+    }
+    if (branches.empty()) return;
+    const std::size_t any = connected(TermKind::any_of, std::move(branches)),
+                      one = combined_term({TermKind::other, "1"});
+    const std::string truth = concat("CASE WHEN ", scan_.terms[any].sql, " THEN 1 END");
+    scan_.conditions.push_back(
+        {ScanCondition::Kind::is_present, combined_term({TermKind::choice, truth, {}, 1, {any, one}})});
 }
 
 }  // namespace weir::sql

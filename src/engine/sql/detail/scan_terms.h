@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <unordered_map>
@@ -20,6 +21,13 @@ using ScanNode = const syntax::Expr*;
 ScanNode scan_node(const syntax::Expr* expr);
 // The nodes right below it, except for its FILTER.
 std::vector<ScanNode> operands_of(ScanNode node);
+// Returns the bits of PushedScan::Condition::Order for which a comparison holds. 0: it is another operator.
+unsigned orders_of(syntax::Op op);
+inline unsigned mirrored(unsigned orders) {
+    return (orders & PushedScan::Condition::equal) | (orders & PushedScan::Condition::less) << 2 | orders >> 2;
+}
+
+using ScanConstants = std::map<ScanNode, std::string>;  // subqueries that have one value, and the SQL that reads it
 
 // A SELECT with the clauses of its query. One side of a UNION or the like has no ORDER BY or LIMIT of its own.
 struct ScannedSelect {
@@ -45,6 +53,7 @@ struct ScannedTable {
     const TableShape& shape;
     std::string alias;
     const syntax::Table& written;
+    const ScanConstants& constants;
 };
 
 class ScanTerms {
@@ -55,9 +64,10 @@ class ScanTerms {
         std::size_t item = none;    // it names this item of the SELECT
         std::size_t root = none;    // it reads `path` out of this JSON column
         std::vector<std::string> path;
-        bool is_member = false;  // with ->>, or as `is_truth` says
+        bool is_member = false;  // with ->>, or as the next two say
         bool is_truth = false;   // see PushedScan::Member
-        bool is_own = true;      // it follows from a row of the table alone
+        bool is_json = false;
+        bool is_own = true;  // it follows from a row of the table alone
         bool has_input = false, has_collation = false;
         bool is_aggregate = false;
     };
@@ -65,6 +75,7 @@ class ScanTerms {
     // Members, terms and conditions are added to `scan`, which has its name.
     ScanTerms(ScannedTable table, const PushdownCatalog& catalog, PushedScan& scan);
 
+    void learn(ScanNode value);  // an expression of a subquery that reads only this table
     const Facts& operator[](ScanNode node) const { return facts_.at(node); }
     bool has_other_names() const { return has_other_names_; }      // of other tables, of an outer SELECT, rowid
     bool has_unknown_calls() const { return has_unknown_calls_; }  // aggregates, or not deterministic
@@ -78,6 +89,9 @@ class ScanTerms {
     std::size_t number_term(ScanNode node);  // what sum() makes of it
     std::size_t truth_term(ScanNode node);   // NULL where it does not hold
     void add_condition(ScanNode node);
+    // Of an OR, returns the conjuncts of each branch that follow from the table alone. Empty: some branch has none.
+    std::vector<std::vector<ScanNode>> own_branches(ScanNode node) const;
+    void add_implied_condition(ScanNode node);  // the OR of those
     // What the scan computes for an aggregate. nullopt: it cannot. `is_partial`: it must be able to add up parts.
     std::optional<PushedScan::Output> aggregate(ScanNode call, bool is_partial);
 
@@ -87,6 +101,7 @@ class ScanTerms {
     const std::string& member_name(ScanNode node);
 
   private:
+    void add_facts(ScanNode node);
     void resolve(ScanNode node);
     void find_member(ScanNode node);
     void find_truth(ScanNode type);
@@ -105,6 +120,7 @@ class ScanTerms {
     bool add_comparison(ScanNode node, ScanNode operand, unsigned orders, ScanNode constant);
 
     ScannedTable table_;
+    const PushdownCatalog& catalog_;
     PushedScan& scan_;
     std::unordered_map<ScanNode, Facts> facts_;
     bool has_other_names_ = false, has_unknown_calls_ = false;

@@ -1,0 +1,161 @@
+// Adds the tables that a statement from sql::push_down() reads: scans in the place of streams, and the rows of the
+// subqueries that run on their own.
+#include "base/ascii.h"
+#include "query/catalog_reader.h"
+#include "query/explain.h"
+#include "query/pushed_table.h"
+#include "query/scan/passed_keys.h"
+#include "query/view_db.h"
+#include "types/functions.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::query {
+namespace {
+
+// Whether equal arguments give equal results throughout a query. With two arguments, min() and max() do.
+bool is_stable_scalar(std::string_view name) {
+    const types::Function* function = types::find_function(name, 2);
+    return function != nullptr && function->kind == types::Kind::scalar && function->flows != types::Flows::never &&
+           function->flows != types::Flows::chance;
+}
+
+// Lives as long as the tables do.
+struct PushedQuery {
+    sql::Pushdown plan;
+    PushedContext context;
+    std::vector<std::shared_ptr<TermEvaluator>> scans = {};
+    bool is_explained = false;  // nothing is read then
+
+    Status pass_keys_of(const std::string& subquery) const {
+        return is_explained ? Status() : pass_keys(plan, subquery, scans, context);
+    }
+};
+
+class SubqueryTable final : public store::TableSource {
+  public:
+    SubqueryTable(std::shared_ptr<const PushedQuery> query, const sql::PushedSubquery& subquery,
+                  const std::vector<store::ResultColumn>& columns, std::int64_t rows)
+        : query_(std::move(query)), subquery_(subquery), shown_(columns.size() - subquery.hints.size()), rows_(rows) {
+        for (const store::ResultColumn& column : columns)
+            columns_.push_back({column.name, column.declared_type, columns_.size() >= shown_});
+    }
+
+    const std::vector<store::SourceColumn>& columns() const override { return columns_; }
+    std::int64_t estimated_rows() const override { return rows_; }
+    store::Keeping keeping() const override { return store::Keeping::always; }
+    std::optional<store::Comparison> hint_of(int column) const override {
+        if (column < static_cast<int>(shown_)) return std::nullopt;
+        return comparison_of(subquery_.hints[static_cast<std::size_t>(column) - shown_]);
+    }
+    Result<std::unique_ptr<store::Scan>> open_scan(const std::vector<bool>&,
+                                                   const std::vector<store::Constraint>&) override {
+        if (!std::exchange(has_passed_keys_, true)) TRY(query_->pass_keys_of(subquery_.name));
+        return std::unique_ptr<store::Scan>(std::make_unique<Rows>(TRY(query_->context.open_rows(subquery_.sql))));
+    }
+
+  private:
+    class Rows final : public store::Scan {
+      public:
+        explicit Rows(std::unique_ptr<store::Scan> rows) : rows_(std::move(rows)) {}
+        Result<bool> next() override {
+            ++number_;
+            return rows_->next();
+        }
+        store::Value column(int index) override { return rows_->column(index); }
+        std::int64_t row_id() override { return number_; }
+
+      private:
+        std::unique_ptr<store::Scan> rows_;
+        std::int64_t number_ = 0;
+    };
+
+    std::shared_ptr<const PushedQuery> query_;
+    const sql::PushedSubquery& subquery_;
+    std::size_t shown_;  // columns before the hints
+    std::int64_t rows_;
+    std::vector<store::SourceColumn> columns_;
+    bool has_passed_keys_ = false;
+};
+
+// The names of the tables whose keys may reach a scan directly.
+std::vector<std::string> key_sources_of(const sql::Pushdown& plan, std::size_t scan) {
+    std::vector<std::string> names;
+    for (const sql::KeyPass& pass : plan.passes)
+        if (const std::string& name = plan.keyed[pass.from.table].name;
+            plan.keyed[pass.to.table].scan == scan && std::ranges::count(names, name) == 0)
+            names.push_back(name);
+    return names;
+}
+
+}  // namespace
+
+std::optional<std::int64_t> CatalogReader::stored_rows(const std::string& name) {
+    if (const auto stream = stream_rows_.find(name); stream != stream_rows_.end())
+        return stream->second->estimated_rows();
+    if (!is_view(name)) return std::nullopt;
+    const store::Value id = id_value(table_named(name)->object.id);
+    const auto rows = select_value(reader_, "SELECT row_count FROM main._views WHERE view = ?1", {id});
+    return rows ? std::optional(rows.value().integer) : std::nullopt;
+}
+
+Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::RewrittenQuery& query,
+                                                              const std::vector<store::Value>& parameters) {
+    const std::optional<sql::Pushdown> nothing;
+    const auto stream = [this](const std::string& name) -> std::optional<sql::PushdownCatalog::Stream> {
+        const auto rows = stream_rows_.find(name);
+        if (rows == stream_rows_.end()) return std::nullopt;
+        const std::int64_t count = rows->second->estimated_rows();
+        return {{count, rows->second->key(), count < scan_options_.rows_min}};
+    };
+    const auto is_large = [&](const std::string& name) {
+        const auto found = stream(name);
+        return found && !found->is_small;
+    };
+    if (std::ranges::none_of(query.tables, is_large) && lower_ascii(query.sql).find("join") == std::string::npos)
+        return nothing;
+    auto plan =
+        sql::push_down(query.sql, {[this](std::string_view name) { return find(name); }, stream, is_stable_scalar,
+                                   [this](const std::string& name) { return stored_rows(name); }});
+    // The authoriser sees the user's statement, and not the parts that scans evaluate.
+    if (!plan || !compile_query(reader_, query.sql, parameters)) return nothing;
+    const auto has_groups = [](const sql::PushedScan& scan) {
+        return scan.mode != sql::PushedScan::Mode::rows || scan.top;
+    };
+    // The keys are gone before the groups come, but the rows that they leave stay listed.
+    const auto grouping = static_cast<std::size_t>(std::ranges::count_if(plan->scans, has_groups));
+    const auto pushed = std::make_shared<PushedQuery>(PushedQuery{
+        *plan, {&reader_, parameters, scan_options_.threads, scan_options_.group_bytes_max / 2, &met_damage_}});
+    pushed->is_explained = notes_ != nullptr;
+    PushedContext context = pushed->context;
+    context.group_bytes_max = scan_options_.group_bytes_max / std::max<std::size_t>(grouping, 1);
+    for (const sql::PushedScan& scan : plan->scans) {
+        StreamTableParts parts = TRY(parts_of_stream(scan.stream));
+        if (parts.is_mostly_gaps() && scan.join_keys.empty()) return nothing;
+        const auto evaluator = TermEvaluator::make(std::move(parts), scan, context);
+        // A stream may have a column with one of the names that were made up.
+        if (!evaluator ||
+            !add_source(scan.name, scan.stream,
+                        make_pushed_table(evaluator.value(), key_sources_of(*plan, pushed->scans.size()))))
+            return nothing;
+        pushed->scans.push_back(evaluator.value());
+    }
+    std::int64_t rows = 1;  // nobody knows those of a subquery
+    for (const std::string& name : plan->subqueries.empty() ? std::vector<std::string>() : query.tables)
+        rows = std::max(rows, stored_rows(name).value_or(0));
+    for (const sql::PushedSubquery& subquery : pushed->plan.subqueries) {
+        std::vector<store::Value> used = parameters;
+        used.resize(sql::parameter_count(subquery.sql));
+        TRY(keep_joined_views(subquery.sql, used));
+        // This also shows the authoriser that its names mean nothing else outside of the statement.
+        const auto columns = compile_query(reader_, subquery.sql, used);
+        if (!columns || !reader_.add_source(subquery.name,
+                                            std::make_shared<SubqueryTable>(pushed, subquery, columns.value(), rows)))
+            return nothing;
+    }
+    pass_keys_ = [pushed] { return pushed->pass_keys_of(""); };
+    return plan;
+}
+
+}  // namespace weir::query

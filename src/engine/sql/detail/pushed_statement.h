@@ -1,0 +1,115 @@
+// What the parts of push_down() share. Private to sql/.
+#pragma once
+
+#include "sql/detail/edits.h"
+#include "sql/detail/query_names.h"
+#include "sql/detail/scan_terms.h"
+#include "sql/pushdown.h"
+#include "syntax/tree.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::sql {
+
+inline constexpr std::string_view pushed_prefix = "weir ";  // of the names that are made up
+
+struct PushedStatement {
+    const std::string& sql;
+    const syntax::Tree& tree;
+    const syntax::Query& root;
+    const PushdownCatalog& catalog;
+    const QueryNames& names;
+    ScanConstants constants = {};
+
+    ScannedTable scanned(const ScannedSelect& select, const syntax::Table& table, const TableShape& shape) const {
+        return {sql, tree, select, shape, table.alias.value_or(shape.name), table, constants};
+    }
+    // Says whether it is a call whose result may depend on more than its arguments in one row.
+    bool is_unstable_call(const syntax::Expr& part) const {
+        const bool is_extreme = (part.text == "min" || part.text == "max") && part.args.size() == 1;
+        return part.kind == syntax::Kind::call && (is_extreme || !catalog.is_deterministic_scalar(part.text));
+    }
+    // Returns the conjuncts of WHERE and ON that a row of `table` must pass to matter. There are none beside a RIGHT or
+    // FULL JOIN.
+    static std::vector<ScanNode> restricting(const ScannedSelect& select, const syntax::Table& table) {
+        if (select.has_right_join) return {};
+        if (table.join == syntax::Join::left) return conjuncts(table.on);
+        std::vector<ScanNode> all = conjuncts(select.select.where);
+        for (const syntax::Table& other : select.select.from)
+            for (const ScanNode test : other.join == syntax::Join::left ? std::vector<ScanNode>() : conjuncts(other.on))
+                all.push_back(test);
+        return all;
+    }
+};
+
+// subqueries.cc. Chooses the subqueries that run as statements of their own, and reads their tables in their place.
+class SubqueryPlanner {
+  public:
+    explicit SubqueryPlanner(const PushedStatement& statement);
+
+    // Takes those that are values in the conditions of scans. Returns what stands for them.
+    ScanConstants take_constants();
+    // Takes those that SQLite would read again for each row of a join.
+    void take_joined();
+    // Takes the subquery of an IN. Returns the name of its table, which has the column `value`. nullopt: it stays.
+    std::optional<std::string> take_set(const syntax::Query& query);
+    // Returns the name of the innermost value or set that has this token. Empty: there is none.
+    std::string name_around(std::size_t token) const;
+
+    // Adds its edits to those of the scans, and gives the items that change their old names.
+    std::vector<PushedSubquery> finish(std::vector<Edit>& edits);
+
+  private:
+    // What SQLite converts the other side of a comparison to. A table of ours can only have that of a stored column.
+    struct Affinity {
+        enum class Kind : std::uint8_t { stored, none, cast } kind = Kind::none;
+        std::string type = {};
+        bool operator==(const Affinity&) const = default;
+        std::string given_to(const std::string& column) const;
+    };
+    struct Hint {
+        ScanNode test, own, other;
+        unsigned orders = 0;
+        bool lets_nulls_pass = false;
+    };
+    struct Taken {
+        enum class Kind : std::uint8_t { value, set, joined } kind;
+        const syntax::Query* query;
+        std::string name;
+        std::string reading = {};  // of a value or a set: the SQL in its place
+        const syntax::Table* table = nullptr;
+        std::vector<Hint> hints = {};
+        std::vector<ScanNode> conditions = {};
+    };
+    using Affinities = std::map<const QueryNames::Column*, Affinity>;
+
+    std::optional<Affinity> affinity_of(const syntax::Query& query, std::size_t place, std::size_t depth = 0) const;
+    std::optional<Affinity> affinity_of(const QueryNames::Column& column, std::size_t depth = 0) const;
+    bool can_take(const syntax::Query& query) const;
+    const Taken* take_operand(Taken::Kind kind, const syntax::Query& query);
+    bool is_own(ScanNode value, const syntax::Table& table) const;
+    std::vector<Hint> hints_of(const syntax::Table& table) const;
+    bool can_join(const ScannedSelect& select, const syntax::Table& table, Affinities& computed) const;
+    bool can_share(const ScannedSelect& select, const QueryNames::Column& column) const;
+    void give_affinities(const ScannedSelect& select, const Affinities& computed);
+    std::string text_of(TokenSpan span, std::vector<Edit>& edits) const;
+    PushedSubquery joined_subquery(const Taken& taken, std::vector<Edit>& edits) const;
+
+    const PushedStatement& statement_;
+    const QueryNames& names_;
+    bool may_take_ = true;
+    std::vector<Taken> taken_;
+    std::vector<Edit> edits_, item_edits_;  // the second have names already
+};
+
+// join_keys.cc. Lists the equalities along which keys may pass, and adds their terms to the scans in `out`.
+void plan_join_keys(const PushedStatement& statement, const std::map<const syntax::Table*, std::size_t>& scans,
+                    SubqueryPlanner& subqueries, Pushdown& out);
+
+}  // namespace weir::sql
