@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::size_t column_file_bytes_max = 24 * limits::mib;  // in memory
 constexpr std::size_t stored_text_bytes_max = 4 * limits::kib;   // one longer value leaves its column in the log
+constexpr std::size_t stored_array_bytes_max = 256;              // the same for an array
 constexpr std::size_t watched_members_max = 256, stored_members_max = 100;
 
 // A column, or a member of a JSON column or of another member.
@@ -22,7 +23,7 @@ struct BuiltInput {
     std::vector<std::string> path;
     std::array<parquet::ChunkBuilder, 3> by_type;  // integers, reals, texts
     parquet::ChunkBuilder truths;                  // of a member: where it is true or false
-    bool is_stored = true;
+    bool is_stored = true, has_only_arrays = true;
     std::size_t last_row = SIZE_MAX;
     // Most members are also declared columns. While one has had its column's value in every row, it builds nothing.
     BuiltInput* twin = nullptr;  // of each, the other
@@ -56,6 +57,7 @@ struct JsonRoot {
     bool is_json = true;  // in all rows so far
     record::MemberScanner scanner;
     std::vector<BuiltInput*> members;  // by the scanner's numbers
+    BuiltInput arrays;                 // the column itself, while it has only short arrays
 };
 
 bool is_same_value(const store::Value& a, const store::Value& b) {
@@ -111,6 +113,8 @@ class ColumnFileBuilder {
                     bytes += chunk.values() > 0 ? chunk.memory_bytes() : 0;
         for (const BuiltInput& member : members_)
             bytes += member.truths.values() > 0 ? member.truths.memory_bytes() : 0;
+        for (const JsonRoot& root : roots_)
+            bytes += root.arrays.values() > 0 ? root.arrays.by_type[2].memory_bytes() : 0;
         return bytes < column_file_bytes_max;
     }
 
@@ -140,6 +144,8 @@ class ColumnFileBuilder {
     void add_members(JsonRoot& root, const store::Value& json) {
         using Kind = record::JsonPiece::Kind;
         if (json.type == store::ValueType::null || !root.is_json) return;
+        if (!json.text.starts_with('[') || json.text.size() > stored_array_bytes_max) root.arrays.leave_in_log();
+        root.arrays.add(rows_, json);
         padded_.assign(json.text).append(record::JsonLookUp::padding_bytes, '\0');
         root.is_json = json.type == store::ValueType::text &&
                        root.scanner.walk({padded_.data(), json.text.size()}, watched_members_max - members_.size());
@@ -153,7 +159,9 @@ class ColumnFileBuilder {
         for (const auto& [number, value] : root.scanner.found()) {
             BuiltInput& member = *root.members[number];
             member.last_row = rows_;
-            if (value.kind == Kind::object || value.kind == Kind::array) {
+            member.has_only_arrays = member.has_only_arrays && value.kind == Kind::array;
+            if (value.kind == Kind::object ||
+                (value.kind == Kind::array && (!member.is_stored || value.raw.size() > stored_array_bytes_max))) {
                 member.leave_twin();
                 member.leave_in_log();
                 continue;
@@ -187,8 +195,11 @@ class ColumnFileBuilder {
         std::ranges::stable_sort(by_frequency, std::greater(), &BuiltInput::values);
         for (std::size_t i = stored_members_max; i < by_frequency.size(); ++i)
             by_frequency[i]->leave_in_log();
-        for (const JsonRoot& root : roots_) {
+        for (JsonRoot& root : roots_) {
             if (!root.is_json) continue;
+            root.arrays.column = root.column;
+            if (root.arrays.is_stored)
+                metadata_.emplace_back(InputKey(columns_[root.column].name, {}).text, store_values(root.arrays));
             std::vector<std::string> names = {columns_[root.column].name};
             if (root.column == whole_event_) names.push_back(columns_[value_].name);
             for (BuiltInput& member : members_) {
@@ -199,6 +210,8 @@ class ColumnFileBuilder {
                     const InputKey key(name, member.path);
                     metadata_.emplace_back(key.text, place);
                     if (!truths.empty()) metadata_.emplace_back(concat(key.text, truth_mark), truths);
+                    if (member.is_stored && member.has_only_arrays)
+                        metadata_.emplace_back(concat(key.text, json_mark), "");
                 }
             }
             for (const std::string& name : names)

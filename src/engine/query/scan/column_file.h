@@ -24,7 +24,7 @@
 //   "payload"."paid"?         7      the text true or false where the member is that, and else NULL
 //   ?                                every other member is never true or false. Version 0.3 wrote neither key
 //
-// Short arrays are stored as their JSON text, like other text. So is a JSON column that has no objects.
+// Short arrays are stored as their JSON text, like other text. So is a JSON column that has nothing else.
 //
 //   "payload"."tags"[]               the member is an array wherever it is present, so -> gives what ->> does
 #pragma once
