@@ -134,7 +134,13 @@ std::string step_text(const sql::RowPlan& plan, const sql::RowStep& step) {
         case Kind::join:
             break;
     }
-    return concat("joins ", from(0), " with ", from(1), keys.empty() ? "" : " on " + keys, ", and follows both");
+    const sql::RowJoin& join = step.join;
+    return concat(
+        "joins ", from(0), " with ", from(1), keys.empty() ? "" : " on " + keys, ", and follows both",
+        join.kind == sql::RowJoin::Kind::look_up  ? ""
+        : join.kind == sql::RowJoin::Kind::exists ? "; it counts the partners of each row"
+                                                  : "; a row can have many partners",
+        join.kind != sql::RowJoin::Kind::look_up && keys.empty() ? ", and it compares all rows with all" : "");
 }
 
 // "totals: building (40 %)"

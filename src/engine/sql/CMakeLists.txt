@@ -5,7 +5,7 @@ set(sql_sources
     alter.cc alter_columns.cc masks.cc detail/cursor.cc detail/parse_alert.cc detail/parse_connector.cc detail/edits.cc detail/parse_stream.cc detail/parse_view.cc detail/parse_window.cc detail/parse_having.cc
     detail/view_aggregates.cc detail/row_scope.cc row_plan.cc over.cc parse.cc canonical.cc
     definition_text.cc difference.cc
-    rows/from.cc rows/key_joins.cc
+    rows/conditions.cc rows/from.cc rows/joins.cc rows/key_joins.cc rows/subqueries.cc
     rows/planner.cc rows/select.cc
     rows/groups.cc rows/query.cc rows/ranks.cc rows/sources.cc
     places.cc joined_row.cc detail/parse_flow.cc rewrite.cc detail/first_rows.cc detail/from_columns.cc detail/restructure.cc detail/scan_terms.cc detail/join_keys.cc detail/query_names.cc detail/subqueries.cc pushdown.cc script.cc stream_scope.cc topic.cc)

@@ -15,6 +15,16 @@ Result<RowPlan> plan_rows(const CreateView& view, const FindStream& find, const 
     return with_origin(RowViewPlanner(view, TRY(tokenize(view.query.sql)), find, check).plan(), view.query.places);
 }
 
+Status check_time_column(const record::Stream& stream, const ViewWindow& window) {
+    const int time = stream.schema.event_time;
+    const std::string name = time < 0 ? "_append_time" : stream.schema.columns[static_cast<std::size_t>(time)].name;
+    if (window.time_column.empty() || same_word(window.time_column, name)) return {};
+    return Error{Errc::invalid_argument,
+                 concat("windows over ", stream.name, " follow ", name, ", not ", window.time_column,
+                        "; a stream's EVENT TIME chooses the column"),
+                 0, window.time_position};
+}
+
 bool is_row_view_note(const Printed& printed) {
     const auto begins_it = [&printed](std::string_view kind) { return printed.written.starts_with(kind); };
     return std::ranges::any_of(std::array{printed_column, printed_key, printed_width, printed_numbers, printed_order},

@@ -110,6 +110,9 @@ using CheckExpression = std::function<Status(const record::Schema& schema, const
 // Errors: not_found, invalid_argument, unsupported, forbidden; with a position in the statement that was parsed.
 Result<RowPlan> plan_rows(const CreateView& view, const FindStream& find, const CheckExpression& check);
 
+// A window that names a time column must name the event time of its stream. Errors: invalid_argument.
+Status check_time_column(const record::Stream& stream, const ViewWindow& window);
+
 // What stands in Printed::written before the name of a column, and of a part of the key. The `type` of a part is the
 // number of the column that shows it, or empty.
 constexpr std::string_view printed_column = "(column) ", printed_key = "(key) ";

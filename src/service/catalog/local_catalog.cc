@@ -74,16 +74,6 @@ sql::FindStream streams_of(const CatalogSnapshot& present) {
     return [&present](std::string_view name) { return present.source(name); };
 }
 
-Status check_time_column(const record::Stream& stream, const sql::ViewWindow& window) {
-    const int time = stream.schema.event_time;
-    const std::string name = time < 0 ? "_append_time" : stream.schema.columns[static_cast<std::size_t>(time)].name;
-    if (window.time_column.empty() || sql::same_word(window.time_column, name)) return {};
-    return Error{Errc::invalid_argument,
-                 concat("windows over ", stream.name, " follow ", name, ", not ", window.time_column,
-                        "; a stream's EVENT TIME chooses the column"),
-                 0, window.time_position};
-}
-
 // Errors: as apply::plan_flow; invalid_argument where no event could be in the view as it is written, or a column could
 // not be read: SQLite gives no column of a view these names.
 Status check_view(const CatalogSnapshot& present, const record::Stream& stream, const sql::CreateView& statement) {
@@ -106,7 +96,14 @@ Status check_view(const CatalogSnapshot& present, const record::Stream& stream, 
 Status settle_view(const CatalogSnapshot& present, const record::Stream& stream, sql::CreateView& statement,
                    bool has_said) {
     if (statement.is_row_view) {
-        statement.printed = TRY(apply::plan_flow(stream, statement, streams_of(present))).printed;
+        Result<apply::FlowPlan> plan = apply::plan_flow(stream, statement, streams_of(present));
+        if (!plan && !has_said && statement.semantics < sql::row_view_semantics) {
+            sql::CreateView later = statement;
+            later.semantics = sql::row_view_semantics;
+            if (apply::plan_flow(stream, later, streams_of(present)))
+                TRY(require_format(present.format, Format::v5, "a join, a subquery or another step of this view"));
+        }
+        statement.printed = TRY(std::move(plan)).printed;
         TRY(require_format(present.format, Format::v4, "a view that does more than group one stream"));
         return sql::check_length(sql::canonical(statement), "with its expressions printed");
     }
@@ -666,7 +663,7 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
         const auto stream = present->root_stream(statement.stream);
         if (stream == nullptr)
             return Error{Errc::not_found, "there is no stream named " + statement.stream, 0, statement.stream_position};
-        if (!statement.is_row_view) TRY(check_time_column(*stream, statement.window));
+        if (!statement.is_row_view) TRY(sql::check_time_column(*stream, statement.window));
         if (sent.semantics != 0 && !sent.is_semantics_implied)
             TRY(apply::check_decimal_sources(sent.semantics, TRY(sql::flow_reads(as_written, streams_of(*present))),
                                              streams_of(*present)));

@@ -511,6 +511,10 @@ class Parser {
         return true;
     }
 
+    bool sees_window_function(std::size_t ahead) const {
+        return peek(ahead).is_one_of({"TUMBLE", "HOP", "SESSION"}) && sees("(", ahead + 1);
+    }
+
     void source(Table& out) {
         if (is_postgres_ && !take("LATERAL")) take("ONLY");
         out.span.first = at_;
@@ -521,10 +525,18 @@ class Parser {
             out.form = Table::Form::group;
             out.tables = tables();
             expect(")");
+        } else if (has_additions_ && sees("TABLE") && sees("(", 1) && sees_window_function(2)) {  // as in Flink
+            at_ += 2;
+            const std::size_t first = out.span.first;
+            source(out);
+            expect(")");
+            out.span.first = first;
         } else {
+            const bool is_window = has_additions_ && sees_window_function(0);
             out.name = table_name();
             if (take("(")) {
                 out.form = Table::Form::function;
+                if (is_window) take("TABLE");
                 if (!sees(")")) list(out.args);
                 expect(")");
                 if (is_postgres_ && sees("WITH") && sees("ORDINALITY", 1)) at_ += 2;

@@ -48,28 +48,44 @@ QueryOutline outline_of(const Cursor& cursor, std::size_t first) {
     return outline;
 }
 
-// The first is CreateView::stream, and the others are its joins.
+void add_source(const syntax::Tree& tree, const syntax::Table& table, const std::vector<std::string>& with,
+                CreateView& view) {
+    const bool is_window =
+        !table.args.empty() && table.args[0]->path.size() == 1 && !same_word(table.name, "json_each");
+    if (table.form != syntax::Table::Form::name && !is_window) return;
+    const std::string& name = is_window ? table.args[0]->path[0].text : table.name;
+    if (!is_window && find_named(with, name)) return;
+    const auto position = static_cast<std::int64_t>(tree.begin(table.span));
+    if (view.stream.empty()) {
+        view.stream = name;
+        view.stream_position = position;
+    } else {
+        view.joins.push_back({Join::Kind::inner, false, name, name, {}, position});
+    }
+}
+
+// The first is CreateView::stream, and the others are its joins. A key's scope is checked against these, so the planner
+// reads no source that is not among them.
 void list_sources(const syntax::Tree& tree, const syntax::Query& query, std::vector<std::string> with,
                   CreateView& view) {
     for (const syntax::CommonTable& named : query.with) {
         list_sources(tree, *named.query, with, view);
         with.push_back(named.name);
     }
-    for (const syntax::Table* table : tables_of(query.selects[0]->from)) {
-        if (table->query != nullptr) list_sources(tree, *table->query, with, view);
-        const bool is_window =
-            !table->args.empty() && table->args[0]->path.size() == 1 && !same_word(table->name, "json_each");
-        if (table->form != syntax::Table::Form::name && !is_window) continue;
-        const std::string& name = is_window ? table->args[0]->path[0].text : table->name;
-        if (!is_window && find_named(with, name)) continue;
-        const auto position = static_cast<std::int64_t>(tree.begin(table->span));
-        if (view.stream.empty()) {
-            view.stream = name;
-            view.stream_position = position;
-        } else {
-            view.joins.push_back({Join::Kind::inner, false, name, name, {}, position});
+    const auto list_subquery = [&](const syntax::Expr& part) {
+        if (part.query != nullptr) list_sources(tree, *part.query, with, view);
+        return true;
+    };
+    for (const syntax::Select* select : query.selects) {
+        for (const syntax::Table* table : tables_of(select->from)) {
+            if (table->query != nullptr) list_sources(tree, *table->query, with, view);
+            add_source(tree, *table, with, view);
         }
+        for (const syntax::Expr* part : parts_of(*select))
+            walk(*part, list_subquery);
     }
+    for (const syntax::Sort& sort : query.order_by)
+        walk(*sort.value, list_subquery);
 }
 
 // Its columns and its key, from what the definition stores of them.
@@ -95,6 +111,8 @@ Error refuse_view_clause(const Cursor& cursor, const Token& word) {
 Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateView named, Result<CreateView> grouping) {
     const QueryOutline outline = outline_of(cursor, first);
     TokenSpan span{first, outline.end};
+    if (grouping && outline.is_nested)
+        grouping = cursor.unsupported(cursor.token(first), "a view with a subquery needs SEMANTICS 4 or later");
     if (grouping) {
         CreateView& view = grouping.value();
         view.query = cursor.placed(span);
@@ -245,7 +263,7 @@ class ViewParser {
             return cursor_.error(select, "a view needs an aggregate or GROUP BY");
         }
         if (!cursor_.sees({"GROUP"})) {
-            if (where.kind == TokenKind::word && !cursor_.sees_any({"LATENESS", "EMIT"})) {
+            if (where.kind == TokenKind::word && !cursor_.sees_any({"LATENESS", "EMIT", "ORDER"})) {
                 TRY(refuse_clause());
                 return cursor_.unexpected({"GROUP", view_.where_sql.empty() ? "WHERE" : "LATENESS", "OFFSET", "EMIT"});
             }
@@ -356,9 +374,8 @@ class ViewParser {
 
     Status refuse_clause() const {
         if (cursor_.sees({"HAVING"})) return cursor_.error("HAVING must come after GROUP BY");
-        if (cursor_.sees_any({"ORDER", "LIMIT"}))
-            return cursor_.unsupported(
-                "the rows of a view have no order: add LIMIT to keep the first ones, or sort when you query it");
+        if (cursor_.sees({"LIMIT"}))
+            return cursor_.unsupported("a view with this clause cannot have LIMIT: create it without, and read that");
         if (cursor_.sees({"LATE", "TO"}))
             return cursor_.unsupported("LATE TO is not built yet: late rows are in " + view_.name + "_late");
         if (cursor_.sees({"ZONE"})) return cursor_.error("ZONE must come right after the window, before OFFSET");
@@ -366,6 +383,18 @@ class ViewParser {
             return cursor_.unsupported("a view starts with the first event, or with FROM NOW at its creation");
         if (cursor_.sees_any({"UNION", "WINDOW"}))
             return cursor_.unsupported(concat(cursor_.peek().text, " in a view is not built yet"));
+        return {};
+    }
+
+    // With LIMIT, the next clause is refused, and the statement is read as a row view.
+    Status skip_order() {
+        TRY(cursor_.expect({"ORDER", "BY"}));
+        do {
+            TRY(cursor_.tree("an expression after ORDER BY"));
+            if (!cursor_.accept({"ASC"})) cursor_.accept({"DESC"});
+            if (!cursor_.accept({"NULLS", "FIRST"})) cursor_.accept({"NULLS", "LAST"});
+        } while (cursor_.accept_op(","));
+        append_all(view_.window.warning, view_.window.warning.empty() ? "" : ". ", ignored_order_warning);
         return {};
     }
 
@@ -385,6 +414,8 @@ class ViewParser {
             } else if (TRY(cursor_.accept_once({"EMIT"}))) {
                 emit_ = &where;
                 TRY(emit());
+            } else if (cursor_.sees({"ORDER", "BY"})) {
+                TRY(skip_order());
             } else if (cursor_.sees({"OFFSET"})) {
                 TRY(parse_offset(cursor_, view_.window));
             } else if (TRY(cursor_.accept_once({"FROM", "NOW"})) || TRY(cursor_.accept_once({"FROM", "RETAINED"}))) {

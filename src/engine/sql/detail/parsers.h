@@ -13,6 +13,9 @@
 
 namespace weir::sql {
 
+constexpr std::string_view ignored_order_warning =
+    "ORDER BY without LIMIT is ignored, because the rows of a view have no order; sort when you query the view";
+
 // parse.cc. [IF NOT EXISTS] name, checked by check_name: the name, and whether those words stand before it.
 Result<std::pair<std::string, bool>> parse_new_name(Cursor& cursor, std::string_view what, bool or_replace = false);
 // Binds the CHECKs from column `first` on, once all columns are known, because a CHECK may name those behind it. One

@@ -40,6 +40,11 @@ int RowRelation::column_of(const std::string& sql) const {
     return found == columns.end() ? -1 : static_cast<int>(found - columns.begin());
 }
 
+std::optional<std::size_t> RowRelation::place_of(const std::string& id) const {
+    const auto found = std::ranges::find(columns, id, &RowColumn::id);
+    return found == columns.end() ? std::nullopt : std::optional(static_cast<std::size_t>(found - columns.begin()));
+}
+
 void RowScope::use(const RowColumn& column) {
     if (column.source >= 0) steps_[static_cast<std::size_t>(column.source)].used[column.source_column] = true;
 }
@@ -49,7 +54,7 @@ Result<std::pair<const RowColumn*, std::size_t>> RowScope::find(const syntax::Ex
         const RowColumn* found = nullptr;
         for (const RowColumn& column : ungrouped ? ungrouped->columns : rows.columns) {
             if (!same_word(column.name, name.path[parts - 1].text)) continue;
-            if (parts == 2 && !same_word(column.table, name.path[0].text)) continue;
+            if (parts == 2 ? !same_word(column.table, name.path[0].text) : column.needs_table) continue;
             if (found != nullptr)
                 return cursor_.error(name.span.first,
                                      concat("column ", column.name, " is ambiguous: write ", found->table, ".",
@@ -111,11 +116,7 @@ Status RowScope::visit(const syntax::Expr& expr, bool sees_aliases, std::vector<
         }
     }
     if (expr.kind == syntax::Kind::column) return visit_name(expr, sees_aliases, edits);
-    if (expr.query != nullptr) {
-        return cursor_.unsupported(token,
-                                   "a view can have a subquery only in FROM or WITH: JOIN it there, and for NOT IN or "
-                                   "NOT EXISTS use LEFT JOIN ... WHERE its key IS NULL");
-    }
+    if (expr.query != nullptr) return visit_subquery(expr, edits);
     if (expr.over != nullptr) {
         return cursor_.unsupported(token,
                                    "the only window function of a view is one row_number() among its columns or in "
@@ -125,6 +126,32 @@ Status RowScope::visit(const syntax::Expr& expr, bool sees_aliases, std::vector<
     for (const syntax::Expr* part : parts_of(expr))
         TRY(visit(*part, sees_aliases, edits));
     return {};
+}
+
+Status RowScope::visit_subquery(const syntax::Expr& expr, std::vector<Edit>& edits) {
+    if (!on_subquery)
+        return cursor_.unsupported(cursor_.token(expr.token),
+                                   "this view cannot have a subquery here: put it into FROM or WITH, and JOIN it");
+    if (!rows.place_of(subqueries_[&expr])) {
+        std::string id = TRY(on_subquery(*this, expr)).id;
+        subqueries_[&expr] = std::move(id);
+    }
+    edits.push_back(instead_of(expr.span, quoted_name(subqueries_[&expr])));
+    return {};
+}
+
+Result<bool> RowScope::visit_outer_name(const syntax::Expr& name, std::vector<Edit>& edits) {
+    for (const RowScope* scope = outer; scope != nullptr; scope = scope->outer) {
+        if (TRY(scope->find(name)).first == nullptr) continue;
+        if (scope != outer || !may_read_outer)
+            return cursor_.unsupported(
+                cursor_.token(name.span.first),
+                "a subquery of a view can read only the query right around it, and only in conditions of its WHERE "
+                "that have no subquery: for other uses, JOIN its tables in FROM");
+        edits.push_back(instead_of(name.span, TRY(outer->write(name, false)).sql));
+        return true;
+    }
+    return false;
 }
 
 Status RowScope::visit_name(const syntax::Expr& name, bool sees_aliases, std::vector<Edit>& edits) {
@@ -144,6 +171,7 @@ Status RowScope::visit_name(const syntax::Expr& name, bool sees_aliases, std::ve
         if (edits.size() * sql.size() <= limits::sql_bytes_max) return {};
         return cursor_.error(token, "with its columns written out, this expression is too long");
     }
+    if (column == nullptr && TRY(visit_outer_name(name, edits))) return {};
     if (column == nullptr && (token.is_word("true") || token.is_word("false"))) return {};
     const std::vector<RowColumn>& columns = ungrouped ? ungrouped->columns : rows.columns;
     const auto is_payload = [](const RowColumn& one) { return one.source >= 0 && one.name == "payload"; };

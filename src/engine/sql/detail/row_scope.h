@@ -7,6 +7,8 @@
 #include "sql/row_plan.h"
 
 #include <cstddef>
+#include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -21,6 +23,7 @@ struct RowColumn {
     int part = -1;            // of the row's key, which it shows
     int source = -1;          // the step that reads it, where nothing was computed since
     std::size_t source_column = 0;
+    bool needs_table = false;  // USING has given its bare name to another column
 };
 
 // What a step gives.
@@ -33,6 +36,7 @@ struct RowRelation {
     record::Schema schema() const;
     TableShape shape() const;
     int column_of(const std::string& sql) const;  // -1: the text is more than one column
+    std::optional<std::size_t> place_of(const std::string& id) const;
 };
 
 class RowScope {
@@ -41,7 +45,9 @@ class RowScope {
     RowScope(const Cursor& cursor, std::string_view text, const syntax::Select& select, std::vector<RowStep>& steps)
         : cursor_(cursor), text_(text), select_(select), steps_(steps) {}
 
-    // The expression over RowColumn::id. Errors: invalid_argument, unsupported.
+    const syntax::Select& select() const { return select_; }
+    // The expression over RowColumn::id. Its subqueries add steps, and columns at the end of `rows`.
+    // Errors: invalid_argument, unsupported.
     Result<Placed> write(const syntax::Expr& expr, bool sees_aliases = true);
     // The item that a term of GROUP BY or ORDER BY names by its number or alias; else the term.
     Result<const syntax::Expr*> item_or(const syntax::Expr& term, bool prefers_columns);
@@ -53,17 +59,27 @@ class RowScope {
     std::vector<std::pair<std::string, std::string>> computed;  // by key_of(): the id of the column that holds it
     std::string key_of(const syntax::Expr& expr) const;
 
+    // Plans a subquery of an expression, and returns the column that has its value. Empty: none can stand here.
+    std::function<Result<RowColumn>(RowScope& scope, const syntax::Expr& expr)> on_subquery;
+    // In such a subquery: the scope of that expression, and the ids of the columns that the join with it reads.
+    RowScope* outer = nullptr;
+    bool may_read_outer = false;
+    std::vector<std::string> carried;
+
   private:
     // The column that a name begins with, and how many parts of the name it takes. Null: there is none.
     Result<std::pair<const RowColumn*, std::size_t>> find(const syntax::Expr& name) const;
     Status visit(const syntax::Expr& expr, bool sees_aliases, std::vector<Edit>& edits);
     Status visit_name(const syntax::Expr& name, bool sees_aliases, std::vector<Edit>& edits);
+    Status visit_subquery(const syntax::Expr& expr, std::vector<Edit>& edits);
+    Result<bool> visit_outer_name(const syntax::Expr& name, std::vector<Edit>& edits);  // false: it is none
     Edit instead_of(TokenSpan span, std::string text) const;
 
     const Cursor& cursor_;
     std::string_view text_;
     const syntax::Select& select_;
     std::vector<RowStep>& steps_;
+    std::map<const syntax::Expr*, std::string> subqueries_;  // the ids of their columns
 };
 
 }  // namespace weir::sql

@@ -97,6 +97,14 @@ Status RowViewPlanner::plan_groups(RowScope& scope, const syntax::Select& select
     const auto is_new = [&](const Expr& expr) {
         return std::ranges::count(computed, scope.key_of(expr), &std::pair<std::string, std::string>::first) == 0;
     };
+    for (const std::string& id : scope.carried) {
+        const std::size_t column = scope.rows.place_of(id).value();
+        const std::string& type = scope.rows.columns[column].type;
+        group.keys.push_back(place(map, {{static_cast<int>(column)}, type}));
+        grouped.columns.push_back({{}, {}, type, id, static_cast<int>(grouped.key.size())});
+        grouped.key.push_back(id);
+        computed.emplace_back(id, id);
+    }
     for (const Expr* written : select.group_by) {
         const Expr& key = *TRY(scope.item_or(*written, true));
         if (!is_new(key)) continue;

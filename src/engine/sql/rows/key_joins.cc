@@ -52,11 +52,7 @@ Status RowViewPlanner::plan_join(RowScope& scope, const syntax::Select& select, 
     bounds.insert(bounds.end(), conditions.begin(), conditions.end());
     RowScope right(cursor_, view_.query.sql, select, plan_.steps);
     right.rows = TRY(plan_table(table, with, bounds));
-    if (scope.rows.is_events || right.rows.is_events) {
-        return refuse(at,
-                      "this view cannot join a stream's events: join them in CREATE STREAM ... AS SELECT, or in a "
-                      "view that only groups them, and read that; or group them in a subquery first");
-    }
+    if (scope.rows.is_events || right.rows.is_events) return refuse_joined_events(at);
     RowStep join{.kind = RowStep::Kind::join};
     Mapping probes = all_of(scope.rows);
     Exprs checked;

@@ -46,6 +46,8 @@ Result<RowPlan> RowViewPlanner::plan() {
         note(concat(printed_key, name, is_taken ? concat("_key", part + 1) : ""),
              is_shown ? std::to_string(shown - rows.columns.begin()) : "");
     }
+    std::ranges::sort(plan_.warnings);  // a subquery may be planned several times
+    plan_.warnings.erase(std::unique(plan_.warnings.begin(), plan_.warnings.end()), plan_.warnings.end());
     plan_.printed.insert(plan_.printed.end(), expressions_.used().begin(), expressions_.used().end());
     return std::move(plan_);
 }

@@ -9,8 +9,10 @@
 #include "sql/detail/row_scope.h"
 #include "sql/flow_expressions.h"
 #include "sql/row_plan.h"
+#include "sql/rows/conditions.h"
 #include "syntax/tree.h"
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -36,10 +38,33 @@ struct TypedTerm {
 // The names of WITH that a query sees, the innermost last.
 using WithNames = std::vector<const syntax::CommonTable*>;
 
+// A subquery in an expression, as its planning finds it.
+struct Subquery {
+    enum class Use : std::uint8_t { exists, in, scalar };
+    Use use = Use::exists;
+    RowRelation rows = {};          // its columns, and then those without a name that `conditions` read
+    RowConditions conditions = {};  // that join it to the outer rows
+    std::vector<Placed> values = {};
+    // It has aggregates without GROUP BY, and reads the outer query. So it has a row even where `rows` has no group.
+    // Then `rows` has the aggregates, and `values` and `having` are computed from them after the join.
+    bool has_one_row = false;
+    std::string having = {};
+    std::vector<std::string> counts = {};  // the aggregates that are 0 without a group
+};
+
+enum class JoinType : std::uint8_t { inner, left, right, full, exists };
+
+// Where a join stands in the statement, and what messages call it.
+struct JoinPlace {
+    std::size_t token = 0;
+    std::string name;
+};
+
 // What the query around a subquery asks of its rows. It may bound a row_number().
 struct OuterConditions {
     std::string alias = {};
     Exprs conditions = {};
+    Subquery* subquery = nullptr;  // set if it stands in an expression
 };
 
 class RowViewPlanner {
@@ -93,6 +118,7 @@ class RowViewPlanner {
     Result<RowRelation> plan_select(const syntax::Query& query, const WithNames& with, const OuterConditions& outer);
     // Takes conditions of WHERE that the scope has all columns of. Returns what the next `map` step must test.
     Result<std::string> plan_where(RowScope& scope, const Exprs& conditions);
+    void add_distinct(RowRelation& rows);
     Result<Mapping> plan_items(RowScope& scope, const syntax::Select& select);
     // The columns, DISTINCT, ORDER BY and LIMIT.
     Status plan_result(RowScope& scope, const syntax::Query& query, const std::string& where);
@@ -109,6 +135,54 @@ class RowViewPlanner {
 
     // Gives the scope the rows of FROM. Returns the conditions of WHERE that are not applied yet.
     Result<Exprs> plan_from(RowScope& scope, const syntax::Select& select, const WithNames& with);
+
+    class From;
+
+    // ---- joins.cc
+
+    // A step `join` that is being put together, with the `map` steps that compute its join keys.
+    struct JoinSides {
+        std::array<RowRelation, 2> rows;
+        std::array<Mapping, 2> maps;
+        RowStep step;
+    };
+    // Joins `right` to the rows. They keep all their columns, but only a `left` or `exists` join keeps their order.
+    Status add_join(RowRelation& rows, RowRelation right, JoinType type, const RowConditions& conditions,
+                    const JoinPlace& where);
+    // The same, but returns a condition that holds for the rows that have a partner.
+    Result<std::string> add_exists(RowRelation& rows, RowRelation right, RowConditions conditions,
+                                   const JoinPlace& where);
+    // Makes the equalities of a whole key, or else all between the sides, the join key. Returns what is left to test.
+    Result<RowConditions> add_join_keys(JoinSides& sides, RowConditions conditions,
+                                        const std::optional<std::vector<KeyEquality>>& whole_key);
+    // Returns whether equal join keys prove that the two values are equal.
+    Result<bool> add_join_key(JoinSides& sides, const Placed& left, const Placed& right, bool is_whole_key);
+    Result<std::string> test_of(const RowRelation& rows, const RowConditions& conditions);
+    Error refuse_joined_events(std::size_t token) const;
+
+    // ---- subqueries.cc
+
+    // Returns a scope that plans the subqueries of its expressions. Both arguments outlive it.
+    RowScope new_scope(const syntax::Select& select, const WithNames& with);
+    std::string start_of(const syntax::Query& query) const;  // for messages
+    // Joins the subquery to the first of `sides` that has all it reads. Returns the new column with its value.
+    Result<RowColumn> plan_subquery(RowScope& scope, const Expr& expr, const WithNames& with,
+                                    const std::vector<RowRelation*>& sides);
+    Result<Subquery> plan_inner(RowScope& scope, const Expr& expr, const WithNames& with, Subquery::Use use,
+                                std::size_t width);
+    // These return the subquery's value. `operands` stand before IN.
+    Result<Placed> join_subquery(RowRelation& rows, Subquery subquery, const std::vector<Placed>& operands,
+                                 const JoinPlace& where);
+    Result<Placed> join_aggregates(RowRelation& rows, const Subquery& subquery, const std::vector<Placed>& operands,
+                                   const JoinPlace& where);
+    // Returns a condition that holds if IN gives NULL when it finds no equal value.
+    Result<std::string> join_unknown(RowRelation& rows, Subquery subquery, const std::vector<Placed>& operands,
+                                     const JoinPlace& where);
+    // Moves the conditions that read the outer query to the subquery, and has the scope carry the columns they read.
+    Status take_correlation(RowScope& scope, const syntax::Query& query, bool is_grouped, Exprs& conditions,
+                            Subquery& subquery);
+    Status export_aggregates(RowScope& scope, const syntax::Query& query, const Exprs& calls, Subquery& subquery);
+    Status end_exists(RowScope& scope, const syntax::Query& query, const std::string& where);  // it needs no columns
 
     // ---- key_joins.cc
 
@@ -146,7 +220,8 @@ class RowViewPlanner {
     const CheckExpression& check_;
     FlowExpressions expressions_;
     RowPlan plan_;
-    std::size_t columns_made_ = 0, queries_ = 0;
+    std::size_t columns_made_ = 0, queries_ = 0, blocks_ = 0;
+    RowScope* enclosing_ = nullptr;  // of the subquery in an expression that is being planned
 };
 
 }  // namespace weir::sql

@@ -24,7 +24,7 @@ Status RowViewPlanner::check_clauses(const syntax::Query& query) const {
                       "GROUP BY ALL and ROLLUP are only for queries: in a materialized view, list "
                       "the terms or their numbers");
     if (query.offset != nullptr) return refuse(query.offset->token, "use OFFSET when you query the view");
-    if (query.limit == nullptr && !query.order_by.empty())
+    if (query.limit == nullptr && !query.order_by.empty() && expressions_.semantics() < 6)
         return refuse(query.order_by[0].value->span.first - 2,
                       "the rows of a view have no order: add LIMIT to keep the first ones, or sort when you query it");
     return {};

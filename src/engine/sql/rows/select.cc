@@ -1,6 +1,7 @@
 // One SELECT of a row view: the order of its clauses, and its columns.
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "sql/detail/parsers.h"
 #include "sql/rows/planner.h"
 
 #include <algorithm>
@@ -34,7 +35,8 @@ Result<RowViewPlanner::Mapping> RowViewPlanner::plan_items(RowScope& scope, cons
         const std::size_t before = items.terms.size();
         for (std::size_t c = 0; c < scope.rows.columns.size(); ++c) {
             const RowColumn& column = scope.rows.columns[c];
-            if (column.name.empty() || (!item.table.empty() && !same_word(item.table.back().text, column.table)))
+            if (column.name.empty() ||
+                (item.table.empty() ? column.needs_table : !same_word(item.table.back().text, column.table)))
                 continue;
             scope.use(column);
             add(column.name, {{static_cast<int>(c)}, column.type, quoted_name(column.id)});
@@ -47,27 +49,43 @@ Result<RowViewPlanner::Mapping> RowViewPlanner::plan_items(RowScope& scope, cons
     return items;
 }
 
+void RowViewPlanner::add_distinct(RowRelation& rows) {
+    RowStep group{.kind = RowStep::Kind::group, .keys = std::vector<std::size_t>(rows.columns.size())};
+    std::iota(group.keys.begin(), group.keys.end(), 0);
+    add_step(std::move(group), rows);
+    rows.key.clear();
+    for (RowColumn& column : rows.columns) {
+        column.part = static_cast<int>(rows.key.size());
+        rows.key.push_back(column.name);
+    }
+}
+
 Status RowViewPlanner::plan_result(RowScope& scope, const syntax::Query& query, const std::string& where) {
     const syntax::Select& select = *query.selects[0];
     RowRelation& rows = scope.rows;
     Mapping map = TRY(plan_items(scope, select));
+    std::vector<std::size_t> carried;
+    for (const std::string& id : scope.carried) {
+        const std::size_t column = rows.place_of(id).value();
+        carried.push_back(map.terms.size());
+        map.terms.push_back({static_cast<int>(column)});
+        map.columns.emplace_back(rows.columns[column]).name.clear();
+    }
     const std::size_t width = map.terms.size();
     std::vector<syntax::Sort> sorts = query.order_by;
     for (syntax::Sort& sort : sorts)
         sort.value = TRY(scope.item_or(*sort.value, false));
-    RowStep top{.order = TRY(sorts_of(scope, sorts, map))};
+    if (query.limit == nullptr && !sorts.empty()) {
+        for (const syntax::Sort& sort : std::exchange(sorts, {}))
+            TRY(scope.write(*sort.value));  // only for its errors
+        plan_.warnings.emplace_back(ignored_order_warning);
+    }
+    RowStep top{.keys = std::move(carried), .order = TRY(sorts_of(scope, sorts, map))};
     add_map(rows, where, std::move(map));
     if (select.is_distinct) {
         if (rows.columns.size() > width)
             return refuse(sorts[0].value->token, "with DISTINCT, sort by columns of the SELECT that have a type");
-        RowStep group{.kind = RowStep::Kind::group, .keys = std::vector<std::size_t>(width)};
-        std::iota(group.keys.begin(), group.keys.end(), 0);
-        add_step(std::move(group), rows);
-        rows.key.clear();
-        for (RowColumn& column : rows.columns) {
-            column.part = static_cast<int>(rows.key.size());
-            rows.key.push_back(column.name);
-        }
+        add_distinct(rows);
     }
     if (query.limit == nullptr) return {};
     const bool is_number = query.limit->kind == syntax::Kind::number;
@@ -87,8 +105,8 @@ Result<std::string> RowViewPlanner::plan_where(RowScope& scope, const Exprs& con
 Result<RowRelation> RowViewPlanner::plan_select(const syntax::Query& query, const WithNames& with,
                                                 const OuterConditions& outer) {
     const syntax::Select& select = *query.selects[0];
-    RowScope scope(cursor_, view_.query.sql, select, plan_.steps);
-    const Exprs conditions = TRY(plan_from(scope, select, with));
+    RowScope scope = new_scope(select, with);
+    Exprs conditions = TRY(plan_from(scope, select, with));
 
     Exprs results{select.having, select.qualify}, calls;
     for (const syntax::Item& item : select.items)
@@ -101,9 +119,15 @@ Result<RowRelation> RowViewPlanner::plan_select(const syntax::Query& query, cons
         TRY(find_aggregates(*result, calls));
         walk(*result, [&rank](const Expr& part) { return (rank = is_row_number(part) ? &part : rank) != &part; });
     }
+    const bool is_grouped = !calls.empty() || !select.group_by.empty();
+    if (outer.subquery != nullptr) TRY(take_correlation(scope, query, is_grouped, conditions, *outer.subquery));
     std::string where = TRY(plan_where(scope, conditions));
-    if (!calls.empty() || !select.group_by.empty()) {
+    if (is_grouped) {
         TRY(plan_groups(scope, select, calls, where));
+        if (outer.subquery != nullptr && !outer.subquery->conditions.empty() && select.group_by.empty()) {
+            TRY(export_aggregates(scope, query, calls, *outer.subquery));
+            return std::move(scope.rows);
+        }
         where = TRY(condition_of(scope, {select.having}));
     } else if (select.having != nullptr) {
         return refuse(select.having->span.first - 1, "HAVING needs GROUP BY or an aggregate: use WHERE");
@@ -115,7 +139,8 @@ Result<RowRelation> RowViewPlanner::plan_select(const syntax::Query& query, cons
     }
     if (const std::string qualify = TRY(condition_of(scope, {select.qualify})); !qualify.empty())
         where += (where.empty() ? "" : " AND ") + qualify;
-    TRY(plan_result(scope, query, where));
+    const bool is_exists = outer.subquery != nullptr && outer.subquery->use == Subquery::Use::exists;
+    TRY(is_exists ? end_exists(scope, query, where) : plan_result(scope, query, where));
     return std::move(scope.rows);
 }
 

@@ -18,7 +18,10 @@ Result<ViewWindow> RowViewPlanner::window_of(const syntax::Table& table, std::st
     Cursor cursor(TRY(tokenize(std::string_view(view_.query.sql).substr(0, cursor_.token(table.span.last - 1).end()))));
     cursor.back_to(table.span.first);
     TRY(parse_source(cursor, windowed));
-    if (windowed.window.in_months || !windowed.window.time_column.empty())
+    if (!windowed.window.time_column.empty() || cursor_.token(table.span.first).is_word("TABLE") ||
+        cursor_.token(table.span.first + 2).is_word("TABLE"))
+        TRY(require_sixth(table.span.first, "this spelling of a window"));
+    if (windowed.window.in_months)
         return refuse(table.span.first,
                       "here a window is TUMBLE(stream, size) or HOP(stream, size, slide), without "
                       "months: create a view for others, and read that");
@@ -53,6 +56,7 @@ Result<RowRelation> RowViewPlanner::plan_source(const syntax::Table& table, std:
                       concat("the rows of ", name, " can change, and windows need a stream: read FROM ", name,
                              ", and GROUP BY bucket(its time, '1h')"));
     }
+    if (view_.printed.empty()) TRY(check_time_column(source, step.window));  // later, the column may be renamed
     RowRelation rows{.step = plan_.steps.size(), .is_events = !source.is_table()};
     const TableShape shape = stream_shape(name, source.schema);
     for (const std::uint32_t number : numbers_of(source))

@@ -317,10 +317,11 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     const bool writes = !create.if_not_exists || catalog.snapshot()->views.find(create.name) == nullptr;
     if (writes) TRY(check_disk_space(run.context));
     Outcome outcome = changed(run, catalog.create(create));
-    if (!create.joins.empty()) warn_of_join_keys(run, create.name, outcome);
-    if (writes) warn_of_untyped_columns(run, create.name, create.query.sql, outcome);
     const record::StreamPtr source = catalog.snapshot()->source(create.stream);
-    if (create.is_row_view || (source != nullptr && source->is_table())) return outcome;
+    const bool is_row_view = create.is_row_view || (source != nullptr && source->is_table());
+    if (is_row_view || !create.joins.empty()) warn_of_join_keys(run, create.name, outcome);
+    if (writes) warn_of_untyped_columns(run, create.name, create.query.sql, outcome);
+    if (is_row_view) return outcome;
     warn_of_members(run, as_written, outcome);
     if (outcome.summary && !create.window.warning.empty())
         outcome.summary.value().warnings.push_back(create.window.warning);

@@ -1,0 +1,147 @@
+// One join of two inputs in a row view: its kind, its join key, and the key of its result.
+#include "sql/rows/planner.h"
+#include "types/type.h"
+
+#include <algorithm>
+#include <array>
+#include <iterator>
+#include <utility>
+
+namespace weir::sql {
+namespace {
+
+// A join key has the type of the side that is higher here. Several texts equal one number, as '7' and '07' do, so the
+// text must be converted and not the number.
+int strictness_of(const std::string& type) {
+    const types::Type named = types::type_of(column_of_type({}, type));
+    return named == types::Type::any ? 0 : named == types::Type::text && type != some_uuid ? 1 : 2;
+}
+
+// Appends the right side's columns, and gives the rows the key that the join's result has.
+void append_side(RowRelation& rows, const RowRelation& right, const RowJoin& join) {
+    const bool has_both_keys = join.kind == RowJoin::Kind::pairs;
+    for (const RowColumn& column : right.columns)
+        rows.columns.emplace_back(column).part =
+            has_both_keys && column.part >= 0 ? column.part + static_cast<int>(rows.key.size()) : -1;
+    if (has_both_keys) std::ranges::copy(right.key, std::back_inserter(rows.key));
+    if (join.can_be_alone[0] || join.can_be_alone[1]) rows.key.emplace_back("sides");
+}
+
+}  // namespace
+
+Result<std::string> RowViewPlanner::test_of(const RowRelation& rows, const RowConditions& conditions) {
+    std::string all;
+    for (const RowCondition& one : conditions)
+        if (!one.is_applied) all += (all.empty() ? "" : " AND ") + TRY(bind(rows, one.whole.text, Role::condition)).sql;
+    return all;
+}
+
+Result<bool> RowViewPlanner::add_join_key(JoinSides& sides, const Placed& left, const Placed& right,
+                                          bool is_whole_key) {
+    const std::array<const Placed*, 2> texts{&left, &right};
+    std::array<TypedTerm, 2> terms{TRY(bind(sides.rows[0], left)), TRY(bind(sides.rows[1], right))};
+    const std::size_t key = is_whole_key || strictness_of(terms[1].type) >= strictness_of(terms[0].type) ? 1 : 0;
+    const int column = terms[key].term.column;
+    const std::string name = column < 0 ? "" : sides.rows[key].columns[static_cast<std::size_t>(column)].name;
+    const std::string type = terms[key].type;
+    KeyLookUp look_up = key_look_up(*texts[1 - key], terms[1 - key].type, "=", name, type);
+    if (stored_type(type) == "JSON") look_up_json(look_up, name, true);
+    if (!look_up.warning.empty()) plan_.warnings.push_back(look_up.warning);
+    terms[1 - key] = TRY(bind(sides.rows[1 - key], look_up.value));
+    terms[key] = by_value(terms[key]);
+    sides.step.keys.push_back(place(sides.maps[0], terms[0]));
+    if (key == 0) {  // the step compares in the type of its right column
+        sides.maps[1].terms.push_back(terms[1].term);
+        sides.maps[1].columns.push_back(new_column({}, type));
+    }
+    sides.step.right_keys.push_back(key == 0 ? sides.maps[1].terms.size() - 1 : place(sides.maps[1], terms[1]));
+    return !look_up.is_checked;
+}
+
+Result<RowConditions> RowViewPlanner::add_join_keys(JoinSides& sides, RowConditions conditions,
+                                                    const std::optional<std::vector<KeyEquality>>& whole_key) {
+    std::vector<KeyEquality> equalities = whole_key.value_or(std::vector<KeyEquality>());
+    for (std::size_t i = 0; !whole_key && i < conditions.size(); ++i) {
+        const std::optional<std::size_t> side = conditions[i].side_of(sides.rows[1]);
+        if (side && conditions[i].side_of(sides.rows[0])) equalities.push_back({i, *side});
+    }
+    for (const KeyEquality& one : equalities) {
+        RowCondition& equality = conditions[one.condition];
+        if (equality.is_applied) continue;  // all rows that are left have that part of the key
+        if (TRY(add_join_key(sides, equality.sides[1 - one.side].text, equality.sides[one.side].text,
+                             whole_key.has_value())))
+            equality.is_applied = true;
+    }
+    std::erase_if(conditions, [](const RowCondition& one) { return one.is_applied; });
+    return conditions;
+}
+
+Status RowViewPlanner::add_join(RowRelation& rows, RowRelation right, JoinType type, const RowConditions& conditions,
+                                const JoinPlace& where) {
+    if (rows.is_events || right.is_events) return refuse_joined_events(where.token);
+    if (type == JoinType::right || (type == JoinType::inner && !find_whole_key(right, rows, conditions) &&
+                                    find_whole_key(rows, right, conditions)))
+        std::swap(rows, right);
+    const bool is_outer = type != JoinType::inner && type != JoinType::exists;
+    // EXISTS needs no whole key, so it also finds the partners that a conversion to the key's type would miss.
+    const bool can_look_up = type != JoinType::full && type != JoinType::exists;
+    const auto whole_key = can_look_up ? find_whole_key(right, rows, conditions) : std::nullopt;
+    JoinSides sides{{rows, right}, {all_of(rows), all_of(right)}, {.kind = RowStep::Kind::join}};
+    const RowConditions rest = TRY(add_join_keys(sides, conditions, whole_key));
+    RowJoin join{.name = where.name};
+    if (type == JoinType::exists) {
+        if (!rest.empty()) join.kind = RowJoin::Kind::exists;
+    } else if (!whole_key) {
+        join.kind = RowJoin::Kind::pairs;
+        join.can_be_alone = {is_outer, type == JoinType::full};
+        join.key_parts = {rows.key.size(), right.key.size()};
+    }
+    add_map(right, {}, std::move(sides.maps[1]));
+    add_map(rows, {}, std::move(sides.maps[0]));
+    sides.step.inputs = {right.step};
+    sides.step.right_schema = right.schema();
+    sides.step.join = join;
+    add_step(std::move(sides.step), rows);
+    const std::size_t first = rows.columns.size();
+    append_side(rows, right, join);
+    rows.columns.push_back(new_column({}, "INTEGER"));
+    const std::string test = TRY(test_of(rows, rest));
+    if (join.kind != RowJoin::Kind::look_up) {
+        plan_.steps[rows.step].where_sql = test;
+        return {};
+    }
+    // A look-up gives each left row, and tests nothing but the join key.
+    Mapping kept = all_of(rows);
+    for (std::size_t c = first; is_outer && !test.empty() && c < kept.terms.size(); ++c)
+        kept.terms[c] = {-1, concat("CASE WHEN ", test, " THEN ", quoted_name(rows.columns[c].id), " END")};
+    const std::string has_partner = quoted_name(rows.columns.back().id) + (test.empty() ? "" : " AND " + test);
+    add_map(rows, type == JoinType::inner ? has_partner : "", std::move(kept));
+    return {};
+}
+
+Result<std::string> RowViewPlanner::add_exists(RowRelation& rows, RowRelation right, RowConditions conditions,
+                                               const JoinPlace& where) {
+    std::erase_if(conditions, [](const RowCondition& one) { return one.is_applied; });
+    Mapping read;
+    std::vector<bool> has_part(right.key.size());
+    for (std::size_t c = 0; c < right.columns.size(); ++c) {
+        const RowColumn& column = right.columns[c];
+        if (std::ranges::none_of(conditions, [&](const RowCondition& one) { return one.whole.reads(column); }))
+            continue;
+        read.terms.push_back({static_cast<int>(c)});
+        read.columns.push_back(column);
+        if (column.part >= 0) has_part[static_cast<std::size_t>(column.part)] = true;
+    }
+    add_map(right, {}, std::move(read));
+    if (right.is_events || std::ranges::count(has_part, false) > 0) add_distinct(right);
+    TRY(add_join(rows, std::move(right), JoinType::exists, conditions, where));
+    return quoted_name(rows.columns.back().id) + " IS NOT NULL";
+}
+
+Error RowViewPlanner::refuse_joined_events(std::size_t token) const {
+    return refuse(token,
+                  "this view cannot join a stream's events: join them in CREATE STREAM ... AS SELECT, or in a "
+                  "view that only groups them, and read that; or group them in a subquery first");
+}
+
+}  // namespace weir::sql
