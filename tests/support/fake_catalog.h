@@ -193,6 +193,9 @@ class FakeCatalog : public catalog::Catalog {
         if (s.name == "needed") return Error{Errc::conflict, "view v reads it"};
         return catalog::Changed{true, {}, LogIndex(22)};
     }
+    Result<catalog::Changed> rebuild(const sql::RebuildView&) override {
+        return catalog::Changed{true, {}, LogIndex(24)};
+    }
     Result<catalog::Changed> flush(const sql::FlushView& s) override {
         if (s.name == "absent") return Error{Errc::not_found, "there is no view absent"};
         return catalog::Changed{true, {}, LogIndex(23)};

@@ -335,6 +335,7 @@ Status Applier::apply_retain(const log::Retain& retain) {
         if (offset <= log.start_offset()) return;
         for (const log::SegmentState& segment : log.state().segments)
             if (segment.base_offset < offset) purge_->note_expired(segment.last_append_ms);
+        if (p != dead_letter_partition && format() >= Format::v5) stream.note_removal(log, offset);
         unlink_later(log.advance_start(offset), false);
         stream.touched_partitions.insert(p);
         drop_late_rows(stream, p, log.start_offset());

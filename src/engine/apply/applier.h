@@ -319,11 +319,10 @@ class Applier {
     void adopt_repaired();
     static void give_up_run(Stream& stream, const dedup::RunState& lost, const std::string& why);
     Status define_view(const log::DefineView& define, std::int64_t append_ms);
-    Status check_replaceable(const View& view, const Stream& stream, const sql::CreateView& create) const;
     Status finish_replacement(View& view);
     Status drop_stream(ObjectId id, bool with_views);
     Status drop_view(ObjectId id);  // with the flows that read it
-    static Status check_unread(const View& view, bool is_replaced);
+    static Status check_unread(const View& view);
     void record_change(ObjectId stream, const std::string& object, const log::Author& author);  // definitions.cc
 
     void apply_tick(Stream& stream, std::int64_t append_ms);

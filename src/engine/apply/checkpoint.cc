@@ -190,7 +190,8 @@ std::string StreamRecord::encode() const {
     for (std::size_t p = 0; p < partitions.size(); p++)
         out.i64(p < ids_from.size() ? ids_from[p] : 0);
     out(past_max_future_ms, buckets_behind, cut_by_max_ms, counters.bad_times);
-    if (key_version != 0 || id_change.is_pending()) id_change_fields(out, *this);
+    if (key_version != 0 || id_change.is_pending() || removed_time_ms != INT64_MIN) id_change_fields(out, *this);
+    if (removed_time_ms != INT64_MIN) out(removed_time_ms);
     return bytes;
 }
 
@@ -218,6 +219,7 @@ Result<StreamRecord> StreamRecord::decode(std::string_view bytes) {
     in(record.past_max_future_ms, record.buckets_behind, record.cut_by_max_ms);
     if (in.goes_on()) in(record.counters.bad_times);
     if (in.goes_on()) id_change_fields(in, record);
+    if (in.goes_on()) in(record.removed_time_ms);
     if (!in.is_whole()) return Error{Errc::corrupt, "a stream's record in the checkpoint is malformed"};
     return record;
 }
@@ -227,10 +229,12 @@ std::string ViewRecord::encode() const {
     MessageWriter out(bytes);
     view_fields(out, *this);
     out(engines);
-    if (is_replacement || !is_plain_view()) out(is_replacement);
-    if (is_plain_view()) return bytes;
+    const bool is_short = is_plain_view() && !history.has_kept_rows();
+    if (is_replacement || !is_short) out(is_replacement);
+    if (is_short) return bytes;
     flow_fields(out, kind, history);
     out(sources);
+    if (history.has_kept_rows()) out(history.kept_before_ms);
     return bytes;
 }
 
@@ -246,6 +250,7 @@ Result<ViewRecord> ViewRecord::decode(std::string_view bytes) {
         for (ObjectId& source : record.sources)
             in(source);
     }
+    if (in.goes_on()) in(record.history.kept_before_ms);
     if (!in.is_whole() || record.kind > FlowKind::table)
         return Error{Errc::corrupt, "a view's record in the checkpoint is malformed"};
     return record;

@@ -76,6 +76,8 @@ struct StreamProgress {
     std::int64_t cut_by_max_ms = INT64_MIN;
     std::uint32_t key_version = 0;  // of the definition that SET DEDUP KEY made last; 0: there was none
     IdChange id_change;
+    // No event before the start of a partition had a later event time. Format 5; INT64_MIN: it is not recorded.
+    std::int64_t removed_time_ms = INT64_MIN;
 };
 
 struct StreamRecord : StreamProgress {
@@ -111,6 +113,9 @@ struct FlowHistory {
     LogIndex stopped = {};  // of a table: flows that join it stop there too. 0: it has not
     FlowCounts counts = {};
     bool was_replaced = false;  // earlier events came from another SELECT
+    // KEEP HISTORY, of any view with windows: those that start earlier have the rows of the view that it replaced.
+    std::int64_t kept_before_ms = INT64_MIN;
+    bool has_kept_rows() const { return kept_before_ms != INT64_MIN; }
 };
 
 // Of any flow. A derived stream or a table also has a StreamRecord.

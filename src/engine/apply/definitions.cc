@@ -5,6 +5,7 @@
 #include "apply/flows/build.h"
 #include "apply/purge.h"
 #include "apply/registry.h"
+#include "apply/replace_view.h"
 #include "apply/tables.h"
 #include "base/limits.h"
 #include "sql/alter_columns.h"
@@ -23,6 +24,16 @@ bool is_replacement(const log::CatalogPut& put) {
     const auto parsed = sql::parse(put.statement);
     const auto* view = parsed ? std::get_if<sql::CreateView>(&parsed.value()) : nullptr;
     return view != nullptr && view->or_replace;
+}
+
+// Recurses as deep as a chain of flows is long.
+void add_sources_first(ObjectId flow, std::map<ObjectId, const std::vector<ObjectId>*>& left,
+                       std::vector<ObjectId>& order) {
+    const auto taken = left.extract(flow);
+    if (taken.empty()) return;
+    for (const ObjectId source : *taken.mapped())
+        add_sources_first(source, left, order);
+    order.push_back(flow);
 }
 
 // Of a stream or a view, in _objects.
@@ -61,6 +72,27 @@ record::StreamPtr Definitions::root_stream(std::string_view name) const {
     for (const auto& one : streams)
         if (one.value->id == root) return one.value;
     return nullptr;
+}
+
+std::vector<ObjectId> sources_first(const std::map<ObjectId, const std::vector<ObjectId>*>& sources) {
+    std::vector<ObjectId> order;
+    for (auto left = sources; !left.empty();)
+        add_sources_first(left.begin()->first, left, order);
+    return order;
+}
+
+std::vector<ViewPtr> Definitions::flows_in_order() const {
+    std::map<ObjectId, const std::vector<ObjectId>*> sources;
+    std::map<ObjectId, ViewPtr> by_id;
+    for (const auto& named : views) {
+        sources.emplace(named.value->id, &named.value->sources);
+        by_id.emplace(named.value->id, named.value);
+    }
+    std::vector<ViewPtr> flows;
+    flows.reserve(by_id.size());
+    for (const ObjectId id : sources_first(sources))
+        flows.push_back(by_id.at(id));
+    return flows;
 }
 
 void rebucket(std::vector<dedup::RunPtr>& runs, std::int64_t from_ms, std::int64_t to_ms) {
@@ -353,32 +385,6 @@ void Applier::change_within(Stream& stream, std::int64_t from_ms, std::int64_t t
     stream.recent = std::move(recent);
 }
 
-// OR REPLACE makes the rows again from the log. Where the log no longer holds what rows were made of, they would go.
-Status Applier::check_replaceable(const View& view, const Stream& stream, const sql::CreateView& create) const {
-    for (std::size_t p = 0; p < stream.partitions.size(); p++) {
-        const auto& log = *stream.partitions[p];
-        if (log.start_offset() > 0 && !create.from_retained) {
-            return make_error(Errc::conflict, "OR REPLACE recomputes the rows of view ", view.name,
-                              " from the events, and RETAIN has removed some of them (partition ", p, " of ",
-                              stream.def->name, " begins at offset ", log.start_offset(),
-                              "): rows would be lost. Add FROM RETAINED if you no longer need them");
-        }
-        // Version 0.3 does not refuse it, and every node must decide alike.
-        if (log.state().rewrites.compacted_below > 0 && !create.from_retained && format() >= Format::v5) {
-            return make_error(Errc::conflict, "OR REPLACE recomputes the rows of view ", view.name,
-                              " from the events, and ", stream.def->name,
-                              " has been compacted, so it has only the last event of each key: "
-                              "rows would be lost. Add FROM RETAINED if you no longer need them");
-        }
-        if (create.from_now && log.end_offset() > 0) {
-            return make_error(Errc::conflict, "OR REPLACE with FROM NOW: the rows of the events in ", stream.def->name,
-                              " would be lost. DROP MATERIALIZED VIEW ", view.name,
-                              " and create it again if you no longer need them");
-        }
-    }
-    return {};
-}
-
 Status Applier::define_view(const log::DefineView& define, std::int64_t append_ms) {
     if (views_.contains(define.id)) return {};
     TRY(check_awaited(define.id, define.name));
@@ -389,18 +395,18 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
 
     const auto* named = present_.views.find(define.name);
     View* replaced = create.or_replace && named != nullptr ? views_.at(named->value->id).get() : nullptr;
+    if (create.rebuilds) TRY(Flows::check_rebuild(replaced, create));
     if (replaced != nullptr && replaced->replacement != nullptr && replaced->statement == sql::definition(create)) {
         // Back to the definition that is still running. Its catalog entry goes as that of a dropped view does.
         mark_defined(define.id);
         record_change(define.stream, define.name, define.author);
         return drop_view(replaced->replacement->id);
     }
-    if (replaced != nullptr) TRY(check_unread(*replaced, true));
-    for (std::size_t i = 0; replaced != nullptr && i < plan.inputs.size(); i++)
-        TRY(check_replaceable(*replaced, *streams_.at(plan.inputs[i]->id), create));
-    if (replaced == nullptr) TRY(flows_->check_count());
+    TRY(replaced != nullptr ? flows_->check_replaceable(*replaced, create, plan) : flows_->check_count());
 
     auto view = std::make_unique<View>();
+    if (replaced != nullptr && create.keeps_history)
+        view->history.kept_before_ms = TRY(Flows::kept_before_ms(*replaced));
     view->id = define.id;
     view->stream = define.stream;
     view->name = define.name;
@@ -410,8 +416,11 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     TRY(flows_->prepare(*view, std::move(plan)));
     // Over a stream without events there is nothing to build, and every replica sees that at this entry.
     const bool building = !create.from_now && Flows::has_events_to_read(*view);
-    // The old view goes on answering during the build, unless it has no rows to show yet.
-    const bool stands_by = building && replaced != nullptr && !replaced->build && present_.format >= Format::v3;
+    // The old view goes on answering during the build, unless it has no rows to show yet. Without a build it stays only
+    // within this entry, to hand over its readers or its rows.
+    const bool hands_over = replaced != nullptr && (!replaced->readers.empty() || view->history.has_kept_rows());
+    const bool stands_by =
+        (building || hands_over) && replaced != nullptr && !replaced->build && present_.format >= Format::v3;
     if (stands_by) {
         if (replaced->replacement != nullptr) TRY(drop_view(replaced->replacement->id));
         replaced->replacement = view.get();
@@ -449,36 +458,43 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     });
     record_change(define.stream, define.name, define.author);
     tell_view(present);
-    return flows_->seed(present);
+    TRY(flows_->seed(present));
+    return stands_by && !building ? finish_replacement(present) : Status();
 }
 
-// At its entry "view live" a replacement takes the name, unless its build has stopped. No statement waits for this
-// entry, so the catalog entry of the view that goes is removed here too.
+// At its entry "view live" a replacement takes the name, unless its build has stopped, or another change since its
+// statement is in the way. No statement waits for this entry, so the catalog entry of the view that goes is removed
+// here too.
 Status Applier::finish_replacement(View& view) {
     View& old = *view.replaces;
-    const bool has_failed = view.stopped();
-    const ObjectId gone = has_failed ? view.id : old.id;
-    if (has_failed) {
-        old.replacement_failure = concat("the new definition of ", old.name, " ", view.state, ". The old view stays");
-        record_change(old.stream, old.name, {"", "-- " + old.replacement_failure});
-    } else {
+    const Result<std::vector<log::Restated>> readers =
+        view.stopped() ? Error{Errc::conflict, view.state}
+        : old.readers.empty()
+            ? Result<std::vector<log::Restated>>(std::vector<log::Restated>())
+            : check_replacement(present_, *present_.flow(old.name), TRY(sql::stored_view(view.statement)));
+    const ObjectId gone = readers ? old.id : view.id;
+    if (readers) {
         old.replacement = view.replaces = nullptr;
+        tell_view(view);
+        TRY(flows_->hand_over(old, view, readers.value()));
+    } else {
+        old.replacement_failure =
+            concat("the new definition of ", old.name, view.stopped() ? " " : " was refused: ", readers.error().detail,
+                   ". The old view stays");
+        record_change(old.stream, old.name, {"", "-- " + old.replacement_failure});
     }
     TRY(drop_view(gone));
     drop_catalog(gone);
-    if (has_failed) return {};
+    if (!readers) return {};
     exec_later(concat("UPDATE _objects SET kind = 'view', name = ", store::quote_text(view.name),
                       " WHERE id = ", view.id.packed()));
-    tell_view(view);
     return {};
 }
 
-Status Applier::check_unread(const View& view, bool is_replaced) {
+Status Applier::check_unread(const View& view) {
     if (view.readers.empty()) return {};
-    const std::string& reader = view.readers[0]->name;
-    return make_error(Errc::conflict, view.name, " is read by ", reader, view.readers.size() > 1 ? " and others" : "",
-                      is_replaced ? ", so it cannot be replaced: drop its readers first"
-                                  : ": drop its readers first, or add CASCADE");
+    return make_error(Errc::conflict, view.name, " is read by ", view.readers[0]->name,
+                      view.readers.size() > 1 ? " and others" : "", ": drop its readers first, or add CASCADE");
 }
 
 Status Applier::drop_view(ObjectId id) {

@@ -11,6 +11,7 @@
 #include "log/entry.h"
 #include "record/stream.h"
 
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -40,6 +41,10 @@ struct ViewDefinition {
     record::StreamPtr as_table = {};     // of a view: what other flows know of it
 };
 using ViewPtr = std::shared_ptr<const ViewDefinition>;
+
+// Takes the sources of each flow, and returns the flows so that each comes after those that it reads. Ids do not give
+// that order, because a replacement is younger than its readers.
+std::vector<ObjectId> sources_first(const std::map<ObjectId, const std::vector<ObjectId>*>& sources);
 
 // already_exists, for a name that is taken by one that may differ from it in case.
 Error name_taken(log::ObjectKind kind, const std::string& by, std::string_view wanted);
@@ -89,6 +94,7 @@ struct Definitions {
     }
     // The stream of this name, or the one that the view of this name comes from.
     record::StreamPtr root_stream(std::string_view name) const;
+    std::vector<ViewPtr> flows_in_order() const;  // as sources_first()
     ViewPtr flow(std::string_view name) const {
         const auto* found = views.find(name);
         return found != nullptr && found->name == name ? found->value : nullptr;

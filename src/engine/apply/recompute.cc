@@ -3,6 +3,7 @@
 #include "apply/detail/ticks.h"
 #include "apply/flows/replay.h"
 #include "apply/registry.h"
+#include "apply/replace_view.h"
 #include "apply/tables.h"
 #include "apply/view_plan.h"
 #include "base/limits.h"
@@ -136,6 +137,8 @@ class Recompute {
             found_.why_not = "it is " + input_.view.state;
         } else if (erased && TRY(erased.value()->step())) {
             found_.why_not = "DELETE has removed some of its rows";
+        } else if (input_.view.history.has_kept_rows()) {
+            found_.why_not = "KEEP HISTORY has kept rows of events that are gone";
         } else if (recorded_.flow.rows) {
             return {};
         } else if (!recorded_.flow.followed.empty()) {
@@ -456,10 +459,9 @@ class Recompute {
     RecomputedView found_;
 };
 
-}  // namespace
-
-Result<RecordedPlan> recorded_plan(ObjectId id, const ViewRecord& view, const StreamRecords& streams,
-                                   const ViewRecords& views, store::Database* view_db) {
+// `depth`: how many views read this one, in a row. A damaged checkpoint may have them read each other.
+Result<RecordedPlan> plan_of_record(ObjectId id, const ViewRecord& view, const StreamRecords& streams,
+                                    const ViewRecords& views, store::Database* view_db, std::size_t depth) {
     std::vector<ObjectId> needed = view.sources;
     needed.push_back(view.kind == FlowKind::view ? view.stream : id);
     std::map<std::string, record::StreamPtr, NameLess> by_name;
@@ -467,10 +469,10 @@ Result<RecordedPlan> recorded_plan(ObjectId id, const ViewRecord& view, const St
     sql::CreateStream last_statement;
     for (const ObjectId stream : needed) {
         const auto stored = streams.find(stream);
-        // As deep as a chain is long: a source is older than its reader.
-        if (const auto read = views.find(stream); stored == streams.end() && read != views.end() && stream < id) {
+        if (const auto read = views.find(stream);
+            stored == streams.end() && read != views.end() && depth < chain_flows_max) {
             auto def = std::make_shared<record::Stream>(
-                TRY(recorded_plan(stream, read->second, streams, views)).flow.as_table);
+                TRY(plan_of_record(stream, read->second, streams, views, nullptr, depth + 1)).flow.as_table);
             def->id = stream;
             by_name[def->name] = def;
             continue;
@@ -496,6 +498,13 @@ Result<RecordedPlan> recorded_plan(ObjectId id, const ViewRecord& view, const St
     }
     const sql::CreateView create = TRY(sql::stored_view(view.statement));
     return RecordedPlan{TRY(plan_flow(*last, create, find)), create.from_now, nullptr};
+}
+
+}  // namespace
+
+Result<RecordedPlan> recorded_plan(ObjectId id, const ViewRecord& view, const StreamRecords& streams,
+                                   const ViewRecords& views, store::Database* view_db) {
+    return plan_of_record(id, view, streams, views, view_db, 0);
 }
 
 Result<RecomputedView> recompute_view(os::Disk& disk, store::Database& view_db, const RecomputeInput& input) {

@@ -189,8 +189,12 @@ Status Applier::recover_streams() {
 }
 
 Status Applier::recover_views(const std::string& engine) {
-    auto records = TRY(read_records<ViewRecord>(state_, 'v'));
-    for (auto& [id, record] : records) {
+    std::map<ObjectId, ViewRecord> records;
+    std::map<ObjectId, const std::vector<ObjectId>*> sources;
+    for (auto& [id, record] : TRY(read_records<ViewRecord>(state_, 'v')))
+        sources.emplace(id, &records.emplace(id, std::move(record)).first->second.sources);
+    for (const ObjectId id : sources_first(sources)) {
+        const ViewRecord& record = records.at(id);
         TRY(prefixed(flows_->recover(id, record), flow_kind_name(record.kind), " ", record.name, ": "));
         View& view = *views_.at(id);
         const std::string now = view.engines;

@@ -5,6 +5,7 @@
 #include "apply/plain_view.h"
 #include "apply/tables.h"
 #include "base/ascii.h"
+#include "base/crc32c.h"
 #include "base/limits.h"
 #include "base/text.h"
 #include "sql/alter_columns.h"
@@ -141,7 +142,8 @@ Result<std::vector<log::Restated>> restated_readers(const Definitions& present, 
         const ViewDefinition& flow = *named.value;
         if (flow.id == from.id || std::ranges::count(flow.sources, from.id) == 0) continue;
         const record::StreamPtr own = present.stream(flow.name);
-        add({flow.id, flow.name, own == nullptr ? 0 : own->version, {}}, flow.statement, restater.statement_of(flow));
+        add({flow.id, flow.name, own == nullptr ? crc32c(0, flow.statement) : own->version, {}}, flow.statement,
+            restater.statement_of(flow));
     }
     const CatalogKind& kind = *find_catalog_kind(plain_view_kind_name);
     for (const auto& named : objects_of(*present.objects, kind)) {

@@ -109,7 +109,7 @@ class Applier::Sections {
         const View* view = find_view(drop.id);
         if (view != nullptr && view->output != nullptr)
             return answer(make_error(Errc::conflict, view->name, " is not a view"));
-        if (view != nullptr && !view->readers.empty()) return answer(check_unread(*view, false));
+        if (view != nullptr && !view->readers.empty()) return answer(check_unread(*view));
         if (view != nullptr) self_.record_change(view->stream, view->name, drop.author);
         return answer(self_.drop_view(drop.id));
     }

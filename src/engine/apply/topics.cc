@@ -40,6 +40,7 @@ Status Applier::trim(const log::Trim& trim, std::int64_t append_ms) {
     // As with MAX, their ids are still needed, and can no longer be rebuilt from them.
     stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, append_ms);
     purge_->note_expired(append_ms);
+    if (format() >= Format::v5) stream.note_removal(partition, offset);
     unlink_later(partition.advance_start(offset), false);
     unlink_later(stream.trim_journal(append_ms), false);
     stream.touched_partitions.insert(trim.partition);

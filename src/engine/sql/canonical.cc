@@ -166,11 +166,15 @@ record::Stream stream_of(const CreateStream& statement, std::string text) {
 std::string canonical(const CreateView& statement) {
     std::string out = statement.or_replace ? "CREATE OR REPLACE MATERIALIZED VIEW " : "CREATE MATERIALIZED VIEW ";
     if (statement.if_not_exists) out += "IF NOT EXISTS ";
+    const char* const history = statement.from_retained   ? " FROM RETAINED"
+                                : statement.keeps_history ? " KEEP HISTORY"
+                                                          : "";
+    const char* const rebuild = statement.rebuilds ? " REBUILD" : "";
     if (statement.is_row_view) {
         return concat(
-            out, quoted_if_needed(statement.name), " AS (", statement.query.sql, ")",
-            statement.from_retained ? " FROM RETAINED" : "",
-            semantics_text(statement.semantics == 0 ? row_view_semantics : statement.semantics, statement.printed));
+            out, quoted_if_needed(statement.name), " AS (", statement.query.sql, ")", history,
+            semantics_text(statement.semantics == 0 ? row_view_semantics : statement.semantics, statement.printed),
+            rebuild);
     }
     out += quoted_if_needed(statement.name) + " AS SELECT ";
     for (const ViewItem& item : statement.items) {
@@ -187,9 +191,9 @@ std::string canonical(const CreateView& statement) {
     out += statement.emit == EmitMode::changes ? " EMIT CHANGES" : " EMIT FINAL";
     if (statement.emit_every_ms > 0) out += " EVERY " + record::format_duration(statement.emit_every_ms);
     if (statement.from_now) out += " FROM NOW";
-    if (statement.from_retained) out += " FROM RETAINED";
+    out += history;
     if (statement.semantics > 1) out += semantics_text(statement.semantics, statement.printed);
-    return out;
+    return out + rebuild;
 }
 
 std::string definition(CreateStream statement) {
@@ -199,6 +203,7 @@ std::string definition(CreateStream statement) {
 
 std::string definition(CreateView statement) {
     statement.if_not_exists = statement.or_replace = statement.from_retained = false;
+    statement.keeps_history = statement.rebuilds = false;
     return canonical(statement);
 }
 

@@ -50,6 +50,27 @@ std::vector<std::uint32_t> planned_numbers(const CreateView& view, const record:
     return numbers;
 }
 
+void renumber_columns(CreateView& view, const record::Stream& source, const record::Stream& replacement) {
+    constexpr std::uint32_t no_column = 99'999;
+    std::string list;
+    bool stays = source.name == replacement.name;
+    for (const std::uint32_t number : planned_numbers(view, source)) {
+        const int old = source.schema.numbered(number);
+        const int now =
+            old < 0 ? -1 : replacement.schema.column(source.schema.columns[static_cast<std::size_t>(old)].name);
+        const std::uint32_t next =
+            now < 0 ? no_column : replacement.schema.columns[static_cast<std::size_t>(now)].number;
+        stays = stays && next == number;
+        append_all(list, list.empty() ? "" : " ", next);
+    }
+    if (stays) return;
+    std::erase_if(view.printed, [&source](const Printed& one) {
+        return one.written == concat(printed_width, source.name) || one.written == concat(printed_numbers, source.name);
+    });
+    const std::string what = concat(printed_numbers, replacement.name);
+    view.printed.insert(view.printed.begin(), {what, list, what});
+}
+
 record::Column column_of_type(const std::string& name, const std::string& type) {
     record::Column column = member_column(name, std::nullopt);
     const std::string stored = stored_type(type);

@@ -123,6 +123,8 @@ bool is_row_view_note(const Printed& printed);
 // Returns the numbers of the columns that this source had when the view was created. A later column must not change
 // what a star or a name means, and a dropped one must not move the others in the view's state.
 std::vector<std::uint32_t> planned_numbers(const CreateView& view, const record::Stream& source);
+// Changes those numbers for a view that replaces the source, so that each means the column of the same name there.
+void renumber_columns(CreateView& view, const record::Stream& source, const record::Stream& replacement);
 
 // A column for values of this type of a TableShape.
 record::Column column_of_type(const std::string& name, const std::string& type);

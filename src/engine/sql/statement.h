@@ -143,6 +143,16 @@ struct CreateView {
     // Only `query` defines it (row_plan.h). `stream` and `joins` then name all that it reads; `items` and `keys` of a
     // stored definition name its columns and the parts of its key.
     bool is_row_view = false;
+    bool keeps_history = false;  // KEEP HISTORY: OR REPLACE keeps the rows of windows that have lost events
+    bool rebuilds = false;       // only in the log: it comes from a RebuildView, and repeats the view's definition
+};
+
+// ALTER MATERIALIZED VIEW ... REBUILD.
+struct RebuildView {
+    std::string name;
+    bool if_exists = false;
+    bool from_retained = false, keeps_history = false;  // as in CreateView
+    Sent sent = {};
 };
 
 // What a view's text leaves to defaults and functions is fixed when the view is created: its definition names the
@@ -312,7 +322,7 @@ struct Select {
 };
 
 using Statement = std::variant<CreateStream, CreateView, AlterStream, Insert, DropObject, FlushView, Show, Select,
-                               CancelQuery, CreatePlainView, DeleteRows, ChangeConnector, ChangeAlert>;
+                               CancelQuery, CreatePlainView, DeleteRows, ChangeConnector, ChangeAlert, RebuildView>;
 
 // One statement, a trailing ';' allowed. Errors: invalid_argument with position and what was expected; unsupported for
 // statements that are understood and not built, named.

@@ -142,6 +142,15 @@ class Aggregation final : public Operator {
     std::int64_t removed_before_ms() const override { return removed_before_ms_; }
     std::int64_t rows_from_ms() const override { return meta_.rows_from_ms; }
 
+    void adopt_windows(std::int64_t from_ms, std::int64_t before_ms) override {
+        close_before(before_ms);
+        removed_before_ms_ = INT64_MIN;
+        if (plan_.keep_ms < 0 || from_ms == INT64_MAX) return;
+        meta_.rows_from_ms = std::min(meta_.rows_from_ms, from_ms);
+        meta_.rows_to_ms = std::max(meta_.rows_to_ms, before_ms - 1);
+        meta_dirty_ = true;
+    }
+
     void raise_watermark(PartitionNo partition, std::int64_t watermark_ms) override {
         if (!watermarks_.raise(partition, watermark_ms)) return;
         meta_dirty_ = true;

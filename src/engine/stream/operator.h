@@ -80,6 +80,10 @@ class Operator : public Stateful, public InputWatermarks {
     virtual void remove_before(std::int64_t start_ms) = 0;
     virtual std::int64_t removed_before_ms() const = 0;  // as far as it went since it was opened; INT64_MIN: nowhere
     virtual std::int64_t rows_from_ms() const = 0;       // with KEEP: earlier windows have no rows; INT64_MAX: none has
+    // KEEP HISTORY: windows that start before `before_ms` take no more rows, and the table gets theirs from another
+    // view. The first of those starts at `from_ms`; INT64_MAX: there is none. KEEP removes them from the next tick on,
+    // so removed_before_ms() begins again. Not for sessions.
+    virtual void adopt_windows(std::int64_t /*from_ms*/, std::int64_t /*before_ms*/) {}
 
     // The log came to this append time without a record of the stream (process() says its own). True: rows that EMIT
     // CHANGES EVERY held back became due.

@@ -160,6 +160,7 @@ class NameCheck {
     Checked<> check_names(const sql::CancelQuery&) { return {}; }
     Checked<> check_names(const sql::Select& select) { return compile("", select.text); }  // EXPLAIN or DESCRIBE
     Checked<> check_names(const sql::FlushView& flush) { return require(flush.name); }
+    Checked<> check_names(const sql::RebuildView& view) { return view.if_exists ? Checked<>() : require(view.name); }
     Checked<> check_names(const sql::DropObject& drop) { return drop.if_exists ? Checked<>() : require(drop.name); }
     Checked<> check_names(const sql::CreatePlainView& view) {
         if (view.if_not_exists) return {};

@@ -571,14 +571,10 @@ void Shard::look_for_room(const replica::FlushJob::Item& item) {
 
 replica::Readers Shard::readers_of(ObjectId stream) {
     if (auto present = definitions_.get(); present != readers_as_of_) {
-        std::vector<const apply::ViewDefinition*> flows;
-        flows.reserve(present->views.size());
-        for (const auto& flow : present->views)
-            flows.push_back(flow.value.get());
-        // A flow is younger than what it reads, so its own readers are counted before it is.
-        std::ranges::sort(flows, [](const auto* a, const auto* b) { return b->id < a->id; });
+        std::vector<apply::ViewPtr> flows = present->flows_in_order();
+        std::ranges::reverse(flows);  // so the readers of a flow are counted before it is
         readers_.clear();
-        for (const apply::ViewDefinition* flow : flows) {
+        for (const apply::ViewPtr& flow : flows) {
             replica::Readers own = readers_[flow->id];
             ++(flow->kind == apply::FlowKind::stream ? own.streams : own.views);
             for (const ObjectId source : flow->sources) {

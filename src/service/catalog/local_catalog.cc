@@ -636,6 +636,10 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
         TRY(require_format(format, static_cast<Format>(std::min(statement.semantics, sql::view_semantics)),
                            concat("SEMANTICS ", statement.semantics)));
     if (statement.from_retained) TRY(require_format(format, Format::v3, "FROM RETAINED"));
+    if (statement.keeps_history) TRY(require_format(format, Format::v5, "KEEP HISTORY"));
+    if (statement.rebuilds)
+        return make_error(Errc::invalid_argument, "REBUILD is a statement of its own: ALTER MATERIALIZED VIEW ",
+                          sql::quoted_if_needed(statement.name), " REBUILD");
     if (statement.semantics >= 3 && !statement.is_row_view) {
         const std::string_view feature = sql::third_feature(statement);
         TRY(require_format(format, Format::v3, feature.empty() ? "SEMANTICS 3" : feature));
@@ -676,6 +680,32 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
         if (changed) TRY(wait_built(changed.value().id, statement.name));
         if (changed || !statement.if_not_exists || changed.error().code != Errc::already_exists) return changed;
     }
+}
+
+Result<Changed> LocalCatalog::rebuild(const sql::RebuildView& statement) {
+    TRY(may_change());
+    TRY(require_format(snapshot()->format, Format::v5, "ALTER MATERIALIZED VIEW ... REBUILD"));
+    TRY(wait_settled(statement.name));
+    const auto present = snapshot();
+    const ViewPtr view = present->flow(statement.name);
+    if (view == nullptr || view->kind != apply::FlowKind::view) {
+        if (statement.if_exists) return Changed{false, {}, shard_->visible()};
+        return make_error(Errc::not_found, "there is no materialized view named ", statement.name,
+                          present->stream(statement.name) ? "; streams and tables cannot be rebuilt" : "");
+    }
+    sql::CreateView again = TRY(sql::stored_view(view->statement));
+    if (again.from_now)
+        return make_error(Errc::conflict, view->name,
+                          " was created FROM NOW, and a rebuild would also count earlier events. If that is "
+                          "intended, use CREATE OR REPLACE MATERIALIZED VIEW without FROM NOW");
+    again.or_replace = again.rebuilds = true;
+    again.from_retained = statement.from_retained;
+    again.keeps_history = statement.keeps_history;
+    const std::uint64_t epoch = TRY(claim({{}, view->name, apply::NameType::view}, true, false));
+    const Changed changed = TRY(
+        create_object({log::ObjectKind::view, view->name, sql::canonical(again), epoch}, view->stream, statement.sent));
+    TRY(wait_built(changed.id, view->name));
+    return changed;
 }
 
 Status LocalCatalog::wait_built(ObjectId id, const std::string& name) {
@@ -861,16 +891,12 @@ std::shared_ptr<const CatalogSnapshot> within(std::shared_ptr<const CatalogSnaps
     std::set<ObjectId> ids;
     for (const auto& stream : all->streams)
         if (scope.has(stream.name)) ids.insert(stream.value->id);
-    // A flow is younger than what it reads, so that has been decided when its turn comes.
-    std::map<ObjectId, const ViewDefinition*> flows;
-    for (const auto& view : all->views)
-        flows.emplace(view.value->id, view.value.get());
     const auto sees_sources = [&ids](const ViewDefinition& flow) {
         return std::ranges::all_of(flow.sources, [&ids](ObjectId source) { return ids.contains(source); });
     };
-    for (const auto& [id, flow] : flows) {
-        if (flow->kind == apply::FlowKind::view) ids.insert(id);
-        if (!sees_sources(*flow)) ids.erase(id);
+    for (const ViewPtr& flow : all->flows_in_order()) {
+        if (flow->kind == apply::FlowKind::view) ids.insert(flow->id);
+        if (!sees_sources(*flow)) ids.erase(flow->id);
     }
     std::vector<NameMap<record::StreamPtr>::Entry> streams;
     for (const auto& stream : all->streams)

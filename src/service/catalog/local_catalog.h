@@ -43,6 +43,7 @@ class LocalCatalog final : public Catalog {
     Result<Changed> create(const sql::CreateStream& statement) override;
     Result<Changed> create(const sql::CreateView& statement) override;
     Result<Changed> alter(const sql::AlterStream& statement) override;
+    Result<Changed> rebuild(const sql::RebuildView& statement) override;
     Result<Changed> drop(const sql::DropObject& statement) override;
     Result<Changed> flush(const sql::FlushView& statement) override;
     Result<Changed> put_object(const apply::CatalogKind& kind, std::string_view name, apply::ObjectBody body) override;

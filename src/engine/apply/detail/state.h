@@ -127,6 +127,10 @@ struct Applier::Stream : StreamProgress {
         }
         return journal->advance_before(before_ms);
     }
+    // Returns the highest event time that an event before the start of a partition can have had; INT64_MIN: none is
+    // gone.
+    std::int64_t highest_removed_ms() const;
+    void note_removal(const log::PartitionLog& log, std::int64_t next_start);  // before its start moves there
     log::PartitionLog& partition(PartitionNo p) {
         return p == dead_letter_partition ? *dead : *partitions.at(static_cast<std::size_t>(p));
     }
@@ -175,6 +179,7 @@ struct Applier::View {
     View* replaces = nullptr;
     View* replacement = nullptr;
     std::string replacement_failure;
+    std::size_t turn = 0;  // chain_length(), by which flows take their steps; 0: not computed since the last link
     // Returns where its overflows are counted. A replay finds those that view.db has already, so it gets null.
     std::uint64_t* overflow_count(bool writes_rows) { return writes_rows || build ? &overflows : nullptr; }
     bool stopped() const { return state.starts_with("stopped"); }
@@ -183,9 +188,10 @@ struct Applier::View {
     std::vector<ObjectId> source_ids() const;  // of sources(), then of `followed`
     std::vector<Stream*> sources() const;      // inputs, then tables
     std::size_t partitions_read() const;
-    std::size_t chain_length() const;      // of the longest chain of flows that ends in it
-    bool is_out_of_order() const;          // its events come from a join of two streams
-    std::string dependencies_sql() const;  // writes its rows of _flows and _sources
+    std::size_t chain_length() const;          // of the longest chain of flows that ends in it
+    bool depends_on(const View& other) const;  // it reads that flow, perhaps through others
+    bool is_out_of_order() const;              // its events come from a join of two streams
+    std::string dependencies_sql() const;      // writes its rows of _flows and _sources
 
     // Its operator; null: it has none, so no watermarks and no late events.
     stream::Stateful* stateful() const { return op ? static_cast<stream::Stateful*>(op.get()) : waiting.get(); }

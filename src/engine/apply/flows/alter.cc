@@ -7,6 +7,7 @@
 #include "apply/plain_view.h"
 #include "apply/tables.h"
 #include "base/ascii.h"
+#include "base/crc32c.h"
 #include "base/limits.h"
 #include "base/text.h"
 #include "sql/alter_columns.h"
@@ -181,6 +182,8 @@ Status Applier::Flows::check_restated(const Alteration& change) const {
             if (output->def->version != reader.version) return was_changed_meanwhile(reader.name);
             more += std::max(reader.text.size(), output->def->statement.size());
             less += output->def->statement.size();
+        } else if (reader.version != 0 && reader.version != crc32c(0, flow->second->statement)) {
+            return was_changed_meanwhile(reader.name);  // a view has no version, so the checksum of its text stands in
         }
     }
     if (change.restated.empty()) return {};

@@ -1,10 +1,11 @@
 // Runs the flows: views, derived streams and tables. Owner: the apply thread.
 //
 // One step serves a live entry and a build. Ticks and flushes come first. Then the flows that the entry concerns run in
-// the order of their creation, so what one derives is there when the next reads it. Each reads its inputs in order, and
-// then ends the entry: it writes what it has derived, applies that to its table, and checks its limits.
+// the order of their chains' lengths, so what one derives is there when the next reads it. Each reads its inputs in
+// order, and then ends the entry: it writes what it has derived, applies that to its table, and checks its limits.
 //
-//   links.cc        creating, replacing and dropping flows, and what they depend on
+//   links.cc        creating and dropping flows, and what they depend on
+//   replace.cc      a view that takes the place of another
 //   alter.cc        another definition of what flows read
 //   step.cc         the step, and the turns of builds
 //   readers.cc      flows that follow the rows of tables and views
@@ -18,6 +19,7 @@
 #include "apply/flows/stored_events.h"
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -74,6 +76,15 @@ class Applier::Flows {
     // After that, and once the stream has its definition.
     Status restate(const std::vector<log::Restated>& readers, std::int64_t append_ms);
 
+    // ---- replace.cc. Errors of hand_over() end the process, and the others are answers to the statement.
+
+    static Status check_rebuild(const View* old, const sql::CreateView& create);  // null: no view has the name
+    Status check_replaceable(const View& old, const sql::CreateView& create, const FlowPlan& plan) const;
+    // For KEEP HISTORY: returns the start of the first window that has all its events. INT64_MIN: all windows have.
+    static Result<std::int64_t> kept_before_ms(const View& old);
+    // Gives `next`, which has the name by now, the readers of `old` and the rows that KEEP HISTORY keeps.
+    Status hand_over(View& old, View& next, const std::vector<log::Restated>& restated);
+
     // ---- step.cc. Errors end the process.
 
     void add_batch(const Stream& stream, const log::BatchSection& section, const log::EntryBuffer::Part* part);
@@ -106,6 +117,11 @@ class Applier::Flows {
     Result<std::optional<FlowPlan>> plan_other_select(const Alteration& change, const sql::CreateStream& create) const;
     Status rewrite_rows(View& table, const record::StreamPtr& def);
 
+    Status check_input_kept(const View& old, const Stream& input, const sql::CreateView& create) const;
+    Status keep_history(View& old, View& next, const std::string& old_rows);
+    Status move_reader(View& reader, View& old, View& next, const std::string& old_rows, const std::string& next_rows);
+    Status store_sources(View& reader, bool has_new_source);
+
     Status list_keys(View& view);
     Status erase_rows(View& view, const stream::IsErased& is_erased);
     Status erase_late_rows(View& view, const stream::IsErased& is_erased);
@@ -115,13 +131,17 @@ class Applier::Flows {
     Status open_follower(View& view, FlowPlan& plan);
     Status after_telling(View& reader, Status told);
     Status publish(View& source);
-    Status seed_from(View& view, View& source);
+    using OnSeedRow = std::function<Status(std::string_view key, const std::vector<store::Value>& row)>;
+    Status make_seed(const std::string& name, View& source);
+    Status read_seed(const std::string& name, const OnSeedRow& on_row);
+    Status tell_seed(View& reader, const View& source, const std::string& name, bool are_gone);
     Status step_rows(View& view, Entry& entry);
 
-    static Status check_feeder(const View& view, const View& feeder);
+    Status check_feeder(const View& view, const View& feeder) const;
     Status run(View& view, Entry& entry);
     Status check_inputs(const View& view, const FlowPlan& plan) const;
     Status open(View& view, FlowPlan plan);
+    void forget_turns();
     Status link(View& view);
     static void unlink(View& view);
     Status begin_build(View& view, LogIndex cursor);

@@ -18,13 +18,27 @@ Result<std::unique_ptr<JoinedViews>> JoinedViews::open(const std::vector<record:
     own.prefix += 'n';
     made->notes_ = TRY(stream::Timeline::open(own, drafts));
     made->timelines_.push_back(made->notes_.get());
-    for (const record::StreamPtr& view : views) {
-        own.prefix = options.prefix + object_key('t', view->id);
-        made->views_[view->id] = TRY(Table::open(view, own, drafts));
-        for (stream::Timeline* timeline : made->table(view->id).timelines())
-            made->timelines_.push_back(timeline);
-    }
+    made->options_ = options;
+    for (const record::StreamPtr& view : views)
+        TRY(made->open_table(view));
     return made;
+}
+
+Status JoinedViews::open_table(const record::StreamPtr& view) {
+    stream::Timeline::Options own = options_;
+    own.prefix += object_key('t', view->id);
+    views_[view->id] = TRY(Table::open(view, own, drafts_));
+    for (stream::Timeline* timeline : table(view->id).timelines())
+        timelines_.push_back(timeline);
+    return {};
+}
+
+Result<std::string> JoinedViews::replace(ObjectId old, const record::StreamPtr& next) {
+    for (stream::Timeline* timeline : table(old).timelines())
+        std::erase(timelines_, timeline);
+    views_.erase(old);
+    TRY(open_table(next));
+    return options_.prefix + object_key('t', old);
 }
 
 Status JoinedViews::change(ObjectId source, std::string_view key, const std::vector<store::Value>* row) {

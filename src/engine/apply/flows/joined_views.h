@@ -34,16 +34,20 @@ class JoinedViews final : public Follower {
     Status put(ObjectId source, std::string_view key, const std::vector<store::Value>* row) override;
     Status remove_before(ObjectId source, std::string_view key) override;
     Status catch_up(LogIndex through);
+    // Joins `next` in the place of a view that has no rows any more. Returns the prefix of the state that is left over.
+    Result<std::string> replace(ObjectId old, const record::StreamPtr& next);
 
     Table& table(ObjectId view) { return *views_.at(view); }
     const std::vector<stream::Timeline*>& timelines() const { return timelines_; }
 
   private:
     JoinedViews(stream::StateDrafts& drafts, WaitsAt waits_at) : drafts_(drafts), waits_at_(std::move(waits_at)) {}
+    Status open_table(const record::StreamPtr& view);
     Status change(ObjectId source, std::string_view key, const std::vector<store::Value>* row);
 
     stream::StateDrafts& drafts_;
     WaitsAt waits_at_;
+    stream::Timeline::Options options_;
     std::map<ObjectId, std::unique_ptr<Table>> views_;
     std::unique_ptr<stream::Timeline> notes_;
     std::vector<stream::Timeline*> timelines_;

@@ -71,6 +71,20 @@ void Joins::look_up_in(ObjectId id, Table& table, stream::Timeline* overlay) {
     }
 }
 
+// The batch keeps the planned columns, and Table::append_cells() finds their values by their numbers.
+void Joins::replace_view(ObjectId old, const record::Stream& next) {
+    for (JoinPlan& join : plan_.joins) {
+        if (join.source.stream == nullptr || join.source.stream->id != old) continue;
+        auto planned = std::make_shared<record::Stream>(*join.source.stream);
+        planned->id = next.id;
+        for (record::Column& column : planned->schema.columns) {
+            const int now = next.schema.column(column.name);
+            column.number = now < 0 ? 0 : next.schema.columns[static_cast<std::size_t>(now)].number;
+        }
+        join.source.stream = std::move(planned);
+    }
+}
+
 Status Joins::order_tables(stream::StateDrafts& drafts) {
     for (const Stage& stage : stages_)
         if (stage.plan->is_asof) TRY(stage.table->order_keys(drafts));

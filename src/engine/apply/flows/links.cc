@@ -1,5 +1,6 @@
 #include "apply/flows/build.h"
 #include "apply/flows/flows.h"
+#include "apply/replace_view.h"
 #include "apply/tables.h"
 #include "base/limits.h"
 #include "sql/statement.h"
@@ -10,7 +11,6 @@
 namespace weir::apply {
 namespace {
 
-constexpr std::size_t chain_flows_max = 8;
 // In the state store, behind the prefix of their flow. Operators use other letters.
 constexpr const char* table_letter = "T";
 constexpr const char* overlay_letter = "O";
@@ -42,16 +42,17 @@ Status Applier::Flows::check_count() const {
                       " views, derived streams and tables, which is the limit: drop some first");
 }
 
-Status Applier::Flows::check_feeder(const View& view, const View& feeder) {
+Status Applier::Flows::check_feeder(const View& view, const View& feeder) const {
     // How far its build is differs between replicas.
     if (feeder.build)
         return make_error(Errc::building, feeder.name, " is being built: send the statement again when it is live");
     if (feeder.stopped()) return make_error(Errc::conflict, feeder.name, " has ", feeder.state);
-    // Flows run in the order of their creation.
-    if (feeder.id >= view.id) {
+    // Flows with equally long chains run in the order of their creation. Only a view may be younger than its reader.
+    if (feeder.id >= view.id && (feeder.kind != FlowKind::view || self_.format() < Format::v5)) {
         return make_error(Errc::conflict, view.name, " cannot read ", feeder.name,
                           ", which was created after it: drop it and create it again");
     }
+    if (feeder.depends_on(view)) return reads_in_circle(view.name, feeder.name);
     if (feeder.chain_length() < chain_flows_max) return {};
     return make_error(Errc::too_large, feeder.name,
                       " is the end of a chain of 8 flows, which is the limit: "
@@ -105,6 +106,7 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
     if (view.kind == FlowKind::view) view.as_table = std::make_shared<const record::Stream>(std::move(plan.as_table));
     view.joins = std::move(joins);
     view.plan = std::move(plan.view);
+    if (view.history.has_kept_rows()) view.plan.row_per_group = false;
     view.inputs.clear();
     view.planned_columns.clear();
     view.tables.clear();
@@ -137,7 +139,13 @@ Result<std::unique_ptr<Applier::View>> Applier::Flows::prepare(const record::Str
     return view;
 }
 
+void Applier::Flows::forget_turns() {
+    for (auto& [id, view] : self_.views_)
+        view->turn = 0;
+}
+
 Status Applier::Flows::link(View& view) {
+    forget_turns();
     for (Stream* input : view.inputs)
         if (std::ranges::count(input->views, &view) == 0) input->views.push_back(&view);
     for (Stream* table : view.tables) {
@@ -233,7 +241,7 @@ void Applier::Flows::remove(View& view) {
         self_.touch(*stream);
 }
 
-// In the order of their ids, so the tables that a flow joins are there.
+// The flows that it reads have been recovered.
 Status Applier::Flows::recover(ObjectId id, const ViewRecord& record) {
     std::vector<ObjectId> needed = record.sources;
     needed.push_back(record.stream);
@@ -275,6 +283,7 @@ ViewRecord Applier::Flows::record_of(const View& view) {
                       view.state,         view.build ? view.build->cursor() : LogIndex(0),
                       view.has_one_delay, view.first_ms,
                       view.engines,       view.replaces != nullptr};
+    record.history.kept_before_ms = view.history.kept_before_ms;
     if (view.is_plain_view()) return record;
     record.kind = view.kind;
     record.history = view.history;

@@ -29,8 +29,6 @@ constexpr std::uint64_t items_a_key = 4;           // a row has an item in most 
 Status Applier::Flows::check_followed(const View& view, const FlowPlan& plan) const {
     for (const record::StreamPtr& followed : plan.followed) {
         const View& source = *self_.views_.at(followed->id);
-        if (compare_names(source.name, view.name) == 0)
-            return make_error(Errc::conflict, view.name, " cannot read itself: give the new view another name");
         if (source.replacement != nullptr)
             return make_error(Errc::building, source.name,
                               " is being replaced: send the statement again when that is done");
@@ -115,9 +113,8 @@ std::string Applier::Flows::seed_name(const View& view) const {
     return concat(seed_prefix, self_.applied_.value, "_", view_table(view.id));
 }
 
-Status Applier::Flows::seed_from(View& view, View& source) {
-    const std::string name = seed_name(view) + view_table(source.id);
-    // The reader is told of these twice, which changes nothing.
+Status Applier::Flows::make_seed(const std::string& name, View& source) {
+    // A new reader is told of these twice, which changes nothing.
     TRY(self_.write_dirty_rows(source));
     if (self_.writes_rows()) {
         TRY(self_.begin_rows());
@@ -126,25 +123,40 @@ Status Applier::Flows::seed_from(View& view, View& source) {
                                          store::quote_name(view_table(source.id)))));
     }
     seeds_.insert(name);
+    self_.checkpoint_wanted_ = true;
+    return {};
+}
+
+Status Applier::Flows::read_seed(const std::string& name, const OnSeedRow& on_row) {
     const auto rows = TRY(self_.database_->prepare("SELECT * FROM " + name));
-    std::vector<store::Value> row(source.plan.columns.size());
-    while (!view.stopped() && TRY(rows->step())) {
+    std::vector<store::Value> row(static_cast<std::size_t>(rows->columns() - 1));
+    while (TRY(rows->step())) {
         for (std::size_t c = 0; c < row.size(); ++c)
             row[c] = rows->column(static_cast<int>(c) + 1);
-        TRY(after_telling(view, view.follower().put(source.id, rows->column(0).text, &row)));
+        TRY(on_row(rows->column(0).text, row));
     }
     return {};
+}
+
+// Tells the reader that the source has the rows of the seed, or that it no longer has them.
+Status Applier::Flows::tell_seed(View& reader, const View& source, const std::string& name, bool are_gone) {
+    return read_seed(name, [&](std::string_view key, const std::vector<store::Value>& row) {
+        if (reader.stopped()) return Status();
+        return after_telling(reader, reader.follower().put(source.id, key, are_gone ? nullptr : &row));
+    });
 }
 
 Status Applier::Flows::seed(View& view) {
     if (!view.rows && !view.joined_views) return {};
     seeded_ = &view;
     Status seeded = view.rows ? after_telling(view, view.rows->start()) : Status();
-    for (View* source : view.followed)
-        if (seeded) seeded = seed_from(view, *source);
+    for (View* source : view.followed) {
+        const std::string name = seed_name(view) + view_table(source->id);
+        if (seeded) seeded = make_seed(name, *source);
+        if (seeded) seeded = tell_seed(view, *source, name, false);
+    }
     if (seeded && !view.stopped()) seeded = after_telling(view, view.follower().drain());
     seeded_ = nullptr;
-    self_.checkpoint_wanted_ = self_.checkpoint_wanted_ || !view.followed.empty();
     make_due(view);
     // The flow exists by now, so a failure cannot be the statement's answer.
     if (seeded || seeded.error().code == Errc::disk_full) return seeded;

@@ -65,6 +65,8 @@ class RowFlow final : public Follower {
     Status drain() override;
     // From now on put() gets the rows of this table with these columns. All that the view reads are among them.
     void follow_columns(const record::StreamPtr& table);
+    // Goes on with the steps of `other`, which differ only in a source of which this one has no rows. After drain().
+    void take_steps(RowFlow&& other) { steps_ = std::move(other.steps_); }
 
     // Until release(), rows stay in the state. A build may pass other rows after a restart than it did before, and
     // nothing would delete the earlier ones from view.db.

@@ -41,12 +41,17 @@ Status Applier::Flows::end_entry(std::int64_t append_ms) {
     entry.append_ms = append_ms;
     entry.stored = &stored;
     // Ends: a step makes only later flows due.
-    while (!due_.empty()) {
-        const auto view = self_.views_.find(due_.extract(due_.begin()).value());
-        if (view == self_.views_.end() || view->second->build) continue;  // a build reads it from the log
-        TRY(step(*view->second, entry));
+    for (std::map<std::pair<std::size_t, ObjectId>, View*> turns;;) {
+        for (const ObjectId id : std::exchange(due_, {})) {
+            const auto found = self_.views_.find(id);
+            if (found == self_.views_.end() || found->second->build) continue;  // a build reads it from the log
+            View& view = *found->second;
+            if (view.turn == 0) view.turn = view.chain_length();
+            turns.emplace(std::pair(view.turn, id), &view);
+        }
+        if (turns.empty()) return {};
+        TRY(step(*turns.extract(turns.begin()).mapped(), entry));
     }
-    return {};
 }
 
 Status Applier::Flows::step(View& view, Entry& entry) {

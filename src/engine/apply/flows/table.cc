@@ -509,11 +509,18 @@ Status Table::append_cells(std::string_view cells, const record::Schema& planned
                            std::size_t first, const std::vector<bool>& used) const {
     WireReader in(cells);
     const std::vector<record::Column>& now = changes_->schema.columns;
-    // Numbers rise with the position, and new columns come last, so a planned column is the next one or was dropped.
+    // Numbers rise with the position. The planned ones do too, unless a view was replaced by one with another order.
     for (std::size_t c = 0, next = 0; c + 1 < planned.columns.size(); ++c) {
-        const bool is_there = !cells.empty() && now[next].number == planned.columns[c].number;
-        const TableCell cell = is_there ? read_table_cell(in, now[next++]) : TableCell();
         if (!used[first + c]) continue;
+        const std::uint32_t wanted = planned.columns[c].number;
+        if (next > 0 && now[next - 1].number >= wanted) {
+            if (!in.ok()) break;
+            in = WireReader(cells);
+            next = 0;
+        }
+        TableCell cell;
+        for (; !cells.empty() && next < width() && now[next].number <= wanted; ++next)
+            if (const TableCell read = read_table_cell(in, now[next]); now[next].number == wanted) cell = read;
         record::ColumnData& column = batch.columns[first + c];
         column.present.push_back(cell.is_present ? 1 : 0);
         if (!record::is_sliced(planned.columns[c].type)) {

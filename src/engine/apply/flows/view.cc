@@ -51,6 +51,20 @@ std::size_t Applier::View::chain_length() const {
     return length;
 }
 
+bool Applier::View::depends_on(const View& other) const {
+    for (std::set<const View*> level{this}; !level.empty();) {
+        std::set<const View*> feeders;
+        for (const View* view : level) {
+            for (const Stream* source : view->sources())
+                if (source->flow != nullptr) feeders.insert(source->flow);
+            feeders.insert(view->followed.begin(), view->followed.end());
+        }
+        if (feeders.contains(&other)) return true;
+        level = std::move(feeders);
+    }
+    return false;
+}
+
 bool Applier::View::is_out_of_order() const {
     for (std::set<const View*> level{this}; !level.empty();) {
         std::set<const View*> feeders;

@@ -36,7 +36,9 @@ QueryOutline outline_of(const Cursor& cursor, std::size_t first) {
     for (int depth = 0; cursor.token(outline.end).kind != TokenKind::end; ++outline.end) {
         const Token &token = cursor.token(outline.end), &next = cursor.token(outline.end + 1);
         const bool is_clause = has_from && begins_view_clause(cursor, outline.end);
-        if (depth == 0 && (is_clause || token.is(";"))) break;
+        if (depth == 0 &&
+            (is_clause || token.is(";") || (has_from && token.is_word("KEEP") && next.is_word("HISTORY"))))
+            break;
         if (is_clause) outline.inner_clause = outline.end;
         depth += token.is("(") ? 1 : token.is(")") ? -1 : 0;
         has_from = has_from || token.is_word("FROM");
@@ -139,12 +141,14 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
     cursor.back_to(outline.end);
     cursor.accept({"EMIT", "CHANGES"});
     named.from_retained = cursor.accept({"FROM", "RETAINED"});
+    named.keeps_history = !named.from_retained && cursor.accept({"KEEP", "HISTORY"});
     if (cursor.accept({"SEMANTICS"})) {
         const Result<std::int64_t> said = cursor.integer("SEMANTICS", 4, row_view_semantics);
         if (!said) return grouping;
         named.semantics = static_cast<int>(said.value());
         named.printed = TRY(parse_printed(cursor));
         read_printed_columns(named);
+        named.rebuilds = cursor.accept({"REBUILD"});
     }
     if (cursor.at_end()) return named;
     if (is_plain && grouping.error().position >= static_cast<std::int64_t>(cursor.token(outline.end).position))
@@ -404,6 +408,10 @@ class ViewParser {
             if (TRY(cursor_.accept_once({"LATENESS"}))) {
                 TRY(check_window(where, "LATENESS"));
                 view_.lateness_ms = TRY(cursor_.duration("LATENESS"));
+            } else if (TRY(cursor_.accept_once({"KEEP", "HISTORY"}))) {
+                view_.keeps_history = true;
+            } else if (TRY(cursor_.accept_once({"REBUILD"}))) {
+                view_.rebuilds = true;
             } else if (TRY(cursor_.accept_once({"KEEP"}))) {
                 TRY(check_window(where, "KEEP"));
                 view_.keep_ms = TRY(cursor_.duration("KEEP"));
@@ -432,6 +440,8 @@ class ViewParser {
                 return cursor_.unexpected(
                     {"LATENESS", "KEEP", "EMIT", "FROM NOW", "OFFSET", "HAVING", "or the end of the statement"});
             }
+            if (view_.keeps_history && (view_.from_now || view_.from_retained))
+                return cursor_.error(where, "KEEP HISTORY cannot be combined with FROM NOW or FROM RETAINED");
         }
         return {};
     }

@@ -32,7 +32,7 @@ Result<ViewWindow> RowViewPlanner::window_of(const syntax::Table& table, std::st
 
 std::vector<std::uint32_t> RowViewPlanner::numbers_of(const record::Stream& source) {
     std::vector<std::uint32_t> numbers = planned_numbers(view_, source);
-    const bool are_first = numbers.empty() || numbers.back() == numbers.size();
+    const bool are_first = numbers.empty() || (numbers.back() == numbers.size() && std::ranges::is_sorted(numbers));
     const std::string what = concat(are_first ? printed_width : printed_numbers, source.name);
     std::string list;
     for (const std::uint32_t number : numbers)
@@ -79,6 +79,7 @@ Result<RowRelation> RowViewPlanner::plan_source(const syntax::Table& table, std:
     for (std::size_t part = 0; part < source.primary_key.size(); ++part) {
         if (source.primary_key[part] < 0) continue;
         const auto key = std::ranges::find(step.columns, source.primary_key[part]);
+        if (key == step.columns.end()) continue;  // the source was replaced by a view with a longer key
         RowColumn& column = rows.columns.at(static_cast<std::size_t>(key - step.columns.begin()));
         column.part = static_cast<int>(part);
         if (!source.view) rows.key.push_back(column.name);

@@ -312,7 +312,7 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     if (auto absent = check_sources(run, create.stream, create.joins)) return std::move(*absent);
     if (auto refused = check_new_name(run, create.name, true)) return std::move(*refused);
     if (create.or_replace)
-        if (auto refused = check_dependents(run, create.name)) return std::move(*refused);
+        if (auto refused = check_dependents(run, create.name, "replacing ")) return std::move(*refused);
     catalog::Catalog& catalog = run.context.catalog;
     const bool writes = !create.if_not_exists || catalog.snapshot()->views.find(create.name) == nullptr;
     if (writes) TRY(check_disk_space(run.context));
@@ -334,6 +334,15 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
             concat("in a view, medians and percentiles are exact while a group has at most ",
                    limits::percentile_values_max, " distinct numbers, and within 1 % beyond that"));
     return outcome;
+}
+
+Outcome perform(const Run& run, const sql::RebuildView& as_written) {
+    sql::RebuildView rebuild = as_written;
+    if (auto absent = check_visible(run, "materialized view", rebuild.name, rebuild.if_exists))
+        return std::move(*absent);
+    if (auto refused = check_dependents(run, rebuild.name, "rebuilding ")) return std::move(*refused);
+    TRY(check_disk_space(run.context));
+    return changed(run, run.context.catalog.rebuild(rebuild));
 }
 
 // ALTER and DROP run on a full disk, because they are how space is freed, unless they rewrite rows or ids.

@@ -261,16 +261,12 @@ class Deletion {
         return {};
     }
 
-    // The flows below the target, in the order of their creation. So each comes after its sources.
+    // Searches the flows below the target, each after its sources.
     Status search_below() {
         if (reached_.empty()) return {};
         Lineage lineage(*all_, *all_->source(parts_[0].doomed.name));
-        std::vector<apply::ViewPtr> flows;
-        for (const auto& flow : all_->views)
-            flows.push_back(flow.value);
-        std::ranges::sort(flows, {}, [](const apply::ViewPtr& flow) { return flow->id; });
         std::size_t hidden = 0;
-        for (const apply::ViewPtr& flow : flows) {
+        for (const apply::ViewPtr& flow : all_->flows_in_order()) {
             if (std::ranges::find_first_of(flow->sources, reached_) == flow->sources.end()) continue;
             if (std::ranges::count(reached_, flow->id) > 0) continue;
             reached_.push_back(flow->id);
@@ -348,7 +344,8 @@ class Deletion {
             return now != nullptr && now->id == all_->source(name)->id;
         };
         const auto is_missed = [&](const auto& flow) {
-            return all_->flow(flow.value->name) == nullptr &&
+            const apply::ViewPtr searched = all_->flow(flow.value->name);
+            return (searched == nullptr || searched->id != flow.value->id) &&
                    std::ranges::find_first_of(flow.value->sources, reached_) != flow.value->sources.end();
         };
         if (is_current && std::ranges::all_of(streams_, is_same) &&

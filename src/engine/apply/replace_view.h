@@ -1,0 +1,27 @@
+// Whether a view can be replaced under the flows that read it. This follows from definitions alone, so apply and a plan
+// of changes decide alike. flows/replace.cc has the checks that need the state of a shard.
+#pragma once
+
+#include "apply/definitions.h"
+#include "base/result.h"
+#include "log/entry.h"
+#include "sql/statement.h"
+
+#include <cstddef>
+#include <string_view>
+#include <vector>
+
+namespace weir::apply {
+
+constexpr std::size_t chain_flows_max = 8;
+
+// Checks that each reader of `old` can go on with its state once the settled `next` has the name, and that KEEP HISTORY
+// fits both definitions. Returns the readers whose statements change, because their columns have other numbers.
+// Errors: conflict (names all readers that are in the way), too_large, and those of plan_flow() for `next`.
+Result<std::vector<log::Restated>> check_replacement(const Definitions& present, const ViewDefinition& old,
+                                                     const sql::CreateView& next);
+
+// Returns the conflict of a flow that is to read one of its own readers.
+Error reads_in_circle(std::string_view flow, std::string_view source);
+
+}  // namespace weir::apply
