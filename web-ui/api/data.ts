@@ -12,6 +12,8 @@ const stream = segment("stream", "The stream's name.", "orders");
 const savedQuery = segment("query", "The saved query's name.", "revenue");
 const dashboard = segment("dashboard", "The dashboard's name.", "shop");
 const group = segment("group", "The group's name.", "billing");
+const shard = query("shard", "The shard whose objects are meant.", count(0, 65535, 0));
+const objectKind = choice(["stream", "table", "view", "plain view", "sink", "source", "alert"]);
 const where = query("where", "An SQL condition that the events must satisfy.");
 const from = query("from", "A cursor, beginning, end, or an RFC 3339 time.", text(), "beginning");
 const moment = "An RFC 3339 time, milliseconds since 1970, or an age such as 15m.";
@@ -186,6 +188,42 @@ export const dataPaths: Paths = {
       parameters: [query("query!", "A statement that only reads.", text(), "SELECT * FROM orders"), ...sqlOptions],
       responses: sqlResult,
       fails: [404, 409, 504],
+    }),
+  },
+  "/v1/definitions": {
+    get: sql({
+      id: "getDefinitions",
+      summary: "List the CREATE statements of a shard",
+      about: "Each object comes after those that it reads. A key that is limited to some streams is refused.",
+      role: "reader",
+      parameters: [shard, query("name", "Lists only the objects of this name.")],
+      responses: ok(object({ definitions: list(object({ name: text(), kind: objectKind, statement: text() })) })),
+      fails: [404],
+    }),
+  },
+  "/v1/plan": {
+    post: sql({
+      id: "makePlan",
+      summary: "Find the statements that make a shard match a file",
+      about: "The body has CREATE statements in any order, up to 16 MiB. Nothing is changed. A key that is limited to some streams is refused.",
+      role: "admin",
+      parameters: [shard, query("allow_drop", "The objects in which something may be lost, with commas between them.")],
+      body: { "text/plain": text() },
+      responses: ok(
+        object({
+          steps: list(
+            object({
+              name: text(),
+              kind: objectKind,
+              action: choice(["create", "alter", "rebuild", "drop", "unchanged", "unlisted", "refused"]),
+              statement: text("Empty if there is nothing to send."),
+              notes: list(text(), "Why the step is refused, or its warnings."),
+            }),
+            "Those that change something come first, in the order in which they must run.",
+          ),
+        }),
+      ),
+      fails: [404],
     }),
   },
   "/v1/streams": {

@@ -1,10 +1,13 @@
 // One view: its rows as they change, its open windows against the watermark, what came too late, how it is made.
 import { ident, quote, rows, useResource } from "../api.ts";
 import * as f from "../format.ts";
+import { may } from "../me.ts";
 import type { PageProps } from "../pages.ts";
+import { SqlEditor } from "../pipeline/edit.tsx";
 import { Link, query, sqlPath, streamPath, viewPath, windowPath } from "../router.tsx";
 import { Copy, CopyAs, curlOf, formsOf } from "../ui/copy.tsx";
 import { Folded } from "../ui/bytes.tsx";
+import { Opener } from "../ui/form.tsx";
 import { Empty, Nowhere, Shown } from "../ui/states.tsx";
 import { Says, Tile, Time } from "../ui/values.tsx";
 import { Rows } from "../view/rows.tsx";
@@ -53,7 +56,7 @@ function One({ name, tab }: { name: string; tab: string }) {
             </nav>
             {tab !== "" && <Numbers s={s} />}
             {tab === "windows" ? <Windows s={s} /> : tab === "late" ? <Late s={s} lateness={lateness} /> : tab === "definition" ? (
-              <Shown of={definition} what="EXPLAIN VIEW">{(d) => <Made d={d} name={name} />}</Shown>
+              <Shown of={definition} what="EXPLAIN VIEW">{(d) => <Made d={d} name={name} stream={s.view.stream ?? name} reload={definition.reload} />}</Shown>
             ) : s.view.kind === "stream" ? (
               <Empty title="Its rows are events" icon="streams"><Link to={streamPath(name)} class="button primary">Open the stream</Link></Empty>
             ) : s.view.state === "building" ? (
@@ -156,12 +159,17 @@ function Late({ s, lateness }: { s: Standing; lateness: string }) {
 
 // How it is made.
 
-function Made({ d, name }: { d: Definition; name: string }) {
+function Made({ d, name, stream, reload }: { d: Definition; name: string; stream: string; reload: () => void }) {
   return (
     <>
       {d.statement && (
         <section class="panel">
-          <div class="panel-head"><h2>Statement</h2><span class="spring" /><Copy text={`${d.statement};`} /></div>
+          <div class="panel-head">
+            <h2>Statement</h2>
+            <span class="spring" />
+            {may("operate") && <Opener label="Edit SQL">{(close) => <SqlEditor name={name} stream={stream} done={reload} close={close} />}</Opener>}
+            <Copy text={`${d.statement};`} />
+          </div>
           <pre class="source">{d.statement}</pre>
         </section>
       )}

@@ -3,6 +3,7 @@ import type { ComponentChildren } from "preact";
 import { type Resource, rows, ident, quote, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { may } from "../me.ts";
+import { TableEditor } from "../pipeline/edit.tsx";
 import { Link } from "../router.tsx";
 import { shownStatement } from "../sql/shown.ts";
 import { Copy } from "../ui/copy.tsx";
@@ -36,7 +37,7 @@ interface Fault {
 export const faultsSql = (name: string) =>
   `SELECT reason, column_name, count(*) AS events, max(received_at) AS last FROM ${ident(`${name}_dead_letters`)} GROUP BY 1, 2 ORDER BY 3 DESC`;
 
-// The columns of a table or a derived stream follow from its own statement.
+// A table has an editor of its own, and the columns of a derived stream follow from its SELECT.
 const mayAlter = ({ settings }: StreamInfo) => may("admin") && !settings.table && !settings.derived;
 
 export function Schema({ info, declare, reload }: { info: StreamInfo; declare: ComponentChildren; reload: () => void }) {
@@ -51,6 +52,7 @@ export function Schema({ info, declare, reload }: { info: StreamInfo; declare: C
           <span class="dim">version {info.version}{info.settings.undeclared ? ", created by the first event: no column rejects events" : ""}</span>
           <span class="spring" />
           {declare}
+          {may("operate") && info.settings.table && !info.settings.derived && <Opener label="Edit columns">{(close) => <TableEditor info={info} done={reload} close={close} />}</Opener>}
           {mayAlter(info) && <Opener label="Add column">{(close) => <ColumnDialog info={info} done={reload} close={close} />}</Opener>}
         </div>
         <Wide name="Columns">

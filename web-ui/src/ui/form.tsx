@@ -9,6 +9,9 @@ import { Dialog } from "./dialog.tsx";
 
 type Action = () => Promise<unknown>;
 
+// An action that returns this leaves its dialog open.
+export const staysOpen = Symbol();
+
 // What the field of this name holds now, or "" while it is not shown. Each field is a signal of its own.
 export type Fields = (name: string) => string;
 
@@ -70,7 +73,7 @@ export function FormDialog({ title, verb, fields: given, write, isReady = true, 
     if (busy.value) return;
     busy.value = true;
     failed.value = "";
-    run().then(close, (e: Error) => (failed.value = e.message)).finally(() => (busy.value = false));
+    run().then((result) => result === staysOpen || close(), (e: Error) => (failed.value = e.message)).finally(() => (busy.value = false));
   };
   return (
     <Dialog title={title} onClose={close} class={write ? "roomy" : ""}>
@@ -150,6 +153,6 @@ export function Select({ label, isBare, name, value = "", of }: Labelled & { of:
   );
 }
 
-export const Check = ({ label, name, isOn = false }: { label: string; name: string; isOn?: boolean }) => (
-  <label class="check"><input type="checkbox" name={name} defaultChecked={isOn} /> {label}</label>
+export const Check = ({ label, fullLabel, name, isOn = false }: { label: string; fullLabel?: string; name: string; isOn?: boolean }) => (
+  <label class="check"><input type="checkbox" name={name} aria-label={fullLabel} defaultChecked={isOn} /> {label}</label>
 );
