@@ -135,8 +135,13 @@ std::string written_text(CreateStream stream, bool lists_columns) {
 }
 
 std::string written_text(CreateView view) {
-    if (view.is_row_view)
-        return concat("CREATE MATERIALIZED VIEW ", quoted_if_needed(view.name), " AS\n  ", view.query.sql);
+    if (view.is_row_view) {
+        // Its query keeps its own lines, and the clauses follow the parentheses that stand in its place.
+        const std::string query = std::exchange(view.query.sql, {}), text = definition(std::move(view));
+        const std::size_t place = text.find(" ()");
+        const std::string clauses = DefinitionPrinter(text.substr(place + 3), DefinitionPrinter::Part::select).print();
+        return concat(text.substr(0, place), "\n  ", query, clauses);
+    }
     // The weeks of the first two versions begin on a Thursday, which has to be said today.
     if (view.semantics < 3 && !view.window.offset_ms) view.window.offset_ms = 0;
     view.semantics = view_semantics;

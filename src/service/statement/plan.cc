@@ -210,13 +210,25 @@ class Planner {
         EachRow none;
         const Run run{context_, caller_, request, none};
         if (cluster::is_sharded(context_.shards)) {
-            const ShardId shard = TRY(place_statement(run, parsed));
-            if (shard != context_.shards->own())
+            const ShardId own = context_.shards->own(), shard = TRY(shard_of(run, *goal.object));
+            if (shard != own)
                 return make_error(Errc::conflict, "it belongs to shard ", shard.value,
-                                  ", and this file describes shard ", context_.shards->own().value,
-                                  ": move it to that shard's file");
+                                  ", and this file describes shard ", own.value, ": move it to that shard's file");
         }
         return std::visit([&run](const auto& one) { return perform(run, one); }, parsed);
+    }
+
+    // The directory does not know what the trial has created, so it cannot place all that reads those objects.
+    Result<ShardId> shard_of(const Run& run, const PipelineObject& object) const {
+        if (object.as<sql::CreatePlainView>() != nullptr || object.as<sql::ChangeAlert>() != nullptr)
+            return place_statement(run, object.create);
+        const auto directory = context_.shards->directory();
+        const auto* connector = object.as<sql::ChangeConnector>();
+        const auto* stream = object.as<sql::CreateStream>();
+        if (const auto* owner = connector ? directory->owner("connector", object.name) : directory->owner(object.name))
+            return owner->shard;
+        const std::int32_t said = stream != nullptr ? stream->shard : connector != nullptr ? connector->shard : -1;
+        return said < 0 ? context_.shards->own() : ShardId(static_cast<std::uint16_t>(said));
     }
 
     Request request_for(const std::string& text) const {
@@ -313,7 +325,7 @@ class Planner {
         goal.notes = std::move(difference.notes);
         note_state(goal, present.flow(stream.name));
         std::vector<Proposal> proposals;
-        // A dropped column that looks like a rename is refused before its successor is added, or the hint would go.
+        // A loss is refused before any other step is taken, because its message may advise a rename instead.
         for (sql::Alteration& alteration : difference.alterations) {
             if (!alteration.loss.empty() && !may_lose(object.name))
                 return std::vector<Proposal>{{"alter", std::move(alteration.statement), std::move(alteration.loss)}};
@@ -396,6 +408,7 @@ Result<std::vector<PlanStep>> make_plan(const Context& context, const auth::Call
     TRY(check_disk_space(context));
     if (!catch_up_with_leader(context).is_current())
         return Error{Errc::recovering, "this node is behind the leader or has none: try again, or ask another node"};
+    if (cluster::is_sharded(context.shards)) TRY(context.shards->refresh());
     if (context.disk == nullptr) return Error{Errc::unsupported, "this server makes no plans"};
     const auto trial = TRY(catalog::Trial::open(context.catalog, *context.disk, context.clock));
     query::PoolOptions options;

@@ -1,0 +1,312 @@
+"""`weir definitions` and `weir apply`: a pipeline as one SQL file."""
+import hashlib
+import json
+import os
+import tempfile
+
+from harness import ROOT, Server, wait_for
+from sharded import Sharded
+from targets import settings
+from test_mirrors import LogicalPostgres
+
+# Readers come before what they read, so that the order is the plan's work.
+SHOP = """
+CREATE ALERT quiet AS SELECT n FROM overall WHERE n = 0 EVERY 1h;
+CREATE VIEW large AS SELECT id, cents FROM orders WHERE cents > 100;
+CREATE MATERIALIZED VIEW overall AS SELECT sum(n) AS n FROM hourly;
+CREATE MATERIALIZED VIEW hourly AS  -- by the hour; and by country
+  SELECT window_start, country, count(*) AS n FROM TUMBLE(sales, 1h) GROUP BY window_start, country;
+CREATE STREAM sales AS SELECT o.id, o.ts, o.cents, c.country FROM orders o LEFT JOIN customers c ON c.id = o.customer;
+CREATE TABLE customers (id INTEGER PRIMARY KEY, country TEXT NOT NULL, age INTEGER);
+CREATE STREAM orders (
+  id TEXT, customer INTEGER, cents INTEGER CHECK (cents >= 0), note TEXT, ts TIMESTAMP,
+  EVENT TIME ts DELAY 1m, DEDUP KEY (id) WITHIN 1d
+) RETAIN 30d MASK ('$.card' AS HASH);
+"""
+
+
+def apply(server, script, *words):
+    """Returns the exit code, the steps that are not `unchanged` or `unlisted`, and all steps."""
+    ran = server.cli("apply", "-", "-o", "json", *words, input=script.encode())
+    assert ran.returncode in (0, 6, 7) and b'"steps"' in ran.stdout, ran
+    steps = json.loads(ran.stdout)["steps"]
+    return ran.returncode, [step for step in steps if step["action"] not in ("unchanged", "unlisted")], steps
+
+
+def applies(server, script, *words):
+    code, changes, _ = apply(server, script, *words)
+    assert code == 0, [step for step in changes if step["action"] == "refused"] or changes
+    return [step["statement"] if step["statement"].startswith(("ALTER", "DROP")) else f"{step['action']} {step['name']}"
+            for step in changes]
+
+
+def definitions(server, *words):
+    ran = server.cli("definitions", *words)
+    assert ran.returncode == 0, ran
+    return ran.stdout.decode()
+
+
+def refuses(server, script, name, why, *words):
+    before = definitions(server)
+    code, changes, _ = apply(server, script, *words)
+    notes = [step["notes"][0] for step in changes if step["action"] == "refused" and step["name"] == name]
+    assert code == 6 and len(notes) == 1 and why in notes[0], (code, changes)
+    assert definitions(server) == before
+
+
+def matches_its_definitions(server):
+    script = definitions(server)
+    code, changes, steps = apply(server, script)
+    assert code == 0 and steps and {step["action"] for step in steps} == {"unchanged"}, (changes, script)
+    assert not any(word in script for word in ("SEMANTICS", "PRINTED", " EXACT", " NUMBER ", "REVISION")), script
+    return script
+
+
+def edited(script, *pairs):
+    for old, new in zip(pairs[::2], pairs[1::2]):
+        assert old in script, old
+        script = script.replace(old, new)
+    return script
+
+
+def open_shop(server):
+    assert applies(server, SHOP) == ["create " + name for name in
+                                     ("customers", "orders", "sales", "hourly", "overall", "large", "quiet")]
+    server.sql("INSERT INTO customers VALUES (1, 'DE', 30), (2, 'FR', 40)")
+    server.sql("INSERT INTO orders VALUES ('a', 1, 50, 'x', now()), ('b', 2, 500, 'y', now())")
+
+
+def test_apply_creates_a_pipeline_once_and_a_dry_run_changes_nothing():
+    with Server() as server:
+        code, changes, _ = apply(server, SHOP, "--dry-run")
+        assert code == 7 and len(changes) == 7 and definitions(server) == ""
+        assert server.sql("SELECT count(*) FROM sys.audit WHERE action IN ('statement', 'plan')") == [[0]]
+        open_shop(server)
+        assert server.sql("SELECT n FROM overall") == [[2]]
+        assert apply(server, SHOP, "--dry-run")[:2] == (0, [])
+        reformatted = edited(SHOP, "SELECT", "select\n", "count(*)", "COUNT( * )", "CREATE STREAM orders",
+                             'CREATE STREAM IF NOT EXISTS "orders"', " RETAIN 30d", "", "cents >= 0", "cents>=0")
+        assert apply(server, reformatted, "--dry-run")[:2] == (0, [])
+        table = server.cli("apply", "-", input=SHOP.encode()).stdout.decode()
+        assert table.split()[:3] == ["name", "action", "statement"], table
+        for wrong, says in (("CREATE STREAM a (x TEXT);\n\nCREATE STREAM b (x TXET)", "3 | CREATE STREAM b"),
+                            ("CREATE STREAM a (x TEXT); DROP STREAM orders", "only CREATE statements"),
+                            ("CREATE STREAM a (x TEXT); CREATE TABLE A (x TEXT PRIMARY KEY)", "defines A twice")):
+            ran = server.cli("apply", "-", input=wrong.encode())
+            assert ran.returncode == 1 and says in ran.stderr.decode(), ran
+        assert server.cli("apply", "-", "--shard", "1", input=b"").returncode == 5
+        assert os.listdir(os.path.join(server.data, "d", "shards", "0", "trials")) == []
+
+
+def test_apply_orders_the_changes_of_columns_and_of_their_readers():
+    with Server() as server:
+        open_shop(server)
+        script = edited(SHOP, "customer INTEGER,", "buyer INTEGER FROM '$.customer', coupon TEXT DEFAULT 'none',",
+                        "o.customer", "o.buyer", "c.country FROM", "c.country, o.coupon FROM",
+                        "count(*) AS n FROM", "count(*) AS n, max(coupon) AS coupon FROM", "note TEXT", "note TEXT DEFAULT 'z'",
+                        "age INTEGER", "years REAL FROM '$.age'", "RETAIN 30d", "RETAIN 60d", "EVERY 1h", "EVERY 2h")
+        assert applies(server, script) == [
+            "ALTER TABLE customers RENAME COLUMN age TO years", "ALTER TABLE customers ALTER COLUMN years TYPE REAL",
+            "ALTER STREAM orders RENAME COLUMN customer TO buyer",
+            "ALTER STREAM orders ADD COLUMN coupon TEXT DEFAULT ('none')",
+            "ALTER STREAM orders ALTER COLUMN note SET DEFAULT ('z') FROM NOW", "ALTER STREAM orders SET RETAIN 60d",
+            "alter sales", "rebuild hourly", "alter quiet"]
+        server.post("orders", '{"id":"c","customer":1,"cents":1,"coupon":"vip","ts":"2026-01-01T00:00:00Z"}')
+        assert server.sql("SELECT n, (SELECT max(coupon) FROM hourly) FROM overall") == [[3, "vip"]]
+        assert server.sql("SELECT years FROM customers ORDER BY id") == [[30.0], [40.0]]
+
+        # Two columns change places, and a column goes once its reader has stopped reading it.
+        server.sql("CREATE STREAM pair (a TEXT, b TEXT, c TEXT)")
+        server.sql("CREATE MATERIALIZED VIEW pairs AS SELECT c, count(*) AS n FROM pair GROUP BY c")
+        server.post("pair", '{"a":"1","b":"2","c":"3"}')
+        pair = ("CREATE STREAM pair (a TEXT FROM '$.b', b TEXT FROM '$.a');"
+                "CREATE MATERIALIZED VIEW pairs AS SELECT a, count(*) AS n FROM pair GROUP BY a")
+        assert applies(server, pair, "--allow-drop", "pair")[1:] == ["rebuild pairs", "ALTER STREAM pair DROP COLUMN c"]
+        assert server.sql("SELECT * FROM pair") == [["2", "1"]] and server.sql("SELECT * FROM pairs") == [["2", 1]]
+        matches_its_definitions(server)
+
+
+def test_apply_widens_a_type_under_flows_and_changes_a_dedup_key():
+    with Server() as server:
+        script = ("CREATE STREAM pay (id TEXT, shop TEXT, amount INTEGER, DEDUP KEY (id) WITHIN 1d);"
+                  "CREATE STREAM paid AS SELECT shop, amount FROM pay;"
+                  "CREATE MATERIALIZED VIEW sums AS SELECT shop, sum(amount) AS amount FROM paid GROUP BY shop;")
+        applies(server, script)
+        server.post("pay", '{"id":"1","shop":"a","amount":2}')
+        script = edited(script, "amount INTEGER", "amount REAL",
+                        "KEY (id) WITHIN 1d)", "KEY (shop, id) WITHIN 2d) RETAIN 9d MASK ('$.card' AS NULL)")
+        assert applies(server, script) == [
+            "ALTER STREAM pay ALTER COLUMN amount TYPE REAL", "ALTER STREAM pay SET RETAIN 9d",
+            "ALTER STREAM pay SET MASK ('$.card' AS NULL)", "ALTER STREAM pay SET DEDUP KEY (shop, id) WITHIN 2d"]
+        again = '{"id":"1","shop":"a","amount":2}\n{"id":"1","shop":"b","amount":0.5}'
+        wait_for(lambda: server.post("pay", again)[0] == 200, "the new ids")
+        assert server.sql("SELECT * FROM sums ORDER BY shop") == [["a", 2.0], ["b", 0.5]]
+
+
+def test_apply_loses_something_only_in_the_objects_that_are_named():
+    with Server() as server:
+        open_shop(server)
+        for old, new, why in (("note TEXT, ", "", "column note would be dropped"),
+                              ("note TEXT", "remark TEXT", "give the new column FROM '$.note'"),
+                              ("RETAIN 30d", "RETAIN 7d", "RETAIN would become shorter"),
+                              ("RETAIN 30d", "RETAIN 30d MAX 1GB", "MAX would become"),
+                              (" MASK ('$.card' AS HASH)", "", "MASK of $.card")):
+            refuses(server, edited(SHOP, old, new, "EVERY 1h", "EVERY 2h"), "orders", why, "--allow-drop", "sales")
+        assert applies(server, edited(SHOP, "note TEXT, ", "", "RETAIN 30d", "RETAIN 7d"), "--allow-drop", "orders") == [
+            "ALTER STREAM orders SET RETAIN 7d", "ALTER STREAM orders DROP COLUMN note"]
+
+        server.sql("CREATE STREAM other (x TEXT)")
+        sources = edited(SHOP[SHOP.index("CREATE STREAM sales"):], "note TEXT, ", "", " RETAIN 30d", "")
+        code, changes, steps = apply(server, sources)
+        assert (code, changes) == (0, [])
+        assert {step["name"] for step in steps if step["action"] == "unlisted"} == {"hourly", "overall", "large", "quiet"}
+        refuses(server, sources, "overall", "it is read by quiet", "--allow-drop", "overall")
+        refuses(server, sources, "other", "never drops a stream", "--allow-drop", "other")
+        assert applies(server, sources, "--allow-drop", "hourly,overall", "--allow-drop", "quiet,long_gone") == [
+            "DROP ALERT quiet", "DROP MATERIALIZED VIEW overall", "DROP MATERIALIZED VIEW hourly"]
+        assert server.sql("SELECT id FROM large") == [["b"]]
+
+
+def test_apply_refuses_what_the_statements_would_refuse_and_sends_nothing():
+    with tempfile.TemporaryDirectory() as folder, Server(env=settings(folder, lake=f"file://{folder}/lake")) as server:
+        open_shop(server)
+        script = SHOP + "CREATE SINK history FROM sales INTO lake('sales') FORMAT NDJSON FROM NOW;"
+        assert applies(server, script) == ["create history"]
+        assert applies(server, edited(script, " FROM NOW;", " EVERY 1m;")) == []
+        for old, new, name, why in (
+                ("lake('sales')", "lake('other')", "history", "lose its position"),
+                ("SINK history FROM sales INTO lake", "SINK later FROM sales INTO pond", "later", "pond"),
+                ("EVENT TIME ts DELAY 1m, ", "", "orders", "EVENT TIME must remain ts"),
+                (", DEDUP KEY (id) WITHIN 1d", "", "orders", "cannot be removed"),
+                ("note TEXT", "note TEXT NOT NULL", "orders", "SET NOT NULL is not supported"),
+                ("cents INTEGER CHECK (cents >= 0)", "cents BLOB", "orders", "sales"),
+                ("age INTEGER", "age BOOLEAN", "customers", "can only become TEXT"),
+                ("count(*) AS n FROM", "count(*) AS m FROM", "hourly", "overall"),
+                ("SELECT id, cents FROM orders", "SELECT id, euros FROM orders", "large", "euros"),
+                ("sum(n) AS n FROM", "sum(n) AS total FROM", "quiet", "no longer work"),
+                ("EVERY 1h", "EVERY 1h TO nobody", "quiet", "nobody"),
+                ("MATERIALIZED VIEW overall", "VIEW overall", "overall", "the server has a view"),
+                ("GROUP BY window_start, country;", "GROUP BY window_start, country FROM NOW;", "hourly", "FROM NOW")):
+            refuses(server, edited(script, old, new) + "CREATE STREAM fresh (x TEXT)", name, why)
+
+
+def test_apply_rebuilds_from_compacted_events_only_if_the_file_says_so():
+    with Server() as server:
+        script = ("CREATE STREAM stock (item TEXT, n INTEGER) PARTITIONS 1 BY item WITH ('cleanup.policy' = 'compact');"
+                  "CREATE MATERIALIZED VIEW total AS SELECT sum(n) AS n FROM stock")
+        applies(server, edited(script, " WITH ('cleanup.policy' = 'compact')", ""))
+        refuses(server, script, "stock", "compaction would remove")
+        applies(server, script, "--allow-drop", "stock")
+        server.post("stock", '{"item":"a","n":9}\n{"item":"a","n":1}')
+        server.sql("ALTER STREAM stock COMPACT")
+        wait_for(lambda: server.sql("SELECT count(*) FROM stock") == [[1]], "the compaction")
+        script = edited(script, "AS n FROM", "AS n, count(*) AS events FROM")
+        refuses(server, script, "total", "FROM RETAINED")
+        assert applies(server, script + " FROM RETAINED") == ["rebuild total"]
+        assert server.sql("SELECT * FROM total") == [[1, 1]]
+        assert applies(server, edited(script, " WITH ('cleanup.policy' = 'compact')", "")) == [
+            "ALTER STREAM stock SET ('cleanup.policy' = DEFAULT), SET RETAIN FOREVER, SET MAX NONE"]
+
+
+EVERY_KIND = r"""
+CREATE STREAM "odd-name" (
+  "select" UUID, price DECIMAL(12, 2) DEFAULT 1.5, plain DECIMAL, at TIMESTAMP(6), exact BOOLEAN DEFAULT TRUE,
+  day TIMESTAMP FORMAT '%d.%m.%Y' ZONE 'Europe/Berlin', share REAL FORMAT 'percent', born DATE DEFAULT '2020-01-02',
+  n INTEGER NOT NULL DEFAULT (1 + 1) CHECK (n BETWEEN 0 AND 9 OR lower(tag) IN ('a;b', 'it''s')), tag TEXT FROM '$.x[0]."a b"',
+  trace TEXT FROM HEADER 'trace', payload JSON FROM '$', EVENT TIME day MAX FUTURE 2d IDLE AFTER 1m
+) PARTITIONS 2 BY tag RETAIN FOREVER MAX 5GB ON ERROR REJECT;
+CREATE STREAM topic (k TEXT FROM KEY, v INTEGER) ON ERROR KEEP WITH ('cleanup.policy' = 'compact', 'segment.ms' = '5000');
+CREATE TABLE latest FROM TOPIC topic;
+CREATE TABLE rates (a TEXT, b INTEGER, rate REAL NOT NULL CHECK (rate > 0), PRIMARY KEY (a, b));
+CREATE STREAM copy AS SELECT * FROM "odd-name" WHERE n > 0 RETAIN 2d;
+CREATE STREAM united AS SELECT tag, userId FROM "odd-name" UNION ALL SELECT k, NULL FROM topic FROM NOW;
+CREATE STREAM steps AS SELECT tag, lag(n) OVER (PARTITION BY tag ORDER BY day) AS before FROM "odd-name";
+CREATE TABLE tags AS SELECT tag, price FROM "odd-name" PRIMARY KEY (tag) DELETE WHEN n = 0;
+CREATE MATERIALIZED VIEW weeks AS SELECT window_start, userId, sum(price), count(*) FILTER (WHERE exact) / 2 AS half
+  FROM TUMBLE("odd-name", 7d) ZONE 'Asia/Tokyo' GROUP BY 1, 2 HAVING count(*) > 1 LATENESS 1d KEEP 90d EMIT FINAL;
+CREATE MATERIALIZED VIEW visits AS SELECT window_start, tag, count(*) AS n FROM SESSION(copy, 5m) GROUP BY 1, 2;
+CREATE MATERIALIZED VIEW joined AS SELECT t.tag, r.b, r.rate * l.v AS x FROM rates r JOIN tags t ON t.tag = r.a
+  JOIN latest l ON l.key_bytes = CAST(t.tag AS BLOB);
+CREATE MATERIALIZED VIEW best AS SELECT tag, price FROM tags ORDER BY price DESC LIMIT 3;
+CREATE VIEW named (x, y) AS SELECT tag, price FROM best;
+CREATE VIEW over_named AS SELECT x FROM named;
+CREATE ALERT dead AS SELECT * FROM topic_dead_letters EVERY 1h FOR 2h;
+"""
+
+
+def test_definitions_of_every_kind_change_nothing_and_make_an_equal_server():
+    with Server() as server, Server() as other:
+        applies(server, EVERY_KIND)
+        assert applies(server, EVERY_KIND) == []
+        assert applies(server, edited(EVERY_KIND, "window_start, userId", "window_start, userid AS userId")) == ["rebuild weeks"]
+        server.sql("ALTER STREAM united SET DELAY 3m")
+        server.sql('ALTER STREAM "odd-name" ADD COLUMN more TEXT')
+        server.sql("ALTER TABLE rates RENAME COLUMN rate TO factor")
+        server.post("undeclared", '{"hello":"world"}')
+        wait_for(lambda: server.sql("SELECT count(*) FROM sys.fields WHERE stream = 'undeclared'") != [[0]], "the fields")
+        fields = "CREATE VIEW fields AS FIELDS OF undeclared"
+        assert applies(server, fields) == ["create fields"] and applies(server, fields) == []
+        script = matches_its_definitions(server)
+        ran = other.cli("sql", "-f", "-", input=script.encode())
+        assert ran.returncode == 0, ran
+        assert definitions(other) == script
+
+
+def test_apply_keeps_the_columns_that_a_schema_has_added():
+    with Server() as server:
+        schema = {"type": "record", "name": "r", "fields": [{"name": "a", "type": "long"}, {"name": "b", "type": "string"}]}
+        assert server.request("POST", "/registry/subjects/t-value/versions", json.dumps({"schema": json.dumps(schema)}),
+                              {"Content-Type": "application/json"})[0] == 200
+        script = ("CREATE STREAM t (k TEXT FROM KEY, own TEXT) ON ERROR KEEP;"
+                  "CREATE MATERIALIZED VIEW v AS SELECT b, sum(a) AS a FROM t GROUP BY b")
+        assert applies(server, script) == ["create t", "create v"]
+        assert applies(server, edited(script, ", own TEXT", ""), "--allow-drop", "t") == ["ALTER STREAM t DROP COLUMN own"]
+        assert [row[0] for row in server.sql("DESCRIBE t")][:3] == ["k", "a", "b"]
+
+
+def test_apply_takes_the_examples_and_leaves_mirrors_to_their_source():
+    with LogicalPostgres() as postgres, tempfile.TemporaryDirectory() as folder:
+        postgres.rows("CREATE TABLE customers (id int PRIMARY KEY, country text); INSERT INTO customers VALUES (1, 'DE');"
+                      "CREATE SCHEMA crm; CREATE TABLE crm.leads (id int PRIMARY KEY)")
+        nowhere = "127.0.0.1:1"  # the sinks and the alert have nothing to send
+        urls = {"postgres": postgres.url, "lake": f"file://{folder}/lake", "mongodb": f"mongodb://{nowhere}/shop",
+                "redis": f"redis://{nowhere}", "ops": f"http://{nowhere}/hook"}
+        with Server(env=settings(folder, **urls)) as server:
+            examples = os.path.join(ROOT, "examples")
+            assert server.cli("schema", "register", "orders-value", examples + "/pipeline/order.avsc").returncode == 0
+            script = "".join(open(f"{examples}/{name}").read() for name in ("access.sql", "pipeline/shop.sql"))
+            script += ("CREATE SOURCE crm FROM postgres('crm.*') PREFIX crm_;"
+                       "CREATE MATERIALIZED VIEW leads AS SELECT count(*) AS n FROM crm_leads;")
+            assert apply(server, script, "--dry-run")[0] == 7
+            assert postgres.table("SELECT slot_name FROM pg_replication_slots UNION SELECT pubname FROM pg_publication") == []
+            applies(server, script)
+            wait_for(lambda: server.sql("SELECT country FROM customers") == [["DE"]], "the mirror")
+            assert applies(server, script) == []
+            assert "CREATE TABLE" not in matches_its_definitions(server)
+            refuses(server, script + "CREATE TABLE crm_leads (id INTEGER PRIMARY KEY)", "crm_leads", "source crm has created")
+
+
+def test_apply_needs_an_unlimited_admin():
+    keys = ",".join(f"{name}:{role}:{hashlib.sha256(name.encode()).hexdigest()}{scope}"
+                    for name, role, scope in (("root", "admin", ""), ("team", "admin", ":a*"), ("look", "reader", "")))
+    with Server(env={"WEIR_AUTH_KEYS": keys}) as server:
+        def code(key, *words):
+            return server.cli(*words, "--api-key", key, input=b"CREATE STREAM a (x TEXT)").returncode
+
+        assert [code(key, "apply", "-") for key in ("team", "look", "root")] == [4, 4, 0]
+        assert [code(key, "definitions") for key in ("team", "look", "root")] == [4, 0, 0]
+
+
+def test_apply_describes_one_shard_through_any_node():
+    with Sharded() as cluster:
+        cluster.start()
+        first, second = cluster.nodes
+        flows = SHOP[SHOP.index("CREATE MATERIALIZED VIEW overall"):]
+        applies(first, flows, "--shard", "1")
+        assert first.sql("SELECT DISTINCT shard FROM sys.streams") == [[1]]
+        assert applies(second, flows, "--shard", "1") == [] and definitions(second) == ""
+        assert applies(first, definitions(first, "--shard", "1"), "--shard", "1") == []
+        refuses(second, flows, "orders", "belongs to shard 1")
+        view = "CREATE VIEW large AS SELECT id FROM orders"
+        refuses(first, view, "large", "belongs to shard 0", "--shard", "1")
+        assert applies(second, view) == ["create large"]
