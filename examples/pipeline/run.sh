@@ -31,7 +31,7 @@ expect "the cluster is highly available" true cluster highly_available
 
 step "Create the pipeline. Watch it at http://127.0.0.1:18083/pipeline"
 weir schema register orders-value "$here/order.avsc"
-weir sql -f "$here/shop.sql"
+weir apply "$here/shop.sql"
 expect "the source has copied the customers" "$(customers)" rows 'SELECT * FROM customers ORDER BY id'
 
 step "Morning: trade, and kill the leader in the middle of it"
@@ -47,10 +47,8 @@ wait $morning
 step "Noon: orders get a coupon, and ten customers move"
 jq '.fields += [{name: "coupon", type: ["null", "string"], default: null}]' "$here/order.avsc" > order-v2.avsc
 weir schema register orders-value order-v2.avsc
-weir sql "ALTER STREAM orders ADD COLUMN coupon TEXT;
-          CREATE OR REPLACE STREAM sales AS
-            SELECT o.id, o.ts, o.cents, c.country, o.coupon
-            FROM orders o LEFT JOIN customers c ON c.id = o.customer_id"
+sed 's/cents INTEGER, ts TIMESTAMP,/& coupon TEXT,/; s/o.cents, c.country$/&, o.coupon/' "$here/shop.sql" > shop-v2.sql
+weir apply shop-v2.sql
 pg "UPDATE customers SET country = 'FR' WHERE id <= 10"
 expect "the source has read the moves" "$(customers)" rows 'SELECT * FROM customers ORDER BY id'
 

@@ -103,7 +103,8 @@ def test_apply_orders_the_changes_of_columns_and_of_their_readers():
         open_shop(server)
         script = edited(SHOP, "customer INTEGER,", "buyer INTEGER FROM '$.customer', coupon TEXT DEFAULT 'none',",
                         "o.customer", "o.buyer", "c.country FROM", "c.country, o.coupon FROM",
-                        "count(*) AS n FROM", "count(*) AS n, max(coupon) AS coupon FROM", "note TEXT", "note TEXT DEFAULT 'z'",
+                        "count(*) AS n FROM", "count(*) AS n, max(coupon) AS coupon FROM",
+                        "note TEXT", "note TEXT DEFAULT 'z'",
                         "age INTEGER", "years REAL FROM '$.age'", "RETAIN 30d", "RETAIN 60d", "EVERY 1h", "EVERY 2h")
         assert applies(server, script) == [
             "ALTER TABLE customers RENAME COLUMN age TO years", "ALTER TABLE customers ALTER COLUMN years TYPE REAL",
@@ -152,14 +153,16 @@ def test_apply_loses_something_only_in_the_objects_that_are_named():
                               ("RETAIN 30d", "RETAIN 30d MAX 1GB", "MAX would become"),
                               (" MASK ('$.card' AS HASH)", "", "MASK of $.card")):
             refuses(server, edited(SHOP, old, new, "EVERY 1h", "EVERY 2h"), "orders", why, "--allow-drop", "sales")
-        assert applies(server, edited(SHOP, "note TEXT, ", "", "RETAIN 30d", "RETAIN 7d"), "--allow-drop", "orders") == [
+        smaller = edited(SHOP, "note TEXT, ", "", "RETAIN 30d", "RETAIN 7d")
+        assert applies(server, smaller, "--allow-drop", "orders") == [
             "ALTER STREAM orders SET RETAIN 7d", "ALTER STREAM orders DROP COLUMN note"]
 
         server.sql("CREATE STREAM other (x TEXT)")
         sources = edited(SHOP[SHOP.index("CREATE STREAM sales"):], "note TEXT, ", "", " RETAIN 30d", "")
         code, changes, steps = apply(server, sources)
         assert (code, changes) == (0, [])
-        assert {step["name"] for step in steps if step["action"] == "unlisted"} == {"hourly", "overall", "large", "quiet"}
+        unlisted = {step["name"] for step in steps if step["action"] == "unlisted"}
+        assert unlisted == {"hourly", "overall", "large", "quiet"}
         refuses(server, sources, "overall", "it is read by quiet", "--allow-drop", "overall")
         refuses(server, sources, "other", "never drops a stream", "--allow-drop", "other")
         assert applies(server, sources, "--allow-drop", "hourly,overall", "--allow-drop", "quiet,long_gone") == [
@@ -190,6 +193,24 @@ def test_apply_refuses_what_the_statements_would_refuse_and_sends_nothing():
             refuses(server, edited(script, old, new) + "CREATE STREAM fresh (x TEXT)", name, why)
 
 
+def test_apply_keeps_the_history_of_a_view_if_the_file_says_so():
+    with Server() as server:
+        script = ("CREATE STREAM hits (ts TIMESTAMP, ms INTEGER, EVENT TIME ts) PARTITIONS 1 RETAIN 1s;"
+                  "CREATE MATERIALIZED VIEW hours AS"
+                  " SELECT window_start, count(*) AS n FROM TUMBLE(hits, 1h) GROUP BY 1")
+        applies(server, script)
+        server.post("hits", '{"ts":"2026-01-01T00:00:00Z","ms":3}')
+        wait_for(lambda: server.sql("SELECT count(*) FROM hits") == [[0]], "the event to expire", 60)
+        script = edited(script, "RETAIN 1s", "RETAIN 1d")
+        applies(server, script)
+        server.post("hits", '{"ts":"2026-01-02T00:00:00Z","ms":4}')
+        script = edited(script, "AS n FROM", "AS n, sum(ms) AS ms FROM")
+        refuses(server, script, "hours", "KEEP HISTORY")
+        assert applies(server, script + " KEEP HISTORY") == ["rebuild hours"]
+        assert server.sql("SELECT n, ms FROM hours ORDER BY window_start") == [[1, None], [1, 4]]
+        assert applies(server, script) == []
+
+
 def test_apply_rebuilds_from_compacted_events_only_if_the_file_says_so():
     with Server() as server:
         script = ("CREATE STREAM stock (item TEXT, n INTEGER) PARTITIONS 1 BY item WITH ('cleanup.policy' = 'compact');"
@@ -212,15 +233,17 @@ EVERY_KIND = r"""
 CREATE STREAM "odd-name" (
   "select" UUID, price DECIMAL(12, 2) DEFAULT 1.5, plain DECIMAL, at TIMESTAMP(6), exact BOOLEAN DEFAULT TRUE,
   day TIMESTAMP FORMAT '%d.%m.%Y' ZONE 'Europe/Berlin', share REAL FORMAT 'percent', born DATE DEFAULT '2020-01-02',
-  n INTEGER NOT NULL DEFAULT (1 + 1) CHECK (n BETWEEN 0 AND 9 OR lower(tag) IN ('a;b', 'it''s')), tag TEXT FROM '$.x[0]."a b"',
+  n INTEGER NOT NULL DEFAULT (1 + 1) CHECK (n BETWEEN 0 AND 9 OR lower(tag) IN ('a;b', 'it''s')),
+  tag TEXT FROM '$.x[0]."a b"',
   trace TEXT FROM HEADER 'trace', payload JSON FROM '$', EVENT TIME day MAX FUTURE 2d IDLE AFTER 1m
 ) PARTITIONS 2 BY tag RETAIN FOREVER MAX 5GB ON ERROR REJECT;
-CREATE STREAM topic (k TEXT FROM KEY, v INTEGER) ON ERROR KEEP WITH ('cleanup.policy' = 'compact', 'segment.ms' = '5000');
+CREATE STREAM topic (k TEXT FROM KEY, v INTEGER) ON ERROR KEEP
+  WITH ('cleanup.policy' = 'compact', 'segment.ms' = '5000');
 CREATE TABLE latest FROM TOPIC topic;
 CREATE TABLE rates (a TEXT, b INTEGER, rate REAL NOT NULL CHECK (rate > 0), PRIMARY KEY (a, b));
 CREATE STREAM copy AS SELECT * FROM "odd-name" WHERE n > 0 RETAIN 2d;
 CREATE STREAM united AS SELECT tag, userId FROM "odd-name" UNION ALL SELECT k, NULL FROM topic FROM NOW;
-CREATE STREAM steps AS SELECT tag, lag(n) OVER (PARTITION BY tag ORDER BY day) AS before FROM "odd-name";
+CREATE STREAM steps AS SELECT tag, lag(n) OVER (PARTITION BY tag ORDER BY day) AS before FROM "odd-name" LATENESS 1s;
 CREATE TABLE tags AS SELECT tag, price FROM "odd-name" PRIMARY KEY (tag) DELETE WHEN n = 0;
 CREATE MATERIALIZED VIEW weeks AS SELECT window_start, userId, sum(price), count(*) FILTER (WHERE exact) / 2 AS half
   FROM TUMBLE("odd-name", 7d) ZONE 'Asia/Tokyo' GROUP BY 1, 2 HAVING count(*) > 1 LATENESS 1d KEEP 90d EMIT FINAL;
@@ -238,12 +261,13 @@ def test_definitions_of_every_kind_change_nothing_and_make_an_equal_server():
     with Server() as server, Server() as other:
         applies(server, EVERY_KIND)
         assert applies(server, EVERY_KIND) == []
-        assert applies(server, edited(EVERY_KIND, "window_start, userId", "window_start, userid AS userId")) == ["rebuild weeks"]
+        other_member = edited(EVERY_KIND, "window_start, userId", "window_start, userid AS userId")
+        assert applies(server, other_member) == ["rebuild weeks"]
         server.sql("ALTER STREAM united SET DELAY 3m")
         server.sql('ALTER STREAM "odd-name" ADD COLUMN more TEXT')
         server.sql("ALTER TABLE rates RENAME COLUMN rate TO factor")
         server.post("undeclared", '{"hello":"world"}')
-        wait_for(lambda: server.sql("SELECT count(*) FROM sys.fields WHERE stream = 'undeclared'") != [[0]], "the fields")
+        wait_for(lambda: server.sql("SELECT 1 FROM sys.fields WHERE stream = 'undeclared'"), "the fields")
         fields = "CREATE VIEW fields AS FIELDS OF undeclared"
         assert applies(server, fields) == ["create fields"] and applies(server, fields) == []
         script = matches_its_definitions(server)
@@ -254,19 +278,22 @@ def test_definitions_of_every_kind_change_nothing_and_make_an_equal_server():
 
 def test_apply_keeps_the_columns_that_a_schema_has_added():
     with Server() as server:
-        schema = {"type": "record", "name": "r", "fields": [{"name": "a", "type": "long"}, {"name": "b", "type": "string"}]}
+        schema = {"type": "record", "name": "r",
+                  "fields": [{"name": "a", "type": "long"}, {"name": "b", "type": "string"}]}
         assert server.request("POST", "/registry/subjects/t-value/versions", json.dumps({"schema": json.dumps(schema)}),
                               {"Content-Type": "application/json"})[0] == 200
         script = ("CREATE STREAM t (k TEXT FROM KEY, own TEXT) ON ERROR KEEP;"
                   "CREATE MATERIALIZED VIEW v AS SELECT b, sum(a) AS a FROM t GROUP BY b")
         assert applies(server, script) == ["create t", "create v"]
-        assert applies(server, edited(script, ", own TEXT", ""), "--allow-drop", "t") == ["ALTER STREAM t DROP COLUMN own"]
+        script = edited(script, ", own TEXT", "")
+        assert applies(server, script, "--allow-drop", "t") == ["ALTER STREAM t DROP COLUMN own"]
         assert [row[0] for row in server.sql("DESCRIBE t")][:3] == ["k", "a", "b"]
 
 
 def test_apply_takes_the_examples_and_leaves_mirrors_to_their_source():
     with LogicalPostgres() as postgres, tempfile.TemporaryDirectory() as folder:
-        postgres.rows("CREATE TABLE customers (id int PRIMARY KEY, country text); INSERT INTO customers VALUES (1, 'DE');"
+        postgres.rows("CREATE TABLE customers (id int PRIMARY KEY, country text);"
+                      "INSERT INTO customers VALUES (1, 'DE');"
                       "CREATE SCHEMA crm; CREATE TABLE crm.leads (id int PRIMARY KEY)")
         nowhere = "127.0.0.1:1"  # the sinks and the alert have nothing to send
         urls = {"postgres": postgres.url, "lake": f"file://{folder}/lake", "mongodb": f"mongodb://{nowhere}/shop",
@@ -278,23 +305,23 @@ def test_apply_takes_the_examples_and_leaves_mirrors_to_their_source():
             script += ("CREATE SOURCE crm FROM postgres('crm.*') PREFIX crm_;"
                        "CREATE MATERIALIZED VIEW leads AS SELECT count(*) AS n FROM crm_leads;")
             assert apply(server, script, "--dry-run")[0] == 7
-            assert postgres.table("SELECT slot_name FROM pg_replication_slots UNION SELECT pubname FROM pg_publication") == []
+            assert postgres.table("SELECT 1 FROM pg_replication_slots UNION SELECT 1 FROM pg_publication") == []
             applies(server, script)
             wait_for(lambda: server.sql("SELECT country FROM customers") == [["DE"]], "the mirror")
             assert applies(server, script) == []
             assert "CREATE TABLE" not in matches_its_definitions(server)
-            refuses(server, script + "CREATE TABLE crm_leads (id INTEGER PRIMARY KEY)", "crm_leads", "source crm has created")
+            refuses(server, script + "CREATE TABLE crm_leads (id INTEGER PRIMARY KEY)", "crm_leads", "crm has created")
 
 
 def test_apply_needs_an_unlimited_admin():
     keys = ",".join(f"{name}:{role}:{hashlib.sha256(name.encode()).hexdigest()}{scope}"
-                    for name, role, scope in (("root", "admin", ""), ("team", "admin", ":a*"), ("look", "reader", "")))
+                    for name, role, scope in (("boss", "admin", ""), ("team", "admin", ":a*"), ("look", "reader", "")))
     with Server(env={"WEIR_AUTH_KEYS": keys}) as server:
         def code(key, *words):
             return server.cli(*words, "--api-key", key, input=b"CREATE STREAM a (x TEXT)").returncode
 
-        assert [code(key, "apply", "-") for key in ("team", "look", "root")] == [4, 4, 0]
-        assert [code(key, "definitions") for key in ("team", "look", "root")] == [4, 0, 0]
+        assert [code(key, "apply", "-") for key in ("team", "look", "boss")] == [4, 4, 0]
+        assert [code(key, "definitions") for key in ("team", "look", "boss")] == [4, 0, 0]
 
 
 def test_apply_describes_one_shard_through_any_node():

@@ -78,6 +78,9 @@ def test_demo_has_something_to_show_and_leaves_nothing():
                         "FROM top_paths t") == [[10, 10]]
         assert demo.sql("SELECT (SELECT count(*) FROM sys.groups), (SELECT count(*) FROM sys.schemas)") == [[1, 1]]
         assert demo.sql("SELECT count(DISTINCT key) FROM otel_traces WHERE trace_id IN (SELECT payload ->> 'trace_id' FROM otel_logs)") == [[3]]
+        script = subprocess.run([WEIR, "definitions", "--server", demo.server()], capture_output=True, timeout=60).stdout
+        plan = subprocess.run([WEIR, "apply", "-", "-o", "json", "--server", demo.server()], input=script, capture_output=True, timeout=60)
+        assert plan.returncode == 0 and {step["action"] for step in json.loads(plan.stdout)["steps"]} == {"unchanged"}, plan
         table = re.search(r"Iceberg table in (\S+)", demo.log()).group(1)
         wait_for(lambda: os.path.exists(table + "/metadata/version-hint.text"), "the Iceberg table", 60)
         # It goes on, and orders are of requests that there are.

@@ -17,6 +17,7 @@ import time
 
 import harness
 from harness import Server, preloaded
+from test_apply import matches_its_definitions
 from three_nodes import Cluster
 
 RELEASED = os.path.join(harness.ROOT, "tests", "system", "released", "efb9b14")
@@ -71,6 +72,7 @@ def serves(release, folder, age, answers, keyed_at):
     clock = {"LD_PRELOAD": preloaded(folder, CLOCK_SOURCE), "WEIR_TEST_SECONDS_BACK": str(age)}
     with Server(data=folder, env=clock) as server:
         gives_the_recorded_answers(server, answers)
+        matches_its_definitions(server)
         knows_its_events(server, keyed_at)
         takes_new_events(server)
         continues_its_flows(server, release)

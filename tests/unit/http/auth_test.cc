@@ -133,6 +133,8 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
                                               {RouteId::influx_ping, "all"},
                                               {RouteId::get_sql, "r"},
                                               {RouteId::sql, "r"},
+                                              {RouteId::definitions, "r"},
+                                              {RouteId::plan, "a"},
                                               {RouteId::streams, "r"},
                                               {RouteId::stream, "r"},
                                               {RouteId::events, "r"},

@@ -113,7 +113,7 @@ export function SqlEditor({ name, stream, ...ends }: Ends & { name: string; stre
     <WithDefinition title={title} name={name} stream={stream} close={ends.close}>
       {({ shard, statement }) => (
         <PlanDialog title={title} shard={shard} fields={field} script={() => field("sql")} {...ends}>
-          <label>SQL<textarea name="sql" rows={Math.min(16, statement.split("\n").length + 3)} required spellcheck={false} defaultValue={statement} /></label>
+          <label>SQL<textarea name="sql" aria-label="SQL" rows={Math.min(16, statement.split("\n").length + 3)} required spellcheck={false} defaultValue={statement} /></label>
         </PlanDialog>
       )}
     </WithDefinition>
