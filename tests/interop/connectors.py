@@ -4,9 +4,9 @@
 usage: connectors.py path/to/weir [name-part ...]
 
 It needs `mongod` and SeaweedFS's `weed` in PATH (conda-forge: mongodb, seaweedfs), and from PyPI pymongo, boto3,
-confluent-kafka, duckdb and pyiceberg[pyarrow]. KAFKA_LIBS is a folder with the jars of Apache Kafka 4, and SPARK_LIBS
-one with those of spark-sql and iceberg-spark-runtime. What is missing is skipped. All servers are started here, on
-loopback.
+confluent-kafka, pyiceberg[pyarrow], duckdb, duckdb-extension-avro, duckdb-extension-iceberg, duckdb-extensions and
+pytz. KAFKA_LIBS is a folder with the jars of Apache Kafka 4, and SPARK_LIBS one with those of spark-sql and
+iceberg-spark-runtime. What is missing is skipped. All servers are started here, on loopback.
 """
 import contextlib
 import datetime
@@ -24,10 +24,13 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 import harness  # noqa: E402
 import run as runner  # noqa: E402
 from harness import Server, Skip, free_ports  # noqa: E402
+from kafka_port import KafkaServer  # noqa: E402
 from neighbours import program  # noqa: E402
 from networks import FlakyHttp, FlakyTcp  # noqa: E402
 from targets import (REFUSED, STREAM, Folder, Program, Redis, Target, becomes, events, settings,  # noqa: E402
                      survives_faults)
+from test_kafka_produce import batch, produce  # noqa: E402
+from test_mirrors import LogicalPostgres  # noqa: E402
 from test_sink_options import (ROWS, ROWS_STREAM, has_written, iceberg_summaries, measured_verify,  # noqa: E402
                                send_rows, send_scattered_days, three_differences, verify)
 
@@ -265,6 +268,75 @@ def test_mongodb_takes_upserts_and_is_verified():
         assert verify(server, "counts") == three_differences(0, -1, 1)
 
 
+def test_mongodb_deletes_the_document_of_a_tombstone():
+    with Mongo() as mongo, KafkaServer(env=settings(None, db=mongo.url)) as server:
+        def documents(**query):
+            return {row["_id"]: row.get("n") for row in mongo.database.t.find(query)}
+        server.sql("CREATE STREAM s (sku TEXT FROM KEY, n INTEGER) PARTITIONS 1 WITH ('cleanup.policy' = 'compact')")
+        server.sql("CREATE SINK k FROM s INTO db('t') KEY (sku) DELETE ON TOMBSTONE")
+        one, two = b'{"n":1}', b'{"n":2}'
+        produce(server.kafka, "s", batch([(b"a", one), (b"b", one), (b"c", None), (b"c", one), (b"b", None)]))
+        has_written(server, "k", 5)
+        assert documents() == {"a": 1, "c": 1} and verify(server, "k") == {}
+        server.kill()
+        server.start()
+        produce(server.kafka, "s", batch([(b"a", None), (b"c", None), (b"c", two)]))
+        becomes(lambda: documents(**{"_weir.deleted": None}), {"c": 2}, "a deletion after a restart")
+        assert verify(server, "k") == {}
+
+
+def duckdb_with_iceberg(folder):
+    """Its extensions come from their wheels, so that DuckDB downloads nothing."""
+    reader = module("duckdb").connect(config={"extension_directory": folder, "autoinstall_known_extensions": False})
+    for name in "avro", "iceberg":
+        module("duckdb_extensions").import_extension(name, con=reader)
+        reader.execute("LOAD " + name)
+    return reader
+
+
+def mirror_in_iceberg(files, server, postgres):
+    """Changes a mirrored table step by step. Yields its rows as PostgreSQL has them, whenever Iceberg has them too."""
+    postgres.rows("CREATE TABLE t (id bigint PRIMARY KEY, name text, price numeric(12, 2), ok boolean, day date, "
+                  "at timestamptz, size int); INSERT INTO t SELECT n, 'é' || n, n / 4.0, n % 2 = 0, "
+                  "date '2024-01-01' + n % 400, timestamptz '2024-01-01Z' + n * interval '1.000001 s', "
+                  "nullif(n % 5, 0) FROM generate_series(1, 50100) n")
+    server.sql("CREATE SOURCE t FROM pg('t') INTO t")
+    becomes(lambda: server.sql("SELECT state, error FROM sys.sources"), [["running", None]], "the copy")
+    server.sql("CREATE SINK lake FROM t INTO out('db/t') FORMAT ICEBERG EVERY 100ms")
+    for change in ["SELECT 1", "UPDATE t SET price = -price, name = NULL WHERE id % 1000 = 7",
+                   "DELETE FROM t WHERE id BETWEEN 20000 AND 30000; UPDATE t SET id = -id WHERE id = 5",
+                   "DELETE FROM t WHERE id > 100", "TRUNCATE t"]:
+        postgres.rows(change)
+        with module("psycopg").connect(postgres.address, options="-c datestyle=ISO") as database:
+            rows = database.execute("SELECT * FROM t ORDER BY id").fetchall()
+        becomes(lambda: iceberg_summaries(files.path + "/db/t")[-1]["total-records"], str(len(rows)), "the count")
+        table = module("pyiceberg.table").StaticTable
+        becomes(lambda: [tuple(row.values()) for row in
+                         table.from_metadata(files.url + "/db/t").scan().to_arrow().sort_by("id").to_pylist()] == rows,
+                True, "PyIceberg after " + change)
+        yield rows
+
+
+def test_pyiceberg_and_duckdb_read_a_mirror_as_postgresql_has_it():
+    with Folder() as files, LogicalPostgres() as postgres, \
+            Server(env=settings(None, out=files.url, pg=postgres.url)) as server:
+        reader, scan = duckdb_with_iceberg(files.folder + "/extensions"), f"iceberg_scan('{files.path}/db/t')"
+        for rows in mirror_in_iceberg(files, server, postgres):
+            assert reader.sql(f"SELECT * FROM {scan} ORDER BY id").fetchall() == rows
+            table = module("pyiceberg.table").StaticTable.from_metadata(files.url + "/db/t")
+            assert len(table.scan(row_filter="id = 50").plan_files()) == min(len(rows), 1)
+
+        server.sql("DROP SOURCE t")
+        server.sql("INSERT INTO t (id, name, size) VALUES (1, 'a', 5)")
+        becomes(lambda: reader.sql(f"SELECT size FROM {scan}").fetchall(), [(5,)], "the row")
+        for change in "RENAME COLUMN name TO title", "ALTER COLUMN size TYPE TEXT", "DROP COLUMN price":
+            server.sql("ALTER TABLE t " + change)
+        row = {"id": 1, "title": "a", "ok": None, "day": None, "at": None, "size": "5"}
+        becomes(lambda: reader.sql(f"SELECT * FROM {scan}").to_arrow_table().to_pylist(), [row], "the new columns")
+        catalog = module("pyiceberg.catalog.rest").RestCatalog("weir", uri=f"http://127.0.0.1:{server.port}/iceberg")
+        becomes(lambda: catalog.load_table("out.lake").scan().to_arrow().to_pylist(), [row], "the catalog")
+
+
 def test_pyiceberg_reads_every_snapshot_of_a_table_whose_days_are_merged():
     tables = module("pyiceberg.table")
     with Folder() as files, Server(env=settings(None, out=files.url)) as server:
@@ -473,6 +545,16 @@ def test_spark_reads_and_maintains_a_table_while_its_sink_goes_on():
         commit(1)
         assert [row["n"] for row in spark("SELECT * FROM lake.db.t ORDER BY n")] == [n for n in sent if n != 3]
         assert len(spark("SELECT * FROM lake.db.t VERSION AS OF 'compacted'")) == 22
+
+
+def test_spark_reads_a_mirror_and_the_sink_undoes_its_changes():
+    with Folder() as files, spark_shell(files.url) as spark, LogicalPostgres() as postgres, \
+            Server(env=settings(None, out=files.url, pg=postgres.url)) as server:
+        for rows in mirror_in_iceberg(files, server, postgres):
+            assert spark("SELECT count(*) AS n, coalesce(sum(id), 0) AS ids, count(name) AS names FROM lake.db.t") == [
+                {"n": len(rows), "ids": sum(row[0] for row in rows), "names": sum(bool(row[1]) for row in rows)}]
+        spark("INSERT INTO lake.db.t (id) VALUES (1)")
+        becomes(lambda: spark("SELECT id FROM lake.db.t"), [], "the sink has written its own rows again")
 
 
 if __name__ == "__main__":

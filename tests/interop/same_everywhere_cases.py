@@ -3,6 +3,7 @@
 The functions in the tables get a Trial (same_everywhere_trial.py).
 """
 import base64
+import glob
 import itertools
 import json
 import re
@@ -150,9 +151,11 @@ WAYS_OUT = {
     "tail": lambda trial: trial.tail(),
     "kafka-consumer": lambda trial: trial.consume(),
     "postgres-sink": lambda trial: trial.oracle(f"SELECT * FROM sink{trial.n}"),
-    "parquet-sink": lambda trial: trial.parquet(),
+    "parquet-sink": lambda trial: trial.parquet(glob.glob(f"{trial.node.folder}/sink{trial.n}/*/*.parquet")),
+    "iceberg-sink": lambda trial: trial.parquet(trial.iceberg_files()),
 }
-SINKS = {"postgres-sink": "pg('sink{}')", "parquet-sink": "lake('sink{}') FORMAT PARQUET EVERY 1s"}
+SINKS = {"postgres-sink": "pg('sink{}')", "parquet-sink": "lake('sink{}') FORMAT PARQUET EVERY 1s",
+         "iceberg-sink": "lake('sink{}') FORMAT ICEBERG EVERY 100ms"}
 
 TABLES = [list(table) for table in (TYPES, WAYS_IN, ROLES, CARRIERS, CHANGES, WAYS_OUT)]
 
@@ -199,6 +202,7 @@ NOT_APPLICABLE = {
     "a sink sees no RENAME below a flow":
         lambda c: c.change == "rename-column" and c.way_out in SINKS and c.carrier != "stream",
     "only streams are topics": lambda c: c.way_out == "kafka-consumer" and not c.ends_in_stream(),
+    "a stream's files are those of the Parquet sink": lambda c: c.way_out == "iceberg-sink" and c.ends_in_stream(),
     "rows in files cannot change":
         lambda c: c.way_out == "parquet-sink" and not c.ends_in_stream() and (c.carrier != "view" or c.writes_table()),
 }

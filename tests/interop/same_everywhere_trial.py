@@ -2,9 +2,9 @@
 import base64
 import collections
 import dataclasses
-import glob
 import itertools
 import json
+import os
 import re
 import threading
 import urllib.parse
@@ -17,6 +17,7 @@ import psycopg
 import psycopg.types.json
 from harness import wait_for
 from same_everywhere_cases import CARRIERS, EXCUSES, ROLES, SINKS, TYPES, WAYS_IN, WAYS_OUT, Role, excused
+from targets import range_files
 
 PATIENCE = 90  # seconds
 ZONE = "America/New_York"  # Every session on the PostgreSQL port has this zone.
@@ -348,8 +349,13 @@ class Trial:
         consumer.close()
         return records
 
-    def parquet(self):
-        files = glob.glob(f"{self.node.folder}/sink{self.n}/*/*.parquet")
+    def iceberg_files(self):
+        folder = f"{self.node.folder}/sink{self.n}"
+        if not os.path.exists(folder + "/metadata/version-hint.text"):
+            return []
+        return [f"{folder}/data/{name}" for name in range_files(folder)]
+
+    def parquet(self, files):
         if not files:
             return []
         reader = duckdb.connect(config={"threads": 1})

@@ -21,6 +21,7 @@ import harness  # noqa: E402
 from harness import Server, wait_for  # noqa: E402
 from run import run_all  # noqa: E402
 from sharded import Sharded  # noqa: E402
+from targets import settings  # noqa: E402
 from three_nodes import PATIENCE, Cluster, Load, Node  # noqa: E402
 
 RELEASE = "d9b18bf9"
@@ -39,6 +40,7 @@ SHARED_STATEMENTS = [
     " json_object('ok', ok) AS details FROM {}typed",
     "CREATE TABLE {}latest AS SELECT ok, id, price FROM {}typed WHERE ok IS NOT NULL PRIMARY KEY (ok)",
     "ALTER STREAM {}typed ADD COLUMN later TEXT DEFAULT 'none'",
+    "CREATE STREAM {}stock (sku TEXT FROM KEY, pieces INTEGER)",
     "CREATE STREAM {}prices (price REAL FORMAT 'money')",
     "CREATE STREAM {}exact (amount DECIMAL(30, 2), at TIMESTAMP(6))",
     "CREATE STREAM {}hashed AS SELECT md5(id) AS hash, ln(price) AS scale FROM {}typed",
@@ -49,6 +51,8 @@ NEW_STATEMENTS = [
     "ALTER TABLE {}latest SET RETAIN 30d",
     "ALTER STREAM {}typed ALTER COLUMN later SET DEFAULT 'new' FROM NOW",
     "CREATE TABLE {}by_key FROM TOPIC {}typed",
+    "CREATE SINK {}lake FROM {}latest INTO lake('{}latest') FORMAT ICEBERG",
+    "CREATE SINK {}stock_out FROM {}stock INTO absent('{}stock') KEY (sku) DELETE ON TOMBSTONE",
     "CREATE STREAM {}uuids (id UUID EXACT)",
     "CREATE MATERIALIZED VIEW {}dearest AS SELECT last(n ORDER BY price) AS n FROM {}typed",
     "CREATE STREAM {}ledger (amount DECIMAL(12, 2) EXACT)",
@@ -304,7 +308,9 @@ def main() -> int:
         return 2
     harness.WEIR = Programs.new = os.path.abspath(sys.argv[1])
     Programs.old = os.path.abspath(sys.argv[2]) if len(sys.argv) == 3 else build_release()
-    return run_all([(name, test) for name, test in globals().items() if name.startswith("test_")], [])
+    with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
+        os.environ.update(settings(None, lake=f"file://{folder}", absent=f"postgresql:///postgres?host={folder}"))
+        return run_all([(name, test) for name, test in globals().items() if name.startswith("test_")], [])
 
 
 if __name__ == "__main__":

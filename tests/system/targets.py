@@ -56,6 +56,21 @@ def becomes(read, want, what):
     assert becomes_true(is_there, PATIENCE), f"{what}: {str(seen[0])[-600:]}, not {str(want)[-600:]}"
 
 
+def iceberg_table(folder):
+    with open(folder + "/metadata/version-hint.text") as hint, \
+            open(f"{folder}/metadata/v{hint.read()}.metadata.json") as table:
+        return json.load(table)
+
+
+def range_files(folder):
+    """The data files of an Iceberg table whose rows change, in the order of their keys, with their numbers of rows."""
+    snapshots = iceberg_table(folder)["snapshots"]
+    if not snapshots:
+        return {}
+    with open(snapshots[-1]["summary"]["weir.ranges"].removeprefix("file://")) as ranges:
+        return {name: int(rows) for name, _, rows, _, _ in map(str.split, ranges)}
+
+
 def workers_of(pid):
     def is_worker(child):
         with contextlib.suppress(OSError), open(f"/proc/{child}/cmdline") as file:

@@ -12,10 +12,10 @@ EXAMPLE = os.path.join(ROOT, "examples", "export_postgres.py")
 
 
 class Postgres:
-    """A database of its own, reachable only through a socket in its folder."""
+    """A database of its own, reachable only through a socket in its folder. POSTGRES_BIN names other programs."""
 
     def __init__(self):
-        found = sorted(glob.glob("/usr/lib/postgresql/*/bin/initdb"))
+        found = sorted(glob.glob(os.environ.get("POSTGRES_BIN", "/usr/lib/postgresql/*/bin") + "/initdb"))
         if not found:
             raise Skip("PostgreSQL is not installed (Debian: postgresql)")
         if subprocess.run(["/usr/bin/python3", "-c", "import psycopg"], capture_output=True).returncode != 0:

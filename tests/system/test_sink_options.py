@@ -16,7 +16,8 @@ import urllib.parse
 
 import harness
 from harness import Server, forget_peak_memory, peak_memory, problem, wait_for
-from targets import STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings, workers_of
+from targets import (STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, iceberg_table, settings,
+                     workers_of)
 from three_nodes import PATIENCE, Cluster
 
 ROWS = int(os.environ.get("VERIFY_ROWS", 300))
@@ -365,9 +366,7 @@ def test_retry_after_can_have_a_fraction():
 
 
 def iceberg_summaries(path):
-    with open(path + "/metadata/version-hint.text") as hint, \
-            open(f"{path}/metadata/v{hint.read()}.metadata.json") as table:
-        return [snapshot["summary"] for snapshot in json.load(table)["snapshots"]]
+    return [snapshot["summary"] for snapshot in iceberg_table(path)["snapshots"]]
 
 
 def send_scattered_days(server, commits, days):

@@ -31,6 +31,8 @@ TEST_CASE("statements about sinks and sources") {
     CHECK(connector_of("DROP SINK IF EXISTS h").is_optional);
     const ChangeConnector strict = connector_of("CREATE SINK h FROM v INTO pg('v') ON ERROR STOP OVERWRITE");
     CHECK((strict.stops_on_error && strict.overwrites && !sink.stops_on_error && !sink.overwrites));
+    CHECK(connector_of("CREATE SINK h FROM s INTO pg('t') KEY (k) DELETE ON TOMBSTONE ON ERROR STOP")
+              .deletes_on_tombstone);
     CHECK(connector_of("RESUME SINK h SKIP").skips);
     CHECK(connector_of("RESUME SINK h FROM NOW OVERWRITE").overwrites);
     CHECK(connector_of("ALTER SINK h RESEND DEAD LETTERS").verb == ChangeConnector::Verb::resend);

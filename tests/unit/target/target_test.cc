@@ -216,6 +216,68 @@ TEST_CASE("files that a merge has replaced go a day after its snapshot, unless a
     }
 }
 
+// Makes one file of the number `n` the only one of a table whose rows change.
+void commit_only_row(Target& target, std::int64_t n) {
+    const store::Value value = store::Value::of(n);
+    Row row;
+    row.values = &value;
+    test::ok(target.write({{&row, 1}, "", {}}));
+    CHECK(test::ok(target.replace_range("", after_all_keys, {"01", 1, 8})));
+    test::ok(target.commit("", {"", 0, n, 0}));
+}
+
+TEST_CASE("a file of changed rows goes when its snapshot has expired and is an hour old, unless a tag has it") {
+    FolderSink folder(FileFormat::iceberg);
+    folder.sink.relation.kind = Relation::Kind::keyed;
+    auto target = make_target(folder.sink);
+    test::ok(target->begin());
+    commit_only_row(*target, 1);
+    nlohmann::json table = folder.table();
+    table["refs"]["audit"] = {{"snapshot-id", table["current-snapshot-id"]}, {"type", "tag"}};
+    table["properties"]["history.expire.max-snapshot-age-ms"] = "0";
+    folder.commit_as_other(table);
+    for (int n = 2; n <= 6; n++) {
+        commit_only_row(*target, n);
+        test::ok(target->maintain());
+    }
+    CHECK(folder.table()["snapshots"].size() == 2);
+    CHECK(folder.list("t/data/").size() == 6);
+
+    for (int number = 5; number <= folder.version(); number++) {
+        table = nlohmann::json::parse(test::ok(folder.files->get(FolderSink::version_path(number))));
+        table["properties"]["weir.expired-at-ms"] = "1";
+        test::ok(folder.files->put(FolderSink::version_path(number), table.dump()));
+    }
+    target = make_target(folder.sink);
+    test::ok(target->begin());
+    test::ok(target->maintain());
+    // The tag has the first file, and the current snapshot still lists the fifth as deleted.
+    std::string numbers;
+    for (const std::string& path : folder.list("t/data/"))
+        numbers += path.at(7);
+    CHECK(numbers == "156");
+    CHECK(folder.list("t/metadata/ranges-").size() == 2);
+}
+
+TEST_CASE("a new run removes the files of changed rows that an older one has not committed, and shuts it out") {
+    FolderSink folder(FileFormat::iceberg);
+    folder.sink.relation.kind = Relation::Kind::keyed;
+    Sink later = folder.sink;
+    later.run++;
+    const auto old_run = make_target(folder.sink), new_run = make_target(later);
+    test::ok(old_run->begin());
+    const store::Value value = store::Value::of(std::int64_t{1});
+    Row row;
+    row.values = &value;
+    test::ok(old_run->write({{&row, 1}, "", {}}));
+    test::ok(old_run->replace_range("", after_all_keys, {"01", 1, 8}));
+    CHECK(folder.list("t/data/").size() == 1);
+    test::ok(new_run->begin());
+    CHECK(folder.list("t/data/").empty());
+    CHECK(old_run->commit("", {}).error().code == Errc::conflict);
+    commit_only_row(*new_run, 2);
+}
+
 TEST_CASE("only small files of finished days are merged, and a large one not for a few rows") {
     const auto chosen = [](const std::vector<std::pair<int, std::int64_t>>& days_and_sizes) {
         std::vector<OwnFile> files(days_and_sizes.size());
