@@ -65,6 +65,7 @@ TEST_CASE("programs read what a command can do, and its options") {
           "dead-letters resend: write\nquery save: write\n"
           "query rm: destroy\nschema register: write\ndashboard import: write\ndashboard rm: destroy\n"
           "connection test: write\nsink verify: write\nsink resend: write\nsink discard: destroy\n"
+          "source verify: write\n"
           "group reset: write\ngroup rm: destroy\nnode add: write\nnode rm: destroy\n"
           "node replace: write\nnode transfer-leader: write\nnode scrub: write\nnode force-reconfigure: destroy\n"
           "shard add: write\nshard rm: destroy\nbackup create: write\n"

@@ -1,4 +1,4 @@
-// `weir sink verify | resend | discard NAME`: ALTER SINK, and what came of it.
+// `weir sink verify | resend | discard NAME` and `weir source verify NAME`: an ALTER, and what came of it.
 #include "base/encodings.h"
 #include "base/json_text.h"
 #include "base/number_text.h"
@@ -12,6 +12,7 @@
 #include <optional>
 #include <poll.h>
 #include <sstream>
+#include <utility>
 
 namespace weir::cli {
 namespace {
@@ -25,20 +26,22 @@ struct SinkLetters {
     std::string refusal;                 // the target's last message
 };
 
-class SinkCommand {
+class ConnectorCommand {
   public:
-    SinkCommand(const Console& console, Client& client, const std::string& name)
-        : console_(console), client_(client), name_(name) {}
+    // `noun` is "sink" or "source".
+    ConnectorCommand(const Asking& ask, std::string noun, const std::string& name)
+        : console_(ask.console), client_(ask.client), noun_(std::move(noun)), name_(name) {}
 
     // These report a failure, and leave its code in `failure`.
-    bool alter(const char* how) { return run(concat("ALTER SINK ", in_sql_quotes(name_, '"'), ' ', how)).has_value(); }
+    bool alter(const char* how) {
+        return run(concat("ALTER ", noun_, ' ', in_sql_quotes(name_, '"'), ' ', how)).has_value();
+    }
 
-    // The sink's row of sys.sink_verifications by column, with its own state and error. Empty: it has none.
+    // Returns the last verification by column, with the connector's own state and error. Empty: it has none.
     std::optional<std::map<std::string, std::string>> verification() {
-        const std::optional<RowSet> answer =
-            run("SELECT v.*, s.state AS sink_state, s.error AS sink_error FROM sys.sink_verifications v JOIN sys.sinks "
-                "s ON s.name = v.sink WHERE v.sink = " +
-                in_sql_quotes(name_, '\''));
+        const std::optional<RowSet> answer = run(concat(
+            "SELECT v.*, s.state AS own_state, s.error AS own_error FROM sys.", noun_, "_verifications v JOIN sys.",
+            noun_, "s s ON s.name = v.", noun_, " WHERE s.name = ", in_sql_quotes(name_, '\'')));
         if (!answer) return std::nullopt;
         std::map<std::string, std::string> row;
         for (std::size_t c = 0; !answer->rows.empty() && c < answer->names.size(); c++)
@@ -72,12 +75,13 @@ class SinkCommand {
 
     const Console& console_;
     Client& client_;
+    const std::string noun_;
     const std::string& name_;
 };
 
 // Waits while the sink makes progress. Exit::partial: some were refused again, or still wait.
 Exit run_sink_resend(const Asking& ask, const std::string& name) {
-    SinkCommand sink(ask.console, ask.client, name);
+    ConnectorCommand sink(ask, "sink", name);
     const std::optional<SinkLetters> before = sink.letters();
     if (!before || !sink.alter("RESEND DEAD LETTERS")) return sink.failure;
     SinkLetters now = *before;
@@ -102,33 +106,34 @@ Exit run_sink_resend(const Asking& ask, const std::string& name) {
 }
 
 Exit run_sink_discard(const Asking& ask, const std::string& name) {
-    SinkCommand sink(ask.console, ask.client, name);
+    ConnectorCommand sink(ask, "sink", name);
     const std::optional<SinkLetters> before = sink.letters();
     if (!before || !sink.alter("DISCARD DEAD LETTERS")) return sink.failure;
     return print_object(ask.console, json_object({{"discarded", before->kept}}), ask.format);
 }
 
-// Waits for as long as the sink runs. Exit::partial: there are differences.
-Exit run_sink_verify(const Asking& ask, const std::string& name) {
-    SinkCommand sink(ask.console, ask.client, name);
-    auto before = sink.verification();
-    if (!before || !sink.alter("VERIFY")) return sink.failure;
+// Waits for as long as the connector runs. Exit::partial: there are differences.
+Exit run_verify(const Asking& ask, const std::string& noun, const std::string& name) {
+    ConnectorCommand connector(ask, noun, name);
+    auto before = connector.verification();
+    if (!before || !connector.alter("VERIFY")) return connector.failure;
     std::map<std::string, std::string> now;
     for (std::int64_t ran_us = ask.console.clock->monotonic_us(); true; ::poll(nullptr, 0, letters_poll_ms)) {
-        const auto next = sink.verification();
-        if (!next) return sink.failure;
+        const auto next = connector.verification();
+        if (!next) return connector.failure;
         now = *next;
         if (now["number"] != (*before)["number"] && now["state"] != "waiting" && now["state"] != "running") break;
-        const std::string& state = now["sink_state"];
-        if (state == "running") ran_us = ask.console.clock->monotonic_us();
+        const std::string& state = now["own_state"];
+        if (state == "running" || state == "copying") ran_us = ask.console.clock->monotonic_us();
         if (state == "paused" || state == "stopped" || ask.console.clock->monotonic_us() - ran_us > letters_patience_us)
-            return report(ask.console,
-                          problem_of({Errc::conflict, concat("only a running sink can be verified, and this one is ",
-                                                             state, ' ', now["sink_error"])}));
+            return report(ask.console, problem_of({Errc::conflict,
+                                                   concat("only a running ", noun, " can be verified, and this one is ",
+                                                          state, ' ', now["own_error"])}));
     }
-    if (now["state"].empty()) return report(ask.console, problem_of({Errc::not_found, "the sink was dropped"}));
+    if (now["state"].empty()) return report(ask.console, problem_of({Errc::not_found, "the " + noun + " was dropped"}));
     if (now["state"] == "failed")
-        return report(ask.console, problem_of({Errc::conflict, "the sink could not be verified: " + now["error"]}));
+        return report(ask.console,
+                      problem_of({Errc::conflict, concat("the ", noun, " could not be verified: ", now["error"])}));
     Json totals = Json::object();
     for (const char* count : {"rows", "target_rows", "missing", "extra", "changed", "unchecked"})
         totals[count] = leading_number<std::int64_t>(now[count]);
@@ -160,9 +165,23 @@ void declare_sink(Command& weir) {
         command.required("NAME", &name, "name of the sink");
         command.with_output().asks([&name, run](const Asking& ask) { return run(ask, name); });
     };
-    add("verify", "compare a sink's target with its stream, view or table", Effect::write, run_sink_verify);
+    add("verify", "compare a sink's target with its stream, view or table", Effect::write,
+        [](const Asking& ask, const std::string& of) { return run_verify(ask, "sink", of); });
     add("resend", "write a sink's dead letters to its target again", Effect::write, run_sink_resend);
     add("discard", "delete a sink's dead letters", Effect::destroy, run_sink_discard);
+}
+
+void declare_source(Command& weir) {
+    Command& source = weir.add("source", "compare a source's mirrors with their tables in PostgreSQL");
+    source.help = {"verify NAME", "  weir source verify shop\n",
+                   "Sources are created and listed in SQL: weir sql 'SHOW SOURCES'. Exit code 7: a mirror differs.\n"
+                   "RESUME SOURCE name FROM BEGINNING repairs it.\n"};
+    source.is_minor = true;
+    auto& name = source.keep<std::string>();
+
+    Command& verify = source.add("verify", "compare a source's mirrors with their tables in PostgreSQL", Effect::write);
+    verify.required("NAME", &name, "name of the source");
+    verify.with_output().asks([&name](const Asking& ask) { return run_verify(ask, "source", name); });
 }
 
 }  // namespace weir::cli
