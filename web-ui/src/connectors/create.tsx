@@ -16,7 +16,9 @@ interface Props {
 
 // What the text in connection('...') names, by the kind of connection.
 const sinkTargets: Record<string, string> = { postgresql: "Table", mongodb: "Collection", redis: "Key", s3: "Folder", folder: "Folder", kafka: "Topic" };
-const sourceTargets: Record<string, [label: string, example: string]> = { postgresql: ["Table", "public.customers"], s3: ["Files", "exports/*.csv"], folder: ["Files", "exports/*.csv"], kafka: ["Topic", "orders"] };
+const sourceTargets: Record<string, [label: string, example: string]> = { postgresql: ["Table", "public.customers, or public.*"], s3: ["Files", "exports/*.csv"], folder: ["Files", "exports/*.csv"], kafka: ["Topic", "orders"] };
+// Only the last one takes rows that change.
+const sinkFormats = [["PARQUET", "Parquet"], ["NDJSON", "NDJSON"], ["ICEBERG", "Iceberg"]] as const;
 const starts = [["", "the oldest event"], ["NOW", "now"]] as const;
 
 const optionsOf = (all: Connection[]) => all.map((c) => [c.name, `${c.name} (${c.kind})`] as const);
@@ -33,6 +35,7 @@ export function SinkDialog({ connections, ...rest }: Props) {
   const kind = connections.find((c) => c.name === field("connection"))?.kind ?? "";
   const target = sinkTargets[kind];
   const isStream = relations.find((r) => r.name === field("relation"))?.kind === "stream";
+  const isTable = relations.find((r) => r.name === field("relation"))?.kind === "table";
   const write = () => {
     need(connections.length > 0, "A sink needs a connection.");
     need(field("relation"), "A sink needs a stream, view or table.");
@@ -44,6 +47,7 @@ export function SinkDialog({ connections, ...rest }: Props) {
       field("format") && `FORMAT ${field("format")} EVERY ${field("every")}`,
       field("start") && `FROM ${field("start")}`,
       field("key") && `KEY (${field("key").split(",").map((name) => ident(name.trim())).join(", ")})`,
+      field("tombstones") && "DELETE ON TOMBSTONE",
     )];
   };
   return (
@@ -55,11 +59,12 @@ export function SinkDialog({ connections, ...rest }: Props) {
           {target && <Field label={target} name="target" value={nameOf(field("relation"))} />}
         </div>
         <div class="fields">
-          {target === "Folder" && <Select label="Format" name="format" of={[["PARQUET", "Parquet"], ["NDJSON", "NDJSON"], ["ICEBERG", "Iceberg"]]} />}
+          {target === "Folder" && <Select label="Format" name="format" of={isTable ? sinkFormats.slice(-1) : sinkFormats} />}
           {target === "Folder" && <Select label="A new file every" name="every" value="1m" of={["10s", "1m", "10m", "1h"]} />}
           {isStream && <Select label="Begin with" name="start" of={starts} />}
           {isStream && /^(postgresql|mongodb)$/.test(kind) && <Field label="Replace rows by key" name="key" placeholder="none, or shop, id" />}
         </div>
+        {field("key") && <Check label="A tombstone deletes the row of its key" name="tombstones" />}
         <Field label="Name" name="name" value={nameOf(`${field("relation")}_to_${field("connection")}`)} />
       </WithConnection>
     </SqlDialog>
@@ -73,10 +78,18 @@ export function SourceDialog({ connections: all, ...rest }: Props) {
   const kind = connections.find((c) => c.name === field("connection"))?.kind ?? "";
   const [target, example] = sourceTargets[kind] ?? ["Files", ""];
   const isMirror = kind === "postgresql";
+  const hasMany = isMirror && /[*,]/.test(field("target"));
   const write = () => {
     need(connections.length > 0, "A source needs a connection to PostgreSQL, Kafka, S3 or a folder.");
     need(field("target"), `Enter the ${target.toLowerCase()}.`);
-    need(field("into") && field("name"), "Enter the names.");
+    need((hasMany || field("into")) && field("name"), "Enter the names.");
+    if (hasMany) {
+      const tables = field("target").split(",").map((table) => table.trim()).filter(Boolean);
+      return [clauses(
+        `CREATE SOURCE ${ident(field("name"))} FROM ${ident(field("connection"))}(${tables.map(quote).join(", ")})`,
+        field("prefix") && `PREFIX ${ident(field("prefix"))}`,
+      )];
+    }
     need(isMirror || into, `There is no stream ${field("into")}. Enter the name of one that exists.`);
     return [clauses(
       `CREATE SOURCE ${ident(field("name"))} FROM ${ident(field("connection"))}(${quote(field("target"))})`,
@@ -98,9 +111,11 @@ export function SourceDialog({ connections: all, ...rest }: Props) {
         </div>
         {kind === "folder" && <Check label="Follow files that grow, such as logs" name="follow" />}
         <div class="fields">
-          <Field label={isMirror ? "Into the table" : "Into the stream"} name="into" value={nameOf(field("target").replace(isMirror ? /^.*\./ : /[*?].*/, ""))} />
-          <Field label="Name" name="name" value={field("into") && nameOf(`${field("into")}_from_${field("connection")}`)} />
+          {hasMany && <Field label="Prefix of the mirrors' names" name="prefix" placeholder="none, or shop_" />}
+          {!hasMany && <Field label={isMirror ? "Into the table" : "Into the stream"} name="into" value={nameOf(field("target").replace(isMirror ? /^.*\./ : /[*?].*/, ""))} />}
+          <Field label="Name" name="name" value={hasMany ? nameOf(field("connection")) : field("into") && nameOf(`${field("into")}_from_${field("connection")}`)} />
         </div>
+        {hasMany && <p class="dim">Each table gets a mirror of its own name, with PostgreSQL's columns and key.</p>}
         {field("into") && (into || isMirror) && <p class="dim">{into ? `The ${into.kind} ${into.name} exists, and gets the rows.` : "The table is created, with PostgreSQL's columns and key."}</p>}
       </WithConnection>
     </SqlDialog>

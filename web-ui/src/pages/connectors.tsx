@@ -3,6 +3,7 @@ import { useSignal } from "@preact/signals";
 import { ident, Problem, rows, sql, text, useResource } from "../api.ts";
 import { SinkDialog, SourceDialog } from "../connectors/create.tsx";
 import { IcebergCatalog, PostgresSessions, type Session } from "../connectors/readers.tsx";
+import { type SourceTable, SourceTables, sourceTablesStatement } from "../connectors/tables.tsx";
 import * as f from "../format.ts";
 import { parse } from "../json.ts";
 import { may } from "../me.ts";
@@ -17,7 +18,7 @@ import { Count, Status, Time, type Tone, Wide } from "../ui/values.tsx";
 interface Connector {
   kind: "SINK" | "SOURCE";
   name: string;
-  relation: string;
+  relation: string | null; // null: a source of several tables
   connection: string;
   target: string | null;
   state: string;
@@ -40,7 +41,8 @@ interface Connection { name: string; kind: string; address: string }
 const members = "name, relation, connection, target, state, node, written, refused, lag, lag_ms, error, statement";
 const statement = `SELECT 'SINK' AS kind, ${members}, dead_letters, warning, NULL AS slot_bytes, NULL AS slot_limit,
 (SELECT v.state FROM sys.sink_verifications v WHERE v.sink = s.name) AS verified FROM sys.sinks s
-UNION ALL SELECT 'SOURCE', ${members}, 0, warning, slot_bytes, slot_limit, NULL FROM sys.sources ORDER BY name`;
+UNION ALL SELECT 'SOURCE', ${members}, 0, warning, slot_bytes, slot_limit,
+(SELECT v.state FROM sys.source_verifications v WHERE v.source = s.name) FROM sys.sources s ORDER BY name`;
 const refusals = `SELECT sink AS name, time, partition, offset, key, error, substr(data, 1, 300) AS data FROM sys.sink_dead_letters
 UNION ALL SELECT source, time, partition, offset, key, error, NULL FROM sys.source_errors ORDER BY time DESC LIMIT 50`;
 const tones: Record<string, Tone> = { running: "ok", copying: "ok", retrying: "warn", paused: "off", equal: "ok", waiting: "off" };
@@ -49,6 +51,7 @@ const why = (e: unknown) => (e instanceof Problem ? e.detail : String(e));
 export default function Connectors() {
   const all = useResource(async (signal) => ({
     connectors: await rows<Connector>(statement, { signal }),
+    tables: await rows<SourceTable>(sourceTablesStatement, { signal }),
     refused: await rows<Refusal>(refusals, { signal }),
     connections: await rows<Connection>("SELECT * FROM sys.connections ORDER BY name", { signal }),
     sessions: await rows<Session>("SELECT * FROM sys.postgres_sessions ORDER BY started_at DESC", { signal }),
@@ -64,14 +67,15 @@ export default function Connectors() {
         ))}
       </div>
       <Shown of={all} what="The list of connectors">
-        {({ connectors, refused, connections, sessions }) => (
+        {({ connectors, tables, refused, connections, sessions }) => (
           <>
             {connectors.length > 0 ? <List connectors={connectors} reload={all.reload} /> : (
               <Empty title="No sinks or sources yet" icon="send">
-                <p>A sink writes a stream or view to PostgreSQL, MongoDB, Redis, Kafka, S3, a folder or a webhook. A source reads files or a Kafka topic, or mirrors a PostgreSQL table.</p>
+                <p>A sink writes a stream or view to PostgreSQL, MongoDB, Redis, Kafka, S3, a folder or a webhook. A source reads files or a Kafka topic, or mirrors PostgreSQL's tables.</p>
                 <Link to="/manual/connectors" class="button primary">Read how to add one</Link>
               </Empty>
             )}
+            {connectors.filter((c) => c.kind === "SOURCE").map((c) => <SourceTables key={c.name} source={c} tables={tables.filter((t) => t.source === c.name)} />)}
             {refused.length > 0 && <Refused refused={refused} />}
             <IcebergCatalog sinks={connectors} />
             <PostgresSessions all={sessions} />
@@ -128,10 +132,10 @@ function List({ connectors, reload }: { connectors: Connector[]; reload: () => v
                   <td>{c.name} <span class="dim">{c.kind.toLowerCase()}</span></td>
                   <td><Status tone={tones[c.state] ?? "err"}>{c.state}</Status></td>
                   <td class="connectors-text whole">
-                    <span title={c.statement}>{c.kind === "SINK" ? `${c.relation} → ${there}` : `${there} → ${c.relation}`}</span>
+                    <span title={c.statement}>{c.kind === "SINK" ? `${c.relation} → ${there}` : `${there} → ${c.relation ?? "mirrors"}`}</span>
                     {c.error && <div class="dim">{c.error}</div>}
                     {c.slot_bytes !== null && <div><Status tone={c.slot_bytes > (c.slot_limit ?? 0) ? "warn" : "off"}>PostgreSQL keeps {f.bytes(c.slot_bytes)} of WAL</Status></div>}
-                    {c.warning && <div><Status tone="warn">{c.warning}</Status></div>}
+                    {c.warning && c.relation !== null && <div><Status tone="warn">{c.warning}</Status></div>}
                     {c.verified && <div><Status tone={tones[c.verified] ?? "warn"}>Last verification: {c.verified}</Status></div>}
                   </td>
                   <td class="right" data-name="written"><Count of={c.written} /></td>

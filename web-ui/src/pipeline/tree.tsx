@@ -11,10 +11,12 @@ import { Icon, type IconName } from "../ui/icons.tsx";
 import { Name } from "../ui/values.tsx";
 
 // `count` only grows, so it gives a rate. Connectors, groups and alerts have names of their own, and are leaves of the tree:
-// a source is filed under the stream that it fills.
+// a source is filed under each stream or table that it fills.
 export const statement = `SELECT source, target, kind, NULL AS place, NULL AS state, NULL AS count, NULL AS lag_ms FROM sys.lineage
 UNION ALL SELECT relation, name, 'sink', connection, state, written, lag_ms FROM sys.sinks
-UNION ALL SELECT relation, name, 'source', connection, state, written, lag_ms FROM sys.sources
+UNION ALL SELECT relation, name, 'source', connection, state, written, lag_ms FROM sys.sources WHERE relation IS NOT NULL
+UNION ALL SELECT t.relation, s.name, 'source', s.connection, iif(t.state = 'stopped', t.state, s.state), NULL, s.lag_ms
+  FROM sys.source_tables t JOIN sys.sources s ON s.name = t.source WHERE s.relation IS NULL AND t.state <> 'skipped'
 UNION ALL SELECT r.value, name, 'alert', connection, iif(silenced_until IS NULL, state, 'silenced'), NULL, NULL FROM sys.alerts, json_each(reads) r
 UNION ALL SELECT stream, group_name, 'consumer group', NULL, NULL, sum(committed), max(lag_ms) FROM sys.group_offsets GROUP BY 1, 2`;
 
@@ -97,7 +99,7 @@ function boxOf(g: Graph, e: Edge): Box {
     const flow = { kind: e.kind, rate: g.leafRates.get(keyOf(e)) ?? null, lagS: e.lag_ms === null ? null : Number(e.lag_ms) / 1000 };
     const paused = e.state === "paused";
     if (e.kind === "sink") return { ...flow, icon: "send", facts: `into ${e.place}${paused ? ", paused" : ""}`, to: "/connectors" };
-    if (e.kind === "source") return { ...flow, icon: "send", facts: `from ${e.place}, ${paused ? "paused" : f.withUnit(flow.rate, "events/s")}`, to: "/connectors" };
+    if (e.kind === "source") return { ...flow, icon: "send", facts: `from ${e.place}, ${paused || e.count === null ? e.state : f.withUnit(flow.rate, "events/s")}`, to: "/connectors" };
     if (e.kind === "alert") return { ...flow, rate: null, icon: "bell", facts: `${e.state}${e.place ? `, notifies ${e.place}` : ""}`, to: "/alerts" };
     return { ...flow, icon: "consumers", to: `/consumers/${encodeURIComponent(e.target)}` };
   }
