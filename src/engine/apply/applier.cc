@@ -223,7 +223,9 @@ Status Applier::spill_views() {
         if (writes_rows()) {
             if (view->touched) TRY(write_view_rows(*view));
         } else if (!view->readers.empty()) {
-            TRY(write_dirty_rows(*view));
+            // Otherwise a replay would run its readers in an entry that did not, and move their clocks.
+            if ((view->op && view->op->has_dirty_rows()) || (view->table && view->table->has_dirty_rows()))
+                TRY(write_dirty_rows(*view));
         } else if (!view->build || view->table) {
             view->discard_dirty_rows();
         }
@@ -263,6 +265,7 @@ void Applier::apply_tick(Stream& stream, std::int64_t append_ms) {
             if (view->inputs[input] == &stream) view->tick(input, view->arrivals(stream), append_ms);
         flows_->make_due(*view);
     }
+    flows_->tick_clocks(stream);
     touch(stream);
 }
 
@@ -279,7 +282,9 @@ void Applier::pass_leap(std::int64_t append_ms) {
 }
 
 Status Applier::apply_flush(View& view) {
-    if (!view.stateful()) return make_error(Errc::conflict, view.name, " has no windows, so there is nothing to FLUSH");
+    const bool reads_clock = view.rows && view.rows->reads_clock();
+    if (!view.stateful() && !reads_clock)
+        return make_error(Errc::conflict, view.name, " has no windows, so there is nothing to FLUSH");
     if (view.build) return make_error(Errc::building, "view ", view.name, " is being built; FLUSH it when it is live");
     if (view.stopped()) return make_error(Errc::conflict, "view ", view.name, " has stopped: ", view.state);
     Stream& stream = *streams_.at(view.stream);
@@ -297,7 +302,7 @@ Status Applier::apply_flush(View& view) {
 // What the leader should propose for the stream, where that has changed.
 void Applier::tell_needs(Stream& stream) {
     if (!recovered_ || !outputs_.stream_needs) return;
-    std::int64_t due_ms = INT64_MAX;
+    std::int64_t due_ms = flows_->rows_tick_due_ms(stream);
     const bool keep = Flows::build_that_needs(stream) != nullptr;
     for (const auto* view : stream.views) {
         if (view->build || view->stopped()) continue;

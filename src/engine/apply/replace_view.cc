@@ -40,6 +40,10 @@ bool same_aggregate(const sql::RowAggregate& a, const sql::RowAggregate& b) {
            same_order(a.order, b.order);
 }
 
+bool same_window_call(const sql::RowWindowCall& a, const sql::RowWindowCall& b) {
+    return a.value == b.value && a.fallback == b.fallback && same_aggregate(a.aggregate, b.aggregate);
+}
+
 // Whether one step can go on with the state of the other. The two come from one text, so only what follows from the
 // types and the key of a source can differ.
 bool same_step(const sql::RowStep& a, const sql::RowStep& b) {
@@ -50,7 +54,8 @@ bool same_step(const sql::RowStep& a, const sql::RowStep& b) {
            a.where_sql == b.where_sql && a.terms == b.terms && a.keys == b.keys && same_order(a.order, b.order) &&
            std::ranges::equal(a.aggregates, b.aggregates, same_aggregate) && a.right_keys == b.right_keys &&
            std::ranges::all_of(a.right_keys, has_same_type) && a.join.kind == b.join.kind &&
-           a.join.can_be_alone == b.join.can_be_alone && a.join.key_parts == b.join.key_parts;
+           a.join.can_be_alone == b.join.can_be_alone && a.join.key_parts == b.join.key_parts && a.bounds == b.bounds &&
+           std::ranges::equal(a.calls, b.calls, same_window_call) && a.key_parts == b.key_parts;
 }
 
 // Returns what the plan says of the view's columns or of its key: for each, its name and then its type or its place.
@@ -221,17 +226,32 @@ std::vector<std::string> group_terms(const sql::CreateView& view) {
     return terms;
 }
 
+bool has_same_windows(const sql::CreateView& before, const sql::CreateView& next) {
+    const sql::ViewWindow &a = before.window, &b = next.window;
+    return !next.is_row_view && same_text(before.stream, next.stream) && a.kind == b.kind &&
+           a.in_months == b.in_months && a.size == b.size && a.slide == b.slide &&
+           a.offset_ms.value_or(0) == b.offset_ms.value_or(0) && a.zone == b.zone;
+}
+
+// A rollup cannot count its expired rows again, so they must stay apart from the rows of the new view.
+Status check_rollup(const ViewDefinition& reader, const ViewDefinition& old, const sql::CreateView& next) {
+    if (reader.as_table == nullptr || reader.as_table->view->has_windows || reader.as_table->view->keep_ms < 0)
+        return {};
+    const sql::CreateView before = TRY(sql::stored_view(old.statement));
+    if (has_same_windows(before, next) && group_terms(before) == group_terms(next)) return {};
+    return make_error(Errc::conflict, "has its own KEEP, so the new view must also read FROM ",
+                      sql::source_text(before), ", with the same GROUP BY");
+}
+
 Status check_same_windows(const ViewDefinition& old, const sql::CreateView& next, const record::Stream& next_columns) {
     const auto refusal = [&old](const auto&... why) {
         return make_error(Errc::conflict, "KEEP HISTORY cannot keep the rows of ", old.name, ": ", why...);
     };
     const sql::CreateView before = TRY(sql::stored_view(old.statement));
-    const sql::ViewWindow &a = before.window, &b = next.window;
-    if (before.is_row_view || (a.kind != sql::WindowKind::tumble && a.kind != sql::WindowKind::hop))
+    const sql::WindowKind kind = before.window.kind;
+    if (before.is_row_view || (kind != sql::WindowKind::tumble && kind != sql::WindowKind::hop))
         return refusal("it needs a view that groups a stream by TUMBLE or HOP. Leave it out, or use FROM RETAINED");
-    if (next.is_row_view || !same_text(before.stream, next.stream) || a.kind != b.kind || a.in_months != b.in_months ||
-        a.size != b.size || a.slide != b.slide || a.offset_ms.value_or(0) != b.offset_ms.value_or(0) ||
-        a.zone != b.zone)
+    if (!has_same_windows(before, next))
         return refusal("the new view must also read FROM ", sql::source_text(before), ". Or use FROM RETAINED");
     if (group_terms(before) != group_terms(next))
         return refusal("the new view must have the same GROUP BY. Or use FROM RETAINED");
@@ -267,7 +287,8 @@ Result<std::vector<log::Restated>> check_replacement(const Definitions& present,
     std::vector<std::string> obstacles;
     for (const ViewPtr& reader : flows) {
         if (std::ranges::count(reader->sources, old.id) == 0) continue;
-        Result<std::string> statement = check.statement_of(*reader);
+        const Status rolls_up = check_rollup(*reader, old, next);
+        Result<std::string> statement = rolls_up ? check.statement_of(*reader) : rolls_up.error();
         if (!statement)
             obstacles.push_back(concat(reader->name, " ", statement.error().detail));
         else if (statement.value() != reader->statement)

@@ -29,6 +29,22 @@ bool is_fixed_by_key(const stream::AggregationPlan& plan, std::size_t slot) {
     return plan.session_gap_ms == 0 || plan.keys[slot].kind != stream::GroupTerm::Kind::window_end;
 }
 
+// Writes its rows of _costs and _row_views.
+Status write_row_view(store::Database& database, ObjectId id, RowFlow& rows) {
+    if (const RowFlow::Cost cost = rows.take_cost(); cost.changes > 0)
+        TRY(database.run(
+            "INSERT INTO _costs VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET changes = changes + ?2, rows = rows + ?3",
+            id.packed(), cost.changes, cost.rows));
+    const sql::RowRollup* const rollup = rows.rollup();
+    if (!rows.reads_clock() && rollup == nullptr) return {};
+    const RowFlow::Progress& progress = rows.progress();
+    return database.run("INSERT OR REPLACE INTO _row_views VALUES (?1, ?2, ?3, ?4, ?5)", id.packed(),
+                        null_unless(rows.reads_clock(), progress.clock_ms),
+                        null_unless(rollup != nullptr, rollup != nullptr ? rollup->part : 0),
+                        null_unless(progress.kept_from_ms != INT64_MIN, progress.kept_from_ms),
+                        progress.has_expired_rows ? 1 : 0);
+}
+
 }  // namespace
 
 Status Applier::commit_rows(bool durable) {
@@ -227,6 +243,7 @@ Status Applier::write_dirty_rows(View& view) {
 Status Applier::write_flow_counts(View& view) {
     const FlowCounts& counts = view.history.counts;
     TRY(put_unmatched_->run(view.id.packed(), counts.unmatched));
+    if (view.rows) TRY(write_row_view(*database_, view.id, *view.rows));
     if (view.rows)
         return put_view_->run(view.id.packed(), Value::null(), counts.seen, counts.filtered,
                               counts.seen - counts.filtered, 0, view.rows->state().items());
@@ -313,6 +330,7 @@ Result<std::string> Applier::digest() {
     TRY(add_table("SELECT * FROM _view_windows ORDER BY view"));
     const std::string live = " WHERE view IN (SELECT id FROM _objects WHERE state <> 'building') ";
     TRY(add_table("SELECT * FROM _views" + live + "ORDER BY view"));
+    TRY(add_table("SELECT * FROM _row_views" + live + "ORDER BY view"));
     TRY(add_table("SELECT * FROM _watermarks" + live + "ORDER BY view, partition"));
     TRY(add_table("SELECT * FROM _windows" + live + "ORDER BY view, window_start"));
     for (const auto& [id, view] : views_) {

@@ -139,10 +139,13 @@ void tick_view(stream::Operator& view, const stream::AggregationPlan& plan, cons
                std::int64_t idle_after_ms, std::int64_t append_ms) {
     (void)view.on_append_time(append_ms);
     raise_watermarks(view, plan.delay_ms, arrivals, idle_after_ms, append_ms);
+    if (plan.keep_ms >= 0 && view.least_watermark_ms() != INT64_MIN) view.remove_before(first_kept_ms(view, plan));
+}
+
+std::int64_t first_kept_ms(const stream::Operator& view, const stream::AggregationPlan& plan) {
     const std::int64_t least_ms = view.least_watermark_ms();
-    if (plan.keep_ms < 0 || least_ms == INT64_MIN) return;
-    // The first window that did not end more than KEEP before.
-    view.remove_before(plan.windows.first_start_ms(minus(minus(least_ms, plan.keep_ms), 1)));
+    if (plan.keep_ms < 0 || least_ms == INT64_MIN) return INT64_MIN;
+    return plan.windows.first_start_ms(minus(minus(least_ms, plan.keep_ms), 1));
 }
 
 void flush_view(stream::Operator& view, const stream::AggregationPlan& plan, std::int64_t stream_highest_ms) {
@@ -170,6 +173,12 @@ void flush_inputs(stream::Stateful& op, const std::vector<record::StreamPtr>& in
 std::int64_t tick_due_ms(const stream::Operator& view, const stream::AggregationPlan& plan, const Arrivals& arrivals,
                          std::int64_t idle_after_ms) {
     return std::min(view.rows_due_at_ms(), watermarks_due_ms(view, plan, arrivals, idle_after_ms));
+}
+
+std::int64_t watermark_due_ms(const stream::Operator& view, const stream::AggregationPlan& plan,
+                              const Arrivals& arrivals, std::int64_t idle_after_ms, std::int64_t target_ms) {
+    if (arrivals.first_ms == INT64_MIN) return INT64_MAX;
+    return reaches_at_ms(view, target_ms, plan.delay_ms, arrivals, idle_after_ms);
 }
 
 std::int64_t input_tick_due_ms(stream::InputWatermarks& side, const record::Schema& schema, const Arrivals& arrivals) {

@@ -127,10 +127,26 @@ std::string step_text(const sql::RowPlan& plan, const sql::RowStep& step) {
             return (step.where_sql.empty() ? "computes columns from " : "filters ") + from(0);
         case Kind::group:
             return concat("groups ", from(0), keys.empty() ? " into one row" : " by " + keys,
-                          step.only_grows ? "" : "; rows that go are subtracted");
+                          step.only_grows ? ""
+                          : step.rollup   ? "; rows that go are subtracted, except those that KEEP removes"
+                                          : "; rows that go are subtracted");
         case Kind::top:
             return concat("the first ", step.count, " of ", from(0), keys.empty() ? "" : " for each " + keys,
                           step.only_grows ? "; it forgets the others" : "; it keeps the others, which may move up");
+        case Kind::clock:
+            return concat("the rows of ", from(0),
+                          " that pass the comparison with now(); it forgets those that have left");
+        case Kind::over:
+            return concat("computes window functions over ", from(0), keys.empty() ? "" : " for each " + keys,
+                          "; a change computes its partition again");
+        case Kind::unite: {
+            std::string all = "unites " + from(0);
+            for (std::size_t input = 1; input < step.inputs.size(); ++input)
+                append_all(all, input + 1 < step.inputs.size() ? ", " : " and ", from(input));
+            return all;
+        }
+        case Kind::each:
+            return concat("one row for each element of ", keys, " in ", from(0));
         case Kind::join:
             break;
     }
@@ -232,6 +248,10 @@ Status CatalogReader::explain_rows(ObjectId id, const sql::CreateView& view, std
     for (const OwnedRow& row :
          TRY(select_rows(reader_, "SELECT row_count, open_groups FROM main._views WHERE view = ?1", {id_value(id)})))
         lines.push_back(concat("rows: ", row[0].integer, "; its steps keep ", row[1].integer, " rows and values"));
+    for (const OwnedRow& row :
+         TRY(select_rows(reader_, "SELECT changes, rows FROM main._costs WHERE view = ?1", {id_value(id)})))
+        lines.push_back(
+            concat("expensive changes: ", row[0].integer, ", which have visited ", row[1].integer, " rows"));
     return {};
 }
 

@@ -170,9 +170,13 @@ std::string canonical(const CreateView& statement) {
                                 : statement.keeps_history ? " KEEP HISTORY"
                                                           : "";
     const char* const rebuild = statement.rebuilds ? " REBUILD" : "";
+    const std::string keep = statement.keep_ms < 0 ? ""
+                             : statement.keep_ms == record::retain_forever_ms
+                                 ? " KEEP FOREVER"
+                                 : " KEEP " + record::format_duration(statement.keep_ms);
     if (statement.is_row_view) {
         return concat(
-            out, quoted_if_needed(statement.name), " AS (", statement.query.sql, ")", history,
+            out, quoted_if_needed(statement.name), " AS (", statement.query.sql, ")", keep, history,
             semantics_text(statement.semantics == 0 ? row_view_semantics : statement.semantics, statement.printed),
             rebuild);
     }
@@ -187,7 +191,7 @@ std::string canonical(const CreateView& statement) {
         out += (i == 0 ? " GROUP BY " : ", ") + statement.keys[i].sql;
     if (!statement.having_sql.empty()) out += " HAVING " + statement.having_sql;
     if (statement.lateness_ms) out += " LATENESS " + record::format_duration(*statement.lateness_ms);
-    if (statement.keep_ms >= 0) out += " KEEP " + record::format_duration(statement.keep_ms);
+    out += keep;
     out += statement.emit == EmitMode::changes ? " EMIT CHANGES" : " EMIT FINAL";
     if (statement.emit_every_ms > 0) out += " EVERY " + record::format_duration(statement.emit_every_ms);
     if (statement.from_now) out += " FROM NOW";

@@ -109,6 +109,8 @@ record::Stream view_as_table(const CreateView& view, const TableShape& shape) {
         rows.key_names.push_back(name);
     };
     rows.has_windows = view.window.kind != WindowKind::none;
+    rows.has_sessions = view.window.kind == WindowKind::session;
+    rows.keep_ms = view.keep_ms;
     // The key of a row view that groups nothing is that of a table.
     const auto groups = [](const Token& token) { return token.is_one_of({"GROUP", "DISTINCT", "PARTITION"}); };
     const auto tokens = tokenize(view.query.sql);

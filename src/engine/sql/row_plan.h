@@ -65,6 +65,37 @@ struct RowJoin {
     std::string name = {};  // for messages: "the join with orders"
 };
 
+// One comparison of a time with now() plus an offset.
+struct RowClockBound {
+    std::size_t column = 0;
+    std::int64_t offset_ms = 0;
+    bool is_later = false;  // the time must be later than that, or else earlier
+    bool is_strict = false;
+    bool has_microseconds = false;
+    bool operator==(const RowClockBound&) const = default;
+};
+
+constexpr std::int64_t unbounded_rows = std::int64_t{1} << 40;  // beyond every partition
+
+struct RowWindowCall {
+    enum class Function : std::uint8_t { row_number, rank, dense_rank, shifted, first_value, last_value, aggregate };
+    Function function = Function::row_number;
+    // The rows of its frame, counted from the current one. `shifted` is lag or lead, and reads the row `first`.
+    std::int64_t first = -unbounded_rows, last = 0;
+    bool has_peers = true;  // RANGE: the current row stands for all that sort as it does
+    std::size_t value = 0;
+    std::optional<std::size_t> fallback = {};  // the default of lag and lead
+    RowAggregate aggregate = {};
+};
+
+// The KEEP of a view that groups the windows of another by a bucket.
+struct RowRollup {
+    std::int64_t keep_ms = 0;  // record::retain_forever_ms for KEEP FOREVER
+    std::size_t part = 0;      // of the group's key, which is the bucket
+    std::string bucket_sql = {};
+    record::Schema schema = {};  // of that expression: one column, the window's start
+};
+
 struct RowStep {
     enum class Kind : std::uint8_t {
         source,  // the used columns of a table, a view or a stream; with a window, then its start and end
@@ -72,6 +103,10 @@ struct RowStep {
         group,   // `keys`, then `aggregates`
         top,     // the first `count` rows for each value of `keys`; if `is_ranked`, then the rank
         join,    // the left row, the right one, then 1 if there is a right one. Partners also pass `where_sql`
+        clock,   // the rows that are within all `bounds` now
+        over,    // the row, then `calls` over the partition with its `keys`, in `order`
+        unite,   // the rows of all inputs. The input's number begins their keys
+        each,    // for each element of the column keys[0]: the `used` columns, then its key, value and type
     };
     Kind kind = Kind::map;
     std::vector<std::size_t> inputs = {};  // earlier steps
@@ -96,6 +131,11 @@ struct RowStep {
     std::vector<std::size_t> right_keys = {};
     record::Schema right_schema = {};
     RowJoin join = {};
+
+    std::vector<RowClockBound> bounds = {};
+    std::vector<RowWindowCall> calls = {};
+    std::optional<RowRollup> rollup = {};     // of a group
+    std::vector<std::size_t> key_parts = {};  // of each input that is united; empty: they all have the same parts
 };
 
 struct RowPlan {

@@ -38,6 +38,9 @@ struct Arrivals {
 void tick_view(stream::Operator& view, const stream::AggregationPlan& plan, const Arrivals& arrivals,
                std::int64_t idle_after_ms, std::int64_t append_ms);
 
+// Returns the start of the first window that did not end more than KEEP before the least watermark, or INT64_MIN.
+std::int64_t first_kept_ms(const stream::Operator& view, const stream::AggregationPlan& plan);
+
 // Moves every watermark to the highest event time of the stream, minus DELAY: the highest that the view has seen, or
 // `stream_highest_ms`, for a view FROM NOW has not seen all that its stream holds.
 void flush_view(stream::Operator& view, const stream::AggregationPlan& plan,
@@ -48,6 +51,11 @@ void flush_view(stream::Operator& view, const stream::AggregationPlan& plan,
 // that only the sender can bring).
 std::int64_t tick_due_ms(const stream::Operator& view, const stream::AggregationPlan& plan, const Arrivals& arrivals,
                          std::int64_t idle_after_ms);
+
+// The earliest append time at which a tick would bring the view's least watermark to `target_ms`; INT64_MAX: none
+// would.
+std::int64_t watermark_due_ms(const stream::Operator& view, const stream::AggregationPlan& plan,
+                              const Arrivals& arrivals, std::int64_t idle_after_ms, std::int64_t target_ms);
 
 // The same for one input of an EventOperator, whose stream has this schema. FLUSH moves all inputs to the highest event
 // time of any, so that it also ends the wait for a stream that is quiet as a whole.

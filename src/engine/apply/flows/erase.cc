@@ -33,6 +33,7 @@ Status Applier::Flows::erase(View& view, const log::Erase& erase) {
     if (view.table) TRY(view.table->forget_deleted_keys(is_erased));
     if (view.op || view.table || (view.rows && view.rows->shows_events())) TRY(erase_rows(view, is_erased));
     if (view.rows && !view.stopped()) TRY(after_telling(view, view.rows->erase(is_erased)));
+    if (view.rows) make_due(view);
     return drain_readers(view);
 }
 
@@ -131,6 +132,10 @@ Status Applier::Flows::forget_events(const log::Remove& removed) {
         return partition == removed.partition && range != removed.offsets.end() && range->from <= offset;
     };
     for (View* view : stream.views) {
+        if (view->rows && view->rows->reads_clock() && !view->stopped()) {
+            TRY(after_telling(*view, view->rows->forget_events(removed.stream, is_removed)));
+            make_due(*view);
+        }
         for (std::size_t input = 0; view->stateful() && input < view->inputs.size(); ++input) {
             if (view->inputs[input] != &stream) continue;
             TRY(delete_where(concat(late_table(view->id), " WHERE partition = ", removed.partition,

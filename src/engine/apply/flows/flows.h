@@ -9,6 +9,7 @@
 //   alter.cc        another definition of what flows read
 //   step.cc         the step, and the turns of builds
 //   readers.cc      flows that follow the rows of tables and views
+//   row_times.cc    the clocks of row views, and the KEEP of rollups
 //   erase.cc        what DELETE takes out of them
 //   build.cc        the entries that a new flow has missed
 #pragma once
@@ -103,6 +104,12 @@ class Applier::Flows {
     Status find_seeds();  // at a start
     void drop_seeds();    // after a checkpoint
 
+    // ---- row_times.cc
+
+    void tick_clocks(const Stream& stream);
+    // Returns the append time at which a tick of the stream would change a row view. INT64_MAX: none would.
+    std::int64_t rows_tick_due_ms(const Stream& stream) const;
+
     // ---- erase.cc. Errors end the process.
 
     Status erase(View& view, const log::Erase& erase);  // it is not being built
@@ -136,6 +143,7 @@ class Applier::Flows {
     Status read_seed(const std::string& name, const OnSeedRow& on_row);
     Status tell_seed(View& reader, const View& source, const std::string& name, bool are_gone);
     Status step_rows(View& view, Entry& entry);
+    Status end_row_entry(View& view, std::int64_t append_ms);
 
     Status check_feeder(const View& view, const View& feeder) const;
     Status run(View& view, Entry& entry);
@@ -161,7 +169,8 @@ class Applier::Flows {
 
     Applier& self_;
     Entry live_;
-    std::set<ObjectId> due_;  // flows, in this entry
+    std::set<ObjectId> due_;    // flows, in this entry
+    std::set<ObjectId> timed_;  // the row views that read the clock, and the rollups
     record::ColumnBatch columns_;
     const View* seeded_ = nullptr;    // by seed(), right now
     std::set<std::string> seeds_;     // tables of view.db

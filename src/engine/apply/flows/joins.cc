@@ -1,7 +1,6 @@
 #include "apply/flows/joins.h"
 
-#include "record/json.h"
-#include "record/json_syntax.h"
+#include "apply/flows/json_elements.h"
 
 #include <algorithm>
 #include <numeric>
@@ -11,34 +10,6 @@ namespace weir::apply {
 namespace {
 
 constexpr std::size_t joined_events_max = 1024;  // at once
-constexpr std::string_view json_blanks = " \t\r\n";
-
-// Takes the value or the member's name that well-formed JSON begins with, and the ',' or ':' behind it.
-std::string_view take_json_token(std::string_view& json) {
-    json.remove_prefix(std::min(json.find_first_not_of(json_blanks), json.size()));
-    std::size_t at = 0;
-    int depth = 0;
-    for (bool in_text = false; at < json.size(); ++at) {
-        const char c = json[at];
-        if (in_text && c == '\\') ++at;
-        if (c == '"') in_text = !in_text;
-        if (in_text) continue;
-        if (depth == 0 && (c == ',' || c == ':')) break;
-        depth += c == '[' || c == '{' ? 1 : c == ']' || c == '}' ? -1 : 0;
-    }
-    const std::string_view token = json.substr(0, at);
-    json.remove_prefix(std::min(at + 1, json.size()));
-    return token.substr(0, token.find_last_not_of(json_blanks) + 1);
-}
-
-// As SQLite's json_each names them.
-std::string_view json_type_name(std::string_view token) {
-    if (token[0] == '{') return "object";
-    if (token[0] == '[') return "array";
-    if (token[0] == '"') return "text";
-    if (token[0] == 't' || token[0] == 'f' || token[0] == 'n') return token;
-    return token.find_first_of(".eE") == std::string_view::npos ? "integer" : "real";
-}
 
 template <class T>
 void gather(std::vector<T>& values, const std::vector<std::uint32_t>& rows) {
@@ -189,27 +160,16 @@ Status Joins::add_element(const JoinPlan& each, std::string_view key, std::strin
     return check_size(expanded_.size());
 }
 
-// As SQLite's json_each, but what is no JSON has no elements: an event must not stop a flow.
 Status Joins::expand(Stage& stage) {
     expanded_.clear();
     for (std::uint32_t row = 0; row < batch_.rows; ++row) {
         const store::Value argument = stage.probes.at(row, 0);
         if (is_dropped_[row] != 0 || argument.type != store::ValueType::text) continue;
         json_ = argument.text;  // it may point into the batch, which grows
-        if (!record::is_json(json_) || !record::is_utf8(json_) || !record::is_shallow_json(json_)) continue;
-        std::string_view rest = json_;
-        const std::string_view whole = take_json_token(rest);
-        if (whole[0] != '[' && whole[0] != '{') {
+        TRY(for_each_element(json_, [&](std::string_view key, std::string_view value) {
             expanded_.push_back(row);
-            TRY(add_element(*stage.plan, {}, whole));
-            continue;
-        }
-        rest = whole.substr(1, whole.size() - 2);
-        for (std::size_t index = 0; rest.find_first_not_of(json_blanks) != std::string_view::npos; ++index) {
-            const std::string key = whole[0] == '{' ? std::string(take_json_token(rest)) : std::to_string(index);
-            expanded_.push_back(row);
-            TRY(add_element(*stage.plan, key, take_json_token(rest)));
-        }
+            return add_element(*stage.plan, key, value);
+        }));
     }
     repeat_rows(stage.plan->source.first);
     return {};

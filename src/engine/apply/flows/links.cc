@@ -146,6 +146,7 @@ void Applier::Flows::forget_turns() {
 
 Status Applier::Flows::link(View& view) {
     forget_turns();
+    if (view.rows && (view.rows->reads_clock() || view.rows->rollup() != nullptr)) timed_.insert(view.id);
     for (Stream* input : view.inputs)
         if (std::ranges::count(input->views, &view) == 0) input->views.push_back(&view);
     for (Stream* table : view.tables) {
@@ -235,6 +236,7 @@ void Applier::Flows::add_stream_rows(View& view) {
 }
 
 void Applier::Flows::remove(View& view) {
+    timed_.erase(view.id);
     unlink(view);
     if (view.output != nullptr) view.output->flow = nullptr;
     for (Stream* stream : view.sources())

@@ -149,7 +149,7 @@ Status Applier::Flows::tell_seed(View& reader, const View& source, const std::st
 Status Applier::Flows::seed(View& view) {
     if (!view.rows && !view.joined_views) return {};
     seeded_ = &view;
-    Status seeded = view.rows ? after_telling(view, view.rows->start()) : Status();
+    Status seeded = view.rows ? after_telling(view, view.rows->start(view.created_at_ms)) : Status();
     for (View* source : view.followed) {
         const std::string name = seed_name(view) + view_table(source->id);
         if (seeded) seeded = make_seed(name, *source);
@@ -191,6 +191,7 @@ Status Applier::Flows::step_rows(View& view, Entry& entry) {
         }));
     }
     if (!view.stopped()) TRY(after_telling(view, view.rows->drain()));
+    if (!view.stopped() && !view.build) TRY(end_row_entry(view, entry.append_ms));
     const stream::Timeline& state = view.rows->state();
     const std::uint64_t items_max = items_a_key * self_.options_.groups_max;
     const std::uint64_t items = TRY(view.rows->items());

@@ -126,6 +126,12 @@ Status Applier::Flows::check_replaceable(const View& old, const sql::CreateView&
                           " is in force");
     }
     TRY(check_replacement(self_.present_, *self_.present_.flow(old.name), create));
+    if (old.rows && old.rows->progress().has_expired_rows && !create.from_retained) {
+        return make_error(
+            Errc::conflict, old.name, " counts windows that the KEEP of ", old.followed[0]->name,
+            " has removed, and a new view cannot read those: rows would be lost. Add FROM RETAINED if you "
+            "no longer need them");
+    }
     for (const record::StreamPtr& input : plan.inputs)
         TRY(check_input_kept(old, *self_.streams_.at(input->id), create));
     // How far a build is differs between replicas. No other one can begin, because check_followed() refuses that.
@@ -213,6 +219,12 @@ Status Applier::Flows::move_reader(View& reader, View& old, View& next, const st
                                    const std::string& next_rows) {
     const record::OverflowScope counting(reader.overflow_count(self_.writes_rows()));
     const auto drain = [&] { return reader.stopped() ? Status() : after_telling(reader, reader.follower().drain()); };
+    // The new view's KEEP may have removed windows that the old one still had. A rollup goes on counting those.
+    if (reader.rows && reader.rows->rollup() != nullptr && !reader.stopped() && next.op) {
+        const std::int64_t before_ms =
+            std::min(first_kept_ms(*next.op, next.plan.aggregation), next.op->rows_from_ms());
+        TRY(after_telling(reader, reader.rows->remove_before(old.id, stream::row_key_from(before_ms))));
+    }
     TRY(tell_seed(reader, old, old_rows, true));
     TRY(drain());
     std::ranges::replace(reader.followed, &old, &next);

@@ -241,6 +241,15 @@ Result<RecomputedView> recompute_rows(os::Disk& disk, store::Database& view_db, 
     Replay replay(disk, input, drafts);
     found.why_not = replay.missing(plan.inputs);
     if (!found.why_not.empty() || !plan.rows) return found;
+    std::int64_t clock_ms = INT64_MIN;
+    // The view.db of an earlier version has neither the table nor such views.
+    const auto progress =
+        view_db.prepare(concat("SELECT clock, has_expired FROM _row_views WHERE view = ", input.view_id.packed()));
+    if (progress && TRY(progress.value()->step())) {
+        clock_ms = progress.value()->column(0).integer;
+        if (progress.value()->column(1).integer != 0) found.why_not = "KEEP has removed rows that it has counted";
+        if (!found.why_not.empty()) return found;
+    }
     found.reads_rows = !plan.followed.empty();
     const std::string own = " FROM " + store::quote_name(view_table(input.view_id));
     const auto stored = TRY(view_db.prepare("SELECT *" + own + " WHERE _k = ?1"));
@@ -261,7 +270,7 @@ Result<RecomputedView> recompute_rows(os::Disk& disk, store::Database& view_db, 
     };
     const auto flow = TRY(RowFlow::open(*plan.rows, {"r", 16 * limits::mib}, drafts, UINT64_MAX, compare));
     flow->hold();
-    TRY(flow->start());
+    TRY(flow->start(clock_ms));
     for (const record::StreamPtr& source : plan.followed) {
         const auto rows = TRY(view_db.prepare("SELECT * FROM " + store::quote_name(view_table(source->id))));
         std::vector<store::Value> row(static_cast<std::size_t>(rows->columns() - 1));

@@ -1,4 +1,4 @@
-// DELETE in a row view: it finds and erases what the steps keep of a stream's events.
+// DELETE in a row view: it finds and erases what the steps keep of a stream's events, and the groups of a rollup.
 #include "apply/flows/row_flow.h"
 #include "stream/row_key.h"
 
@@ -20,7 +20,8 @@ bool RowFlow::follow_row(const Step& from, std::vector<store::Value>& row) const
     bool keeps_key = true;
     for (const Step* at = &from; at->reader != SIZE_MAX; at = &steps_[at->reader]) {
         const sql::RowStep& next = steps_[at->reader].plan;
-        const bool is_right = at != &steps_[next.inputs[0]];
+        const bool is_right = next.kind == sql::RowStep::Kind::join && at != &steps_[next.inputs[0]];
+        keeps_key = keeps_key && next.kind != sql::RowStep::Kind::unite && next.kind != sql::RowStep::Kind::each;
         keeps_key = keeps_key && !is_right && next.kind != sql::RowStep::Kind::group &&
                     next.join.kind != sql::RowJoin::Kind::pairs &&
                     (next.kind != sql::RowStep::Kind::top || (!next.is_ranked && next.count > 1));
@@ -40,19 +41,25 @@ bool RowFlow::follow_row(const Step& from, std::vector<store::Value>& row) const
 
 bool RowFlow::shows_events() const {
     std::vector<store::Value> none;
-    return std::ranges::none_of(steps_, [](const Step& step) { return step.plan.kind == sql::RowStep::Kind::top; }) &&
+    return !reads_clock_ &&
+           std::ranges::none_of(steps_, [](const Step& step) { return step.plan.kind == sql::RowStep::Kind::top; }) &&
            std::ranges::any_of(steps_,
                                [&](const Step& step) { return reads_events(step.plan) && follow_row(step, none); });
 }
 
-Status RowFlow::for_each_kept(const OnKept& on_kept) {
-    for (const Step& source : steps_) {
-        if (!reads_events(source.plan)) continue;
-        std::size_t first = source.reader;
-        while (first != SIZE_MAX && steps_[first].plan.kind == sql::RowStep::Kind::map)
-            first = steps_[first].reader;
-        if (first != SIZE_MAX) TRY(for_each_kept_by(steps_[first], on_kept));
+RowFlow::Step* RowFlow::keeper_of(const Step& source) {
+    for (std::size_t next = source.reader; next != SIZE_MAX; next = steps_[next].reader) {
+        const sql::RowStep::Kind kind = steps_[next].plan.kind;
+        if (kind != sql::RowStep::Kind::map && kind != sql::RowStep::Kind::each) return &steps_[next];
     }
+    return nullptr;
+}
+
+Status RowFlow::for_each_kept(const OnKept& on_kept) {
+    if (rollup() != nullptr) return for_each_kept_by(steps_[rollup_step_], on_kept);
+    for (const Step& source : steps_)
+        if (Step* keeper = reads_events(source.plan) ? keeper_of(source) : nullptr)
+            TRY(for_each_kept_by(*keeper, on_kept));
     return {};
 }
 
@@ -60,6 +67,12 @@ Status RowFlow::for_each_kept_by(Step& step, const OnKept& on_kept) {
     std::vector<store::Value> none;
     const std::string view = follow_row(step, none) ? stream::row_key_from(0) : step.prefix;
     const sql::RowStep::Kind kind = step.plan.kind;
+    if (kind == sql::RowStep::Kind::clock) {
+        return for_each_timed(step, [&](RowChange&& event) {
+            const std::string key = view + event.key;
+            return on_kept(step, key, std::move(event));
+        });
+    }
     if (kind == sql::RowStep::Kind::group && step.plan.keys.empty()) return {};  // it always has its one row
     const std::string prefix = step.prefix + (kind == sql::RowStep::Kind::group ? "g" : "");
     return state_->walk_keys(prefix, [&](const std::string& place) -> Status {
@@ -89,12 +102,19 @@ Status RowFlow::list_keys(const stream::OnKey& on_key) {
 }
 
 Status RowFlow::erase(const stream::IsErased& is_erased) {
+    std::set<std::string> rolled_up;
     TRY(for_each_kept([&](Step& step, const std::string& view_key, RowChange&& item) -> Status {
         if (!is_erased(view_key)) return {};
         if (step.plan.kind == sql::RowStep::Kind::top) return top(step, {&item, 1});
+        if (step.plan.kind == sql::RowStep::Kind::clock) return change_clock(step, {&item, 1});
+        if (step.plan.rollup) {
+            TRY(index_group(item));
+            rolled_up.insert(item.key);
+        }
         TRY(erase_group(step.plan, step.prefix, item.key, *state_));
         return emit(step, std::move(item));
     }));
+    TRY(forget_rows_of(rolled_up));
     return drain();
 }
 

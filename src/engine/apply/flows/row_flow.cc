@@ -10,6 +10,12 @@
 #include <numeric>
 
 namespace weir::apply {
+namespace {
+
+constexpr std::string_view progress_key = "\xff\xfe";  // no step has this number
+constexpr std::uint64_t cheap_change_rows_max = 1000;
+
+}  // namespace
 
 Result<std::unique_ptr<RowFlow>> RowFlow::open(sql::RowPlan plan, stream::Timeline::Options options,
                                                stream::StateDrafts& drafts, std::uint64_t items_max, Output output) {
@@ -32,7 +38,13 @@ Result<std::unique_ptr<RowFlow>> RowFlow::open(sql::RowPlan plan, stream::Timeli
             if (term.column < 0) computed.push_back(term.sql);
         if (!computed.empty()) step.terms = TRY(compile(computed));
         if (!step.plan.where_sql.empty()) step.where = TRY(compile({"(" + step.plan.where_sql + "\n) IS TRUE"}));
+        flow->reads_clock_ = flow->reads_clock_ || step.plan.kind == sql::RowStep::Kind::clock;
+        if (!step.plan.rollup) continue;
+        flow->rollup_step_ = number;
+        schema = step.plan.rollup->schema;
+        flow->bucket_ = TRY(compile({step.plan.rollup->bucket_sql}));
     }
+    TRY(flow->load_progress());
     return flow;
 }
 
@@ -62,17 +74,37 @@ Status RowFlow::pass_on(Step& step) {
         return {};
     }
     Step& reader = steps_[step.reader];
-    if (reader.plan.kind == sql::RowStep::Kind::map) return map(reader, changes);
-    if (reader.plan.kind == sql::RowStep::Kind::top) return top(reader, changes);
-    if (reader.plan.kind == sql::RowStep::Kind::group) {
-        return change_groups(reader.plan, reader.prefix, *state_, changes,
-                             [&](RowChange&& change) { return emit(reader, std::move(change)); });
+    const auto input = std::ranges::find(reader.plan.inputs, static_cast<std::size_t>(&step - steps_.data()));
+    return give_to(reader, static_cast<std::size_t>(input - reader.plan.inputs.begin()), changes);
+}
+
+Status RowFlow::give_to(Step& reader, std::size_t input, std::span<RowChange> changes) {
+    using Kind = sql::RowStep::Kind;
+    const auto on_change = [&](RowChange&& change) { return emit(reader, std::move(change)); };
+    switch (reader.plan.kind) {
+        case Kind::map:
+            return map(reader, changes);
+        case Kind::top:
+            return top(reader, changes);
+        case Kind::group:
+            if (reader.plan.rollup) return roll_up(reader, changes);
+            return change_groups(reader.plan, reader.prefix, *state_, changes, on_change);
+        case Kind::join:
+            return change_join({reader.plan, reader.prefix, reader.where.get(), *state_, drafts_, items_max_, on_change,
+                                [this](std::uint64_t rows) { count_cost(rows); }},
+                               input, changes);
+        case Kind::clock:
+            return change_clock(reader, changes);
+        case Kind::over:
+            return change_partitions(reader, changes);
+        case Kind::unite:
+            return unite(reader, input, changes);
+        case Kind::each:
+            return expand(reader, changes);
+        case Kind::source:
+            break;
     }
-    const JoinStep join{
-        reader.plan, reader.prefix, reader.where.get(), *state_, drafts_, items_max_, [&](RowChange&& change) {
-            return emit(reader, std::move(change));
-        }};
-    return change_join(join, &step == &steps_[reader.plan.inputs[0]] ? 0 : 1, changes);
+    return {};
 }
 
 Status RowFlow::drain() {
@@ -81,13 +113,61 @@ Status RowFlow::drain() {
     return spill_if_large(*state_, drafts_);
 }
 
-Status RowFlow::start() {
+Status RowFlow::start(std::int64_t clock_ms) {
+    if (reads_clock_) progress_.clock_ms = clock_ms;
+    TRY(save_progress());
     for (Step& step : steps_) {
         if (step.plan.kind != sql::RowStep::Kind::group) continue;
         TRY(change_groups(step.plan, step.prefix, *state_, {},
                           [&](RowChange&& change) { return emit(step, std::move(change)); }));
     }
     return drain();
+}
+
+Status RowFlow::end_entry(std::int64_t clock_ms, std::int64_t watermark_ms) {
+    if (reads_clock_) progress_.clock_ms = std::max(progress_.clock_ms, clock_ms);
+    for (Step& step : steps_) {
+        if (step.plan.kind == sql::RowStep::Kind::clock) TRY(follow_clock(step));
+        if (step.plan.kind == sql::RowStep::Kind::over) TRY(compute_partitions(step));
+        if (step.plan.rollup) TRY(remove_old_groups(step, watermark_ms));
+        TRY(pass_on(step));
+    }
+    TRY(save_progress());
+    TRY(find_what_is_due());
+    return spill_if_large(*state_, drafts_);
+}
+
+Status RowFlow::load_progress() {
+    if (const auto stored = TRY(state_->get_name(progress_key, ""))) {
+        WireReader in(*stored);
+        progress_ = saved_progress_ = {in.i64(), in.i64(), in.i64(), in.u8() != 0};
+        if (!in.ok()) return Error{Errc::corrupt, "the clock in the state of a view is malformed"};
+    }
+    return find_what_is_due();
+}
+
+Status RowFlow::save_progress() {
+    if (std::exchange(saved_progress_, progress_) == progress_) return {};
+    std::string stored;
+    WireWriter out(stored);
+    for (const std::int64_t ms : {progress_.clock_ms, progress_.expired_before_ms, progress_.kept_from_ms})
+        out.i64(ms);
+    out.u8(progress_.has_expired_rows ? 1 : 0);
+    TRY(state_->put_name(progress_key, "", stored));
+    return {};
+}
+
+Status RowFlow::find_what_is_due() {
+    due_ms_ = INT64_MAX;
+    for (const Step& step : steps_)
+        if (step.plan.kind == sql::RowStep::Kind::clock) due_ms_ = std::min(due_ms_, TRY(next_due_ms(step)));
+    return rollup() != nullptr ? find_next_removal() : Status();
+}
+
+void RowFlow::count_cost(std::uint64_t visited_rows) {
+    if (visited_rows <= cheap_change_rows_max) return;
+    ++cost_.changes;
+    cost_.rows += visited_rows;
 }
 
 Result<std::uint64_t> RowFlow::items() {
@@ -101,6 +181,7 @@ Status RowFlow::show(std::string_view key, std::string_view row) {
 }
 
 Status RowFlow::release() {
+    TRY(end_entry(INT64_MIN, INT64_MIN));
     holds_ = false;
     return for_each_item(*state_, drafts_, "", [this](StateItems::value_type& item) -> Result<bool> {
         TRY(show(item.first, item.second));

@@ -11,8 +11,10 @@
 //   group    see row_groups.cc
 //   top      the partition         order | row's key  the row's key and the row
 //   join     see row_join.h
+//   clock    see row_clock.cc
+//   over     see row_over.cc
 //
-// and under the empty key, by their keys, the view's rows while it is built.
+// The empty key has the view's rows, by their keys, while it is built. The key ff fe has its Progress.
 #pragma once
 
 #include "apply/flows/follower.h"
@@ -27,6 +29,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -43,8 +46,23 @@ Status change_groups(const sql::RowStep& step, const std::string& prefix, stream
 // Removes all state of the group with this key.
 Status erase_group(const sql::RowStep& step, const std::string& prefix, const std::string& key,
                    stream::Timeline& state);
+// The `before` rows stay in their groups for good. Of the values that only one can win, the others are forgotten.
+Status expire_in_groups(const sql::RowStep& step, const std::string& prefix, stream::Timeline& state,
+                        std::span<const RowChange> rows);
 
-constexpr std::size_t top_bytes_max = 16 * limits::mib;  // of the first rows of one partition
+// Some rows of a partition, without the row `end`.
+struct RowFrame {
+    std::size_t begin = 0, end = 0;
+    bool operator==(const RowFrame&) const = default;
+};
+// Gives each row the call's aggregate over its frame. Neither end of a frame lies before that of an earlier row.
+Status aggregate_frames(const sql::RowWindowCall& call, const std::string& prefix, stream::Timeline& state,
+                        std::span<const std::string_view> rows,
+                        const std::function<RowFrame(std::size_t row)>& frame_of,
+                        const std::function<Status(std::size_t row, std::string_view value)>& on_result);
+
+constexpr std::size_t partition_bytes_max = 64 * limits::mib;  // of the step `over`: its rows, and also its results
+constexpr std::size_t top_bytes_max = 16 * limits::mib;        // of the first rows of one partition
 // Returns the key of a row that the step `top` passes on (row_top.cc).
 std::string top_key(const sql::RowStep& step, std::string_view partition, std::string_view own_key, std::size_t place);
 
@@ -58,11 +76,14 @@ class RowFlow final : public Follower {
     static Result<std::unique_ptr<RowFlow>> open(sql::RowPlan plan, stream::Timeline::Options options,
                                                  stream::StateDrafts& drafts, std::uint64_t items_max, Output output);
 
-    Status start();  // once, when the view is created
+    Status start(std::int64_t clock_ms);  // once, when the view is created
     Status add_events(ObjectId source, const stream::PartitionRows& events);
     Status put(ObjectId source, std::string_view key, const std::vector<store::Value>* row) override;
     Status remove_before(ObjectId source, std::string_view key) override;
     Status drain() override;
+    // Does what waits for the end of an entry: it moves the clock, computes window functions, and applies a rollup's
+    // KEEP by the watermark of its source. INT64_MIN leaves either where it is.
+    Status end_entry(std::int64_t clock_ms, std::int64_t watermark_ms);
     // From now on put() gets the rows of this table with these columns. All that the view reads are among them.
     void follow_columns(const record::StreamPtr& table);
     // Goes on with the steps of `other`, which differ only in a source of which this one has no rows. After drain().
@@ -79,6 +100,30 @@ class RowFlow final : public Follower {
     Status list_keys(const stream::OnKey& on_key);
     Status erase(const stream::IsErased& is_erased);
     bool shows_events() const;  // each row is an event, and has its key
+    using IsRemoved = std::function<bool(PartitionNo partition, std::int64_t offset)>;
+    Status forget_events(ObjectId stream, const IsRemoved& is_removed);  // that a step `clock` keeps
+
+    struct Progress {
+        std::int64_t clock_ms = INT64_MIN;
+        // The others are of a rollup. It ignores the windows and has removed the buckets that start before these.
+        std::int64_t expired_before_ms = INT64_MIN, kept_from_ms = INT64_MIN;
+        bool has_expired_rows = false;  // it has counted rows that it could not read again
+        bool operator==(const Progress&) const = default;
+    };
+    const Progress& progress() const { return progress_; }
+    bool reads_clock() const { return reads_clock_; }
+    const sql::RowRollup* rollup() const {  // null: it is none
+        return rollup_step_ == SIZE_MAX ? nullptr : &*steps_[rollup_step_].plan.rollup;
+    }
+    // The clock at which a row enters or leaves next, and the watermark at which a group goes next. INT64_MAX: never.
+    std::int64_t due_ms() const { return due_ms_; }
+    std::int64_t removal_watermark_ms() const { return removal_watermark_ms_; }
+
+    // The changes that visited more than 1,000 rows each, and those rows.
+    struct Cost {
+        std::uint64_t changes = 0, rows = 0;
+    };
+    Cost take_cost() { return std::exchange(cost_, {}); }
 
     stream::Timeline& state() { return *state_; }
     Result<std::uint64_t> items();  // those of the state, and the pairs of its joins
@@ -97,10 +142,16 @@ class RowFlow final : public Follower {
         : drafts_(drafts), items_max_(items_max), output_(std::move(output)) {}
     Status emit(Step& step, RowChange&& change);
     Status pass_on(Step& step);
+    Status give_to(Step& reader, std::size_t input, std::span<RowChange> changes);
     Status show(std::string_view key, std::string_view row);
+    Status load_progress();
+    Status save_progress();
+    Status find_what_is_due();
+    void count_cost(std::uint64_t visited_rows);
 
     // `item` has the row as `before`, and its key in the step.
     using OnKept = std::function<Status(Step& step, const std::string& view_key, RowChange&& item)>;
+    Step* keeper_of(const Step& source);  // returns the first step after it that has state, or null
     Status for_each_kept(const OnKept& on_kept);
     Status for_each_kept_by(Step& step, const OnKept& on_kept);
     bool follow_row(const Step& from, std::vector<store::Value>& row) const;
@@ -110,13 +161,53 @@ class RowFlow final : public Follower {
     Result<std::vector<std::string>> mapped(Step& step, std::span<const RowChange> changes);
     Status top(Step& step, std::span<const RowChange> changes);
     Status pass_top(Step& step, const std::string& partition, const StateItems& before, const StateItems& after);
+    Status unite(Step& step, std::size_t input, std::span<RowChange> changes);
+    Status expand(Step& step, std::span<const RowChange> changes);
+
+    // ---- row_over.cc
+
+    Status change_partitions(Step& step, std::span<const RowChange> changes);
+    Status compute_partition(Step& step, const std::string& partition);
+    Status compute_partitions(Step& step);
+
+    // ---- row_clock.cc
+
+    // These two return whether the row passes the step.
+    Result<bool> take_from_clock(Step& step, const std::string& key, const std::string& row);
+    Result<bool> give_to_clock(Step& step, std::string_view key, std::string_view row);
+    Status change_clock(Step& step, std::span<RowChange> changes);
+    Status follow_clock(Step& step);
+    Result<std::int64_t> next_due_ms(const Step& step);
+    Status for_each_timed(Step& step, const std::function<Status(RowChange&& item)>& on_item);
+
+    // ---- row_rollup.cc
+
+    using OnSourceRows = std::function<Status(std::span<RowChange> rows)>;
+    Status roll_up(Step& group, std::span<RowChange> changes);
+    Status index_group(const RowChange& change);  // that comes or goes
+    // Gives `on_rows` the source's rows as the group step would get them if they went. With an `end`, these are the
+    // rows below that `_k`, and the source step forgets them. Without one they are all, and have their `_k` as their
+    // key.
+    Status pass_source_rows(const std::string& end, const OnSourceRows& on_rows);
+    Status expire_windows(std::int64_t before_ms);
+    Status forget_rows_of(const std::set<std::string>& groups);
+    Result<std::int64_t> bucket_of(std::int64_t ms);  // INT64_MIN: it has none
+    Status remove_old_groups(Step& group, std::int64_t watermark_ms);
+    Status find_next_removal();
 
     stream::StateDrafts& drafts_;
     std::uint64_t items_max_;
     Output output_;
     std::unique_ptr<stream::Timeline> state_;
     std::vector<Step> steps_;
-    bool holds_ = false;
+    bool holds_ = false, reads_clock_ = false;
+    Progress progress_, saved_progress_;
+    std::int64_t due_ms_ = INT64_MAX;
+    Cost cost_;
+    std::size_t rollup_step_ = SIZE_MAX;
+    std::unique_ptr<store::Expression> bucket_;
+    OnSourceRows on_source_rows_;  // during pass_source_rows()
+    std::int64_t oldest_bucket_ms_ = INT64_MAX, removal_watermark_ms_ = INT64_MAX;
     std::vector<store::Value> values_;  // of one row, between two calls of other steps
     std::vector<std::string> scratch_;
 };

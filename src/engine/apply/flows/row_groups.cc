@@ -8,6 +8,7 @@
 //                               "r"                  the group's row
 //   step | aggregate | group    the value            count i64 | the value    count(DISTINCT), percentiles
 //                               order | row's key    the value                the others
+//   step | 'x' | aggregate | group                   the name of the best value that has expired, in a rollup
 #include "apply/flows/row_flow.h"
 #include "base/wire.h"
 #include "record/exact_number.h"
@@ -144,19 +145,47 @@ class ChangedGroup {
 
     Status erase() {
         for (std::size_t a = 0; a < accumulators_.size(); ++a)
-            TRY(state_.erase_all(values_key(a)));
+            for (const char letter : {'v', 'x'})
+                TRY(state_.erase_all(values_key(a, letter)));
         return state_.erase_all(own_key());
     }
 
+    Status expire(std::string_view row_key, RowValues row) {
+        for (std::size_t a = 0; a < accumulators_.size(); ++a) {
+            const sql::RowAggregate& aggregate = step_.aggregates[a];
+            if (what_it_keeps(aggregate) != Keeps::ordered_values || aggregate.separator ||
+                row[aggregate.needed].type == ValueType::null)
+                continue;
+            const std::string name = ordered_name(aggregate, row_key, row);
+            const std::optional<std::string> best(TRY(state_.get_name(values_key(a, 'x'), "")));
+            if (best) TRY(state_.erase_name(values_key(a), std::max(*best, name)));
+            if (!best || name < *best) TRY(state_.put_name(values_key(a, 'x'), "", name));
+        }
+        return {};
+    }
+
+    Result<std::string> result(std::size_t a) {
+        std::string value;
+        TRY(append_result(a, value));
+        return value;
+    }
+
   private:
+    static std::string ordered_name(const sql::RowAggregate& aggregate, std::string_view row_key, RowValues row) {
+        std::string name;
+        append_order(name, row, aggregate.order);
+        name += row_key;
+        if (aggregate.kind == Aggregate::last) reverse_order(name, 0);
+        return name;
+    }
     static Error malformed() { return {Errc::corrupt, "a group in the state of a view is malformed"}; }
     static long double wide(const Value& number) {
         return number.type == ValueType::real ? static_cast<long double>(number.real)
                                               : static_cast<long double>(number.integer);
     }
     std::string own_key() const { return prefix_ + 'g' + key_; }
-    std::string values_key(std::size_t a) const {
-        return concat(prefix_, 'v', bytes_of(le32(static_cast<std::uint32_t>(a))), key_);
+    std::string values_key(std::size_t a, char letter = 'v') const {
+        return concat(prefix_, letter, bytes_of(le32(static_cast<std::uint32_t>(a))), key_);
     }
 
     static void add_to_decimal_sum(Accumulator& to, const Value& value, int times) {
@@ -200,11 +229,8 @@ class ChangedGroup {
 
     Status order_value(std::size_t a, std::string_view row_key, RowValues row, int times) {
         const sql::RowAggregate& aggregate = step_.aggregates[a];
-        const std::string key = values_key(a);
-        std::string name, value;
-        append_order(name, row, aggregate.order);
-        name += row_key;
-        if (aggregate.kind == Aggregate::last) reverse_order(name, 0);
+        const std::string key = values_key(a), name = ordered_name(aggregate, row_key, row);
+        std::string value;
         if (step_.only_grows && !aggregate.separator) {
             const auto first = TRY(state_.at_or_after_name(key, ""));
             if (first && first->name < name) return {};
@@ -307,6 +333,45 @@ class ChangedGroup {
 
 Status erase_group(const sql::RowStep& step, const std::string& prefix, const std::string& key, Timeline& state) {
     return ChangedGroup(step, prefix, key, state).erase();
+}
+
+Status expire_in_groups(const sql::RowStep& step, const std::string& prefix, Timeline& state,
+                        std::span<const RowChange> rows) {
+    std::vector<Value> row;
+    for (const RowChange& expired : rows) {
+        row.clear();
+        TRY(read_row(expired.before, row));
+        TRY(ChangedGroup(step, prefix, key_of_columns(row, step.keys), state).expire(expired.key, row));
+    }
+    return {};
+}
+
+// One group follows the frame: it gains the rows that come into it, and loses those that go.
+Status aggregate_frames(const sql::RowWindowCall& call, const std::string& prefix, Timeline& state,
+                        std::span<const std::string_view> rows,
+                        const std::function<RowFrame(std::size_t row)>& frame_of,
+                        const std::function<Status(std::size_t row, std::string_view value)>& on_result) {
+    const sql::RowStep step{.only_grows = call.first == -sql::unbounded_rows, .aggregates = {call.aggregate}};
+    ChangedGroup group(step, prefix, {}, state);
+    std::vector<Value> values;
+    const auto count = [&](std::size_t row, int times) -> Status {
+        values.clear();
+        TRY(read_row(rows[row], values));
+        return group.count(stream::row_key_from(static_cast<std::int64_t>(row)), values, times);
+    };
+    RowFrame counted;
+    std::string result;
+    for (std::size_t row = 0; row < rows.size(); ++row) {
+        if (const RowFrame frame = frame_of(row); row == 0 || frame != counted) {
+            for (; counted.end < frame.end; ++counted.end)
+                TRY(count(counted.end, 1));
+            for (; counted.begin < frame.begin; ++counted.begin)
+                TRY(count(counted.begin, -1));
+            result = TRY(group.result(0));
+        }
+        TRY(on_result(row, result));
+    }
+    return group.erase();
 }
 
 Status change_groups(const sql::RowStep& step, const std::string& prefix, Timeline& state,

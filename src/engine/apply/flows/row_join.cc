@@ -50,6 +50,7 @@ class JoinSlice {
             TRY(join_.kind != Kind::look_up ? change_pairs(changes[i], keys[i])
                 : side_ == 0                ? look_up(changes[i], keys[i])
                                             : change_partner(changes[i], keys[i]));
+            step_.on_visited(std::exchange(visited_, 0));
         }
         return {};
     }
@@ -121,6 +122,7 @@ class JoinSlice {
             if (before == after) continue;
             TRY(for_each_item(
                 state_, step_.drafts, place_of(0, *key), [&](StateItems::value_type& left) -> Result<bool> {
+                    ++visited_;
                     TRY(step_.on_change({std::move(left.first), joined(left.second, before, !before.empty()),
                                          joined(left.second, after, !after.empty())}));
                     return true;
@@ -251,6 +253,7 @@ class JoinSlice {
             const StateItems others = TRY(read_items(state_, place, from, slice_rows_max, slice_bytes_max));
             if (others.empty()) return {};
             from = others.back().first + '\0';
+            visited_ += others.size();
             const std::vector<bool> was = TRY(test_pairs(before.row, others)), is = TRY(test_pairs(after.row, others));
             for (std::size_t i = 0; i < others.size(); ++i) {
                 if (!was[i] && !is[i]) continue;
@@ -298,6 +301,7 @@ class JoinSlice {
     const sql::RowJoin& join_;
     stream::Timeline& state_;
     std::size_t side_, other_;
+    std::uint64_t visited_ = 0;  // by the current change
     std::vector<store::Value> values_;
     store::Evaluated evaluated_;
 };

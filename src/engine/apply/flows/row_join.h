@@ -32,8 +32,9 @@ struct JoinStep {
     store::Expression* condition;  // the rest of ON, over the left and the right row; null: there is none
     stream::Timeline& state;
     stream::StateDrafts& drafts;
-    std::uint64_t items_max;                       // of the state's items and the view's pairs together
-    std::function<Status(RowChange&&)> on_change;  // may use `state`
+    std::uint64_t items_max;                        // of the state's items and the view's pairs together
+    std::function<Status(RowChange&&)> on_change;   // may use `state`
+    std::function<void(std::uint64_t)> on_visited;  // is told how many rows of the other side a change has read
 };
 
 // Takes changes of the left side (0) or the right one (1), and may move from them.

@@ -48,6 +48,7 @@ Status RowFlow::add_events(ObjectId source, const stream::PartitionRows& events)
 }
 
 Status RowFlow::put(ObjectId source, std::string_view key, const std::vector<store::Value>* row) {
+    if (rollup() != nullptr && stream::row_window_start(key) < progress_.expired_before_ms) return {};
     for (Step& step : steps_) {
         if (step.plan.source == nullptr || step.plan.source->id != source) continue;
         const record::Stream& table = *step.plan.source;
@@ -92,6 +93,7 @@ Status RowFlow::change_source(Step& step, std::string_view stored_key, std::stri
 }
 
 Status RowFlow::remove_before(ObjectId source, std::string_view key) {
+    if (rollup() != nullptr) return expire_windows(stream::row_window_start(key).value_or(INT64_MIN));
     for (Step& step : steps_) {
         if (step.plan.source == nullptr || step.plan.source->id != source) continue;
         TRY(for_each_item(*state_, drafts_, step.prefix, [&](StateItems::value_type& item) -> Result<bool> {

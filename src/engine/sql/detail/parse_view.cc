@@ -19,6 +19,7 @@ bool begins_view_clause(const Cursor& cursor, std::size_t at) {
         next.kind == TokenKind::duration || next.kind == TokenKind::number || next.kind == TokenKind::string;
     if (word.is_word("EMIT")) return next.is_word("CHANGES") || next.is_word("FINAL");
     if (word.is_word("FROM")) return (next.is_word("NOW") && !cursor.token(at + 2).is("(")) || next.is_word("RETAINED");
+    if (word.is_word("KEEP") && next.is_word("FOREVER")) return true;
     return is_value && word.is_one_of({"LATENESS", "KEEP", "SEMANTICS"});
 }
 
@@ -26,13 +27,16 @@ struct QueryOutline {
     std::size_t end = 0;           // the token behind the query
     std::size_t inner_clause = 0;  // of a view, in a subquery; 0: none
     bool is_nested = false;        // it has a subquery
-    bool has_top = false;          // LIMIT, QUALIFY or OVER
+    bool has_top = false;          // LIMIT, QUALIFY, OVER or UNION
     bool has_window = false;       // or another function, in FROM
+    bool reads_clock = false;      // after WHERE
+    bool reads_windows = false;    // it names window_start or a bucket, as a rollup does
 };
 
 QueryOutline outline_of(const Cursor& cursor, std::size_t first) {
     QueryOutline outline{first};
     bool has_from = false;  // a stream may be called `now`
+    bool has_where = false;
     for (int depth = 0; cursor.token(outline.end).kind != TokenKind::end; ++outline.end) {
         const Token &token = cursor.token(outline.end), &next = cursor.token(outline.end + 1);
         const bool is_clause = has_from && begins_view_clause(cursor, outline.end);
@@ -43,7 +47,12 @@ QueryOutline outline_of(const Cursor& cursor, std::size_t first) {
         depth += token.is("(") ? 1 : token.is(")") ? -1 : 0;
         has_from = has_from || token.is_word("FROM");
         outline.is_nested = outline.is_nested || (token.is("(") && (next.is_word("SELECT") || next.is_word("WITH")));
-        outline.has_top = outline.has_top || token.is_one_of({"LIMIT", "QUALIFY", "row_number"});
+        outline.has_top = outline.has_top || token.is_one_of({"LIMIT", "QUALIFY", "row_number", "OVER", "UNION"});
+        has_where = has_where || token.is_word("WHERE");
+        const bool is_clock = token.is_word("current_timestamp") || (token.is_one_of({"now", "ago"}) && next.is("("));
+        outline.reads_clock = outline.reads_clock || (has_where && is_clock);
+        outline.reads_windows =
+            outline.reads_windows || token.is_one_of({"window_start", "bucket", "time_bucket", "date_trunc"});
         outline.has_window = outline.has_window || (depth == 0 && token.is_word("FROM") && next.is_name() &&
                                                     cursor.token(outline.end + 2).is("("));
     }
@@ -115,6 +124,10 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
     TokenSpan span{first, outline.end};
     if (grouping && outline.is_nested)
         grouping = cursor.unsupported(cursor.token(first), "a view with a subquery needs SEMANTICS 4 or later");
+    if (grouping && outline.reads_clock)
+        grouping = cursor.unsupported(cursor.token(outline.end),
+                                      "a view that reads the clock cannot have LATENESS, KEEP, EMIT or FROM NOW, or "
+                                      "a SEMANTICS before 6: leave that out");
     if (grouping) {
         CreateView& view = grouping.value();
         view.query = cursor.placed(span);
@@ -123,7 +136,7 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
         return grouping;
     }
     const bool is_plain = !outline.is_nested && !outline.has_top;
-    if (span.empty() || (is_plain && outline.has_window)) return grouping;
+    if (span.empty() || (is_plain && outline.has_window && !outline.reads_clock)) return grouping;
     if (outline.inner_clause != 0) return refuse_view_clause(cursor, cursor.token(outline.inner_clause));
     if (cursor.token(first).is("(") && cursor.token(span.last - 1).is(")")) span = {first + 1, span.last - 1};
 
@@ -139,6 +152,10 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
     named.query = cursor.placed(span);
 
     cursor.back_to(outline.end);
+    if (outline.reads_windows && !cursor.sees({"KEEP", "HISTORY"}) && cursor.accept({"KEEP"})) {
+        named.keep_ms = cursor.accept({"FOREVER"}) ? record::retain_forever_ms : TRY(cursor.duration("KEEP"));
+        if (named.keep_ms == 0) return cursor.error(cursor.previous(), "KEEP needs a duration above zero");
+    }
     cursor.accept({"EMIT", "CHANGES"});
     named.from_retained = cursor.accept({"FROM", "RETAINED"});
     named.keeps_history = !named.from_retained && cursor.accept({"KEEP", "HISTORY"});
@@ -254,8 +271,10 @@ class ViewParser {
 
     Status check_window(const Token& clause, std::string_view what) const {
         if (has_window()) return {};
-        return cursor_.error(clause, concat(what, " needs a window, such as FROM TUMBLE(",
-                                            quoted_if_needed(view_.stream), ", 1h): without one, a row never ends"));
+        return cursor_.error(
+            clause, concat(what, " needs a window, such as FROM TUMBLE(", quoted_if_needed(view_.stream),
+                           ", 1h): without one, a row never ends",
+                           what == "KEEP" ? ". Over a view with windows, GROUP BY bucket(window_start, '1d')" : ""));
     }
 
     Status group_by(const Token& select) {

@@ -119,8 +119,8 @@ Status RowScope::visit(const syntax::Expr& expr, bool sees_aliases, std::vector<
     if (expr.query != nullptr) return visit_subquery(expr, edits);
     if (expr.over != nullptr) {
         return cursor_.unsupported(token,
-                                   "the only window function of a view is one row_number() among its columns or in "
-                                   "QUALIFY: use others in CREATE STREAM ... AS SELECT, or when you query the view");
+                                   "a window function can only stand among the columns, in QUALIFY or in ORDER BY, and "
+                                   "not inside another one: compute it in a subquery");
     }
     TRY(refuse_aggregate(cursor_, expr));
     for (const syntax::Expr* part : parts_of(expr))

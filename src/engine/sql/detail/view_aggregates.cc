@@ -143,7 +143,7 @@ Result<std::optional<AggregateCall>> aggregate_of(const Cursor& cursor, const sy
         return std::optional(call);
     }
     call.argument = argument->span;
-    TRY(refuse_aggregates(cursor, *argument));
+    if (expr.over == nullptr) TRY(refuse_aggregates(cursor, *argument));  // sum(sum(x)) OVER () follows GROUP BY
     return std::optional(call);
 }
 

@@ -13,24 +13,18 @@
 namespace weir::sql {
 namespace {
 
-bool is_each_entry(const syntax::Table& table) {
-    return table.form == syntax::Table::Form::function && same_word(table.name, "json_each");
-}
-
 bool can_fill_left_side(const syntax::Table& table) {
     return table.join == syntax::Join::right || table.join == syntax::Join::full;
 }
 
 bool keeps_its_place(const syntax::Table& table) {
     return table.join == syntax::Join::left || can_fill_left_side(table) || table.keeps != syntax::Keeps::pairs ||
-           is_each_entry(table);
+           is_json_each(table);
 }
 
 // Such a condition needs steps of its own, so no join can test it.
 bool needs_own_steps(const syntax::Expr& condition) {
-    return has_subquery(condition) || contains(condition, [](const syntax::Expr& part) {
-               return part.kind == syntax::Kind::clock || part.is_call("now") || part.is_call("ago");
-           });
+    return has_subquery(condition) || reads_clock(&condition);
 }
 
 void append_columns(RowRelation& to, const RowRelation& from) {
@@ -77,7 +71,7 @@ class RowViewPlanner::From {
         if (table.is_asof)
             return planner_.refuse(table.join_span.first, "only a flow over a stream can have ASOF JOIN");
         RowRelation& rows = entries_.emplace_back();
-        if (entries_.size() > 1 && is_each_entry(table)) {  // until it is planned, these only occupy its names
+        if (entries_.size() > 1 && is_json_each(table)) {  // until it is planned, these only occupy its names
             for (const char* name : {"key", "value", "type", "atom", "id", "parent", "fullkey", "path"})
                 rows.columns.push_back({table.qualifier(), name, "JSON", "#"});
             return {};
@@ -295,9 +289,11 @@ class RowViewPlanner::From {
     Status join_in_place(std::size_t entry) {
         const syntax::Table& table = select_.from[entry];
         RowRelation& rows = scope_.rows;
-        if (is_each_entry(table))
-            return planner_.refuse(table.span.first,
-                                   "json_each() cannot stand in such a view: use it in a derived stream");
+        if (is_json_each(table)) {
+            TRY(planner_.plan_each(scope_, table));
+            names_ = rows;
+            return {};
+        }
         const JoinPlace where = place_of(entry);
         const std::size_t width = names_.columns.size();
         RowRelation right = entries_[entry];
@@ -338,7 +334,8 @@ Result<Exprs> RowViewPlanner::plan_from(RowScope& scope, const syntax::Select& s
     if (expressions_.semantics() >= 6 && !is_plain) return From(*this, scope, select, with).plan();
     scope.rows = TRY(plan_table(select.from[0], with, syntax::conjuncts(select.where)));
     for (std::size_t i = 1; i < select.from.size(); ++i)
-        TRY(plan_join(scope, select, select.from[i], with));
+        TRY(is_json_each(select.from[i]) ? plan_each(scope, select.from[i])
+                                         : plan_join(scope, select, select.from[i], with));
     return expressions_.semantics() >= 6 ? syntax::conjuncts(select.where) : Exprs{select.where};
 }
 

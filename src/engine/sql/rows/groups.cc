@@ -84,6 +84,23 @@ Result<RowViewPlanner::AggregateInputs> RowViewPlanner::plan_aggregate(RowScope&
     return AggregateInputs{value, by, type == "TEXT" ? std::string(some_text) : type};
 }
 
+Result<std::string> RowViewPlanner::plan_filtered_aggregate(RowScope& scope, const Expr& call, Mapping& map,
+                                                            RowAggregate& made) {
+    AggregateInputs inputs = TRY(plan_aggregate(scope, call, map, made));
+    if (const std::string filter = TRY(condition_of(scope, {call.filter})); !filter.empty())
+        inputs.needed = raw_term(concat("CASE WHEN ", filter, " THEN ", inputs.needed.sql, " END"));
+    made.value = place(map, inputs.value);
+    made.needed = place(map, inputs.needed);
+    return std::move(inputs.type);
+}
+
+void RowViewPlanner::round_times(RowRelation& rows, const std::vector<std::size_t>& columns) {
+    Mapping rounded = all_of(rows);
+    for (const std::size_t c : columns)
+        rounded.terms[c] = {-1, "bucket(" + quoted_name(rounded.columns[c].id) + ", '1ms')"};
+    add_map(rows, {}, std::move(rounded));
+}
+
 Status RowViewPlanner::plan_groups(RowScope& scope, const syntax::Select& select, const Exprs& calls,
                                    const std::string& where) {
     Mapping map;
@@ -118,13 +135,9 @@ Status RowViewPlanner::plan_groups(RowScope& scope, const syntax::Select& select
     for (const Expr* call : calls) {
         if (!is_new(*call)) continue;
         RowAggregate made;
-        AggregateInputs inputs = TRY(plan_aggregate(scope, *call, map, made));
-        if (const std::string filter = TRY(condition_of(scope, {call->filter})); !filter.empty())
-            inputs.needed = raw_term(concat("CASE WHEN ", filter, " THEN ", inputs.needed.sql, " END"));
-        made.value = place(map, inputs.value);
-        made.needed = place(map, inputs.needed);
-        if (inputs.type == "TIMESTAMP" && is_mean(made.kind)) mean_times.push_back(grouped.columns.size());
-        add_column(*call, inputs.type);
+        const std::string type = TRY(plan_filtered_aggregate(scope, *call, map, made));
+        if (type == "TIMESTAMP" && is_mean(made.kind)) mean_times.push_back(grouped.columns.size());
+        add_column(*call, type);
         group.aggregates.push_back(std::move(made));
     }
     scope.ungrouped = scope.rows;
@@ -133,10 +146,7 @@ Status RowViewPlanner::plan_groups(RowScope& scope, const syntax::Select& select
     add_step(std::move(group), scope.rows);
     grouped.step = scope.rows.step;
     scope.rows = std::move(grouped);
-    Mapping rounded = all_of(scope.rows);
-    for (const std::size_t c : mean_times)
-        rounded.terms[c] = {-1, "bucket(" + quoted_name(rounded.columns[c].id) + ", '1ms')"};
-    add_map(scope.rows, {}, std::move(rounded));
+    round_times(scope.rows, mean_times);
     return {};
 }
 

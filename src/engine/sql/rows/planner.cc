@@ -24,6 +24,8 @@ Result<RowPlan> RowViewPlanner::plan() {
         return cursor_.error(0,
                              "a view needs an aggregate or GROUP BY, or ORDER BY ... LIMIT, if it reads a stream; "
                              "CREATE STREAM ... AS SELECT filters and reshapes events");
+    TRY(plan_rollup());
+    warn_of_costly_joins();
     if (rows.columns.size() > limits::columns_max) return cursor_.error(0, "a view has at most 200 columns");
     const auto count_named = [&rows](const std::string& name) {
         return std::ranges::count_if(rows.columns, [&](const RowColumn& one) { return same_word(one.name, name); });

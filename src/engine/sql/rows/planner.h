@@ -67,6 +67,9 @@ struct OuterConditions {
     Subquery* subquery = nullptr;  // set if it stands in an expression
 };
 
+bool reads_clock(const syntax::Expr* condition);  // clock.cc; false for null
+bool is_json_each(const syntax::Table& table);    // elements.cc
+
 class RowViewPlanner {
   public:
     // All but the tokens outlive it.
@@ -206,13 +209,68 @@ class RowViewPlanner {
     // Events have their time in their key, which decides last.
     Result<std::vector<RowSort>> order_of_rows(RowScope& scope, const Expr& call, Mapping& map);
     Result<AggregateInputs> plan_aggregate(RowScope& scope, const Expr& call, Mapping& map, RowAggregate& made);
+    // Completes `made`, with its FILTER. Returns the type of its result.
+    Result<std::string> plan_filtered_aggregate(RowScope& scope, const Expr& call, Mapping& map, RowAggregate& made);
+    // Rounds these columns, which are means of times, to milliseconds.
+    void round_times(RowRelation& rows, const std::vector<std::size_t>& columns);
     Status plan_groups(RowScope& scope, const syntax::Select& select, const Exprs& calls, const std::string& where);
 
     // ---- ranks.cc
 
     Status add_top(RowStep top, std::int64_t count, std::size_t token, RowRelation& rows);
-    Status plan_rank(RowScope& scope, const syntax::Select& select, const Expr& call, const OuterConditions& outer,
-                     const std::string& where);
+    // What the conditions around a row_number() leave of its rows.
+    struct RankBound {
+        std::int64_t count = INT64_MAX;  // INT64_MAX: all
+        std::string alias = {};
+    };
+    struct WindowedCall {
+        const Expr* call;
+        syntax::Window window;  // with what it takes from the WINDOW clause
+    };
+    RankBound rank_bound(const syntax::Select& select, const Expr& call, const OuterConditions& outer) const;
+    Status plan_rank(RowScope& scope, const WindowedCall& rank, const RankBound& bound, const std::string& where);
+
+    // ---- windows.cc
+
+    Result<syntax::Window> whole_window(const syntax::Select& select, const Expr& call) const;
+    Status plan_frame(const Expr& call, const syntax::Window& window, RowWindowCall& made) const;
+    // These two return the type of the result.
+    Result<std::string> plan_window_aggregate(RowScope& scope, const Expr& call, bool is_ordered, Mapping& map,
+                                              RowWindowCall& made);
+    Result<std::string> plan_window_call(RowScope& scope, const Expr& call, const syntax::Window& window, Mapping& map,
+                                         RowWindowCall& made);
+    // Adds one step for calls that have the same partitions and order.
+    Status plan_over(RowScope& scope, const std::vector<WindowedCall>& calls, const std::string& where);
+    // Computes all calls with OVER, for the rows for which `where` holds.
+    Status plan_windows(RowScope& scope, const syntax::Select& select, const Exprs& calls, const OuterConditions& outer,
+                        std::string where);
+
+    // ---- clock.cc
+
+    Result<TypedTerm> time_of(RowScope& scope, const Expr& value);
+    // Applies all the conditions, of which some read the clock.
+    Status plan_clock(RowScope& scope, const Exprs& conditions);
+
+    // ---- unions.cc
+
+    Result<std::string> union_type(const syntax::Query& query, const std::vector<RowRelation>& all,
+                                   std::size_t column) const;
+    Result<RowRelation> plan_union(const syntax::Query& query, const WithNames& with);
+
+    // ---- elements.cc
+
+    // Joins the scope's rows with the elements that this entry of FROM gives, and applies its ON.
+    Status plan_each(RowScope& scope, const syntax::Table& table);
+
+    // ---- rollups.cc
+
+    // Gives the finished plan the view's KEEP, or warns if it may need one.
+    Status plan_rollup();
+
+    // ---- costs.cc
+
+    void warn_of_cost(const std::string& why);
+    void warn_of_costly_joins();  // of the finished plan
 
     const CreateView& view_;
     Cursor cursor_;

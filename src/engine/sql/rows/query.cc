@@ -7,11 +7,6 @@ Status RowViewPlanner::check_clauses(const syntax::Query& query) const {
     const syntax::Select& select = *query.selects[0];
     const std::size_t at = select.span.first;
     if (plan_.steps.size() > row_steps_max) return refuse(at, "a view has at most 100 steps: split it into several");
-    if (query.selects.size() > 1) {
-        return refuse(query.selects[1]->span.first - 1,
-                      "a view cannot have UNION, INTERSECT or EXCEPT: CREATE STREAM ... AS SELECT takes UNION ALL of "
-                      "streams, and a view can read that");
-    }
     if (!select.items.empty() && select.items[0].span.empty())
         return refuse(at, "write this SELECT of a view without its parentheses");
     if (query.is_recursive) return refuse(query.span.first, "a view cannot be RECURSIVE: use that when you query");
@@ -32,11 +27,11 @@ Status RowViewPlanner::check_clauses(const syntax::Query& query) const {
 
 Result<RowRelation> RowViewPlanner::plan_query(const syntax::Query& query, WithNames with,
                                                const OuterConditions& outer) {
-    TRY(check_clauses(query));
+    if (query.selects.size() == 1 || query.is_recursive) TRY(check_clauses(query));
     if (++queries_ > row_steps_max) return refuse(query.span.first, "a view has at most 100 subqueries");
     for (const syntax::CommonTable& named : query.with)
         with.push_back(&named);
-    return plan_select(query, with, outer);
+    return query.selects.size() == 1 ? plan_select(query, with, outer) : plan_union(query, with);
 }
 
 }  // namespace weir::sql

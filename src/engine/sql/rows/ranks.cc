@@ -44,8 +44,8 @@ Status RowViewPlanner::add_top(RowStep top, std::int64_t count, std::size_t toke
     return {};
 }
 
-Status RowViewPlanner::plan_rank(RowScope& scope, const syntax::Select& select, const Expr& call,
-                                 const OuterConditions& outer, const std::string& where) {
+RowViewPlanner::RankBound RowViewPlanner::rank_bound(const syntax::Select& select, const Expr& call,
+                                                     const OuterConditions& outer) const {
     const std::string key = cursor_.key(call.span);
     const auto item = std::ranges::find_if(select.items, [&](const syntax::Item& one) {
         return one.value != nullptr && cursor_.key(one.value->bare().span) == key;
@@ -60,25 +60,23 @@ Status RowViewPlanner::plan_rank(RowScope& scope, const syntax::Select& select, 
     for (const Exprs& conditions : {syntax::conjuncts(select.qualify), outer.conditions})
         for (const Expr* test : conditions)
             count = std::min(count, upper_bound_of(*test, is_rank).value_or(INT64_MAX));
-    if (!call.over->base.empty())
-        return refuse(call.token, "a view has no WINDOW clause: write OVER (PARTITION BY k ORDER BY x)");
-    if (count == INT64_MAX) {
-        return refuse(call.token,
-                      "a view needs a bound for row_number(): SELECT * FROM (SELECT ..., row_number() OVER "
-                      "(PARTITION BY k ORDER BY x DESC) AS rank FROM ...) WHERE rank <= 10, or QUALIFY rank <= 10");
-    }
+    return {count, alias};
+}
+
+Status RowViewPlanner::plan_rank(RowScope& scope, const WindowedCall& rank, const RankBound& bound,
+                                 const std::string& where) {
     Mapping map = all_of(scope.rows);
-    RowStep top{.order = TRY(sorts_of(scope, call.over->order_by, map)), .is_ranked = true};
-    for (const Expr* term : call.over->partition_by)
+    RowStep top{.order = TRY(sorts_of(scope, rank.window.order_by, map)), .is_ranked = true};
+    for (const Expr* term : rank.window.partition_by)
         top.keys.push_back(place(map, by_value(TRY(exact_term(scope, *term)))));
     RowRelation& rows = scope.rows;
     add_map(rows, where, std::move(map));
-    TRY(add_top(std::move(top), count, call.token, rows));
+    TRY(add_top(std::move(top), bound.count, rank.call->token, rows));
     rows.columns.push_back(new_column({}, "INTEGER"));
-    scope.computed.emplace_back(key, rows.columns.back().id);
-    if (count == 1) return {};
+    scope.computed.emplace_back(scope.key_of(*rank.call), rows.columns.back().id);
+    if (bound.count == 1) return {};
     rows.columns.back().part = static_cast<int>(rows.key.size());
-    rows.key.push_back(alias.empty() ? "row_number" : alias);
+    rows.key.push_back(bound.alias.empty() ? "row_number" : bound.alias);
     return {};
 }
 

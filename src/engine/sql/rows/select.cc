@@ -5,17 +5,11 @@
 #include "sql/rows/planner.h"
 
 #include <algorithm>
+#include <iterator>
 #include <numeric>
 #include <utility>
 
 namespace weir::sql {
-namespace {
-
-bool is_row_number(const syntax::Expr& expr) {
-    return expr.is_call("row_number") && expr.over != nullptr;
-}
-
-}  // namespace
 
 Result<RowViewPlanner::Mapping> RowViewPlanner::plan_items(RowScope& scope, const syntax::Select& select) {
     Mapping items;
@@ -99,7 +93,13 @@ Status RowViewPlanner::plan_result(RowScope& scope, const syntax::Query& query, 
 }
 
 Result<std::string> RowViewPlanner::plan_where(RowScope& scope, const Exprs& conditions) {
-    return condition_of(scope, conditions);
+    if (std::ranges::none_of(conditions, reads_clock)) return condition_of(scope, conditions);
+    // A subquery is a join, and events can be joined only after the clock.
+    Exprs before, after;
+    for (const Expr* one : conditions)
+        (has_subquery(*one) && !reads_clock(one) ? after : before).push_back(one);
+    TRY(plan_clock(scope, before));
+    return condition_of(scope, after);
 }
 
 Result<RowRelation> RowViewPlanner::plan_select(const syntax::Query& query, const WithNames& with,
@@ -114,10 +114,15 @@ Result<RowRelation> RowViewPlanner::plan_select(const syntax::Query& query, cons
     for (const syntax::Sort& sort : query.order_by)
         results.push_back(sort.value);
     std::erase(results, nullptr);
-    const Expr* rank = nullptr;
+    for (const syntax::Window* named : select.windows)
+        if (expressions_.semantics() >= 6) std::ranges::copy(parts_of(*named), std::back_inserter(results));
+    Exprs windowed;
     for (const Expr* result : results) {
         TRY(find_aggregates(*result, calls));
-        walk(*result, [&rank](const Expr& part) { return (rank = is_row_number(part) ? &part : rank) != &part; });
+        walk(*result, [&windowed](const Expr& part) {
+            if (part.over != nullptr) windowed.push_back(&part);
+            return part.over == nullptr;
+        });
     }
     const bool is_grouped = !calls.empty() || !select.group_by.empty();
     if (outer.subquery != nullptr) TRY(take_correlation(scope, query, is_grouped, conditions, *outer.subquery));
@@ -132,10 +137,10 @@ Result<RowRelation> RowViewPlanner::plan_select(const syntax::Query& query, cons
     } else if (select.having != nullptr) {
         return refuse(select.having->span.first - 1, "HAVING needs GROUP BY or an aggregate: use WHERE");
     }
-    if (rank != nullptr) {
+    if (!windowed.empty()) {
         // The outer bound applies after DISTINCT and LIMIT, so those need all rows.
         const bool is_last = !select.is_distinct && query.limit == nullptr;
-        TRY(plan_rank(scope, select, *rank, is_last ? outer : OuterConditions(), std::exchange(where, {})));
+        TRY(plan_windows(scope, select, windowed, is_last ? outer : OuterConditions(), std::exchange(where, {})));
     }
     if (const std::string qualify = TRY(condition_of(scope, {select.qualify})); !qualify.empty())
         where += (where.empty() ? "" : " AND ") + qualify;

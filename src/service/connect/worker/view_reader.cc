@@ -63,8 +63,8 @@ class ShardViewReader final : public ViewReader {
         using From = sql::ChangeConnector::From;
         const sql::ChangeConnector& said = job_.definition.said;
         std::optional<std::int64_t> first_ms;
-        if (relation_.time_column && said.from == From::time) first_ms = said.from_ms;
-        if (relation_.time_column && said.from == From::now) {  // the windows that are not final yet
+        if (has_windows_ && said.from == From::time) first_ms = said.from_ms;
+        if (has_windows_ && said.from == From::now) {  // the windows that are not final yet
             first_ms =
                 TRY(window_of("SELECT min(window_start) FROM main._windows WHERE view = ?1 AND window_end > "
                               "(SELECT min(coalesce(watermark, -1e30)) FROM main._watermarks WHERE view = ?1)"));
@@ -124,6 +124,8 @@ class ShardViewReader final : public ViewReader {
     Result<std::int64_t> kept_before_ms() override {
         const std::int64_t first_ms = first_.empty() ? INT64_MIN : stream::row_window_start(first_).value_or(0) + 1;
         if (!has_keep_) return first_ms;
+        if (bucket_part_)
+            return TRY(window_of("SELECT kept_from FROM main._row_views WHERE view = ?1")).value_or(INT64_MIN);
         const auto of_rows = TRY(window_of("SELECT min(_k) FROM " + table()));
         const auto of_state = TRY(window_of("SELECT min(window_start) FROM main._windows WHERE view = ?1"));
         return std::max(first_ms, std::min(of_rows.value_or(INT64_MAX), of_state.value_or(INT64_MAX)));
@@ -199,14 +201,20 @@ class ShardViewReader final : public ViewReader {
                                                              : static_cast<std::size_t>(item - view.items.begin()));
             if (item == view.items.end()) relation_.columns.push_back(column_of(job_, name, type));
         };
-        if (view.window.kind != sql::WindowKind::none) {
+        has_windows_ = view.window.kind != sql::WindowKind::none;
+        if (has_keep_ && !has_windows_)
+            TRY(select("SELECT bucket_part FROM main._row_views WHERE view = ?1",
+                       [this](const Values& row) { bucket_part_ = static_cast<std::size_t>(row[0].integer); }));
+        if (has_windows_) {
             add_key(
                 std::ranges::find(view.keys, sql::ViewKey::Kind::window_start, &sql::ViewKey::kind) - view.keys.begin(),
                 "window_start", "TIMESTAMP");
             relation_.time_column = relation_.key[0];
         }
         for (const sql::ViewKey& term : view.keys)
-            if (term.kind == sql::ViewKey::Kind::expression) add_key(&term - view.keys.data(), term.name, "");
+            if (term.kind == sql::ViewKey::Kind::expression)
+                add_key(&term - view.keys.data(), term.name, bucket_part_ == relation_.key.size() ? "TIMESTAMP" : "");
+        if (bucket_part_) relation_.time_column = relation_.key.at(*bucket_part_);
         return {};
     }
 
@@ -273,7 +281,8 @@ class ShardViewReader final : public ViewReader {
         table_texts_.clear();
         has_bad_key_ |= table_ ? !apply::table_key_values(*table_, key, group_, table_texts_)
                                : !stream::row_key_values(key, group_, group_texts_);
-        if (relation_.time_column) {
+        if (bucket_part_ && *bucket_part_ < group_.size()) row.time_ms = group_[*bucket_part_].integer;
+        if (has_windows_) {
             row.time_ms = stream::row_window_start(key).value_or(0);
             group_.insert(group_.begin(), Value::of(row.time_ms));
         }
@@ -316,11 +325,12 @@ class ShardViewReader final : public ViewReader {
     record::StreamPtr table_;  // null: it is a view
     target::Relation relation_;
     std::vector<std::size_t> all_columns_;
-    bool has_keep_ = false, has_bad_key_ = false;
-    std::string first_;                   // the sink has only the keys above this one
-    std::string after_;                   // read() goes on above this one; "": from the beginning
-    std::optional<std::string> last_;     // and ends with this one
-    std::vector<std::string_view> keys_;  // of the last read, in its Rows
+    bool has_windows_ = false, has_keep_ = false, has_bad_key_ = false;
+    std::optional<std::size_t> bucket_part_;  // of a rollup's key; it is to KEEP what a window's start is
+    std::string first_;                       // the sink has only the keys above this one
+    std::string after_;                       // read() goes on above this one; "": from the beginning
+    std::optional<std::string> last_;         // and ends with this one
+    std::vector<std::string_view> keys_;      // of the last read, in its Rows
     Values group_;
     std::vector<std::string> group_texts_;
     std::deque<std::string> table_texts_;

@@ -159,24 +159,43 @@ class Deletion {
         return view && view.value().is_row_view;
     }
 
-    // Of a stream's events it remembers only the first, so no other can take the place of one that goes.
-    bool keeps_first_events(const std::string& name) const {
-        if (!is_row_view(name)) return false;
+    // Returns the steps of a row view that take events, which never change.
+    std::vector<sql::RowStep::Kind> steps_over_events(const std::string& name) const {
+        std::vector<sql::RowStep::Kind> kinds;
+        if (!is_row_view(name)) return kinds;
         const auto plan = sql::plan_rows(
             sql::stored_view(all_->flow(name)->statement).value(),
             [this](std::string_view source) { return all_->source(source); },
             [](const record::Schema&, const std::string&) { return Status(); });
-        return plan && std::ranges::any_of(plan.value().steps, [](const sql::RowStep& step) {
-                   return step.kind == sql::RowStep::Kind::top && step.only_grows;
-               });
+        if (!plan) return kinds;
+        for (const sql::RowStep& step : plan.value().steps)
+            if (step.only_grows && step.kind != sql::RowStep::Kind::map && step.kind != sql::RowStep::Kind::each)
+                kinds.push_back(step.kind);
+        return kinds;
     }
 
-    // It reads no events, so it has no data of its own.
+    // Of a stream's events it remembers only the first, so no other can take the place of one that goes.
+    bool keeps_first_events(const std::string& name) const {
+        return std::ranges::count(steps_over_events(name), sql::RowStep::Kind::top) > 0;
+    }
+
+    // All its events pass the clock, so it loses those that are deleted from their stream.
+    bool follows_events(const std::string& name) const {
+        const std::vector<sql::RowStep::Kind> kinds = steps_over_events(name);
+        return !kinds.empty() && std::ranges::count(kinds, sql::RowStep::Kind::clock) == std::ssize(kinds);
+    }
+
+    bool is_rollup(const std::string& name) const {
+        return is_row_view(name) && all_->source(name)->view->keep_ms >= 0;
+    }
+
+    // It reads no events and keeps no expired rows, so it has no data of its own.
     bool follows_only(const std::string& name) const {
         const auto is_read = [&](const auto& stream) {
             return !stream.value->is_table() && std::ranges::count(all_->flow(name)->sources, stream.value->id) > 0;
         };
-        return is_row_view(name) && std::none_of(all_->streams.begin(), all_->streams.end(), is_read);
+        return is_row_view(name) && !is_rollup(name) &&
+               std::none_of(all_->streams.begin(), all_->streams.end(), is_read);
     }
 
     // A stream, a table, or a view as other flows see it.
@@ -287,10 +306,10 @@ class Deletion {
                 why = found.error().detail;
             }
             Doomed doomed{flow->name, apply::flow_kind_name(flow->kind), flow->id};
-            doomed.note = follows_only(flow->name) ? "it follows what it reads" : "not reached: " + why;
-            if (!follows_only(flow->name)) search_.note_counted_values(*flow, doomed);
-            if (!follows_only(flow->name) && statement_.forgets_ids && parts_[0].doomed.count > 0)
-                doomed.note += repeat_note(*flow);
+            const bool follows = follows_only(flow->name) || follows_events(flow->name);
+            doomed.note = follows ? "it follows what it reads" : "not reached: " + why;
+            if (!follows) search_.note_counted_values(*flow, doomed);
+            if (!follows && statement_.forgets_ids && parts_[0].doomed.count > 0) doomed.note += repeat_note(*flow);
             parts_.push_back({std::move(doomed)});
         }
         if (hidden > 0) add_note("", "flow", concat("not reached: ", hidden, " that this key does not see"));

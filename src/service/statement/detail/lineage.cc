@@ -114,6 +114,10 @@ OriginList step_origins(const sql::RowStep& step, const std::vector<OriginList>&
     } else if (step.kind == Kind::group) {
         for (const std::size_t key : step.keys)
             out.push_back(in[key]);
+    } else if (step.kind == Kind::unite) {
+        for (const std::size_t input : step.inputs)
+            for (std::size_t c = 0; c < in.size(); ++c)
+                if (c >= earlier[input].size() || earlier[input][c] != in[c]) in[c].clear();
     } else if (step.kind == Kind::join) {
         OriginList right = earlier[step.inputs[1]];
         right.resize(step.right_schema.columns.size());
@@ -121,7 +125,7 @@ OriginList step_origins(const sql::RowStep& step, const std::vector<OriginList>&
             share_origin(in[step.keys[k]], right[step.right_keys[k]]);
         in.insert(in.end(), right.begin(), right.end());
     }
-    return step.kind == Kind::join || step.kind == Kind::top ? in : out;
+    return step.kind == Kind::source || step.kind == Kind::map || step.kind == Kind::group ? out : in;
 }
 
 OriginList view_origins(const sql::CreateView& view, const apply::Definitions& all, const KnownOrigins& known) {

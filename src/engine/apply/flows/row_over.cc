@@ -1,0 +1,181 @@
+// The step `over` of a row view: window functions.
+//
+// A change only stores its row and marks the partition. At the end of the entry each marked partition is computed
+// again, once, and the rows that differ are passed on. A build leaves that until it is live.
+//
+//   key                      name                    value
+//   step | 'r' | partition   order | the row's key   an OverRow
+//   step | 'd'               a marked partition      none
+#include "apply/flows/row_flow.h"
+#include "base/wire.h"
+#include "stream/row_key.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::apply {
+namespace {
+
+constexpr std::size_t partition_rows_max = 100'000;
+
+struct OverRow {
+    std::string_view key = {}, row = {};
+    std::string_view earlier_row = {};  // as it was last passed on, if it has changed since
+    std::string_view results = {};      // that were passed on with it; empty: it has not been
+
+    static OverRow of(std::string_view stored) {
+        WireReader in(stored);
+        return {in.bytes(), in.bytes(), in.bytes(), in.take(in.left())};
+    }
+    std::string stored() const {
+        std::string bytes;
+        for (const std::string_view part : {key, row, earlier_row})
+            WireWriter(bytes).bytes(part);
+        return bytes.append(results);
+    }
+    std::string shown() const {
+        return results.empty() ? "" : concat(earlier_row.empty() ? row : earlier_row, results);
+    }
+};
+
+// Computes the calls for the rows of one partition.
+class PartitionResults {
+  public:
+    PartitionResults(const sql::RowStep& step, const StateItems& items) : step_(step), results_(items.size()) {
+        std::string_view order;
+        for (const auto& [name, value] : items) {
+            const OverRow one = OverRow::of(value);
+            const std::string_view own = std::string_view(name).substr(0, name.size() - one.key.size());
+            if (rows_.empty() || own != order) first_peers_.push_back(rows_.size());
+            order = own;
+            peers_of_.push_back(first_peers_.size() - 1);
+            rows_.push_back(one.row);
+        }
+        first_peers_.push_back(rows_.size());
+    }
+
+    // Aggregates keep their values behind `prefix` meanwhile.
+    Result<std::vector<std::string>> compute(stream::Timeline& state, const std::string& prefix) {
+        for (const sql::RowWindowCall& call : step_.calls) {
+            const auto frame = [&](std::size_t row) { return frame_of(call, row); };
+            if (call.function == sql::RowWindowCall::Function::aggregate) {
+                TRY(aggregate_frames(call, prefix, state, rows_, frame,
+                                     [this](std::size_t row, std::string_view value) { return add(row, value); }));
+                continue;
+            }
+            for (std::size_t row = 0; row < rows_.size(); ++row) {
+                std::string value;
+                append_row_value(value, TRY(value_of(call, row)));
+                TRY(add(row, value));
+            }
+        }
+        return std::move(results_);
+    }
+
+  private:
+    Status add(std::size_t row, std::string_view value) {
+        results_[row] += value;
+        bytes_ += value.size();
+        if (bytes_ <= partition_bytes_max) return {};
+        return Error{Errc::too_large, "its window functions give more than 64 MiB for one partition"};
+    }
+
+    RowFrame frame_of(const sql::RowWindowCall& call, std::size_t row) const {
+        const auto moved = [this](std::size_t from, std::int64_t by) {
+            return static_cast<std::size_t>(
+                std::clamp<std::int64_t>(static_cast<std::int64_t>(from) + by, 0, std::ssize(rows_)));
+        };
+        const std::size_t end = moved(call.has_peers ? first_peers_[peers_of_[row] + 1] : row + 1, call.last);
+        return {std::min(moved(call.has_peers ? first_peers_[peers_of_[row]] : row, call.first), end), end};
+    }
+
+    Result<store::Value> cell(std::size_t row, std::size_t column) {
+        values_.clear();
+        TRY(read_row(rows_[row], values_));
+        return values_.at(column);
+    }
+
+    Result<store::Value> value_of(const sql::RowWindowCall& call, std::size_t row) {
+        using enum sql::RowWindowCall::Function;
+        const auto number = [](std::size_t place) { return store::Value::of(static_cast<std::int64_t>(place + 1)); };
+        if (call.function == row_number) return number(row);
+        if (call.function == rank) return number(first_peers_[peers_of_[row]]);
+        if (call.function == dense_rank) return number(peers_of_[row]);
+        if (call.function == shifted) {
+            const std::int64_t other = static_cast<std::int64_t>(row) + call.first;
+            if (other >= 0 && other < std::ssize(rows_)) return cell(static_cast<std::size_t>(other), call.value);
+            return call.fallback ? cell(row, *call.fallback) : store::Value();
+        }
+        const RowFrame frame = frame_of(call, row);
+        if (frame.begin == frame.end) return store::Value();
+        return cell(call.function == first_value ? frame.begin : frame.end - 1, call.value);
+    }
+
+    const sql::RowStep& step_;
+    std::vector<std::string_view> rows_;
+    std::vector<std::size_t> peers_of_;     // for each row: which run of rows with an equal order it is in
+    std::vector<std::size_t> first_peers_;  // for each run: its first row; then the number of rows
+    std::vector<std::string> results_;
+    std::size_t bytes_ = 0;
+    std::vector<store::Value> values_;
+};
+
+}  // namespace
+
+Status RowFlow::change_partitions(Step& step, std::span<const RowChange> changes) {
+    for (const RowChange& change : changes) {
+        std::string stored;
+        for (const std::string* row : {&change.before, &change.after}) {
+            if (row->empty()) continue;
+            values_.clear();
+            TRY(read_row(*row, values_));
+            const std::string partition = key_of_columns(values_, step.plan.keys),
+                              place = step.prefix + 'r' + partition;
+            std::string name;
+            append_order(name, values_, step.plan.order);
+            name += change.key;
+            TRY(state_->put_name(step.prefix + 'd', partition, ""));
+            if (row == &change.before) {
+                stored = TRY(state_->get_name(place, name)).value_or("");
+                TRY(state_->erase_name(place, name));
+                continue;
+            }
+            const OverRow old = OverRow::of(stored);
+            const std::string_view earlier =
+                old.results.empty() || !old.earlier_row.empty() ? old.earlier_row : old.row;
+            TRY(state_->put_name(place, name, OverRow{change.key, *row, earlier, old.results}.stored()));
+        }
+        if (change.after.empty()) TRY(emit(step, {change.key, OverRow::of(stored).shown(), {}}));
+    }
+    return {};
+}
+
+Status RowFlow::compute_partition(Step& step, const std::string& partition) {
+    const std::string place = step.prefix + 'r' + partition;
+    const StateItems items = TRY(read_items(*state_, place, "", partition_rows_max, partition_bytes_max));
+    if (items.empty()) return {};
+    if (TRY(state_->at_or_after_name(place, items.back().first + '\0')))
+        return make_error(Errc::too_large, "a partition of its window functions has more than ", partition_rows_max,
+                          " rows or 64 MiB; DROP it, and CREATE it with more terms in PARTITION BY, or with WHERE");
+    count_cost(items.size());
+    const std::vector<std::string> results = TRY(PartitionResults(step.plan, items).compute(*state_, step.prefix));
+    for (std::size_t i = 0; i < items.size(); ++i) {
+        const OverRow old = OverRow::of(items[i].second);
+        if (old.earlier_row.empty() && old.results == results[i]) continue;
+        const OverRow now{old.key, old.row, {}, results[i]};
+        TRY(state_->put_name(place, items[i].first, now.stored()));
+        TRY(emit(step, {std::string(old.key), old.shown(), now.shown()}));
+    }
+    return {};
+}
+
+Status RowFlow::compute_partitions(Step& step) {
+    const std::string marked = step.prefix + 'd';
+    return for_each_item(*state_, drafts_, marked, [&](StateItems::value_type& item) -> Result<bool> {
+        TRY(state_->erase_name(marked, item.first));
+        TRY(compute_partition(step, item.first));
+        return true;
+    });
+}
+
+}  // namespace weir::apply

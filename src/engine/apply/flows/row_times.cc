@@ -1,0 +1,49 @@
+// The part of Applier::Flows that moves the clocks of row views and the KEEP of rollups.
+//
+// Such a view may read no stream. It asks for ticks of the stream below its first source.
+#include "apply/flows/flows.h"
+
+#include <algorithm>
+
+namespace weir::apply {
+namespace {
+
+constexpr std::int64_t clock_tick_every_ms = 1000;
+
+}  // namespace
+
+Status Applier::Flows::end_row_entry(View& view, std::int64_t append_ms) {
+    const View* source = view.rows->rollup() != nullptr ? view.followed[0] : nullptr;
+    const std::int64_t watermark_ms = source != nullptr && source->op ? source->op->least_watermark_ms() : INT64_MIN;
+    TRY(after_telling(view, view.rows->end_entry(append_ms, watermark_ms)));
+    if (!self_.writes_rows()) (void)view.rows->take_cost();  // view.db has it already
+    if (!timed_.contains(view.id)) return {};
+    const auto ticked = self_.streams_.find(source != nullptr ? source->stream : view.stream);
+    if (ticked != self_.streams_.end()) self_.touch(*ticked->second);  // its next tick may be due at another time
+    return {};
+}
+
+void Applier::Flows::tick_clocks(const Stream& stream) {
+    for (const ObjectId id : timed_)
+        if (const View& view = *self_.views_.at(id); view.stream == stream.def->id && view.rows->reads_clock())
+            make_due(view);
+}
+
+std::int64_t Applier::Flows::rows_tick_due_ms(const Stream& stream) const {
+    std::int64_t due_ms = INT64_MAX;
+    for (const ObjectId id : timed_) {
+        const View& view = *self_.views_.at(id);
+        if (view.build || view.stopped()) continue;
+        const RowFlow& rows = *view.rows;
+        if (view.stream == stream.def->id && rows.due_ms() != INT64_MAX)
+            due_ms = std::min(due_ms, std::max(rows.due_ms(), rows.progress().clock_ms + clock_tick_every_ms));
+        if (rows.removal_watermark_ms() == INT64_MAX) continue;
+        const View& source = *view.followed[0];
+        if (source.stream != stream.def->id || !source.op || source.stopped()) continue;
+        due_ms = std::min(due_ms, watermark_due_ms(*source.op, source.plan.aggregation, source.arrivals(stream),
+                                                   stream.def->schema.idle_after_ms, rows.removal_watermark_ms()));
+    }
+    return due_ms;
+}
+
+}  // namespace weir::apply

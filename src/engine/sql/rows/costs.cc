@@ -1,0 +1,31 @@
+// Warnings of a row view in which one change can visit many rows.
+#include "sql/rows/planner.h"
+
+#include <algorithm>
+
+namespace weir::sql {
+
+void RowViewPlanner::warn_of_cost(const std::string& why) {
+    std::string warning = concat(why,
+                                 ". With many thousands of rows that holds up all flows of the shard: watch "
+                                 "expensive_changes in sys.views, or compute this part when you query the view");
+    if (std::ranges::count(plan_.warnings, warning) == 0) plan_.warnings.push_back(std::move(warning));
+}
+
+void RowViewPlanner::warn_of_costly_joins() {
+    using Kind = RowStep::Kind;
+    std::vector<bool> has_one_row;  // at most, by step
+    for (const RowStep& step : plan_.steps) {
+        const bool follows_one =
+            std::ranges::all_of(step.inputs, [&](std::size_t input) { return has_one_row[input]; });
+        const bool makes_one = step.keys.empty() && (step.kind == Kind::group || step.count == 1);
+        has_one_row.push_back(step.kind == Kind::source ? step.source->view && step.source->primary_key.empty()
+                                                        : makes_one || (follows_one && step.kind != Kind::each));
+        if (step.kind != Kind::join || !step.keys.empty() || follows_one) continue;
+        warn_of_cost(
+            concat(step.join.name.empty() ? "a join" : step.join.name,
+                   " has no equality, so a change of one side, such as a total, visits all rows of the other"));
+    }
+}
+
+}  // namespace weir::sql
