@@ -101,6 +101,19 @@ def test_networks_files_and_iceberg_pass_a_flaky_proxy():
         assert shown(server, "lake", "warning") == [None]
 
 
+def test_networks_changing_rows_pass_a_flaky_proxy_into_iceberg():
+    with Store() as store, FlakyHttp(store.port) as proxy, tempfile.TemporaryDirectory() as folder, \
+            Server(env=connections(out=bucket_at(store, folder, proxy.url))) as server:
+        create_counts(server, 3)
+        server.sql("CREATE SINK lake FROM v INTO out('t') FORMAT ICEBERG EVERY 10ms")
+        for group in range(3):
+            becomes(lambda: store.summaries("t")[-1]["total-records"], str(3 - group), "the view's rows")
+            assert verify(server, "lake") == {}
+            send_groups(server, [group, group])
+        becomes(lambda: store.summaries("t")[-1]["total-data-files"], "0", "the last file goes")
+        assert proxy.met and shown(server, "lake", "warning") == [None]
+
+
 def test_networks_databases_and_kafka_pass_a_flaky_proxy():
     with LogicalPostgres() as postgres, Redis() as redis, FlakyTcp(("127.0.0.1", redis.port)) as to_redis, \
             FlakyTcp(postgres.folder + "/.s.PGSQL.5432") as to_postgres, \

@@ -454,6 +454,8 @@ class SinkRun {
     Error follow_ranges(ViewReader& view) {
         ChangedRanges changed(target_->ranges());
         changed.mark_all();
+        progress_.lag = std::max<std::int64_t>(progress_.lag, 1);  // nobody knows yet how many rows differ
+        TRY(job_.save_progress());
         for (std::int64_t due_ms = 0; true;) {
             const bool verifies = TRY(verifier_.is_asked());
             const std::int64_t began_ms = job_.clock.monotonic_us() / 1000;

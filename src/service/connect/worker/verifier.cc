@@ -25,7 +25,8 @@ class VerifyRun {
           comparison_(job.shard_dir) {}
 
     Status run(const target::Position& end, Message& changed, Verification& out) {
-        rules_.has_unique_keys = job_.definition.is_keyed ? !traits_.collects_files : !sink_.relation.key.empty();
+        const bool has_files = traits_.collects_files || traits_.replaces_files;  // they can have a key twice
+        rules_.has_unique_keys = !has_files && (job_.definition.is_keyed || !sink_.relation.key.empty());
         TRY(job_.definition.is_keyed ? compare_view(end, changed) : compare_stream(end));
         return comparison_.finish(rules_, out);
     }
