@@ -19,6 +19,7 @@ import os
 import subprocess
 import sys
 import tempfile
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
 import harness  # noqa: E402
@@ -296,6 +297,8 @@ def duckdb_with_iceberg(folder):
 
 def mirror_in_iceberg(files, server, postgres):
     """Changes a mirrored table step by step. Yields its rows as PostgreSQL has them, whenever Iceberg has them too."""
+    def commits():
+        return len(glob.glob(files.path + "/db/t/metadata/snap-*"))
     postgres.rows("CREATE TABLE t (id bigint PRIMARY KEY, name text, price numeric(12, 2), ok boolean, day date, "
                   "at timestamptz, size int); INSERT INTO t SELECT n, 'é' || n, n / 4.0, n % 2 = 0, "
                   "date '2024-01-01' + n % 400, timestamptz '2024-01-01Z' + n * interval '1.000001 s', "
@@ -306,10 +309,12 @@ def mirror_in_iceberg(files, server, postgres):
     for change in ["SELECT 1", "UPDATE t SET price = -price, name = NULL WHERE id % 1000 = 7",
                    "DELETE FROM t WHERE id BETWEEN 20000 AND 30000; UPDATE t SET id = -id WHERE id = 5",
                    "DELETE FROM t WHERE id > 100", "TRUNCATE t"]:
+        before = 0 if change == "SELECT 1" else commits()
         postgres.rows(change)
         with module("psycopg").connect(postgres.address, options="-c datestyle=ISO") as database:
             rows = database.execute("SELECT * FROM t ORDER BY id").fetchall()
-        becomes(lambda: iceberg_summaries(files.path + "/db/t")[-1]["total-records"], str(len(rows)), "the count")
+        # The sink rests four times as long as its last commit took.
+        harness.wait_for(lambda: time.sleep(0.2) or commits() > before, "a commit", 600)
         table = module("pyiceberg.table").StaticTable
         becomes(lambda: [tuple(row.values()) for row in
                          table.from_metadata(files.url + "/db/t").scan().to_arrow().sort_by("id").to_pylist()] == rows,

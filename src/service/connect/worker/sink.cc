@@ -460,9 +460,12 @@ class SinkRun {
             const bool verifies = TRY(verifier_.is_asked());
             const std::int64_t began_ms = job_.clock.monotonic_us() / 1000;
             if (changed.any() && (verifies || began_ms >= due_ms)) {
+                const std::int64_t retries = progress_.retries;
                 TRY(commit_ranges(view, changed));
                 changed = ChangedRanges(target_->ranges());
-                const std::int64_t took_ms = job_.clock.monotonic_us() / 1000 - began_ms;
+                // An outage of the store was no work, so no long rest follows it.
+                const std::int64_t took_ms =
+                    progress_.retries == retries ? job_.clock.monotonic_us() / 1000 - began_ms : 0;
                 due_ms = began_ms + std::max(sink_.every_ms, (1 + rest_per_commit) * took_ms);
             }
             TRY(settle());
