@@ -50,6 +50,7 @@ SHARED_STATEMENTS = [
 NEW_STATEMENTS = [
     "ALTER TABLE {}latest SET RETAIN 30d",
     "ALTER STREAM {}typed ALTER COLUMN later SET DEFAULT 'new' FROM NOW",
+    "ALTER MATERIALIZED VIEW IF EXISTS {}absent REBUILD KEEP HISTORY",
     "CREATE TABLE {}by_key FROM TOPIC {}typed",
     "CREATE SINK {}lake FROM {}latest INTO lake('{}latest') FORMAT ICEBERG",
     "CREATE SINK {}stock_out FROM {}stock INTO absent('{}stock') KEY (sku) DELETE ON TOMBSTONE",

@@ -174,7 +174,7 @@ def test_row_views_a_stream_joins_a_view_as_it_is_and_readers_follow_keep():
         assert sources == [["asks"], ["counts"]]
 
         assert "is read by" in refusal(server, "DROP MATERIALIZED VIEW counts")[0]
-        assert "cannot be replaced" in refusal(
+        assert "kept reads the column" in refusal(
             server, "CREATE OR REPLACE MATERIALIZED VIEW counts AS SELECT count(*) AS n FROM hits")[0]
         server.sql("CREATE OR REPLACE MATERIALIZED VIEW kept AS SELECT max(hits) AS most FROM counts")
         assert server.sql("SELECT * FROM kept") == [[1]]
